@@ -1,12 +1,19 @@
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { coreTests, jobSeconds, optInTests, type Project, projectOf, unitTests } from './test/jobs.ts';
+import {
+  coreTests,
+  jobSeconds,
+  optInTests,
+  unitTests,
+  type VitestProject,
+  vitestProjectOf,
+} from './test/jobs.ts';
 
 // test/jobs.ts assigns the files to the projects. `npm test` sets this variable to leave out the jobs.
 const isCoreOnly = process.env.ETCD_AGENT_TEST_CORE !== undefined;
 const listed = [...coreTests, ...Object.keys(jobSeconds), ...optInTests];
-const filesOf = (project: Project) =>
-  (isCoreOnly ? coreTests : listed).filter((file) => projectOf(file) === project);
+const filesOf = (project: VitestProject) =>
+  (isCoreOnly ? coreTests : listed).filter((file) => vitestProjectOf(file) === project);
 const unitExclusions = listed.filter((file) => !filesOf('unit').includes(file));
 
 /** Excluded from `npm run test:unit`, which must finish within a minute. */

@@ -6,7 +6,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkoutOf } from '../test/dist/bench/support/checkouts.js';
+import { buildCheckout } from '../test/dist/bench/support/checkouts.js';
 import { readArguments, usage } from './bootstrap/arguments.mjs';
 import { stopEverything } from './bootstrap/product.mjs';
 import { measureAgents, measureHelp } from './bootstrap/programs.mjs';
@@ -18,7 +18,7 @@ if (options.kind === 'usage') {
   process.stderr.write(`${options.problem === undefined ? '' : `${options.problem}\n`}${usage}`);
   process.exit(options.problem === undefined ? 0 : 2);
 }
-const earlier = options.against === undefined ? undefined : checkoutOf(options.against);
+const earlier = options.against === undefined ? undefined : buildCheckout(options.against);
 const dir = mkdtempSync(join(tmpdir(), 'bench-bootstrap-'));
 for (const name of ['SIGINT', 'SIGTERM'])
   process.once(name, () => cleanUp().finally(() => process.exit(130)));

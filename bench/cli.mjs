@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkoutOf, workingTree } from '../test/dist/bench/support/checkouts.js';
+import { buildCheckout, workingTree } from '../test/dist/bench/support/checkouts.js';
 import { endAll, start } from './bootstrap/owned-processes.mjs';
 import { endedChildrenCpuSeconds } from './bootstrap/process-usage.mjs';
 import { describe, describeMachine, print, range, row } from './bootstrap/report.mjs';
@@ -25,7 +25,7 @@ if (options.kind === 'usage') {
   process.exit(options.problem === undefined ? 0 : 2);
 }
 const { against } = options.values;
-const checkouts = against === undefined ? [workingTree] : [workingTree, checkoutOf(against)];
+const checkouts = against === undefined ? [workingTree] : [workingTree, buildCheckout(against)];
 const dir = mkdtempSync(join(tmpdir(), 'bench-cli-'));
 const playgrounds = [];
 for (const name of ['SIGINT', 'SIGTERM'])

@@ -7,9 +7,9 @@ import { configKeys, configSchema } from '../agent/dist/host/config.js';
 import { definitions } from '../coordinator/dist/cli/definitions/index.js';
 import {
   isAddressChange,
-  isInstall,
+  isInstallSourceChange,
   needsRestart,
-  notApplicable,
+  unsupportedChanges,
 } from '../coordinator/dist/store/topology/changes/may-apply.js';
 import { topologyJsonSchema } from '../coordinator/dist/store/topology/schema/schema.js';
 import { commandsOf, flattened } from './commands.mjs';
@@ -85,9 +85,9 @@ const movesEtcd = (key) => isAddressChange({ path: key }) && !/(dns|ips|agentPor
 
 test('docs/reference/topology.md lists every schema key and how to change it', async () => {
   const later = (key) => {
-    if (isInstall({ path: key })) return 'yes, with an upgrade';
+    if (isInstallSourceChange({ path: key })) return 'yes, with an upgrade';
     if (needsRestart({ path: key }) || movesEtcd(key)) return 'yes, with a restart';
-    return notApplicable([{ path: key }], 'running').length === 0 ? 'yes' : 'no';
+    return unsupportedChanges([{ path: key }], 'running').length === 0 ? 'yes' : 'no';
   };
   const page = topologyPage(topologyJsonSchema(), later);
   await expect(page).toMatchFileSnapshot('../docs/reference/topology.md');

@@ -47,14 +47,21 @@ await runScript(async () => {
   const [seeds, from, workers] = ['seeds', 'from', 'jobs'].map(whole);
   await prepare();
   const worlds = join(root, 'test/dist/worlds/simulated');
-  const { runMany } = await import(join(worlds, 'run-many.js'));
-  const { pairJobs, scenarioJobs, seedJobs } = await import(join(worlds, 'jobs.js'));
-  const { plants } = await import(join(worlds, 'plants.js'));
-  const { changePlants } = await import(join(worlds, 'change-plants.js'));
-  const { maintenancePlants } = await import(join(worlds, 'maintenance-plants.js'));
-  const { slownessPlants } = await import(join(worlds, 'slowness-plants.js'));
-  const plantNames = Object.keys({ ...plants, ...changePlants, ...maintenancePlants, ...slownessPlants });
-  const { maintenanceSeed, operatedBy, slownessSeed } = await import(join(worlds, 'run-seed.js'));
+  const { runJobsInWorkers } = await import(join(worlds, 'run-many.js'));
+  const { faultPairJobs, scenarioJobs, seedJobs } = await import(join(worlds, 'jobs.js'));
+  const { plantedBugs } = await import(join(worlds, 'plants.js'));
+  const { plantedChangeBugs } = await import(join(worlds, 'change-plants.js'));
+  const { plantedMaintenanceBugs } = await import(join(worlds, 'maintenance-plants.js'));
+  const { plantedSlownessBugs } = await import(join(worlds, 'slowness-plants.js'));
+  const plantNames = Object.keys({
+    ...plantedBugs,
+    ...plantedChangeBugs,
+    ...plantedMaintenanceBugs,
+    ...plantedSlownessBugs,
+  });
+  const { maintenanceSeedPrefix, operatorSeedPrefixes, slownessSeedPrefix } = await import(
+    join(worlds, 'run-seed.js')
+  );
   const { describeFailure } = await import(join(worlds, 'describe-failure.js'));
   if (values.plant !== undefined && !plantNames.includes(values.plant))
     throw new Failure({
@@ -62,21 +69,25 @@ await runScript(async () => {
       where: 'npm run sim',
       next: `--plant one of: ${plantNames.join(', ')}`,
     });
-  const kind = Object.keys(operatedBy).find((name) => values[name]);
+  const kind = Object.keys(operatorSeedPrefixes).find((name) => values[name]);
   const areScenarios = values.scenarios || values.scenario !== undefined;
   const jobs = areScenarios
     ? chosen(scenarioJobs('all'), values.scenario, values.version)
     : arePairs
-      ? pairJobs(from, seeds, values.pair)
+      ? faultPairJobs(from, seeds, values.pair)
       : seedJobs(
           from,
           seeds,
           values.plant,
-          values.maintenance ? maintenanceSeed : values.slowness ? slownessSeed : operatedBy[kind],
+          values.maintenance
+            ? maintenanceSeedPrefix
+            : values.slowness
+              ? slownessSeedPrefix
+              : operatorSeedPrefixes[kind],
         );
   if (arePairs) {
-    const { unmodelledRows } = await import(join(worlds, 'run-pair.js'));
-    console.log(`not modelled: ${unmodelledRows.join(', ')}`);
+    const { unmodelledFaults } = await import(join(worlds, 'run-pair.js'));
+    console.log(`not modelled: ${unmodelledFaults.join(', ')}`);
   }
   if (jobs.length === 0)
     throw new Failure({
@@ -89,7 +100,7 @@ await runScript(async () => {
   let acts = 0;
   let simulatedMs = 0;
   const failed = [];
-  await runMany(jobs, {
+  await runJobsInWorkers(jobs, {
     workers,
     onResult: (result) => {
       acts += result.acts;

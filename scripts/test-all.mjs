@@ -49,7 +49,7 @@ await runScript(async () => {
   for (const job of jobs)
     if (!results.some((result) => result.job === job)) console.log(`left out by the time limit: ${job.file}`);
   const tests = testsOf(includesCore ? [...coreRuns, ...names] : names);
-  const unproven = await schedule.checkCoverage(results, tests, includesCore);
+  const unproven = await schedule.checkClaimCoverage(results, tests, includesCore);
   return conclude(names, codes, { missing, unproven, startedMs });
 });
 

@@ -200,10 +200,10 @@ const projectFiles = {
   integration: /^test\/integration\/|\/real-etcd|^packaging\/(build|npm)\.|^packages\/platform\//,
 } as const;
 
-export type Project = keyof typeof projectFiles | 'unit';
+export type VitestProject = keyof typeof projectFiles | 'unit';
 
 /** @param file a job, a core test or an opt-in test */
-export function projectOf(file: string): Project {
+export function vitestProjectOf(file: string): VitestProject {
   const projects = Object.keys(projectFiles) as (keyof typeof projectFiles)[];
   return projects.find((project) => projectFiles[project].test(file)) ?? 'unit';
 }

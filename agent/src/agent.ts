@@ -10,11 +10,11 @@ import { SnapshotSchedule } from './backup/snapshots/schedule.js';
 import { SnapshotHistory } from './backup/snapshots/snapshot-history.js';
 import { Snapshots } from './backup/snapshots/snapshots.js';
 import { DiskBudget } from './backup/space/disk-budget.js';
-import { runJob } from './backup/uploads/job.js';
+import { runUploadJob } from './backup/uploads/job.js';
 import { Uploader } from './backup/uploads/uploader.js';
 import { CertificateWatch } from './certificates/certificate-watch.js';
 import { withoutPeerPins } from './certificates/current-certificate.js';
-import { awaitsTake, hasOtherCa } from './certificates/replaced-coordinator.js';
+import { awaitsCoordinatorTakeover, hasDifferentCa } from './certificates/replaced-coordinator.js';
 import { Preflight } from './checks/preflight/preflight.js';
 import { removeInterruptedRehearsals } from './checks/rehearsal/throwaway-etcd.js';
 import type { AgentHost } from './host/agent-host.js';
@@ -24,20 +24,20 @@ import { cleanUpWalMove } from './member/data/move-wal.js';
 import { Installer } from './member/install/installer.js';
 import { migrateBinaries } from './member/selinux/migrate-binaries.js';
 import { refreshUnit } from './member/service/etcd-unit.js';
-import type { AgentSelf } from './reconciler/observe.js';
+import type { AgentInfo } from './reconciler/observe.js';
 import { startReconciler } from './reconciler/reconciler.js';
 import { ActivityReport } from './reconciler/watchdog/activity-report.js';
 import type { LoopHeartbeat } from './reconciler/watchdog/stalled-loops.js';
 import { MetricsEndpoint } from './report/metrics/endpoint.js';
 import { PlannedChanges } from './report/metrics/planned-changes.js';
 import type { ManagedFiles } from './report/rewrites/managed-files.js';
-import { RewriteWatch } from './report/rewrites/rewrite-watch.js';
-import { deliver } from './report/webhook/job.js';
-import { Notifier } from './report/webhook/notifier.js';
+import { FileRewriteWatcher } from './report/rewrites/rewrite-watch.js';
+import { deliverWebhook } from './report/webhook/job.js';
+import { WebhookNotifier } from './report/webhook/notifier.js';
 import { problemObserver } from './report/webhook/observe-problems.js';
-import type { CallContext } from './rpc/call-context.js';
-import { handlers } from './rpc/handlers.js';
-import { type AgentListener, type Caller, openListener } from './rpc/listener.js';
+import type { RpcCallContext } from './rpc/call-context.js';
+import { rpcHandlers } from './rpc/handlers.js';
+import { type AgentListener, type AuthenticatedCaller, openListener } from './rpc/listener.js';
 import { version } from './version.js';
 
 export interface Agent {
@@ -76,13 +76,13 @@ export async function startAgent(
   await migrateBinaries(host);
   await refreshUnit(host);
   const reconciler = await startReconciler(host, () => identity);
-  const callers = new Set<Caller>();
+  const callers = new Set<AuthenticatedCaller>();
   const listener = await openListener(host, identity, reconciler.mutex, {
     serve: (caller) => serve(caller),
     onRequest: (arrival, request, response) => metrics.handle(arrival, request, response),
     onEnrolled: (enrolled) => {
       // A connection is authenticated only once, so a replaced coordinator could otherwise keep using it.
-      if (identity !== undefined && hasOtherCa(identity, enrolled))
+      if (identity !== undefined && hasDifferentCa(identity, enrolled))
         for (const { channel } of callers) channel.close(closeCodes.goingAway, 'enrolled with another CA');
       identity = enrolled;
       void store.spec().then((stored) => stored && trustPeersOf(stored));
@@ -98,7 +98,7 @@ export async function startAgent(
   const history = new SnapshotHistory(host);
   const uploader = new Uploader(host, {
     events: reconciler.healer.events,
-    runJob,
+    runJob: runUploadJob,
     locate: (sha256) => snapshots.locate(sha256),
     isDiscarded: (takenAt) => history.isDiscarded(takenAt),
   });
@@ -118,12 +118,12 @@ export async function startAgent(
   schedule.start();
   const certificates = new CertificateWatch(host, reconciler.healer.events);
   certificates.start();
-  const rewrites = new RewriteWatch(host, host.managed, reconciler.healer.events, reconciler.mutex);
+  const rewrites = new FileRewriteWatcher(host, host.managed, reconciler.healer.events, reconciler.mutex);
   rewrites.start();
   const plannedChanges = new PlannedChanges(clock);
-  const notifier = new Notifier(host, {
+  const notifier = new WebhookNotifier(host, {
     events: reconciler.healer.events,
-    deliver,
+    deliver: deliverWebhook,
     findings: problemObserver(host, {
       reconciler,
       schedule,
@@ -162,12 +162,12 @@ export async function startAgent(
     },
   };
 
-  function serve(caller: Caller): void {
+  function serve(caller: AuthenticatedCaller): void {
     if (identity === undefined) return;
     callers.add(caller);
     caller.channel.onClose(() => callers.delete(caller));
-    const self: AgentSelf = { node: identity.node, version, startedAt };
-    const context: CallContext = {
+    const self: AgentInfo = { node: identity.node, version, startedAt };
+    const context: RpcCallContext = {
       host,
       configSources,
       self,
@@ -208,7 +208,7 @@ export async function startAgent(
       from: caller.channel.remoteAddress,
     });
     callLog.debug('RPC connection opened');
-    serveRpc(caller.channel, agentMethods, caller.role, handlers, context, {
+    serveRpc(caller.channel, agentMethods, caller.role, rpcHandlers, context, {
       onRefused: (method, kind) => callLog.warn({ method, kind }, 'RPC request refused'),
       onError: (method, error) => callLog.error({ method, err: error }, 'RPC request failed'),
     });
@@ -217,7 +217,7 @@ export async function startAgent(
   function trustPeersOf(current: MemberSpec): void {
     listener.trustPeers(current.agents);
     if (identity === undefined) return;
-    awaitsTake(host, current, identity)
+    awaitsCoordinatorTakeover(host, current, identity)
       .then(async (awaits) => {
         if (awaits && (await store.spec()) === current) listener.trustPeers(withoutPeerPins(current).agents);
       })

@@ -8,35 +8,35 @@ import { fileURLToPath } from 'node:url';
 import type { ProcessIdentity } from '@etcd-agent/platform';
 
 /** Lazily loads the agent core, so that the simulation can run it with its own implementation of `AgentHost`. */
-export const agentCore = () => import('./core.js');
+export const loadAgentCore = () => import('./core.js');
 export type * from './core.js';
 
 /** Lazily loads the code that groups key changes, for the property test of the undo. */
-export const changeListing = async () => ({
+export const loadChangeListing = async () => ({
   ...(await import('./backup/history/changes/plan/authors.js')),
   ...(await import('./backup/history/changes/plan/change-list.js')),
   ...(await import('./backup/history/changes/plan/leased-deletes.js')),
 });
 
 /** Lazily loads the log archive, for its simulation. */
-export const archiveCore = () => import('./backup/history/core.js');
+export const loadArchiveCore = () => import('./backup/history/core.js');
 export type * from './backup/history/core.js';
 
 /** Lazily loads the backup loops, for the simulated decade. */
-export const backupCore = () => import('./backup/core.js');
+export const loadBackupCore = () => import('./backup/core.js');
 
 /** Path of the executable in the etcd-agent package. */
-const installedProgram = '/usr/bin/etcd-agent';
+const installedBinary = '/usr/bin/etcd-agent';
 
 /**
  * Returns the command that starts an agent. Uses the executable in this source tree if there is one, and the installed
  * package otherwise. Returns undefined if neither exists.
  */
-export function agentProgram(): readonly [string, ...string[]] | undefined {
+export function agentCommand(): readonly [string, ...string[]] | undefined {
   // The same relative path works from this source file and from the coordinator bundle.
   const own = fileURLToPath(new URL('../../agent/bin/etcd-agent.js', import.meta.url));
   if (existsSync(own)) return [process.execPath, own];
-  return existsSync(installedProgram) ? [installedProgram] : undefined;
+  return existsSync(installedBinary) ? [installedBinary] : undefined;
 }
 
 /** A local agent, identified by its configuration file. */
@@ -58,8 +58,8 @@ export interface LocalAgent {
 export function localAgent(configFile: string): LocalAgent {
   return {
     start(logFile) {
-      const program = agentProgram();
-      if (program === undefined) throw new Error(`${installedProgram} does not exist`);
+      const program = agentCommand();
+      if (program === undefined) throw new Error(`${installedBinary} does not exist`);
       const log = openSync(logFile, 'a', 0o600);
       try {
         const [command, ...words] = program;
@@ -77,8 +77,8 @@ export function localAgent(configFile: string): LocalAgent {
       }
     },
     async enrol(token) {
-      const { storeOf } = await import('./host/state/local-state.js');
-      const store = storeOf(configFile);
+      const { openAgentStore } = await import('./host/state/local-state.js');
+      const store = openAgentStore(configFile);
       await store.prepare();
       await store.saveJoinToken(token);
     },

@@ -21,29 +21,29 @@ import {
   linuxFiles,
   localAddresses,
   type NumberedLock,
-  openGrpc,
+  openGrpcClient,
   openProcessServices,
   openReconnectingGrpc,
   ownCpuWaitMs,
-  pressure,
   processActivity,
+  readResourcePressure,
   resolveName,
   type ServiceManager,
   setSymlinkGuard,
   systemClock,
   systemdServices,
 } from '@etcd-agent/platform';
-import type { AgentHost, Machine } from './host/agent-host.js';
-import { type AgentConfig, pathsOf } from './host/config.js';
+import type { AgentHost, SystemInfo } from './host/agent-host.js';
+import { type AgentConfig, agentPaths } from './host/config.js';
 import { HealStore } from './host/state/memory.js';
-import { ensureReserve, withReserve } from './host/state/reserved-space.js';
-import { Store } from './host/state/store.js';
-import { installedEtcd } from './member/binary/etcd-program.js';
+import { ensureReservedSpace, withReservedSpace } from './host/state/reserved-space.js';
+import { AgentStore } from './host/state/store.js';
+import { installedVersionReader } from './member/binary/etcd-program.js';
 import { scanLargestPrefixes } from './member/data/largest-prefixes.js';
 import { linuxDatabaseFile } from './member/data/replace-database.js';
 import { DependentTracker } from './member/dependents/dependent-tracker.js';
 import { MetricsConnection } from './member/metrics-connection.js';
-import { withLabels } from './member/selinux/label-directories.js';
+import { withSelinuxLabels } from './member/selinux/label-directories.js';
 import { withPlannedStops } from './member/service/planned-stops.js';
 import { ManagedFiles } from './report/rewrites/managed-files.js';
 import { openPeerLinks } from './rpc/peer-links.js';
@@ -55,15 +55,15 @@ export interface LinuxHost extends AgentHost {
 
 /** Locks the state directory and creates the Linux host adapters. Throws LockedError if another agent holds the lock. */
 export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
-  const paths = pathsOf(config);
+  const paths = agentPaths(config);
   guardSymlinks(config);
-  const store = new Store(linuxFiles, paths);
+  const store = new AgentStore(linuxFiles, paths);
   await store.prepare();
-  const { value: lock, spent } = await withReserve(linuxFiles, paths.reserve, () =>
+  const { value: lock, spent } = await withReservedSpace(linuxFiles, paths.reserve, () =>
     acquireLock(paths.lock, 'etcd-agent run'),
   );
   const log = await createLogger({ name: 'etcd-agent', level: config.logLevel });
-  if (spent || !(await ensureReserve(linuxFiles, paths.reserve)))
+  if (spent || !(await ensureReservedSpace(linuxFiles, paths.reserve)))
     log.warn(
       { path: paths.stateDir },
       'the disk containing the state directory is full or nearly full; free up disk space',
@@ -83,12 +83,12 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
       : undefined;
   const manager = await openServices(kind, config, managed.files, log);
   const services = dependents?.wrap(manager) ?? manager;
-  const places = { config, paths, services, accounts: linuxAccounts, files: managed.files };
+  const partialHost = { config, paths, services, accounts: linuxAccounts, files: managed.files };
   return {
     ...linuxSystemPorts(),
-    ...places,
+    ...partialHost,
     dependents,
-    installedEtcd: installedEtcd(places),
+    installedEtcd: installedVersionReader(partialHost),
     clock: systemClock,
     store,
     heal: new HealStore(linuxFiles, paths),
@@ -104,7 +104,7 @@ function guardSymlinks(config: AgentConfig): void {
   const { etcdUser, stateDir, runDir } = config;
   if (process.platform !== 'linux' || process.getuid?.() !== 0 || etcdUser === '') return;
   setSymlinkGuard({
-    trustedDirectories: [stateDir, runDir, pathsOf(config).timelineDir],
+    trustedDirectories: [stateDir, runDir, agentPaths(config).timelineDir],
     async etcdUid() {
       const account = await linuxAccounts.lookupAccount(etcdUser);
       return account.kind === 'missing' ? undefined : account.uid;
@@ -121,7 +121,7 @@ export function linuxSystemPorts(): Pick<
   | 'database'
   | 'connectEtcd'
   | 'connectMaintenance'
-  | 'readVitals'
+  | 'readLatencyMetrics'
   | 'largestPrefixes'
   | 'cancelDowngrade'
 > {
@@ -133,18 +133,18 @@ export function linuxSystemPorts(): Pick<
     database: linuxDatabaseFile,
     connectEtcd: (connection) => connectEtcd(connection, openReconnectingGrpc),
     connectMaintenance: connectEtcd,
-    readVitals: (connection) => metrics.readVitals(connection),
+    readLatencyMetrics: (connection) => metrics.readLatencyMetrics(connection),
     largestPrefixes: scanLargestPrefixes,
-    cancelDowngrade: (connection) => cancelDowngrade(connection, openGrpc),
+    cancelDowngrade: (connection) => cancelDowngrade(connection, openGrpcClient),
   };
 }
 
-const linuxMachine: Machine = {
+const linuxMachine: SystemInfo = {
   bootId: currentBootId,
   addresses: () => localAddresses().map(({ address }) => address),
   resolve: resolveName,
   fileSystemOf,
-  pressure,
+  pressure: readResourcePressure,
   cpuWaitMs,
   ownCpuWaitMs,
   processActivity,
@@ -157,11 +157,11 @@ async function openServices(
   files: Files,
   log: Logger,
 ): Promise<ServiceManager> {
-  const paths = pathsOf(config);
+  const paths = agentPaths(config);
   const markers = { diskVerifiedFile: paths.diskVerified, firstStartPermitFile: paths.firstStartPermit };
   return withPlannedStops(
     kind === 'systemd'
-      ? withLabels(systemdServices({ files, markers }), { files, paths, log })
+      ? withSelinuxLabels(systemdServices({ files, markers }), { files, paths, log })
       : await openProcessServices({
           stateFile: paths.processState,
           logger: log.child({ part: 'supervisor' }),

@@ -1,5 +1,5 @@
 /** Entry point of `etcd-agent`. Runs the CLI defined in program.ts and prints all errors. */
-import { ConfigError, problemText } from './host/config.js';
+import { ConfigError, formatConfigProblem } from './host/config.js';
 import { workerArguments } from './host/worker-process.js';
 import { program } from './program.js';
 
@@ -18,7 +18,7 @@ void main().then((code) => {
 async function main(): Promise<number> {
   try {
     if (process.argv[2] === workerArguments.upload)
-      await (await import('./backup/uploads/worker.js')).runWorker();
+      await (await import('./backup/uploads/worker.js')).runUploadWorker();
     else if (process.argv[2] === workerArguments.webhook)
       await (await import('./report/webhook/worker.js')).runWebhookWorker();
     else if (process.argv[2] === workerArguments.load)
@@ -40,7 +40,7 @@ function show(error: unknown): number {
   if (code?.startsWith('commander.')) return exitCode === 0 ? exit.ok : exit.usage;
   if (error instanceof ConfigError) {
     process.stderr.write('etcd-agent: invalid configuration:\n');
-    for (const problem of error.problems) process.stderr.write(`  ${problemText(problem)}\n`);
+    for (const problem of error.problems) process.stderr.write(`  ${formatConfigProblem(problem)}\n`);
     return exit.usage;
   }
   process.stderr.write(`etcd-agent: ${message}\n`);

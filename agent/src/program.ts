@@ -50,7 +50,7 @@ program
   .description('show the health of this member and its cluster, even if the agent is stopped')
   .option('-o, --output <format>', 'table or json', 'table')
   .action(async (options: { output: string }) =>
-    (await import('./commands/status/status.js')).status(sources(), options.output),
+    (await import('./commands/status/status.js')).runStatus(sources(), options.output),
   );
 
 function sources() {

@@ -4,23 +4,23 @@
  */
 
 /** Lazily loads the commands that need only the state directory. */
-export const offlineCommands = async () => ({
+export const loadOfflineCommands = async () => ({
   ...(await import('./cli/commands/setup/env.js')),
   ...(await import('./cli/commands/setup/init.js')),
   ...(await import('./cli/commands/setup/token.js')),
 });
 
 /** Lazily loads the commands that the simulator runs. */
-export const coordinatorCore = () => import('./cli/core.js');
+export const loadCoordinatorCore = () => import('./cli/core.js');
 
 /** Lazily loads the code that decides what an archive can restore. Used by the simulation of the log archive. */
-export const recoveryWindows = async () => ({
+export const loadRecoveryWindows = async () => ({
   ...(await import('./operations/backup/history/bucket-log.js')),
   ...(await import('./operations/backup/history/plan/windows.js')),
 });
 
 /** Lazily loads the code that evaluates backups and certificates, for the simulated decade. */
-export const backupStatus = async () => ({
+export const loadBackupStatus = async () => ({
   ...(await import('./cluster/status/backups/gather-uploads.js')),
   ...(await import('./cluster/status/backups/scheduled-snapshots.js')),
   ...(await import('./cluster/status/backups/uploaded-snapshots.js')),
@@ -30,19 +30,19 @@ export const backupStatus = async () => ({
 });
 
 /** Lazily loads the server of `coordinator ui`, for tests of the page without a cluster. */
-export const uiServer = async () => ({
+export const loadUiServer = async () => ({
   ...(await import('./cli/ui/server.js')),
   ...(await import('./cli/ui/assets.js')),
 });
 
 /** Lazily loads sample documents, for tests of the page without a cluster. */
-export const liveSamples = async () => (await import('./testing/live-samples.js')).liveSamples;
+export const loadLiveSamples = async () => (await import('./testing/live-samples.js')).liveSamples;
 
 /** Lazily loads the generator of the Prometheus files, so that their rules can be tested without a cluster. */
-export const monitoringFiles = () => import('./operations/upkeep/monitoring/generated-files.js');
+export const loadMonitoringFiles = () => import('./operations/upkeep/monitoring/generated-files.js');
 
 /** Lazily loads the code that prints and plans the undo of a delete, for its property test. */
-export const deleteUndo = async () => ({
+export const loadDeleteUndo = async () => ({
   ...(await import('./cli/commands/upkeep/data-log.js')),
   ...(await import('./operations/upkeep/history/plan/undo.js')),
   ...(await import('./operations/upkeep/keys/key-difference.js')),

@@ -1,7 +1,7 @@
 /** Entry point for `coordinator`. Runs one of the commands registered in cli/ and exits. */
 import { config } from 'zod';
 import { failureStepLine } from './base/advice/next-step.js';
-import { runAgain } from './base/advice/retry.js';
+import { rerunAdvice } from './base/advice/retry.js';
 import { exitCodes } from './base/failure.js';
 import { exitCodeOf, program } from './cli/program/program.js';
 
@@ -17,7 +17,7 @@ process.stderr.on('error', () => {});
 // `beforeExit` fires only if the event loop drains before the command finishes. Report a failure, so that scripts do
 // not mistake this for success.
 process.once('beforeExit', () => {
-  process.stderr.write(`error: the command exited before completing\n${failureStepLine(runAgain)}\n`);
+  process.stderr.write(`error: the command exited before completing\n${failureStepLine(rerunAdvice)}\n`);
   process.exitCode = exitCodes.failed;
 });
 // Do not use top-level await here. After bundling, the module would deadlock waiting for itself to load.

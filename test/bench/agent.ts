@@ -11,11 +11,11 @@ import { Agent, get } from 'node:https';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TestCluster } from '../support/test-cluster.js';
-import { Writer } from '../worlds/loopback/writer.js';
-import { checkoutOf, workingTree } from './support/checkouts.js';
+import { BackgroundWriter } from '../worlds/loopback/writer.js';
+import { buildCheckout, workingTree } from './support/checkouts.js';
 import { readOptions } from './support/options.js';
-import { type Installed, withPackagedClusters } from './support/packaged-cluster.js';
-import { cpuMs, memory } from './support/process-usage.js';
+import { type InstalledProgram, withPackagedClusters } from './support/packaged-cluster.js';
+import { cpuMs, processMemory } from './support/process-usage.js';
 import { mean } from './support/statistics.js';
 
 const scrapeMs = 15_000;
@@ -31,7 +31,7 @@ const options = readOptions(
 `,
   ['against'],
 );
-const earlier = options.against === undefined ? undefined : checkoutOf(options.against);
+const earlier = options.against === undefined ? undefined : buildCheckout(options.against);
 const results = await withPackagedClusters(
   earlier === undefined ? [{}] : [{}, { checkout: earlier }],
   measure,
@@ -39,7 +39,7 @@ const results = await withPackagedClusters(
 if (options.asJson) process.stdout.write(`${JSON.stringify({ ...results, targets }, null, 2)}\n`);
 else report(results);
 
-async function measure(clusters: readonly TestCluster[], { node }: Installed) {
+async function measure(clusters: readonly TestCluster[], { node }: InstalledProgram) {
   // A leader's agent does more work, so the same node leads in every cluster.
   for (const cluster of clusters) await cluster.must(['member', 'move-leader', cluster.nodes[0]!.name]);
   const scrapers = await Promise.all(
@@ -59,14 +59,14 @@ async function measure(clusters: readonly TestCluster[], { node }: Installed) {
     await scrapeFor(seconds);
     return { floor: floorUsage(), builds: usages.map((usage) => usage()) };
   };
-  const writers: Writer[] = [];
+  const writers: BackgroundWriter[] = [];
   try {
     process.stderr.write(
       `waiting ${options.settle} s, then measuring for ${options.seconds + options.writing} s\n`,
     );
     await scrapeFor(options.settle);
     const quiet = await usageOver(options.seconds);
-    for (const cluster of clusters) writers.push(await Writer.start(cluster, '/bench/'));
+    for (const cluster of clusters) writers.push(await BackgroundWriter.start(cluster, '/bench/'));
     const writing = await usageOver(options.writing);
     const [ours, theirs] = quiet.builds.map((build, at) => ({ ...build, writing: writing.builds[at]! }));
     return { floor: quiet.floor, ...ours!, against: theirs && { name: earlier!.name, ...theirs } };
@@ -76,15 +76,15 @@ async function measure(clusters: readonly TestCluster[], { node }: Installed) {
   }
 }
 
-type Usage = ReturnType<typeof memory> & { readonly cpuPercent: number };
+type Usage = ReturnType<typeof processMemory> & { readonly cpuPercent: number };
 
 /** Returns a function that reports the CPU usage since this call, and the current memory. */
 function meter(pid: number): () => Usage {
   const beforeMs = cpuMs(pid);
-  const beganMs = performance.now();
+  const startedMs = performance.now();
   return () => ({
-    cpuPercent: ((cpuMs(pid) - beforeMs) / (performance.now() - beganMs)) * 100,
-    ...memory(pid),
+    cpuPercent: ((cpuMs(pid) - beforeMs) / (performance.now() - startedMs)) * 100,
+    ...processMemory(pid),
   });
 }
 

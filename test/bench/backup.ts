@@ -6,8 +6,8 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { connectKeys } from '@etcd-agent/etcd';
-import { Bucket, type Destination, generateIdentity, listSnapshots } from '@etcd-agent/offsite';
+import { connectKeyClient } from '@etcd-agent/etcd';
+import { Bucket, generateAgeIdentity, listSnapshots, type S3Destination } from '@etcd-agent/offsite';
 import { type MemoryPeaks, peakMemoryDuring } from '../support/agent-memory.js';
 import { describeOutcome, runProgram } from '../support/programs.js';
 import * as server from '../support/s3-server.js';
@@ -25,7 +25,7 @@ const usage = `npm run bench -- backup [options]
 `;
 
 const options = readOptions();
-if (server.s3Missing) {
+if (server.s3ToolsMissing) {
   process.stderr.write('This benchmark needs micromamba to install SeaweedFS, age and rclone.\n');
   process.exit(1);
 }
@@ -33,7 +33,7 @@ process.once('SIGINT', () => process.exit(130));
 const [s3, cluster, { recipient }] = await Promise.all([
   server.startS3Server(),
   testCluster({ nodes: 1 }),
-  generateIdentity(),
+  generateAgeIdentity(),
 ]);
 try {
   const destination = await s3.createBucket();
@@ -49,7 +49,7 @@ try {
   await Promise.all([cluster.close(), s3.stop()]);
 }
 
-async function start(destination: Destination): Promise<void> {
+async function start(destination: S3Destination): Promise<void> {
   const credentialsFile = join(cluster.dir, 'credentials');
   writeFileSync(credentialsFile, server.credentialsText(s3.credentials.full), { mode: 0o600 });
   const settings = { ...destination, credentialsFile, recipients: [recipient], keep: 1 };
@@ -69,10 +69,10 @@ async function start(destination: Destination): Promise<void> {
 async function fill(): Promise<void> {
   const variables = await cluster.etcdctlVariables();
   const pem = (name: string) => readFileSync(variables[`ETCDCTL_${name}`]!, 'utf8');
-  const client = await connectKeys({
+  const client = await connectKeyClient({
     endpoint: cluster.nodes[0]!.clientURL,
     ...{ ca: pem('CACERT'), cert: pem('CERT'), key: pem('KEY') },
-    ...{ deadlineMs: 120_000, answerBytesMax: 64e6 },
+    ...{ deadlineMs: 120_000, responseBytesMax: 64e6 },
   });
   try {
     for (let megabyte = 0; megabyte < options.megabytes; megabyte += 1)
@@ -88,7 +88,7 @@ async function fill(): Promise<void> {
   }
 }
 
-async function runFloor({ bucket }: Destination) {
+async function runFloor({ bucket }: S3Destination) {
   const env = { ...(await cluster.etcdctlVariables()), ...server.rcloneEnvironment(s3) };
   const timed = async (program: string, ...args: string[]) => {
     const outcome = await runProgram(program, args, { env, timeoutMs });
@@ -98,9 +98,9 @@ async function runFloor({ bucket }: Destination) {
   const plain = join(cluster.dir, 'floor.db');
   const encrypted = join(cluster.dir, 'floor.db.age');
   const saveMs = await timed(cluster.binaries.etcdctl, 'snapshot', 'save', plain);
-  const encryptMs = await timed(server.ageProgram(), '--recipient', recipient, '--output', encrypted, plain);
+  const encryptMs = await timed(server.ageBinary(), '--recipient', recipient, '--output', encrypted, plain);
   const uploadMs = await timed(
-    server.rcloneProgram(),
+    server.rcloneBinary(),
     'copyto',
     '--no-check-dest',
     encrypted,

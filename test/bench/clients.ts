@@ -3,12 +3,12 @@
  * a lease is lost or the watch misses an event.
  */
 import { parseArgs } from 'node:util';
-import { operations } from './support/client-operations.js';
-import { type ClientImpact, LoadedCluster, leases, ttlSeconds } from './support/loaded-cluster.js';
+import { benchmarkOperations } from './support/client-operations.js';
+import { type ClientImpact, LoadedCluster, leaseCount, ttlSeconds } from './support/loaded-cluster.js';
 
 const usage = `npm run bench -- clients [options]
   --keys N          number of 1 KB keys (600000)
-  --only A,B        operations to run (all): ${Object.keys(operations).join(', ')}
+  --only A,B        operations to run (all): ${Object.keys(benchmarkOperations).join(', ')}
   -o table|json     output format (table)
 `;
 
@@ -21,10 +21,10 @@ try {
   process.stderr.write(`writing ${options.keys} keys\n`);
   await loaded.start();
   print(
-    `etcd ${etcd}, three members, ${options.keys} keys of 1 KB, ${leases} leases requested for ${ttlSeconds} s`,
+    `etcd ${etcd}, three members, ${options.keys} keys of 1 KB, ${leaseCount} leases requested for ${ttlSeconds} s`,
   );
   print(row('OPERATION', 'TOOK', 'LEASES LOST', 'EVENTS MISSED', 'WRITE PAUSE', 'RENEWAL GAP'));
-  for (const [name, { prepare, run }] of Object.entries(operations)) {
+  for (const [name, { prepare, run }] of Object.entries(benchmarkOperations)) {
     if (!options.names.includes(name)) continue;
     await prepare?.(loaded);
     const noticed = await loaded.observe(() => run(loaded));
@@ -57,7 +57,7 @@ function readOptions(): { readonly keys: number; readonly names: string[]; reado
     const { values } = parseArgs({
       options: {
         keys: { type: 'string', default: '600000' },
-        only: { type: 'string', default: Object.keys(operations).join() },
+        only: { type: 'string', default: Object.keys(benchmarkOperations).join() },
         output: { type: 'string', short: 'o', default: 'table' },
       },
     });
@@ -66,7 +66,7 @@ function readOptions(): { readonly keys: number; readonly names: string[]; reado
     if (
       Number.isInteger(keys) &&
       keys > 0 &&
-      names.every((name) => Object.hasOwn(operations, name)) &&
+      names.every((name) => Object.hasOwn(benchmarkOperations, name)) &&
       ['table', 'json'].includes(values.output)
     )
       return { keys, names, asJson: values.output === 'json' };

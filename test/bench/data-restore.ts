@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { connectKeys, type KeyClient, keyAfter, prefixRange } from '@etcd-agent/etcd';
+import { connectKeyClient, type KeyClient, keyAfter, prefixRange } from '@etcd-agent/etcd';
 import { describeOutcome } from '../support/programs.js';
 import { type TestCluster, testCluster } from '../support/test-cluster.js';
 
@@ -41,9 +41,9 @@ async function measure(cluster: TestCluster): Promise<Record<string, Run[]>> {
     const runs: Record<string, Run[]> = { '--from': [], '--revision': [] };
     const timed = async (restore: () => Promise<number>) => {
       await client.deleteRange(range);
-      const began = performance.now();
+      const startedAt = performance.now();
       const peakMB = await restore();
-      const ms = performance.now() - began;
+      const ms = performance.now() - startedAt;
       const { count } = await client.count(range, '0');
       if (count !== options.keys) throw new Error(`${count} of ${options.keys} keys were restored`);
       return { ms, peakMB };
@@ -68,11 +68,11 @@ async function start(cluster: TestCluster): Promise<KeyClient> {
   const variables = await cluster.etcdctlVariables();
   const pem = (name: string) => readFileSync(variables[`ETCDCTL_${name}`]!, 'utf8');
   const credentials = { ca: pem('CACERT'), cert: pem('CERT'), key: pem('KEY') };
-  return connectKeys({
+  return connectKeyClient({
     endpoint: cluster.nodes[0]!.clientURL,
     ...credentials,
     deadlineMs: 120_000,
-    answerBytesMax: 64e6,
+    responseBytesMax: 64e6,
   });
 }
 

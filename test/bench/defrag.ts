@@ -5,7 +5,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { connectKeys, connectReader } from '@etcd-agent/etcd';
+import { connectKeyClient, connectMemberClient } from '@etcd-agent/etcd';
 import { openReconnectingGrpc } from '@etcd-agent/platform';
 import { isRunning, kill, killAndWait } from '../support/process-table.js';
 import { testCluster } from '../support/test-cluster.js';
@@ -48,7 +48,12 @@ type Credentials = Readonly<Record<'ca' | 'cert' | 'key', string>>;
 
 async function fill(credentials: Credentials): Promise<void> {
   const endpoint = cluster.nodes[0]!.clientURL;
-  const client = await connectKeys({ endpoint, ...credentials, deadlineMs: 120_000, answerBytesMax: 64e6 });
+  const client = await connectKeyClient({
+    endpoint,
+    ...credentials,
+    deadlineMs: 120_000,
+    responseBytesMax: 64e6,
+  });
   const value = Buffer.alloc(1_000, 'v');
   try {
     for (let first = 0; first < keys; first += keysPerTransaction)
@@ -65,9 +70,9 @@ async function fill(credentials: Credentials): Promise<void> {
 }
 
 async function runCoordinator(): Promise<number> {
-  const began = performance.now();
+  const startedAt = performance.now();
   const { stdout } = await cluster.must(['-o', 'json', 'defrag'], { timeoutMs: waitMs });
-  const ms = Math.round(performance.now() - began);
+  const ms = Math.round(performance.now() - startedAt);
   if (stdout.includes('"online"')) throw new Error(`a member was defragmented online: ${stdout}`);
   return ms;
 }
@@ -76,14 +81,14 @@ async function runFloor(credentials: Credentials): Promise<number> {
   const members = await Promise.all(
     cluster.nodes.map(async (node) => {
       const connection = { endpoint: node.clientURL, ...credentials, deadlineMs: 2_000 };
-      const reader = connectReader(connection, openReconnectingGrpc);
+      const reader = connectMemberClient(connection, openReconnectingGrpc);
       const { leader, memberId } = await reader.status().finally(() => reader.close());
       const pid = node.etcdPid()!;
       await node.terminateAgent('SIGTERM');
       return { node, connection, pid, env: environmentOf(pid), leads: leader === memberId };
     }),
   );
-  const began = performance.now();
+  const startedAt = performance.now();
   for (const { node, connection, pid, env } of members.sort((a, b) => Number(a.leads) - Number(b.leads))) {
     kill(pid, 'SIGTERM');
     const deadline = setTimeout(() => kill(pid, 'SIGKILL'), stopMsMax);
@@ -93,7 +98,7 @@ async function runFloor(credentials: Credentials): Promise<number> {
       env: { ETCDCTL_API: '3' },
     });
     spawn(etcd, [], { env, stdio: 'ignore' }).unref();
-    const reader = connectReader(connection, openReconnectingGrpc);
+    const reader = connectMemberClient(connection, openReconnectingGrpc);
     const serves = () =>
       reader.linearizableRead().then(
         () => true,
@@ -102,7 +107,7 @@ async function runFloor(credentials: Credentials): Promise<number> {
     await waitFor(`${node.name} to serve`, serves, waitMs, 50);
     reader.close();
   }
-  const ms = Math.round(performance.now() - began);
+  const ms = Math.round(performance.now() - startedAt);
   for (const node of cluster.nodes) await returnToAgent(node);
   await waitFor(
     'a healthy cluster',

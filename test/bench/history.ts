@@ -4,9 +4,13 @@
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { openGrpc } from '@etcd-agent/platform';
+import { openGrpcClient } from '@etcd-agent/platform';
 import { describeOutcome, sleep, testCluster } from '../support/index.js';
-import { bootstrapArchived, windowsOf, workerPid } from '../worlds/history/archived-cluster.js';
+import {
+  bootstrapWithArchiving,
+  listRecoveryWindows,
+  workerPid,
+} from '../worlds/history/archived-cluster.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { readOptions } from './support/options.js';
 import { cpuMs } from './support/process-usage.js';
@@ -24,7 +28,7 @@ process.once('SIGINT', () => process.exit(130));
 const cluster = await testCluster({ nodes: 1 });
 const node = cluster.nodes[0]!;
 try {
-  await bootstrapArchived(cluster);
+  await bootstrapWithArchiving(cluster);
   const written = await measure(write);
   const replayed = await replay();
   const idle = await measure(() => sleep(idleMs));
@@ -61,8 +65,8 @@ async function measure(
 }
 
 async function write(): Promise<number> {
-  const client = openGrpc({ endpoint: node.clientURL, ...(await etcdCredentials(cluster)) });
-  const beganMs = performance.now();
+  const client = openGrpcClient({ endpoint: node.clientURL, ...(await etcdCredentials(cluster)) });
+  const startedMs = performance.now();
   let count = 0;
   const writer = async (): Promise<void> => {
     for (let number = ++count; number <= revisions; number = ++count) {
@@ -81,16 +85,16 @@ async function write(): Promise<number> {
     }
   };
   await Promise.all(Array.from({ length: writers }, writer)).finally(() => client.close());
-  const ms = performance.now() - beganMs;
-  await windowsOf(cluster);
+  const ms = performance.now() - startedMs;
+  await listRecoveryWindows(cluster);
   return ms;
 }
 
 /** Times the whole command, including the download of the result and its comparison with the cluster. */
 async function replay(): Promise<{ ms: number; peakMB: Record<string, number> }> {
-  const [window, gap] = await windowsOf(cluster);
+  const [window, gap] = await listRecoveryWindows(cluster);
   if (gap !== undefined) throw new Error('the archive has a gap');
-  const beganMs = performance.now();
+  const startedMs = performance.now();
   const running = cluster.startCoordinator(
     ['data', 'restore', '/bench/', '--from', window!.snapshot, '--until', 'end', '--dry-run', '-o', 'json'],
     { timeoutMs: 3_600_000 },
@@ -114,7 +118,7 @@ async function replay(): Promise<{ ms: number; peakMB: Record<string, number> }>
   if (outcome.code !== 0 || JSON.parse(outcome.stdout).counts.identical !== Math.min(keys, revisions))
     throw new Error(`data restore ${describeOutcome(outcome)}`);
   process.stderr.write(`${outcome.stderr.match(/.*: done .*/g)?.join('\n')}\n`);
-  return { ms: performance.now() - beganMs, peakMB };
+  return { ms: performance.now() - startedMs, peakMB };
 }
 
 function megabytes(pid: number | undefined, field: 'Rss' | 'Pss'): number {

@@ -3,11 +3,11 @@
  * takes over from a killed host. The floor is a plain PUT of one segment.
  */
 import { randomBytes } from 'node:crypto';
-import { unbrokenAfter } from '@etcd-agent/etcd';
+import { contiguousSegmentsAfter } from '@etcd-agent/etcd';
 import { sleep } from '../support/wait.js';
-import { waitForWindows } from '../worlds/history/archived-cluster.js';
+import { waitForRecoveryWindows } from '../worlds/history/archived-cluster.js';
 import { bucketWorld } from '../worlds/history/bucket-world.js';
-import { base64, Gateway } from '../worlds/history/gateway.js';
+import { base64, EtcdGatewayClient } from '../worlds/history/gateway.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { median } from './support/statistics.js';
 
@@ -24,8 +24,8 @@ await measure().finally(world.close);
 async function measure(): Promise<void> {
   const { cluster } = world;
   await world.bootstrap({ continuous: true });
-  await waitForWindows(cluster);
-  const gateway = new Gateway(cluster.node('etcd2').clientURL, await etcdCredentials(cluster));
+  await waitForRecoveryWindows(cluster);
+  const gateway = new EtcdGatewayClient(cluster.node('etcd2').clientURL, await etcdCredentials(cluster));
   const stop = new AbortController();
   const writer = write(gateway, stop.signal);
   try {
@@ -42,7 +42,7 @@ async function measure(): Promise<void> {
   }
 }
 
-async function write(gateway: Gateway, signal: AbortSignal): Promise<void> {
+async function write(gateway: EtcdGatewayClient, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     const put = {
       key: base64(`/bench/${acknowledged.length}`),
@@ -56,23 +56,23 @@ async function write(gateway: Gateway, signal: AbortSignal): Promise<void> {
 }
 
 async function observe(phase: string, targetSeconds: number): Promise<void> {
-  const beganMs = performance.now();
+  const startedMs = performance.now();
   const uploads = world.uploadCount();
   const writes = acknowledged.length;
   const uploadedRevision = async () => {
     const segments = await world.segments();
-    return unbrokenAfter(segments, segments[0]?.after ?? 0).at(-1)?.revision ?? 0;
+    return contiguousSegmentsAfter(segments, segments[0]?.after ?? 0).at(-1)?.revision ?? 0;
   };
   let ageMsMax = 0;
-  let reached = await uploadedRevision();
-  while (performance.now() - beganMs < phaseMs) {
+  let lastUploadedRevision = await uploadedRevision();
+  while (performance.now() - startedMs < phaseMs) {
     await sleep(pollMs);
-    const oldest = acknowledged.find(({ revision }) => revision > reached);
-    reached = await uploadedRevision();
+    const oldest = acknowledged.find(({ revision }) => revision > lastUploadedRevision);
+    lastUploadedRevision = await uploadedRevision();
     if (oldest) ageMsMax = Math.max(ageMsMax, performance.now() - oldest.atMs);
   }
   if (acknowledged.length === writes) throw new Error(`${phase}: no write was acknowledged`);
-  const perMinute = ((world.uploadCount() - uploads) * 60_000) / (performance.now() - beganMs);
+  const perMinute = ((world.uploadCount() - uploads) * 60_000) / (performance.now() - startedMs);
   process.stdout.write(
     `${phase}: oldest write not in the bucket ${(ageMsMax / 1_000).toFixed(1)} s (target ${targetSeconds} s), ` +
       `${perMinute.toFixed(1)} uploads per minute (one agent: about 10), ${acknowledged.length - writes} writes\n`,
@@ -83,9 +83,9 @@ async function measureFloor(): Promise<void> {
   const bytes = await world.bucket.get((await world.segments()).at(-1)!.key, 2 ** 24);
   const times: number[] = [];
   while (times.length < 9) {
-    const beganMs = performance.now();
+    const startedMs = performance.now();
     await world.bucket.put(`floor/${times.length}`, bytes);
-    times.push(performance.now() - beganMs);
+    times.push(performance.now() - startedMs);
   }
   process.stdout.write(`floor: a plain PUT of ${bytes.length} bytes takes ${median(times).toFixed(0)} ms\n`);
 }

@@ -1,7 +1,7 @@
 /** Measures `data restore --namespace`, including its search. The floor restores the same keys from a known revision. */
 import { testCluster } from '../support/index.js';
 import { StoredNamespace } from '../worlds/kubernetes/stored-namespace.js';
-import { secondsOf } from './support/manual-restore.js';
+import { measureSeconds } from './support/manual-restore.js';
 import { readOptions } from './support/options.js';
 import { PeakMemory } from './support/peak-memory.js';
 
@@ -46,7 +46,7 @@ async function measure(shop: StoredNamespace, argsFor: (revision: string) => str
   const { revision } = await shop.count();
   await cluster.etcdctl(['compact', '--physical', revision]);
   await shop.delete();
-  const seconds = await secondsOf(async () => {
+  const seconds = await measureSeconds(async () => {
     const { stderr } = await cluster.must(['data', 'restore', ...argsFor(revision), '--yes']);
     process.stderr.write(`${stderr.match(/.*: done .*/g)?.join('; ')}\n`);
   });

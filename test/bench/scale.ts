@@ -5,7 +5,7 @@ import { runProgram, sleep, type TestNode, waitFor } from '../support/index.js';
 import { etcdctl } from '../worlds/history/archived-cluster.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { keyPrefix, LoadedCluster, operationMsMax } from './support/loaded-cluster.js';
-import { restoreByScript, restoreWithTool, secondsOf } from './support/manual-restore.js';
+import { measureSeconds, restoreByScript, restoreWithTool } from './support/manual-restore.js';
 import { readOptions } from './support/options.js';
 import { PeakMemory } from './support/peak-memory.js';
 
@@ -62,11 +62,11 @@ async function measure(loaded: LoadedCluster): Promise<Omit<Result, 'peakMB'>> {
   await loaded.start({ quotaBackendBytes: '10GiB', snapshotCount: 1_000 });
   const file = join(cluster.dir, 'floor.db');
   const env = { ...(await cluster.etcdctlVariables()), ETCDCTL_ENDPOINTS: cluster.nodes[0]!.clientURL };
-  const save = await secondsOf(() =>
+  const save = await measureSeconds(() =>
     runProgram(cluster.binaries.etcdctl, ['snapshot', 'save', file], { env, timeoutMs: operationMsMax }),
   );
   const { size: bytes } = await stat(file);
-  const tool = await secondsOf(() => restoreWithTool(cluster, file, `--data-dir=${file}.etcd`));
+  const tool = await measureSeconds(() => restoreWithTool(cluster, file, `--data-dir=${file}.etcd`));
   await rm(`${file}.etcd`, { recursive: true });
   const script = await restoreByScript(cluster, file);
   const upload = (await run(loaded, 'snapshot', 'verify', file)).phase('Send');
@@ -76,7 +76,7 @@ async function measure(loaded: LoadedCluster): Promise<Omit<Result, 'peakMB'>> {
   await loaded.apply({ snapshots: { every: '24h', keep: 1, continuous: true } });
   await waitForEvent('take a snapshot', 'some');
   const [scheduled, busyLog] = await Promise.all([
-    secondsOf(() => waitForEvent('a test restore took', 'some')),
+    measureSeconds(() => waitForEvent('a test restore took', 'some')),
     showDelete(loaded),
   ]);
   await waitForEvent('a test replay of', 'every');
@@ -97,7 +97,7 @@ async function measure(loaded: LoadedCluster): Promise<Omit<Result, 'peakMB'>> {
     .find((line) => line.startsWith('decided unhang'));
   if (killed !== undefined) throw new Error(`an agent restarted a working etcd: ${killed}`);
 
-  const besideSmaller = (what: string, seconds: number): Row => ({
+  const comparedWithSmaller = (what: string, seconds: number): Row => ({
     what,
     seconds,
     floorSeconds: results[0]?.rows.find((row) => row.what === what)?.seconds,
@@ -106,8 +106,8 @@ async function measure(loaded: LoadedCluster): Promise<Omit<Result, 'peakMB'>> {
   const rows: Row[] = [
     { what: 'snapshot to an agent', seconds: upload, floorSeconds: save, ratioMax: 1.3 },
     { what: 'snapshot from an agent', seconds: download, floorSeconds: save, ratioMax: 1.3 },
-    besideSmaller('data log', log),
-    besideSmaller('data log in a snapshot', busyLog),
+    comparedWithSmaller('data log', log),
+    comparedWithSmaller('data log in a snapshot', busyLog),
     { what: 'data restore --until', seconds: undelete.seconds, floorSeconds: tool, ratioMax: 2 },
     { what: 'restore --until', seconds: restore.seconds, floorSeconds: script, ratioMax: 3 },
     { what: 'scheduled snapshot', seconds: scheduled, floorSeconds: save + tool },
@@ -137,9 +137,9 @@ async function run(
   ...args: string[]
 ): Promise<{ seconds: number; stdout: string; phase(title: string): number }> {
   process.stderr.write(`${args.slice(0, 2).join(' ')}\n`);
-  const beganMs = performance.now();
+  const startedMs = performance.now();
   const { stdout, stderr } = await loaded.run(...args);
-  const seconds = (performance.now() - beganMs) / 1_000;
+  const seconds = (performance.now() - startedMs) / 1_000;
   const phases = stderr.match(/.*: done .*/g) ?? [];
   for (const line of phases) process.stderr.write(`  ${line}\n`);
   const phase = (title: string) =>

@@ -56,11 +56,11 @@ async function measure(cluster: TestCluster) {
     const durationsMs: number[] = [];
     do {
       const client = others[durationsMs.length % others.length]!;
-      const beganMs = performance.now();
+      const startedMs = performance.now();
       await client.put('/bench/slow', 'v').catch(() => {
         failedWrites += 1;
       });
-      durationsMs.push(performance.now() - beganMs);
+      durationsMs.push(performance.now() - startedMs);
       const { leader } = await client.status();
       if (leader !== statuses[leaderAt]!.memberId) movedAtMs ??= performance.now();
       await sleep(pauseMs);

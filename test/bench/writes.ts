@@ -36,10 +36,10 @@ async function measure(cluster: TestCluster) {
     await sleep(settleMs);
     const cpuBefore = agentsCpuMs();
     const before = load.count();
-    const began = performance.now();
+    const startedAt = performance.now();
     await sleep(windowMs);
     const writes = load.count() - before;
-    const elapsedMs = performance.now() - began;
+    const elapsedMs = performance.now() - startedAt;
     if (writes === 0) throw new Error('etcd confirmed no write for a second; the machine is too busy');
     return { perSecond: (writes / elapsedMs) * 1_000, cpuShare: (agentsCpuMs() - cpuBefore) / elapsedMs };
   };

@@ -1,19 +1,19 @@
 import { expect, test } from 'vitest';
-import { until } from './lab/commands.js';
-import type { Host } from './lab/host.js';
+import { pollUntil } from './lab/commands.js';
+import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { Adoption } from './layouts/adoption.js';
+import { AdoptionFixture } from './layouts/adoption.js';
 import { inspectAndInit, installAgents, withoutAgent } from './layouts/agents.js';
-import { debian } from './layouts/debian.js';
+import { debianLayout } from './layouts/debian.js';
 import { endpointsHealthy, etcdctl, mustEtcdctl } from './layouts/layout.js';
 import * as scenario from './layouts/scenario.js';
 
 await hostSuite(withoutAgent, refuseBadInput);
 
 function refuseBadInput(lab: Lab): void {
-  const [, second, third] = lab.hosts as [Host, Host, Host];
-  const adoption = new Adoption(lab);
+  const [, second, third] = lab.hosts as [LabHost, LabHost, LabHost];
+  const adoption = new AdoptionFixture(lab);
   const isHealthy = () => endpointsHealthy(lab, adoption.cluster.admin);
 
   /** Checks that `inspect` reports the finding, and that `take` refuses even a node that does not have the fault. */
@@ -30,7 +30,7 @@ function refuseBadInput(lab: Lab): void {
   }
 
   /** Starts a new single-member cluster as the unit `other`. */
-  function startOtherCluster(host: Host, clientUrl: string, peerUrl: string): Promise<string> {
+  function startOtherCluster(host: LabHost, clientUrl: string, peerUrl: string): Promise<string> {
     return host.must(
       ...[
         'systemd-run',
@@ -46,7 +46,7 @@ function refuseBadInput(lab: Lab): void {
     );
   }
 
-  scenario.startsCluster(adoption, debian);
+  scenario.startsCluster(adoption, debianLayout);
 
   test('the adopt take command is refused while a host has no agent', async () => {
     await inspectAndInit(lab, adoption.cluster.admin);
@@ -64,7 +64,7 @@ function refuseBadInput(lab: Lab): void {
   test('the adopt take command is refused while the cluster has a learner', async () => {
     const { admin } = adoption.cluster;
     // etcd accepts a new member only after all members have been connected for five seconds.
-    const id = await until('etcd adds the learner', 60_000, async () => {
+    const id = await pollUntil('etcd adds the learner', 60_000, async () => {
       const { stdout, stderr } = await etcdctl(
         admin,
         'member',

@@ -3,32 +3,32 @@
 import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
-import type { Host } from './lab/host.js';
+import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { Adoption } from './layouts/adoption.js';
+import { AdoptionFixture } from './layouts/adoption.js';
 import { topologyFile, withoutAgent } from './layouts/agents.js';
-import { kubeadm, kubeadmPhase } from './layouts/kubeadm.js';
-import { kubespray } from './layouts/kubespray.js';
+import { kubeadmLayout, kubeadmPhase } from './layouts/kubeadm.js';
+import { kubesprayLayout } from './layouts/kubespray.js';
 import { endpointsHealthy, mustEtcdctl } from './layouts/layout.js';
 import { survivesPowerCut } from './layouts/power-cut.js';
 import * as scenario from './layouts/scenario.js';
-import { Writer } from './layouts/writer.js';
+import { WriterProcess } from './layouts/writer.js';
 
 // The Debian release alternates, so each layout runs twice in a row.
-const layout = rotating(['kubespray', 'kubespray', 'kubeadm', 'kubeadm']);
+const layout = rotatingVariant(['kubespray', 'kubespray', 'kubeadm', 'kubeadm']);
 if (layout === 'kubespray') await hostSuite(withoutAgent, adoptKubespray);
 else if (needs('kubeadm', 'etcd 3.6.18')) await hostSuite(withoutAgent, adoptKubeadm);
 
 function adoptKubespray(lab: Lab): void {
-  const [first, second, third] = lab.hosts as [Host, Host, Host];
-  const adoption = new Adoption(lab);
+  const [first, second, third] = lab.hosts as [LabHost, LabHost, LabHost];
+  const adoption = new AdoptionFixture(lab);
 
-  scenario.startsCluster(adoption, kubespray);
+  scenario.startsCluster(adoption, kubesprayLayout);
   scenario.installsAgents(adoption, { caKeyOnHost: 3, runsAsRoot: 3, sharedCa: 3 });
-  scenario.takesAndUndoesOneNode(adoption, first);
+  scenario.adoptsAndRevertsOneNode(adoption, first);
   survivesPowerCut(adoption, second);
 
   test('an adopted node comes back healthy after a reboot while the other nodes are not yet adopted', async () => {
@@ -38,7 +38,7 @@ function adoptKubespray(lab: Lab): void {
     await scenario.expectManaged(second);
   });
 
-  scenario.takesAllAndFinishes(adoption);
+  scenario.adoptsAllAndFinishes(adoption);
   scenario.repairsWipedMember(adoption, third);
 
   test("a setting change and a certificate renewal work with Kubespray's certificate setup", async () => {
@@ -56,7 +56,7 @@ function adoptKubespray(lab: Lab): void {
     const name = /^name: (.*)$/m.exec((await adoption.expect(0, 'topology')).stdout)![1]!;
     await adoption.expect(0, 'restore', 'backup.db', '--yes', '--confirm', name);
     expect(await mustEtcdctl(application, 'get', '--print-value-only', 'restored')).toBe('before\n');
-    adoption.writer = new Writer(application, '/restored/');
+    adoption.writer = new WriterProcess(application, '/restored/');
   });
 
   test("Kubespray's certificates are replaced first, and its CA stops being trusted for peers in a separate step", async () => {
@@ -68,10 +68,10 @@ function adoptKubespray(lab: Lab): void {
 }
 
 function adoptKubeadm(lab: Lab): void {
-  const [first, second, third] = lab.hosts as [Host, Host, Host];
-  const adoption = new Adoption(lab);
+  const [first, second, third] = lab.hosts as [LabHost, LabHost, LabHost];
+  const adoption = new AdoptionFixture(lab);
 
-  scenario.startsCluster(adoption, kubeadm);
+  scenario.startsCluster(adoption, kubeadmLayout);
   scenario.installsAgents(adoption, { caKeyOnHost: 1, sharedCa: 3, stackedControlPlane: 0 });
 
   test('adoption is refused, naming kube-apiserver, if an etcd host also runs the Kubernetes control plane', async () => {
@@ -79,7 +79,7 @@ function adoptKubeadm(lab: Lab): void {
     const { stderr } = await adoption.expect(6, ...adoption.adopt('take', '--yes'));
     expect(stderr).toContain('kube-apiserver');
     await second.must('rm', '/etc/kubernetes/manifests/kube-apiserver.yaml');
-    await scenario.expectUntaken(adoption);
+    await scenario.expectNotTakenOver(adoption);
   });
 
   test('adoption is refused on hosts without an etcd binary, and the error suggests the etcd install command', async () => {
@@ -92,9 +92,9 @@ function adoptKubeadm(lab: Lab): void {
     await adoption.expect(0, 'apply', '-f', topologyFile);
   });
 
-  scenario.takesAndUndoesOneNode(adoption, second);
+  scenario.adoptsAndRevertsOneNode(adoption, second);
   survivesPowerCut(adoption, third);
-  scenario.takesAllAndFinishes(adoption);
+  scenario.adoptsAllAndFinishes(adoption);
   scenario.repairsWipedMember(adoption, second);
 
   test("after adoption, kubeadm's one-year certificates are replaced with newly issued ones, and the metrics port stays open", async () => {

@@ -2,22 +2,22 @@
 import { readFileSync } from 'node:fs';
 import { readCertificate, splitCertificates } from '@etcd-agent/pki';
 import { expect, test } from 'vitest';
-import { until } from './lab/commands.js';
-import type { Host } from './lab/host.js';
+import { pollUntil } from './lab/commands.js';
+import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { Adoption, adoptedFile } from './layouts/adoption.js';
+import { AdoptionFixture, adoptedTopologyFile } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
-import { etcdctl, slowCase } from './layouts/layout.js';
+import { etcdctl, selectedSlowCase } from './layouts/layout.js';
 import { acceptedAsPeer } from './layouts/peer-access.js';
-import { runbook } from './layouts/runbook.js';
+import { runbookLayout } from './layouts/runbook.js';
 import * as scenario from './layouts/scenario.js';
 
 await hostSuite(withoutAgent, adoptWithoutCaKey);
 
 function adoptWithoutCaKey(lab: Lab): void {
-  const [first, second, third] = lab.hosts as [Host, Host, Host];
-  const adoption = new Adoption(lab);
+  const [first, second, third] = lab.hosts as [LabHost, LabHost, LabHost];
+  const adoption = new AdoptionFixture(lab);
   const installed = (name: string) =>
     lab.hosts.map((host) => readFileSync(host.path(`/etc/etcd/${name}`), 'utf8'));
   const shared = () => readFileSync(adoption.cluster.admin.tls!.cert, 'utf8');
@@ -26,23 +26,23 @@ function adoptWithoutCaKey(lab: Lab): void {
   /** Applies an edited topology that must be refused, and restores the file. */
   async function expectRefused(path: readonly (string | number)[], value: unknown): Promise<void> {
     let previous: unknown;
-    adoption.edit(adoptedFile, (topology) => {
+    adoption.edit(adoptedTopologyFile, (topology) => {
       previous = topology.getIn(path, true);
       topology.setIn(path, value);
     });
-    await adoption.expect(6, 'apply', '-f', adoptedFile, '--yes');
-    adoption.edit(adoptedFile, (topology) =>
+    await adoption.expect(6, 'apply', '-f', adoptedTopologyFile, '--yes');
+    adoption.edit(adoptedTopologyFile, (topology) =>
       previous === undefined ? topology.deleteIn(path) : topology.setIn(path, previous),
     );
   }
 
   scenario.startsCluster(adoption, async () => {
-    const cluster = await runbook(lab);
+    const cluster = await runbookLayout(lab);
     await lab.onAll((host) => host.must('rm', '/etc/etcd/etcd-root-ca-key.pem'));
     return cluster;
   });
   scenario.installsAgents(adoption, { caKeyOnHost: 0 });
-  scenario.takesAllAndFinishes(adoption);
+  scenario.adoptsAllAndFinishes(adoption);
 
   test('without the original CA key, the adopted server certificates survive renewal, bootstrap, member replacement and refused changes', async () => {
     expectKept();
@@ -68,8 +68,8 @@ function adoptWithoutCaKey(lab: Lab): void {
     const previous = adoption.cluster.application;
     const tls = await adoption.issue('application');
     adoption.writer.reconfigure({ ...previous, tls });
-    adoption.edit(adoptedFile, (topology) => topology.deleteIn(['pki', 'adopted']));
-    const apply = ['apply', '-f', adoptedFile, '--yes'];
+    adoption.edit(adoptedTopologyFile, (topology) => topology.deleteIn(['pki', 'adopted']));
+    const apply = ['apply', '-f', adoptedTopologyFile, '--yes'];
     await second.must('systemctl', 'stop', 'etcd-agent');
     await adoption.expect(5, ...apply);
     await second.must('systemctl', 'start', 'etcd-agent');
@@ -81,7 +81,7 @@ function adoptWithoutCaKey(lab: Lab): void {
 
     const pids = await scenario.etcdPids(adoption);
     const interrupted = adoption.operator.run(apply);
-    await until('the first node drops the previous CAs', 120_000, async () =>
+    await pollUntil('the first node drops the previous CAs', 120_000, async () =>
       installed('peer-ca.pem').some((pem) => splitCertificates(pem).length === 1)
         ? { value: true }
         : { notYet: 'not yet' },
@@ -90,7 +90,7 @@ function adoptWithoutCaKey(lab: Lab): void {
     expect((await interrupted).code).not.toBe(0);
     await lab.onAll((host) => host.must('systemctl', 'start', 'etcd-agent'));
     await adoption.writer.verify();
-    await until('apply completes', 240_000, async () => {
+    await pollUntil('apply completes', 240_000, async () => {
       const { code, stderr } = await adoption.operator.run(apply);
       return code === 0 ? { value: true } : { notYet: stderr };
     });
@@ -109,7 +109,7 @@ function adoptWithoutCaKey(lab: Lab): void {
     await expectRefused(['pki', 'adopted'], { trustPeerCa: true });
   });
 
-  if (slowCase === 'caRotation')
+  if (selectedSlowCase === 'caRotation')
     test('the CAs that replaced the original ones can be rotated', async () => {
       await adoption.expect(0, 'certs', 'rotate-ca', '--yes');
     });

@@ -2,23 +2,23 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import type { Host } from './lab/host.js';
+import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { runDir } from './lab/paths.js';
 import { adoptOptions, inspectAndInit, installAgents, withoutAgent } from './layouts/agents.js';
-import { footprint } from './layouts/footprint.js';
-import { kubespray } from './layouts/kubespray.js';
-import { endpointsHealthy, type ForeignCluster, slowCase } from './layouts/layout.js';
-import { Writer } from './layouts/writer.js';
+import { hostConfigFootprint } from './layouts/footprint.js';
+import { kubesprayLayout } from './layouts/kubespray.js';
+import { endpointsHealthy, selectedSlowCase, type UnmanagedCluster } from './layouts/layout.js';
+import { WriterProcess } from './layouts/writer.js';
 
 await hostSuite(withoutAgent, adoptOtherUnit);
 
 function adoptOtherUnit(lab: Lab): void {
   // Kubespray numbers its members from 1.
-  const [first, second] = lab.hosts as [Host, Host];
-  let cluster: ForeignCluster;
-  let writer: Writer;
+  const [first, second] = lab.hosts as [LabHost, LabHost];
+  let cluster: UnmanagedCluster;
+  let writer: WriterProcess;
   let original: string[];
   afterAll(() => writer?.close());
 
@@ -30,12 +30,12 @@ function adoptOtherUnit(lab: Lab): void {
   }
   const adopt = (code: number, ...args: string[]) =>
     coordinator(code, 'adopt', ...args, '--yes', ...adoptOptions(cluster.admin));
-  const units = (host: Host, script: string) =>
+  const units = (host: LabHost, script: string) =>
     host.must('sh', '-ec', `cd /etc/systemd/system; ${script}; systemctl daemon-reload`);
-  const files = async () => (await footprint(lab, cluster)).filter((line) => !/ \w+=/.test(line));
+  const files = async () => (await hostConfigFootprint(lab, cluster)).filter((line) => !/ \w+=/.test(line));
 
   test('a cluster to adopt is set up with its members running as etcd3.service and the WAL on a separate mount', async () => {
-    cluster = { ...(await kubespray(lab)), dataDirs: ['/var/lib/etcd', '/mnt/wal'] };
+    cluster = { ...(await kubesprayLayout(lab)), dataDirs: ['/var/lib/etcd', '/mnt/wal'] };
     const convert = `systemctl disable --now etcd; mv etcd.service etcd3.service
       sed -i '/^.Unit.$/a Conflicts=etcd.service' etcd3.service
       mkdir /mnt/wal; mount -t tmpfs wal /mnt/wal; mv /var/lib/etcd-wal /mnt/wal/etcd
@@ -44,7 +44,7 @@ function adoptOtherUnit(lab: Lab): void {
     await endpointsHealthy(lab, cluster.admin);
     await inspectAndInit(lab, cluster.admin);
     await installAgents(lab);
-    writer = new Writer(cluster.application);
+    writer = new WriterProcess(cluster.application);
   });
 
   test('adoption is refused if another running service requires the old etcd unit and would stop with it', async () => {
@@ -92,7 +92,7 @@ function adoptOtherUnit(lab: Lab): void {
     ).toEqual([]);
   });
 
-  if (slowCase === 'undoFromExport')
+  if (selectedSlowCase === 'undoFromExport')
     test('after a rolling restart, the adopt undo command restores the original files of all nodes, even from an outdated state export', async () => {
       const passphrase = ['--passphrase-file', join(runDir, 'passphrase')];
       writeFileSync(passphrase[1]!, 'correct horse battery staple');

@@ -5,30 +5,30 @@
 
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test } from 'vitest';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
-import { fromCheckout, type Host } from './lab/host.js';
+import { agentFromCheckout, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { lockRenewed, patroniFile, sql, startPatroni } from './lab/patroni.js';
-import { Adoption } from './layouts/adoption.js';
+import { patroniFile, runSql, startPatroni, waitForLockRenewal } from './lab/patroni.js';
+import { AdoptionFixture } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
-import { debian } from './layouts/debian.js';
+import { debianLayout } from './layouts/debian.js';
 import { copyToHost, etcdctl, mustEtcdctl } from './layouts/layout.js';
-import { pigsty } from './layouts/pigsty.js';
+import { pigstyLayout } from './layouts/pigsty.js';
 import * as scenario from './layouts/scenario.js';
 
-if (rotating(['debian', 'pigsty']) === 'debian')
+if (rotatingVariant(['debian', 'pigsty']) === 'debian')
   await hostSuite(withoutAgent, adoptDebian, {
     // Debian 13 has etcd 3.5.16, whose peer URLs cannot be switched to https.
     release: 'bookworm',
-    equip: (name) => (name === 'etcd0' ? { ...fromCheckout, layers: ['patroni'] } : fromCheckout),
+    equip: (name) => (name === 'etcd0' ? { ...agentFromCheckout, layers: ['patroni'] } : agentFromCheckout),
   });
 else if (needs('etcd 3.6.18')) await hostSuite(withoutAgent, adoptPigsty);
 
 function adoptDebian(lab: Lab): void {
-  const [database, second, third] = lab.hosts as [Host, Host, Host];
-  const adoption = new Adoption(lab);
+  const [database, second, third] = lab.hosts as [LabHost, LabHost, LabHost];
+  const adoption = new AdoptionFixture(lab);
   const httpSettings = `etcd3: { hosts: '${lab.hosts.map(({ address }) => `${address}:2379`)}' }`;
   let leadership: unknown;
 
@@ -36,7 +36,7 @@ function adoptDebian(lab: Lab): void {
   async function observeLeadership(): Promise<unknown> {
     const key = await mustEtcdctl(adoption.cluster.admin, 'get', '-w', 'json', '/service/db/leader');
     const [{ create_revision, value }] = JSON.parse(key).kvs;
-    const { stdout, stderr } = await sql(
+    const { stdout, stderr } = await runSql(
       database,
       'insert into t default values returning pg_postmaster_start_time()',
     );
@@ -53,21 +53,21 @@ function adoptDebian(lab: Lab): void {
 
   afterEach(async ({ task }) => {
     if (leadership === undefined || task.result?.state !== 'pass') return;
-    await lockRenewed(database);
+    await waitForLockRenewal(database);
     expect(await observeLeadership()).toEqual(leadership);
   });
 
-  scenario.startsCluster(adoption, debian);
+  scenario.startsCluster(adoption, debianLayout);
 
   test('Patroni uses the cluster with its default timeouts', async () => {
     await startPatroni(database, httpSettings, 30);
-    await lockRenewed(database);
+    await waitForLockRenewal(database);
     leadership = await observeLeadership();
   });
 
   scenario.installsAgents(adoption, { plaintextPeer: 3, openAccess: 6 });
-  scenario.takesAndUndoesOneNode(adoption, second);
-  scenario.takesAllAndFinishes(adoption);
+  scenario.adoptsAndRevertsOneNode(adoption, second);
+  scenario.adoptsAllAndFinishes(adoption);
   scenario.repairsWipedMember(adoption, third);
 
   test('peer traffic of the adopted plaintext cluster switches to TLS, and the members keep their identities', async () => {
@@ -107,7 +107,7 @@ function adoptDebian(lab: Lab): void {
     await adoption.harden('etcd.plaintext.advertise');
     // It caches the member list, and keeps the idle http connection over which it fetched the new one.
     await restartPatroni();
-    await lockRenewed(database);
+    await waitForLockRenewal(database);
     const log = await database.must('journalctl', '--unit=db', '--no-pager');
     expect(log.match(/(?<=Selected new etcd server )\w+/g)?.at(-1)).toBe('https');
   });
@@ -127,20 +127,20 @@ function adoptDebian(lab: Lab): void {
 
 function adoptPigsty(lab: Lab): void {
   const third = lab.host('etcd2');
-  const adoption = new Adoption(lab);
+  const adoption = new AdoptionFixture(lab);
 
-  scenario.startsCluster(adoption, pigsty);
+  scenario.startsCluster(adoption, pigstyLayout);
   scenario.installsAgents(adoption, { caKeyOnHost: 0, authenticationDisabled: 0 });
 
   test('undoing the adoption of all nodes restores the hosts and removes the etcd user account created for the agents', async () => {
     await adoption.expect(0, ...adoption.adopt('take', '--yes'));
     await adoption.writer.verify();
     await adoption.expect(0, ...adoption.adopt('undo', '--yes'));
-    await scenario.expectUntaken(adoption);
+    await scenario.expectNotTakenOver(adoption);
     expect(await mustEtcdctl(adoption.cluster.admin, 'user', 'list')).toBe('pg-meta\nroot\n');
   });
 
-  scenario.takesAllAndFinishes(adoption);
+  scenario.adoptsAllAndFinishes(adoption);
   scenario.repairsWipedMember(adoption, third);
 
   test('after the application switches to a new certificate, the original CA is dropped and its client certificates are rejected', async () => {

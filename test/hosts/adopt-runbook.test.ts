@@ -4,43 +4,43 @@ import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
-import { bare, type Host } from './lab/host.js';
+import { distributionOnly, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import { commandMsMax, type Lab } from './lab/lab.js';
-import { checkout } from './lab/paths.js';
-import { equipOperator, replay } from './lab/replay.js';
-import { Adoption } from './layouts/adoption.js';
+import { checkoutDir } from './lab/paths.js';
+import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
+import { AdoptionFixture } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
-import { slowCase } from './layouts/layout.js';
+import { selectedSlowCase } from './layouts/layout.js';
 import { acceptedAsPeer } from './layouts/peer-access.js';
-import { runbook } from './layouts/runbook.js';
+import { runbookLayout } from './layouts/runbook.js';
 import * as scenario from './layouts/scenario.js';
 
-const page = readFileSync(join(checkout, 'docs', 'guides', 'adopt.md'), 'utf8');
+const page = readFileSync(join(checkoutDir, 'docs', 'guides', 'adopt.md'), 'utf8');
 const lines = /\n\n((?: {4}.*\n)+)/.exec(page)![1]!.replace(/\\\n/g, '').trim().split(/\n */);
 const exported = lines.filter((line) => line.startsWith('export '));
 const commands = lines.filter((line) => !exported.includes(line));
 
 await hostSuite(withoutAgent, adoptRunbook, {
-  equip: (name) => (name === 'etcd0' ? { ...bare, layers: ['coordinator'] } : bare),
+  equip: (name) => (name === 'etcd0' ? { ...distributionOnly, layers: ['coordinator'] } : distributionOnly),
 });
 
 function adoptRunbook(lab: Lab): void {
-  const [first, second, third] = lab.hosts as [Host, Host, Host];
+  const [first, second, third] = lab.hosts as [LabHost, LabHost, LabHost];
   const files = '--cacert=etcd-root-ca.pem --cert=etcd.pem --key=etcd-key.pem'.replaceAll('=', '=/etc/etcd/');
-  const adoption = new Adoption(lab, {
+  const adoption = new AdoptionFixture(lab, {
     dir: first.path('/root'),
     connection: ({ endpoints }) => [`--endpoints=${endpoints[0]}`, ...files.split(' ')],
     run: (args) => first.runWith({ timeoutMs: commandMsMax }, 'env', '-C', '/root', 'coordinator', ...args),
   });
   const type = async (name: string) => {
     const command = commands.find((line) => line.startsWith(`coordinator ${name}`))!;
-    await replay(first, [...exported, command].join('\n'));
+    await replayShellBlock(first, [...exported, command].join('\n'));
   };
-  const plaintextPut = (host: Host) =>
+  const plaintextPut = (host: LabHost) =>
     host.run('env', 'ETCDCTL_API=3', 'etcdctl', '--endpoints=http://localhost:2379', 'put', 'local', '1');
 
-  scenario.startsCluster(adoption, runbook);
+  scenario.startsCluster(adoption, runbookLayout);
   describe('the commands of docs/guides/adopt.md', () => {
     scenario.installsAgents(
       adoption,
@@ -48,7 +48,7 @@ function adoptRunbook(lab: Lab): void {
       {
         async prepare() {
           expect(commands).toHaveLength(5);
-          await equipOperator(lab, first);
+          await prepareOperatorHost(lab, first);
         },
         async install() {
           await type('adopt inspect');
@@ -57,12 +57,12 @@ function adoptRunbook(lab: Lab): void {
         },
       },
     );
-    scenario.takesAndUndoesOneNode(adoption, second);
-    scenario.takesAllAndFinishes(adoption, (command) => type(`adopt ${command}`));
+    scenario.adoptsAndRevertsOneNode(adoption, second);
+    scenario.adoptsAllAndFinishes(adoption, (command) => type(`adopt ${command}`));
     scenario.repairsWipedMember(adoption, third);
   });
 
-  if (slowCase !== 'hardenAndUpgrade') return;
+  if (selectedSlowCase !== 'hardenAndUpgrade') return;
 
   test('one apply command gives each adopted node its own key, separates the peer CA and closes the plaintext port', async () => {
     expect(await adoption.hardeningLeft()).toEqual([

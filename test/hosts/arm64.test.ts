@@ -6,13 +6,13 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { expectExit } from '../support/index.js';
-import { Chroot, whyNoChroot } from '../worlds/userland/chroot.js';
+import { Chroot, chrootUnavailableReason } from '../worlds/userland/chroot.js';
 import { arm64, installArm64 } from '../worlds/userland/parts.js';
 import { arm64Packages } from './lab/packages.js';
 
 const title = 'the arm64 packages form a cluster with etcd 3.4 and repair a wiped member';
 const unavailable = process.env.ETCD_AGENT_TEST_ARM64
-  ? whyNoChroot()
+  ? chrootUnavailableReason()
   : 'set ETCD_AGENT_TEST_ARM64=1 to run it';
 const runMsMax = 1_500_000;
 

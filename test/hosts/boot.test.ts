@@ -5,21 +5,21 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { releasedPrograms } from '../support/releases.js';
 import { needs } from '../tools/needs.js';
-import { Application } from './lab/application.js';
-import { until, untilMatches } from './lab/commands.js';
+import { ClientApplication } from './lab/application.js';
+import { pollUntil, pollUntilMatches } from './lab/commands.js';
 import { treeHash } from './lab/data-dir.js';
-import { fromPackage, type Host } from './lab/host.js';
+import { agentFromPackage, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { addAddress, removeAddress } from './lab/network.js';
 import { createCluster, eventsSince, waitForHealthyCluster } from './lab/operator.js';
 import {
-  asExpected,
   expectRefused,
   expectStartFails,
   mainPid,
-  property,
+  probeEquals,
   skipGracePeriod,
+  unitProperty,
   waitForState,
   waitForUnitStatus,
 } from './lab/services.js';
@@ -30,21 +30,21 @@ const previousRelease = '49b20a35';
 const units = '/etc/systemd/system';
 const dropIn = `${units}/etcd.service.d/zz-etcd-agent.conf`;
 
-await hostSuite(() => {}, defineTests, { equip: () => fromPackage });
+await hostSuite(() => {}, defineTests, { equip: () => agentFromPackage });
 
 function defineTests(lab: Lab): void {
   const etcd0 = lab.host('etcd0');
   const etcd1 = lab.host('etcd1');
   const etcd2 = lab.host('etcd2');
-  let application: Application;
+  let application: ClientApplication;
   let ids: Record<string, string>;
   afterAll(() => application?.close());
 
-  const hasPermit = async (host: Host) =>
+  const hasBootPermit = async (host: LabHost) =>
     (await host.run('test', '-s', `${stateDir}/boot-permit`)).code === 0;
   const waitForPermits = () =>
     lab.onAll((host) =>
-      until('the boot permit', 60_000, async () => asExpected(`${await hasPermit(host)}`, 'true')),
+      pollUntil('the boot permit', 60_000, async () => probeEquals(`${await hasBootPermit(host)}`, 'true')),
     );
 
   async function expectIntact(): Promise<void> {
@@ -53,7 +53,7 @@ function defineTests(lab: Lab): void {
   }
 
   /** Stops etcd and overwrites its WAL in place with one that lacks only the final record. */
-  async function stopAndRollBack(host: Host): Promise<void> {
+  async function stopAndRollBack(host: LabHost): Promise<void> {
     await host.sh(`systemctl stop etcd; rm -rf /root/newest; cp -a ${dataDir}/member/wal /root/newest`);
     const name = await host.must('sh', '-c', `ls ${dataDir}/member/wal/*.wal | tail -n 1`);
     const wal = readFileSync(host.path(name));
@@ -65,7 +65,7 @@ function defineTests(lab: Lab): void {
 
   test('three agents bootstrap a cluster, and each grants its boot permit', async () => {
     await createCluster(lab, { hold: '0s' });
-    application = new Application(lab);
+    application = new ClientApplication(lab);
     ids = await waitForHealthyCluster(lab);
     await waitForPermits();
   });
@@ -88,7 +88,7 @@ function defineTests(lab: Lab): void {
       const pid = await mainPid(etcd0, 'etcd');
       await etcd0.sh(`rm ${override}; ${restartAgent}`);
       await waitForPermits();
-      expect(await property(etcd0, 'etcd', 'ExecStartPre')).toContain('etcd-agent.sh');
+      expect(await unitProperty(etcd0, 'etcd', 'ExecStartPre')).toContain('etcd-agent.sh');
       await expectIntact();
       expect(await mainPid(etcd0, 'etcd')).toBe(pid);
     },
@@ -119,8 +119,8 @@ function defineTests(lab: Lab): void {
     for (const verb of ['start', 'restart', 'enable'])
       expect((await etcd0.run('systemctl', verb, 'etcd3')).stderr).toContain('masked');
     for (const verb of ['try-restart', 'stop']) await etcd0.run('systemctl', verb, 'etcd3');
-    expect(await property(etcd0, 'etcd', 'NeedDaemonReload')).toBe('no');
-    expect(await property(etcd0, 'etcd', 'ActiveState')).toBe('active');
+    expect(await unitProperty(etcd0, 'etcd', 'NeedDaemonReload')).toBe('no');
+    expect(await unitProperty(etcd0, 'etcd', 'ActiveState')).toBe('active');
     expect(await mainPid(etcd0, 'etcd')).toBe(pid);
   });
 
@@ -157,7 +157,7 @@ function defineTests(lab: Lab): void {
     const before = treeHash(etcd1.path(dataDir));
     await expectStartFails(etcd1, 'has changed since etcd last ran', 'next: etcd-agent status');
     await lab.expect(0, 'heal', 'resume');
-    ids = await until('etcd1 is replaced', 120_000, async () => {
+    ids = await pollUntil('etcd1 is replaced', 120_000, async () => {
       const now = await waitForHealthyCluster(lab);
       return now.etcd1 === ids.etcd1 ? { notYet: 'it has the same ID' } : { value: now };
     });
@@ -197,7 +197,7 @@ function defineTests(lab: Lab): void {
     );
     const skippedMs = performance.now();
     await lab.onAll((host) => skipGracePeriod(host, 10));
-    await untilMatches(/^[1-9]/, () => property(etcd0, 'etcd', 'MainPID'));
+    await pollUntilMatches(/^[1-9]/, () => unitProperty(etcd0, 'etcd', 'MainPID'));
     expect(performance.now() - skippedMs).toBeGreaterThan(8_000);
     for (const host of lab.hosts) {
       await application.waitForWrite(host);
@@ -211,10 +211,10 @@ function defineTests(lab: Lab): void {
     await etcd1.must('mv', '/root/node', node);
     await etcd2.sh(`systemctl stop etcd-agent; umount ${stateDir}; : >/etc/fstab; systemctl daemon-reload`);
     await lab.onAll((host) => host.must('systemctl', 'restart', 'etcd-agent'));
-    await until('every agent has compared its member', 180_000, async () => {
+    await pollUntil('every agent has compared its member', 180_000, async () => {
       const events = eventsSince(lab, fixedMs).filter(({ rule }) => rule === 'unverifiedStart');
       const kinds = events.map(({ kind }) => kind).sort();
-      return asExpected(kinds.join(), 'done,done,done,started,started,started');
+      return probeEquals(kinds.join(), 'done,done,done,started,started,started');
     });
     await expectIntact();
   });
@@ -234,7 +234,7 @@ function defineTests(lab: Lab): void {
     );
     expect(status.split('\n').length).toBeLessThan(25);
     expect(status.length).toBeLessThan(3_000);
-    expect(await hasPermit(etcd1)).toBe(false);
+    expect(await hasBootPermit(etcd1)).toBe(false);
 
     await etcd1.sh('systemctl stop etcd-agent; echo "logLevl: info" >>/etc/etcd-agent/agent.yaml');
     await etcd1.powerCut();
@@ -261,8 +261,8 @@ function defineTests(lab: Lab): void {
     await etcd2.powerCut();
     await removeAddress(etcd2.name);
     await etcd2.boot();
-    await until('etcd has exceeded the usual start limit', 90_000, async () => {
-      const restarts = await property(etcd2, 'etcd', 'NRestarts');
+    await pollUntil('etcd has exceeded the usual start limit', 90_000, async () => {
+      const restarts = await unitProperty(etcd2, 'etcd', 'NRestarts');
       return Number(restarts) > 3 ? { value: restarts } : { notYet: restarts };
     });
     await addAddress(etcd2.name);

@@ -7,42 +7,42 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { namesIn } from '../support/names-in.js';
-import { rotating } from '../support/rotation.js';
+import { listDirectory } from '../support/names-in.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { sleep } from '../support/wait.js';
 import { fastHealing } from '../worlds/hosts/hosts-world.js';
-import { Application } from './lab/application.js';
-import { type Output, until, untilMatches } from './lab/commands.js';
+import { ClientApplication } from './lab/application.js';
+import { type CommandOutput, pollUntil, pollUntilMatches } from './lab/commands.js';
 import { installEtcdctl } from './lab/etcd-packages.js';
-import { fromPackage, type Host } from './lab/host.js';
+import { agentFromPackage, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import {
   createCluster,
   enrol,
-  eventsOn,
   eventsSince,
+  readAgentEvents,
   waitForAgentPort,
   waitForHealthyCluster,
 } from './lab/operator.js';
 import { runDir } from './lab/paths.js';
-import { expectRefused, property } from './lab/services.js';
+import { expectRefused, unitProperty } from './lab/services.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
 const confirmed = ['--yes', '--confirm', 'etcd-cluster'];
 const partMsMax = 120_000;
 
 /** The case that runs in addition to the interrupted restore. */
-const variant = rotating(['recover', 'hostOff', 'defrag']);
+const variant = rotatingVariant(['recover', 'hostOff', 'defrag']);
 
-await hostSuite(installEtcdctl, defineTests, { equip: () => fromPackage });
+await hostSuite(installEtcdctl, defineTests, { equip: () => agentFromPackage });
 
 function defineTests(lab: Lab): void {
   const etcd0 = lab.host('etcd0');
   const etcd1 = lab.host('etcd1');
   const etcd2 = lab.host('etcd2');
   const file = join(runDir, 'saved.db');
-  let application: Application | undefined;
+  let application: ClientApplication | undefined;
   afterAll(() => application?.close());
 
   /** Reads the test keys through every member, and expects the same result from each. */
@@ -52,14 +52,14 @@ function defineTests(lab: Lab): void {
     return read[0]!.replaceAll('\n', ' ');
   }
 
-  const reboot = async (hosts: readonly Host[]) => {
+  const reboot = async (hosts: readonly LabHost[]) => {
     await Promise.all(hosts.map((host) => host.powerCut()));
     await Promise.all(hosts.map((host) => host.boot()));
     for (const host of hosts) await waitForAgentPort(host);
   };
 
   /** Runs the command, and cuts the host's power while its new data directory is being created. */
-  async function interruptWithPowerCut(host: Host, ...args: string[]): Promise<void> {
+  async function interruptWithPowerCut(host: LabHost, ...args: string[]): Promise<void> {
     const running = lab.coordinator(args);
     await Promise.race([waitForRestoreDir(host), running.then(throwExitedEarly)]);
     await host.powerCut();
@@ -68,7 +68,7 @@ function defineTests(lab: Lab): void {
     expect(stderr).toContain(`coordinator ${args[0]} --resume`);
     await host.boot();
     await waitForAgentPort(host);
-    expect(await property(host, 'etcd', 'MainPID')).toBe('0');
+    expect(await unitProperty(host, 'etcd', 'MainPID')).toBe('0');
   }
 
   beforeAll(() => createCluster(lab, fastHealing));
@@ -76,7 +76,7 @@ function defineTests(lab: Lab): void {
   if (variant === 'defrag')
     test('etcd cannot start during an offline defragmentation, the member recovers from a power cut in it, and the database keeps its owner', async () => {
       const tool = await etcd1.must('sh', '-c', 'command -v etcdutl || command -v etcdctl');
-      const hold = '/run/hold-defrag';
+      const pauseFile = '/run/hold-defrag';
       const big = Array.from({ length: 17 }, (_, at) => `big/${at}`);
       const credentials =
         '--cacert=etcd-root-ca.pem --cert=etcd.pem --key=etcd-key.pem --command-timeout=60s';
@@ -84,20 +84,20 @@ function defineTests(lab: Lab): void {
       const fill = `for key; do yes | head -c 1048576 | ${put} $key || exit; done`;
       await etcd0.must('env', '-C', '/etc/etcd', 'sh', '-c', fill, 'sh', ...big);
       await etcd1.must('mv', tool, `${tool}.real`);
-      const wait = `while [ "$1" = defrag ] && [ -e ${hold} ]; do touch "\${2#--data-dir=}/held"; sleep 0.1; done`;
+      const wait = `while [ "$1" = defrag ] && [ -e ${pauseFile} ]; do touch "\${2#--data-dir=}/held"; sleep 0.1; done`;
       etcd1.write(tool, `#!/bin/sh\n${wait}\nexec ${tool}.real "$@"\n`);
-      await etcd1.must('sh', '-c', `chmod 755 ${tool} && touch ${hold} && sync`);
+      await etcd1.must('sh', '-c', `chmod 755 ${tool} && touch ${pauseFile} && sync`);
 
       // While a unit with BindsTo= is running, the member is defragmented online.
       await etcd1.must('systemctl', 'stop', 'lab-bound.service');
       const interrupted = lab.coordinator(['defrag', etcd1.name]);
-      const held = `${dataDir}/member/defrag.tmp/held`;
-      await until('the tool runs', partMsMax, async () =>
-        (await etcd1.run('test', '-e', held)).code === 0 ? { value: undefined } : { notYet: 'no' },
+      const pausedMarker = `${dataDir}/member/defrag.tmp/held`;
+      await pollUntil('the tool runs', partMsMax, async () =>
+        (await etcd1.run('test', '-e', pausedMarker)).code === 0 ? { value: undefined } : { notYet: 'no' },
       );
-      expect(await etcd1.must('stat', '-c', '%U', held)).toBe('etcd');
+      expect(await etcd1.must('stat', '-c', '%U', pausedMarker)).toBe('etcd');
       await etcd1.run('systemctl', 'start', 'etcd');
-      expect(await property(etcd1, 'etcd', 'MainPID')).toBe('0');
+      expect(await unitProperty(etcd1, 'etcd', 'MainPID')).toBe('0');
       await reboot([etcd1]);
       await interrupted;
       await waitForHealthyCluster(lab);
@@ -122,7 +122,7 @@ function defineTests(lab: Lab): void {
 
     test('the restored cluster survives a power cut on all hosts', async () => {
       for (const host of lab.hosts) {
-        expect(await property(host, 'etcd', 'UnitFileState')).toBe('enabled');
+        expect(await unitProperty(host, 'etcd', 'UnitFileState')).toBe('enabled');
         expect(await host.must('stat', '-c', '%a %U:%G', dataDir)).toBe('700 etcd:etcd');
         expect(await host.must('find', dataDir, '!', '-user', 'etcd')).toBe('');
         expect(await host.must('ls', '-A', dataDir)).toBe('member');
@@ -144,9 +144,9 @@ function defineTests(lab: Lab): void {
         expect((await lab.expect(0, 'explain', 'etcd2')).stdout).toContain('waiting for the coordinator');
         // Long enough for any start in progress to take effect.
         await sleep(3_000);
-        expect(await property(etcd2, 'etcd', 'UnitFileState')).toBe('enabled');
+        expect(await unitProperty(etcd2, 'etcd', 'UnitFileState')).toBe('enabled');
         expect(
-          await property(etcd2, 'etcd', 'ExecMainStartTimestampMonotonic'),
+          await unitProperty(etcd2, 'etcd', 'ExecMainStartTimestampMonotonic'),
           'started since the boot',
         ).toBe('0');
         await expectRefused(etcd2);
@@ -167,11 +167,11 @@ function defineTests(lab: Lab): void {
 
       test("replacing the reinstalled host's join token and recovering the cluster are refused without --without for that host", async () => {
         const ids = await waitForHealthyCluster(lab);
-        application = new Application(lab);
+        application = new ClientApplication(lab);
         for (const host of lab.hosts) await application.waitForWrite(host);
         const writtenMs = Date.now();
         // The agent persists its last served read every ten seconds, so that it survives a power cut.
-        await until('etcd0 records a read after the writes', 90_000, async () => {
+        await pollUntil('etcd0 records a read after the writes', 90_000, async () => {
           const text = readFileSync(etcd0.path('/var/lib/etcd-agent/positions.json'), 'utf8');
           const { served } = JSON.parse(text) as { served?: { memberId: string; at: string } };
           const isLater = served?.memberId === ids.etcd0 && Date.parse(served!.at) > writtenMs;
@@ -212,7 +212,7 @@ function defineTests(lab: Lab): void {
         expect(expectedKeys.length).toBeGreaterThanOrEqual(lab.hosts.length);
         for (const host of lab.hosts) {
           await application!.waitForWrite(host);
-          const storedKeys = new Set(await application!.answer('keys', host));
+          const storedKeys = new Set(await application!.request('keys', host));
           expect(expectedKeys.filter((key) => !storedKeys.has(key))).toEqual([]);
         }
       });
@@ -223,13 +223,13 @@ function defineTests(lab: Lab): void {
   });
 }
 
-function waitForEvent(host: Host, sinceMs: number, pattern: RegExp): Promise<string> {
-  return untilMatches(pattern, () =>
-    JSON.stringify(eventsOn(host).filter(({ at }) => Date.parse(at) >= sinceMs)),
+function waitForEvent(host: LabHost, sinceMs: number, pattern: RegExp): Promise<string> {
+  return pollUntilMatches(pattern, () =>
+    JSON.stringify(readAgentEvents(host).filter(({ at }) => Date.parse(at) >= sinceMs)),
   );
 }
 
-function etcdctl(host: Host, ...args: string[]): Promise<string> {
+function etcdctl(host: LabHost, ...args: string[]): Promise<string> {
   const tlsFiles = ['--cacert=etcd-root-ca.pem', '--cert=etcd.pem', '--key=etcd-key.pem'];
   const words = ['-C', '/etc/etcd', 'ETCDCTL_API=3', 'etcdctl', `--endpoints=https://${host.address}:2379`];
   // etcdctl's defaults are 2 s and 5 s.
@@ -237,26 +237,26 @@ function etcdctl(host: Host, ...args: string[]): Promise<string> {
   return host.must('env', ...words, ...tlsFiles, ...timeoutFlags, ...args);
 }
 
-async function quarantinedDirs(host: Host): Promise<string[]> {
+async function quarantinedDirs(host: LabHost): Promise<string[]> {
   return readdirSync(host.path('/var/lib/etcd')).filter((name) =>
     name.startsWith('default.etcd.quarantine-'),
   );
 }
 
 /** Resolves as soon as a restore starts to create a data directory on the host. */
-async function waitForRestoreDir(host: Host): Promise<void> {
+async function waitForRestoreDir(host: LabHost): Promise<void> {
   for (const untilMs = performance.now() + partMsMax; performance.now() < untilMs; await sleep(5)) {
-    if (namesIn(host.path(dataDir)).some((name) => name.startsWith('.restore-'))) return;
+    if (listDirectory(host.path(dataDir)).some((name) => name.startsWith('.restore-'))) return;
   }
   throw new Error(`no data directory was created on ${host.name}`);
 }
 
-function throwExitedEarly({ stdout, stderr }: Output): never {
+function throwExitedEarly({ stdout, stderr }: CommandOutput): never {
   throw new Error(`the command exited before it created a data directory:\n${stdout}\n${stderr}`);
 }
 
 /** A sandbox denial appears in the journal as one of these errors. */
-async function expectNoDenials(host: Host): Promise<void> {
+async function expectNoDenials(host: LabHost): Promise<void> {
   const log = await host.must('journalctl', '-u', 'etcd-agent', '-o', 'cat', '--no-pager');
   const denied = /\bE(PERM|ACCES|ROFS)\b|[Pp]ermission denied|[Oo]peration not permitted|[Rr]ead-only file/;
   expect(log.split('\n').filter((line) => denied.test(line))).toEqual([]);

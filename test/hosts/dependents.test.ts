@@ -4,24 +4,24 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { expectDependents } from './lab/dependents.js';
 import { installEtcdctl } from './lab/etcd-packages.js';
-import { fromPackage, type Host } from './lab/host.js';
+import { agentFromPackage, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { check, createCluster, waitForAgentPort } from './lab/operator.js';
+import { createCluster, runPreflightCheck, waitForAgentPort } from './lab/operator.js';
 import { runDir } from './lab/paths.js';
-import { kill, mainPid, property, waitForNewPid, waitForState } from './lab/services.js';
+import { killMainProcess, mainPid, unitProperty, waitForNewPid, waitForState } from './lab/services.js';
 
-await hostSuite(installEtcdctl, defineTests, { equip: () => fromPackage });
+await hostSuite(installEtcdctl, defineTests, { equip: () => agentFromPackage });
 
 function defineTests(lab: Lab): void {
   const etcd1 = lab.host('etcd1');
   const etcd2 = lab.host('etcd2');
   const slow = 'slow\\x2dstop.service';
   let required: string[];
-  const invocations = (unit: string) => lab.onAll((host) => property(host, unit, 'InvocationID'));
-  const stateOf = (host: Host, unit: string) => property(host, unit, 'ActiveState');
+  const invocations = (unit: string) => lab.onAll((host) => unitProperty(host, unit, 'InvocationID'));
+  const stateOf = (host: LabHost, unit: string) => unitProperty(host, unit, 'ActiveState');
 
-  async function addUnit(host: Host, name: string, dependency: string, service = ''): Promise<void> {
+  async function addUnit(host: LabHost, name: string, dependency: string, service = ''): Promise<void> {
     const text = `[Unit]\n${dependency}\nAfter=etcd.service\n[Service]\n${service}\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n`;
     host.write(`/etc/systemd/system/${name}`, text);
     await host.must('systemctl', 'daemon-reload');
@@ -29,7 +29,7 @@ function defineTests(lab: Lab): void {
 
   test('check and plans name the direct and indirect dependents, and suggest Wants=', async () => {
     await createCluster(lab, { continuous: 'false' });
-    const { code, findings } = await check(lab);
+    const { code, findings } = await runPreflightCheck(lab);
     const next = expect.stringContaining('Wants=etcd.service');
     expect(code).toBe(0);
     expect(findings.filter((each) => each.check === 'dependents' && each.node === 'etcd0')).toMatchObject([
@@ -82,8 +82,8 @@ function defineTests(lab: Lab): void {
 
   test('that rolling restart started the bound units again before the next host, and left a stopped unit stopped', async () => {
     const outages = await lab.onAll(async (host) => ({
-      from: Number(await property(host, 'etcd', 'ActiveExitTimestampMonotonic')),
-      to: Number(await property(host, 'lab-indirect', 'ActiveEnterTimestampMonotonic')),
+      from: Number(await unitProperty(host, 'etcd', 'ActiveExitTimestampMonotonic')),
+      to: Number(await unitProperty(host, 'lab-indirect', 'ActiveEnterTimestampMonotonic')),
     }));
     const times = outages.sort((a, b) => a.from - b.from).flatMap(({ from, to }) => [from, to]);
     expect(times).toEqual(times.toSorted((a, b) => a - b));
@@ -105,7 +105,7 @@ function defineTests(lab: Lab): void {
     await waitForNewPid(etcd1, 'etcd', pid);
     await waitForState(etcd1, 'etcd', 'active');
     const agent = await mainPid(etcd1, 'etcd-agent');
-    await kill(etcd1, 'etcd-agent');
+    await killMainProcess(etcd1, 'etcd-agent');
     await waitForNewPid(etcd1, 'etcd-agent', agent);
     await waitForAgentPort(etcd1);
     expect(await lab.onAll((host) => stateOf(host, 'lab-bound'))).toEqual([

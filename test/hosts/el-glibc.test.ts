@@ -1,9 +1,9 @@
 import { realpathSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { etcdBinaries, expectExit } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
-import { Chroot, whyNoChroot } from '../worlds/userland/chroot.js';
+import { Chroot, chrootUnavailableReason } from '../worlds/userland/chroot.js';
 import { elReleases } from '../worlds/userland/parts.js';
 import { agentPackage, coordinatorRpm } from './lab/packages.js';
 
@@ -16,12 +16,12 @@ interface Demo {
   readonly writes: { readonly acknowledged: number; readonly found: number };
 }
 
-const { release, glibc, libraries } = rotating(elReleases);
+const { release, glibc, libraries } = rotatingVariant(elReleases);
 
 test.runIf(needs('root', 'el-glibc', `etcd ${version}`))(
   `the packaged programs repair a wiped member on the glibc of EL ${release}`,
   async ({ skip }) => {
-    const unavailable = whyNoChroot();
+    const unavailable = chrootUnavailableReason();
     skip(unavailable !== undefined, unavailable);
     const chroot = new Chroot();
     chroot.copy(libraries, 'lib64');

@@ -5,17 +5,24 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { type Archive, etcdArchive } from '../support/etcd-archive.js';
-import { until } from './lab/commands.js';
-import { etcdPackages, leaveUnitEnabled, useLocalRepository, withoutEtcd } from './lab/etcd-packages.js';
+import { type EtcdArchive, etcdArchive } from '../support/etcd-archive.js';
+import { pollUntil } from './lab/commands.js';
+import { etcdPackages, leaveUnitEnabled, uninstallEtcd, useLocalRepository } from './lab/etcd-packages.js';
 import { installEtcd, setEtcdSource } from './lab/etcd-source.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { check, healthy, initialise, startAgents, unitOf, waitForAgentPort } from './lab/operator.js';
-import { checkout, hostNames, runDir } from './lab/paths.js';
-import { asExpected, mainPid, property } from './lab/services.js';
+import {
+  initCoordinator,
+  runPreflightCheck,
+  startAgents,
+  unitFindingOf,
+  waitForAgentPort,
+  waitUntilHealthy,
+} from './lab/operator.js';
+import { checkoutDir, hostNames, runDir } from './lab/paths.js';
+import { mainPid, probeEquals, unitProperty } from './lab/services.js';
 
-const agentUnit = readFileSync(join(checkout, 'agent', 'systemd', 'etcd-agent.service'), 'utf8');
+const agentUnit = readFileSync(join(checkoutDir, 'agent', 'systemd', 'etcd-agent.service'), 'utf8');
 const centosUnit = readFileSync(join(import.meta.dirname, 'testdata', 'centos7-etcd.service'), 'utf8');
 /** A handwritten unit for an older installation. Each of its settings would prevent the managed etcd from starting. */
 const oldUnit = `[Service]
@@ -39,7 +46,7 @@ const record = '/var/lib/etcd-agent/package-install.json';
 
 await hostSuite(
   (host) => {
-    withoutEtcd(host);
+    uninstallEtcd(host);
     host.write('/etc/apt/sources.list', '');
     host.write('/etc/systemd/system/etcd-agent.service', agentUnit);
     // A persistent journal shows what ran before a power cut.
@@ -60,10 +67,10 @@ function defineTests(lab: Lab): void {
   const etcd0 = lab.host('etcd0');
   const etcd1 = lab.host('etcd1');
   const etcd2 = lab.host('etcd2');
-  let archive: Archive;
+  let archive: EtcdArchive;
 
   test('agents start on hosts without an etcd binary or an etcd user', async () => {
-    await initialise(lab);
+    await initCoordinator(lab);
     for (const host of lab.hosts) {
       expect((await host.run('id', 'etcd')).code).toBe(1);
       expect((await host.run('test', '-e', '/usr/bin/etcd')).code).toBe(1);
@@ -74,7 +81,7 @@ function defineTests(lab: Lab): void {
   describe('installing etcd from a distribution package', () => {
     test('the check command names the packages and the package manager, and reports conflicting units', async () => {
       await setEtcdSource(lab, '{ from: package }');
-      const { findings } = await check(lab);
+      const { findings } = await runPreflightCheck(lab);
       const messages = findings.filter((finding) => /^etcd(-install)?$/.test(finding.check));
       expect(messages.map(({ node, check, result }) => `${node} ${check} ${result}`)).toEqual([
         'etcd0 etcd ok',
@@ -86,11 +93,11 @@ function defineTests(lab: Lab): void {
       expect(messages[0]!.message).toMatch(/bootstrap.* etcd-server, etcd-client with apt$/);
       // Installing the package would start the administrator's existing unit.
       expect(messages[2]!.message).toContain('prevents masking');
-      expect(unitOf(findings, 'etcd1')).toMatchObject({
+      expect(unitFindingOf(findings, 'etcd1')).toMatchObject({
         result: 'warn',
         message: expect.stringContaining('no longer read'),
       });
-      expect(unitOf(findings, 'etcd2')).toMatchObject({
+      expect(unitFindingOf(findings, 'etcd2')).toMatchObject({
         result: 'warn',
         message: expect.stringContaining('--name'),
       });
@@ -102,7 +109,7 @@ function defineTests(lab: Lab): void {
       expect(code).not.toBe(0);
       expect(rows[0]!.message).toContain('repositories have no etcd');
       expect(stderr).toContain('from: file');
-      expect(await property(etcd0, 'etcd.service', 'LoadState')).toBe('not-found');
+      expect(await unitProperty(etcd0, 'etcd.service', 'LoadState')).toBe('not-found');
       expect((await etcd0.run('test', '-e', record)).code).toBe(1);
       useLocalRepository(etcd0, etcdPackages());
     });
@@ -110,10 +117,10 @@ function defineTests(lab: Lab): void {
     test('a power cut interrupts the installation after the package is configured, while the unit is masked', async () => {
       etcd0.write(slowHook, 'DPkg::Post-Invoke { "touch /opt/unpacked; sleep 60"; };\n');
       const running = installEtcd(lab, 'etcd0');
-      await until('the package is configured', 120_000, async () =>
+      await pollUntil('the package is configured', 120_000, async () =>
         existsSync(etcd0.path('/opt/unpacked')) ? { value: true } : { notYet: 'apt-get' },
       );
-      expect(await property(etcd0, 'etcd.service', 'LoadState')).toBe('masked');
+      expect(await unitProperty(etcd0, 'etcd.service', 'LoadState')).toBe('masked');
       await etcd0.powerCut();
       expect((await running).code).not.toBe(0);
       const packages = readFileSync(etcd0.path('/var/lib/dpkg/status'), 'utf8').split('\n\n');
@@ -125,13 +132,13 @@ function defineTests(lab: Lab): void {
     });
 
     test('after the interrupted installation and a boot, the agent disables and unmasks etcd.service without an operator', async () => {
-      await until('the mask is gone', 60_000, async () =>
-        asExpected(await property(etcd0, 'etcd.service', 'UnitFileState'), 'disabled'),
+      await pollUntil('the mask is gone', 60_000, async () =>
+        probeEquals(await unitProperty(etcd0, 'etcd.service', 'UnitFileState'), 'disabled'),
       );
-      await until('the record is gone', 60_000, async () =>
-        asExpected(String((await etcd0.run('test', '-e', record)).code), '1'),
+      await pollUntil('the record is gone', 60_000, async () =>
+        probeEquals(String((await etcd0.run('test', '-e', record)).code), '1'),
       );
-      expect(await property(etcd0, 'etcd.service', 'ActiveState')).toBe('inactive');
+      expect(await unitProperty(etcd0, 'etcd.service', 'ActiveState')).toBe('inactive');
       await waitForAgentPort(etcd0);
       expect(await installEtcd(lab, 'etcd0')).toMatchObject({ code: 0, rows: [{ result: 'present' }] });
       expect(await etcd0.must('etcd', '--version')).toContain('etcd Version');
@@ -185,7 +192,7 @@ function defineTests(lab: Lab): void {
       const { code, stderr } = await lab.coordinator(['bootstrap', '--yes']);
       expect(stderr).toContain('Install etcd on etcd0');
       expect(code, stderr).toBe(0);
-      await healthy(lab);
+      await waitUntilHealthy(lab);
     });
 
     test.each(hostNames)(
@@ -195,9 +202,9 @@ function defineTests(lab: Lab): void {
         const pid = await mainPid(host, 'etcd');
         expect(await host.must('readlink', `/proc/${pid}/exe`)).toBe(`${etcds}/3.5.30/etcd`);
         expect(await host.must('stat', '-c', '%U', `/proc/${pid}`)).toBe('etcd');
-        expect(await property(host, 'etcd.service', 'Type')).toBe('notify');
+        expect(await unitProperty(host, 'etcd.service', 'Type')).toBe('notify');
         // Only the agent's hooks remain.
-        const before = await property(host, 'etcd.service', 'ExecStartPre');
+        const before = await unitProperty(host, 'etcd.service', 'ExecStartPre');
         for (const hook of before.split('\n'))
           expect(hook).toMatch(/^\{ path=\/bin\/sh ; .*\/etcd-agent\.sh /);
       },
@@ -206,7 +213,7 @@ function defineTests(lab: Lab): void {
     test('the cluster is healthy after a reboot of a host with a handwritten unit', async () => {
       await etcd1.shutDown();
       await etcd1.boot();
-      await healthy(lab);
+      await waitUntilHealthy(lab);
     });
   });
 }

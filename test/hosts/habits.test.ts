@@ -3,29 +3,29 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { sleep } from '../support/wait.js';
-import { Application } from './lab/application.js';
-import { until } from './lab/commands.js';
-import type { Host } from './lab/host.js';
+import { ClientApplication } from './lab/application.js';
+import { pollUntil } from './lab/commands.js';
+import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import {
   eventsSince,
-  initialise,
-  initialiseAsRunbook,
+  initCoordinator,
+  initCoordinatorAsRunbook,
   startAgents,
   waitForExplanation,
   waitForHealthyCluster,
 } from './lab/operator.js';
-import { checkout } from './lab/paths.js';
+import { checkoutDir } from './lab/paths.js';
 import {
-  asExpected,
-  callServices,
   expectRefused,
   expectStartFails,
   mainPid,
-  property,
+  probeEquals,
+  runWithSystemdAdapter,
+  unitProperty,
   waitForState,
   waitForUnitStatus,
 } from './lab/services.js';
@@ -35,7 +35,7 @@ const units = '/etc/systemd/system';
 /** How long the agent leaves a manually stopped etcd down. The default is one minute. */
 const stoppedMs = 15_000;
 
-const agentUnit = readFileSync(join(checkout, 'agent', 'systemd', 'etcd-agent.service'), 'utf8');
+const agentUnit = readFileSync(join(checkoutDir, 'agent', 'systemd', 'etcd-agent.service'), 'utf8');
 
 await hostSuite((host) => host.write(`${units}/etcd-agent.service`, agentUnit), defineTests);
 
@@ -43,7 +43,7 @@ function defineTests(lab: Lab): void {
   const etcd0 = lab.host('etcd0');
   const etcd1 = lab.host('etcd1');
   const etcd2 = lab.host('etcd2');
-  let application: Application;
+  let application: ClientApplication;
   let ids: Record<string, string>;
   afterAll(() => application?.close());
 
@@ -53,7 +53,7 @@ function defineTests(lab: Lab): void {
   }
 
   /** The events in which the host's agent delays a start because etcd was stopped manually. */
-  function manualStopWaits({ name }: Host, sinceMs: number) {
+  function manualStopWaits({ name }: LabHost, sinceMs: number) {
     const events = eventsSince(lab, sinceMs);
     return events.filter(
       ({ node, message }) => node === name && message.includes('stopped manually; starting it again in'),
@@ -62,11 +62,11 @@ function defineTests(lab: Lab): void {
 
   test('three agents bootstrap a cluster', async () => {
     // The runbook's 4096-bit RSA keys are slow to generate.
-    const init = rotating([initialise, initialise, initialiseAsRunbook]);
+    const init = rotatingVariant([initCoordinator, initCoordinator, initCoordinatorAsRunbook]);
     await init(lab, { stopped: `${stoppedMs}ms` });
     await startAgents(lab);
     await lab.expect(0, 'bootstrap', '--yes');
-    application = new Application(lab);
+    application = new ClientApplication(lab);
     ids = await waitForHealthyCluster(lab);
   });
 
@@ -88,7 +88,7 @@ function defineTests(lab: Lab): void {
 
   describe('starting etcd while the agent is stopped', () => {
     test('after the agent has stopped etcd, a start is refused until the agent runs again', async () => {
-      await callServices(etcd1, 'await services.stop(2_000);');
+      await runWithSystemdAdapter(etcd1, 'await services.stop(2_000);');
       await expectStartFails(etcd1, 'has not verified', 'systemctl start etcd-agent');
       await etcd1.sh('systemctl start etcd-agent');
       await etcd1.sh('systemctl start etcd; systemctl is-active etcd');
@@ -104,7 +104,7 @@ function defineTests(lab: Lab): void {
       await etcd2.must('systemctl', 'disable', 'etcd-agent');
       await etcd2.shutDown();
       await etcd2.boot();
-      expect(await property(etcd2, 'etcd', 'ActiveState')).toBe('activating');
+      expect(await unitProperty(etcd2, 'etcd', 'ActiveState')).toBe('activating');
       await expectRefused(etcd2);
       await etcd2.sh(
         'systemctl enable --now --no-block etcd-agent; systemctl start etcd; systemctl is-active etcd',
@@ -134,7 +134,7 @@ function defineTests(lab: Lab): void {
   test('etcd stays down while its unit is disabled or masked', async () => {
     const down = async (word: string) => {
       await waitForExplanation(lab, etcd0, new RegExp(`etcd.service is ${word}`));
-      expect(await property(etcd0, 'etcd', 'ActiveState')).toBe('inactive');
+      expect(await unitProperty(etcd0, 'etcd', 'ActiveState')).toBe('inactive');
     };
     await etcd0.must('systemctl', 'disable', '--now', 'etcd');
     await sleep(stoppedMs + 1_000);
@@ -172,12 +172,12 @@ function defineTests(lab: Lab): void {
     const current = await texts();
     await etcd0.must('sh', '-c', `for each in ${dropIns}/*.conf; do echo '# older' >>$each; done`);
     await etcd0.must('rm', '-rf', '/etc/etcd');
-    await until('the files are recreated', 30_000, async () => {
+    await pollUntil('the files are recreated', 30_000, async () => {
       const { stdout } = await etcd0.run('sh', '-c', 'cd /etc/etcd && stat -c "%n %a %U:%G" . *');
-      return asExpected(stdout.trimEnd(), files);
+      return probeEquals(stdout.trimEnd(), files);
     });
     // The drop-ins are rewritten too, which must not restart etcd.
-    await until('the drop-ins are written', 60_000, async () => asExpected(await texts(), current));
+    await pollUntil('the drop-ins are written', 60_000, async () => probeEquals(await texts(), current));
     expect(await mainPid(etcd0, 'etcd')).toBe(pid);
     // etcd must be able to start with the recreated files.
     await etcd0.must('systemctl', 'restart', 'etcd');
@@ -207,8 +207,8 @@ function defineTests(lab: Lab): void {
     etcd2.write(dropIn, '[Service]\nExecStart=\nExecStart=/bin/false\n');
     await etcd2.sh('systemctl daemon-reload; systemctl kill -s KILL etcd');
     // This backoff is longer than the time for which a start waits for the agent.
-    await until('the backoff is 32 s', 180_000, async () => {
-      const text = await property(etcd2, 'etcd-agent', 'StatusText');
+    await pollUntil('the backoff is 32 s', 180_000, async () => {
+      const text = await unitProperty(etcd2, 'etcd-agent', 'StatusText');
       return /attempt \d+ in (2[5-9]|[3-9]\d)/.test(text) ? { value: text } : { notYet: text };
     });
     await etcd2.sh(

@@ -7,26 +7,26 @@
 import { readFileSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { sleep } from '../support/wait.js';
-import { copyDisk, rollBack, signalEtcd, wipe } from '../worlds/hosts/faults.js';
+import { copyDisk, rollBackDisk, signalEtcd, wipeDataDir } from '../worlds/hosts/faults.js';
 import { dataDir, fastHealing, HostsWorld } from '../worlds/hosts/hosts-world.js';
 import { writtenKeyPrefix } from './lab/application.js';
-import { until, waitMsMax } from './lab/commands.js';
-import { flipBytes, treeHash, walDir } from './lab/data-dir.js';
-import { fromPackage, type Host } from './lab/host.js';
+import { pollUntil, waitMsMax } from './lab/commands.js';
+import { flipWalBytes, treeHash, walDir } from './lab/data-dir.js';
+import { agentFromPackage, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { eventsSince, healStatus, initialise } from './lab/operator.js';
+import { eventsSince, healStatus, initCoordinator } from './lab/operator.js';
 import { hostNames } from './lab/paths.js';
 import { waitForRepairStage } from './lab/repair.js';
 import {
-  asExpected,
   expectRefused,
-  kill,
+  killMainProcess,
   mainPid,
-  property,
+  probeEquals,
   skipGracePeriod,
+  unitProperty,
   waitForState,
 } from './lab/services.js';
 
@@ -39,26 +39,26 @@ await hostSuite(
     host.write('/etc/systemd/journald.conf.d/lab.conf', '[Journal]\nStorage=persistent\n');
   },
   defineTests,
-  { equip: () => fromPackage },
+  { equip: () => agentFromPackage },
 );
 
 function defineTests(lab: Lab): void {
-  const [etcd0, etcd1, etcd2] = lab.hosts as [Host, Host, Host];
+  const [etcd0, etcd1, etcd2] = lab.hosts as [LabHost, LabHost, LabHost];
   let world: HostsWorld;
   beforeAll(async () => {
-    await initialise(lab, fastHealing);
+    await initCoordinator(lab, fastHealing);
     world = await HostsWorld.start(lab);
   });
   afterAll(() => world?.close());
 
   /** Expects that `rule` replaces the host's member after the fault, and that the etcd user owns the new data. */
-  async function expectReplaced(host: Host, rule: string, fault: () => Promise<unknown>): Promise<void> {
+  async function expectReplaced(host: LabHost, rule: string, fault: () => Promise<unknown>): Promise<void> {
     await world.round(fault, { replaced: [host] });
     const status = (await healStatus(lab)).find(({ node }) => node === host.name);
     expect(status?.history.at(-1)).toMatchObject({ rule });
     expect(await host.must('stat', '-c', '%a %U:%G', dataDir)).toBe('700 etcd:etcd');
     expect(await host.must('stat', '-c', '%U:%G', walDir(dataDir))).toBe('etcd:etcd');
-    expect(await property(host, 'etcd', 'ConditionResult')).toBe('yes');
+    expect(await unitProperty(host, 'etcd', 'ConditionResult')).toBe('yes');
     expect(await host.must('cat', '/etc/etcd/etcd.conf')).toMatch(
       /^ETCD_INITIAL_CLUSTER_STATE="?existing"?$/m,
     );
@@ -66,8 +66,8 @@ function defineTests(lab: Lab): void {
 
   test('after SIGKILL, systemd restarts etcd and no agent intervenes', async () => {
     const atMs = Date.now();
-    await world.round(() => kill(etcd1, 'etcd'));
-    expect(await property(etcd1, 'etcd', 'NRestarts')).toBe('1');
+    await world.round(() => killMainProcess(etcd1, 'etcd'));
+    expect(await unitProperty(etcd1, 'etcd', 'NRestarts')).toBe('1');
     expect(
       eventsSince(lab, atMs).filter(({ kind, rule }) => kind === 'decided' && rule !== 'snapshot'),
     ).toEqual([]);
@@ -75,7 +75,7 @@ function defineTests(lab: Lab): void {
 
   test('a disk that is rolled back during a power cut is quarantined unchanged, and the member is replaced', async () => {
     const disk = await copyDisk(etcd2, world);
-    await expectReplaced(etcd2, 'rejoinRolledBack', () => rollBack(etcd2, disk));
+    await expectReplaced(etcd2, 'rejoinRolledBack', () => rollBackDisk(etcd2, disk));
     const quarantine = await etcd2.sh(`ls -d ${dataDir}.quarantine-*`);
     // If etcd had started on the old data, it would have modified it.
     expect(treeHash(etcd2.path(quarantine))).toBe(treeHash(join(disk, dataDir)));
@@ -86,7 +86,7 @@ function defineTests(lab: Lab): void {
       await etcd2.powerCut();
       for (let writes = 0; writes < 3; writes += 1) await world.application.waitForWrite(etcd0);
       await etcd1.powerCut();
-      await wipe(etcd0, 'killed');
+      await wipeDataDir(etcd0, 'killed');
       await etcd2.boot();
       // If etcd started empty here, it would form a quorum with etcd2, which lacks those writes.
       await sleep(5_000);
@@ -103,7 +103,7 @@ function defineTests(lab: Lab): void {
       await etcd0.must('systemctl', 'disable', '--now', 'etcd-agent');
       await etcd0.must('rm', '-rf', dataDir);
       // Killing etcd also releases the deleted files that it has open.
-      await kill(etcd0, 'etcd');
+      await killMainProcess(etcd0, 'etcd');
       await waitForState(etcd0, 'etcd', 'failed');
       await down();
       expect((await etcd0.run('systemctl', 'start', 'etcd')).code).toBe(1);
@@ -111,7 +111,7 @@ function defineTests(lab: Lab): void {
 
       await etcd0.powerCut();
       await etcd0.boot();
-      expect(await property(etcd0, 'etcd', 'UnitFileState')).toBe('enabled');
+      expect(await unitProperty(etcd0, 'etcd', 'UnitFileState')).toBe('enabled');
       await skipGracePeriod(etcd0);
       await waitForState(etcd0, 'etcd', 'failed');
       await down();
@@ -130,11 +130,11 @@ function defineTests(lab: Lab): void {
     const atMs = Date.now();
     await expectReplaced(etcd2, 'rejoinCorrupt', async () => {
       await etcd2.must('systemctl', 'stop', 'etcd');
-      flipBytes(etcd2.path(walDir(dataDir)), writtenKeyPrefix);
+      flipWalBytes(etcd2.path(walDir(dataDir)), writtenKeyPrefix);
     });
     const decided = eventsSince(lab, atMs).filter(({ kind }) => kind === 'decided');
-    const begun = decided.find(({ rule }) => rule === 'rejoinCorrupt');
-    expect(begun?.evidence).toMatchObject({
+    const started = decided.find(({ rule }) => rule === 'rejoinCorrupt');
+    expect(started?.evidence).toMatchObject({
       index: expect.any(String),
       rememberedIndex: expect.any(String),
     });
@@ -157,19 +157,19 @@ function defineTests(lab: Lab): void {
     },
     { what: 'has a truncated database', rule: 'rejoinCorrupt', inject: truncateDatabase },
   ];
-  const { what, rule, inject } = rotating(faults);
+  const { what, rule, inject } = rotatingVariant(faults);
   test(`a member that ${what} is replaced`, () => expectReplaced(etcd1, rule, () => inject(etcd1)));
 
   test('after a power cut on all hosts, the first agents to boot name the hosts they wait for, and etcd serves once the last is back', () =>
     world.round(async () => {
-      const waits = async (host: Host, why: RegExp) => {
-        await until(`${host.name} reports why it is waiting`, 90_000, async () => {
-          const text = await property(host, 'etcd-agent', 'StatusText');
-          const said =
+      const waits = async (host: LabHost, why: RegExp) => {
+        await pollUntil(`${host.name} reports why it is waiting`, 90_000, async () => {
+          const text = await unitProperty(host, 'etcd-agent', 'StatusText');
+          const waitPattern =
             /waiting on startEtcd: etcd starts anyway in .*; waiting for the other agents(.*)$/.exec(
               text,
             )?.[1] ?? '';
-          return why.test(said) ? { value: text } : { notYet: text };
+          return why.test(waitPattern) ? { value: text } : { notYet: text };
         });
         await expectRefused(host);
       };
@@ -210,9 +210,9 @@ function defineTests(lab: Lab): void {
       ({ kind, rule }) => kind === 'operator' && rule === 'fileRewritten',
     );
     expect(events.map(({ evidence }) => evidence?.path).sort()).toEqual([conf, unit, dropIn]);
-    await until('the files are restored', 60_000, async () => asExpected(await texts(), own));
-    await until('systemd has reloaded', 60_000, async () =>
-      asExpected(await property(etcd1, 'etcd', 'Nice'), '0'),
+    await pollUntil('the files are restored', 60_000, async () => probeEquals(await texts(), own));
+    await pollUntil('systemd has reloaded', 60_000, async () =>
+      probeEquals(await unitProperty(etcd1, 'etcd', 'Nice'), '0'),
     );
     await etcd1.must('systemctl', 'restart', 'etcd');
     await world.application.waitForWrite(etcd1);
@@ -232,7 +232,7 @@ function defineTests(lab: Lab): void {
   });
 }
 
-async function swapForOlderCopy(host: Host): Promise<void> {
+async function swapForOlderCopy(host: LabHost): Promise<void> {
   await host.must('cp', '-a', '--sparse=always', dataDir, copy);
   // The first new WAL position may have been read before the copy.
   const position = () => readFileSync(host.runPath(diskVerifiedFile), 'utf8');
@@ -245,19 +245,19 @@ async function swapForOlderCopy(host: Host): Promise<void> {
   );
 }
 
-async function interruptRepair(host: Host): Promise<void> {
-  await wipe(host, 'killed');
+async function interruptRepair(host: LabHost): Promise<void> {
+  await wipeDataDir(host, 'killed');
   const late = ['joining', 'promoting'];
   for (const stages of [['removing', 'quarantining', 'adding', 'added', ...late], late]) {
-    const reached = waitForRepairStage(host, stages, waitMsMax);
+    const stageReached = waitForRepairStage(host, stages, waitMsMax);
     if (!host.isRunning) await host.boot();
-    await reached;
+    await stageReached;
     await host.powerCut();
   }
   await host.boot();
 }
 
-async function truncateDatabase(host: Host): Promise<void> {
+async function truncateDatabase(host: LabHost): Promise<void> {
   await signalEtcd(host, 'STOP');
   // Keeps both meta pages and one more. etcd reads several more at startup, and crashes with a runtime fault.
   truncateSync(host.path(`${dataDir}/member/snap/db`), 3 * 4096);

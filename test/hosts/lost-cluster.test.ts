@@ -4,22 +4,22 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Bucket, listSnapshots } from '@etcd-agent/offsite';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Archive, etcdArchive } from '../support/etcd-archive.js';
+import { type EtcdArchive, etcdArchive } from '../support/etcd-archive.js';
 import { rotatingSample } from '../support/rotation.js';
-import { startS3Front } from '../support/s3-front.js';
+import { startS3FaultProxy } from '../support/s3-front.js';
 import { credentialsText, startS3Server } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
-import { Application } from './lab/application.js';
-import { until, waitMsMax } from './lab/commands.js';
-import { bare, fromPackage, type Host } from './lab/host.js';
+import { ClientApplication } from './lab/application.js';
+import { pollUntil, waitMsMax } from './lab/commands.js';
+import { agentFromPackage, distributionOnly, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { agentPackage } from './lab/packages.js';
 import { runDir } from './lab/paths.js';
 import { relayIntoLab } from './lab/relay.js';
-import { property } from './lab/services.js';
-import { allowRoot, sshConfig, startCoordinator } from './lab/ssh.js';
-import { loseHosts } from './lab/total-loss.js';
+import { unitProperty } from './lab/services.js';
+import { allowRootLogin, sshConfig, startCoordinator } from './lab/ssh.js';
+import { simulateTotalLoss } from './lab/total-loss.js';
 
 const topologyFile = join(runDir, 'cluster.yaml');
 const recoveryFile = join(runDir, 'recovery.txt');
@@ -28,21 +28,21 @@ const credentialsFile = join(runDir, 's3.ini');
 if (needs('s3', 'etcd 3.6.18'))
   await hostSuite(() => {}, defineTests, {
     names: ['etcd0', 'etcd1'],
-    equip: (name) => (name === 'etcd0' ? fromPackage : bare),
+    equip: (name) => (name === 'etcd0' ? agentFromPackage : distributionOnly),
   });
 
 function defineTests(lab: Lab): void {
   const host = lab.host('etcd0');
   const spare = lab.host('etcd1');
-  let front: Awaited<ReturnType<typeof startS3Front>>;
+  let front: Awaited<ReturnType<typeof startS3FaultProxy>>;
   let s3: Awaited<ReturnType<typeof startS3Server>>;
   let relay: Awaited<ReturnType<typeof relayIntoLab>>;
   let bucket: Bucket;
-  let archive: Archive;
+  let archive: EtcdArchive;
   let options: string[];
-  let application: Application;
+  let application: ClientApplication;
 
-  function writeTopology({ address }: Host): void {
+  function writeTopology({ address }: LabHost): void {
     const s3 = { ...bucket.destination, endpoint: `http://${relay.address}`, credentialsFile };
     const topology = {
       name: 'prod',
@@ -60,13 +60,13 @@ function defineTests(lab: Lab): void {
 
   beforeAll(async () => {
     s3 = await startS3Server();
-    front = await startS3Front(s3.endpoint);
+    front = await startS3FaultProxy(s3.endpoint);
     relay = await relayIntoLab(Number(new URL(front.endpoint).port));
     bucket = new Bucket(await s3.createBucket(), s3.credentials.full);
     archive = etcdArchive(runDir, '3.6.18');
     writeFileSync(credentialsFile, credentialsText(s3.credentials.full), { mode: 0o600 });
     writeTopology(host);
-    await allowRoot(lab.hosts);
+    await allowRootLogin(lab.hosts);
     const { deb } = await agentPackage();
     options = [
       '-f',
@@ -79,7 +79,7 @@ function defineTests(lab: Lab): void {
       recoveryFile,
     ];
     await must('apply', '--converge', ...options, '--yes');
-    await until('a first upload', waitMsMax, async () => {
+    await pollUntil('a first upload', waitMsMax, async () => {
       const { code, stderr } = await lab.coordinator(['snapshot', 'upload']);
       return code === 0 ? { value: true } : { notYet: stderr };
     });
@@ -97,18 +97,18 @@ function defineTests(lab: Lab): void {
 
     front.fault = 'hang';
     const interrupted = lab.coordinator(['snapshot', 'upload']);
-    await until('a worker with nice value 10', 120_000, async () => {
+    await pollUntil('a worker with nice value 10', 120_000, async () => {
       const script =
         'for p in /proc/[0-9]*; do grep -qsa "upload-worke[r]" $p/cmdline && cut -d" " -f19 $p/stat; done; true';
       const nice = await host.must('sh', '-c', script);
       return /^10$/m.test(nice) ? { value: nice } : { notYet: nice };
     });
     await host.must('systemctl', 'stop', 'etcd-agent');
-    expect(await property(host, 'etcd-agent', 'Result')).toBe('success');
+    expect(await unitProperty(host, 'etcd-agent', 'Result')).toBe('success');
     await interrupted;
     front.fault = 'none';
     await host.must('systemctl', 'start', 'etcd-agent');
-    const name = await until('the retried upload', 120_000, async () => {
+    const name = await pollUntil('the retried upload', 120_000, async () => {
       const { stdout } = await lab.coordinator(['status', '-o', 'json']);
       const newest = JSON.parse(stdout).uploads.newest as { name: string } | null;
       return newest === null || earlier.includes(newest.name) ? { notYet: stdout } : { value: newest.name };
@@ -120,8 +120,8 @@ function defineTests(lab: Lab): void {
   });
 
   test('a rebuild at a new address resumes after the coordinator is killed', async () => {
-    application = new Application(lab);
-    const durableKeys = await loseHosts([host], bucket, application);
+    application = new ClientApplication(lab);
+    const durableKeys = await simulateTotalLoss([host], bucket, application);
     rmSync(lab.stateDir, { recursive: true });
     writeTopology(spare);
     const command = [

@@ -3,21 +3,21 @@
 import { X509Certificate } from 'node:crypto';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { issue, readCertificate, renewAuthority } from '@etcd-agent/pki';
+import { issueCertificate, readCertificate, renewAuthority } from '@etcd-agent/pki';
 import { expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { etcdBinaries } from '../support/etcd-binaries.js';
-import { until, untilMatches, waitMsMax } from './lab/commands.js';
-import { fromPackage, type Host, type HostSoftware } from './lab/host.js';
+import { pollUntil, pollUntilMatches, waitMsMax } from './lab/commands.js';
+import { agentFromPackage, type HostSoftware, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { slowThreshold } from './lab/operator.js';
-import { checkout, runDir } from './lab/paths.js';
-import { equipOperator, replay } from './lab/replay.js';
-import { mainPid, property, waitForState } from './lab/services.js';
+import { checkoutDir, runDir } from './lab/paths.js';
+import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
+import { mainPid, unitProperty, waitForState } from './lab/services.js';
 
 const guide = 'docs/guides/lost-coordinator.md';
-const page = readFileSync(join(checkout, guide), 'utf8');
+const page = readFileSync(join(checkoutDir, guide), 'utf8');
 const agentDir = '/var/lib/etcd-agent';
 const version = '3.5.30';
 
@@ -25,23 +25,23 @@ const version = '3.5.30';
 const operatorHost: HostSoftware = { layers: ['agent', 'coordinator'], checkout: 'no', release: 'bookworm' };
 
 await hostSuite(() => {}, reissueAndAdopt, {
-  equip: (name) => (name === 'etcd0' ? operatorHost : fromPackage),
+  equip: (name) => (name === 'etcd0' ? operatorHost : agentFromPackage),
 });
 
 function reissueAndAdopt(lab: Lab): void {
-  const [first, second] = lab.hosts as [Host, Host, Host];
+  const [first, second] = lab.hosts as [LabHost, LabHost, LabHost];
   const adoption = commandsIn('Without an export').map((line) => line.replaceAll('HOST', second.address));
   const afterInspect = adoption.findIndex((line) => line.includes('adopt inspect')) + 1;
   const [reissue, apply, issueClient] = commandsIn('Expired certificates') as [string, string, string];
   const reissueAll = reissue.replace(/HOST(\d)/g, (_, number) => lab.hosts[number - 1]!.address);
-  const typed = (...block: string[]) => replay(first, `${block.join('\n')}\n`);
+  const typed = (...block: string[]) => replayShellBlock(first, `${block.join('\n')}\n`);
   const operator = 'eval "$(coordinator env)"';
   const credentials = adoption.find((line) => line.startsWith('export '))!;
   const installAt = adoption.findIndex((line) => line.includes(' install '));
   let members: string;
 
   test('all certificates and CAs of a cluster with authentication expire, and its state directory is deleted', async () => {
-    await equipOperator(lab, first);
+    await prepareOperatorHost(lab, first);
     // Only the operator's host has these tools.
     copyFileSync(etcdBinaries(version).etcdctl, first.path('/root/etcdctl'));
     copyFileSync('/usr/bin/openssl', first.path('/usr/bin/openssl'));
@@ -83,14 +83,14 @@ function reissueAndAdopt(lab: Lab): void {
     const moved = `${agentDir}/keys/peer-key.pem`;
     const before = read(first, '/etc/etcd/etcd.pem');
     await second.must('mv', moved, `${moved}.away`);
-    await replay(first, reissueAll, 1);
+    await replayShellBlock(first, reissueAll, 1);
     await second.must('mv', `${moved}.away`, moved);
     expect(read(first, '/etc/etcd/etcd.pem')).toBe(before);
   });
 
   test('the script restores a healthy cluster, also if it is repeated', async () => {
     await typed(reissueAll, reissueAll);
-    await until('a healthy cluster', waitMsMax, async () => {
+    await pollUntil('a healthy cluster', waitMsMax, async () => {
       await Promise.all(lab.hosts.map(skipStartDelay));
       const { stdout } = await second.run('etcd-agent', 'status');
       return stdout.includes('healthy: 3 of 3') ? { value: true } : { notYet: stdout };
@@ -102,7 +102,7 @@ function reissueAndAdopt(lab: Lab): void {
     const running = await pids();
     await typed(...adoption.slice(0, installAt));
     const install = adoption[installAt]!;
-    expect(await replay(first, install.replace('--replace-coordinator', ''), 6)).toContain(
+    expect(await replayShellBlock(first, install.replace('--replace-coordinator', ''), 6)).toContain(
       '--replace-coordinator',
     );
     await typed(install);
@@ -114,7 +114,7 @@ function reissueAndAdopt(lab: Lab): void {
     await lab.onAll((host) => host.boot());
     // Agents that could not reach each other would wait five minutes, which is longer than this timeout.
     await lab.onAll((host) => waitForState(host, 'etcd', 'active'));
-    await untilMatches(/healthy: 3 of 3/, async () => (await second.run('etcd-agent', 'status')).stdout);
+    await pollUntilMatches(/healthy: 3 of 3/, async () => (await second.run('etcd-agent', 'status')).stdout);
   });
 
   test('the documented procedure keeps the members and their data, and ends with certificates from the new coordinator', async () => {
@@ -141,8 +141,8 @@ function reissueAndAdopt(lab: Lab): void {
 }
 
 /** Agents with expired certificates cannot query each other, so each would wait five minutes to start etcd. */
-async function skipStartDelay(host: Host): Promise<void> {
-  if ((await property(host, 'etcd', 'MainPID')) !== '0') return;
+async function skipStartDelay(host: LabHost): Promise<void> {
+  if ((await unitProperty(host, 'etcd', 'MainPID')) !== '0') return;
   const { stdout } = await host.run('etcd-agent', 'status');
   const command = /no other node has newer data.*?: (.*)/.exec(stdout)?.[1];
   // The command blocks until the cluster has a quorum.
@@ -157,12 +157,12 @@ function commandsIn(heading: string): string[] {
   return [...section.matchAll(/^ {4}(\S.*)$/gm)].map(([, line]) => line!);
 }
 
-function read(host: Host, path: string): string {
+function read(host: LabHost, path: string): string {
   return readFileSync(host.path(path), 'utf8');
 }
 
 /** Replaces every certificate on the host, including the agent's, with one that expired an hour ago. */
-async function expireAll(host: Host, coordinator: Host): Promise<void> {
+async function expireAll(host: LabHost, coordinator: LabHost): Promise<void> {
   const issuers = { etcd: 'etcd-root-ca', 'etcd-client': 'etcd-root-ca', peer: 'peer-ca' };
   for (const [name, issuer] of Object.entries(issuers)) {
     const path = `${agentDir}/certificates/${name}.pem`;
@@ -176,7 +176,7 @@ async function expireAll(host: Host, coordinator: Host): Promise<void> {
   host.write(`${agentDir}/identity.json`, JSON.stringify({ ...identity, certificate, agentCa: ca }));
 }
 
-async function expired(pem: string, coordinator: Host, issuer: string) {
+async function expired(pem: string, coordinator: LabHost, issuer: string) {
   const now = new Date(Date.now() - 2 * 3_600_000);
   const base = `/var/lib/etcd-coordinator/ca/${issuer}`;
   const current = {
@@ -185,7 +185,7 @@ async function expired(pem: string, coordinator: Host, issuer: string) {
   };
   const authority = await renewAuthority(current, '1h', now);
   const { subject, dns, ips, uris } = readCertificate(pem);
-  const certificate = await issue({
+  const certificate = await issueCertificate({
     authority,
     publicKey: String(new X509Certificate(pem).publicKey.export({ type: 'spki', format: 'pem' })),
     subject,

@@ -3,26 +3,26 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { Application } from './lab/application.js';
-import { must, until } from './lab/commands.js';
+import { ClientApplication } from './lab/application.js';
+import { mustRun, pollUntil } from './lab/commands.js';
 import { installEtcdctl } from './lab/etcd-packages.js';
-import { fromPackage, type Host } from './lab/host.js';
+import { agentFromPackage, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { type Records, setClientRecords, setHostRecords } from './lab/names.js';
+import { type DnsRecords, setClientRecords, setHostRecords } from './lab/names.js';
 import {
-  check,
   eventsSince,
   healStatus,
+  runPreflightCheck,
   slowThreshold,
   startAgents,
   waitForHealthyCluster,
 } from './lab/operator.js';
-import { type HostName, hostAddresses, hostNames, namespaceOf, runDir } from './lab/paths.js';
+import { type HostName, hostAddresses, hostNames, networkNamespaceOf, runDir } from './lab/paths.js';
 
 const nameOf = (host: HostName) => `${host}.lab.test`;
 const peerAddressOf = (host: HostName) => hostAddresses[host].replace('192.168.124.', '192.168.125.');
-const records: Records = Object.fromEntries(hostNames.map((host) => [nameOf(host), hostAddresses[host]]));
+const records: DnsRecords = Object.fromEntries(hostNames.map((host) => [nameOf(host), hostAddresses[host]]));
 const hangMs = 5_000;
 
 await hostSuite(
@@ -32,13 +32,13 @@ await hostSuite(
   },
   defineTests,
   // Debian 13 has etcd 3.5.16, on which a peer address cannot be changed.
-  { equip: () => fromPackage, release: 'bookworm' },
+  { equip: () => agentFromPackage, release: 'bookworm' },
 );
 
 function defineTests(lab: Lab): void {
-  const [first, second, third] = lab.hosts as [Host, Host, Host];
+  const [first, second, third] = lab.hosts as [LabHost, LabHost, LabHost];
   const file = join(runDir, 'cluster.yaml');
-  let application: Application | undefined;
+  let application: ClientApplication | undefined;
   afterAll(() => application?.close());
 
   function writeTopology(
@@ -63,16 +63,16 @@ function defineTests(lab: Lab): void {
 
   const apply = () => lab.coordinator(['apply', '-f', file, '--yes']);
   const confs = () => lab.hosts.map((host) => readFileSync(host.path('/etc/etcd/etcd.conf'), 'utf8'));
-  const etcdPid = (host: Host) => host.must('systemctl', 'show', '--value', '-p', 'MainPID', 'etcd');
+  const etcdPid = (host: LabHost) => host.must('systemctl', 'show', '--value', '-p', 'MainPID', 'etcd');
 
   async function expectAllWrites(): Promise<void> {
     for (const host of lab.hosts) expect(await application!.missingOn(host), host.name).toEqual([]);
   }
 
-  async function wipeIsRepaired(host: Host): Promise<void> {
+  async function wipeIsRepaired(host: LabHost): Promise<void> {
     const before = await waitForHealthyCluster(lab);
     rmSync(host.path('/var/lib/etcd/default.etcd/member/wal'), { recursive: true });
-    await until(`${host.name} has a new member ID`, 120_000, async () => {
+    await pollUntil(`${host.name} has a new member ID`, 120_000, async () => {
       const id = (await waitForHealthyCluster(lab))[host.name];
       return id === before[host.name] ? { notYet: id! } : { value: id };
     });
@@ -80,8 +80,8 @@ function defineTests(lab: Lab): void {
   }
 
   /** Waits until the agent has reported the DNS failure for long enough that it would have restarted a hung etcd. */
-  async function outlastsHang(host: Host): Promise<void> {
-    await until(`${host.name} reports the DNS failure`, 90_000, async () => {
+  async function outlastsHang(host: LabHost): Promise<void> {
+    await pollUntil(`${host.name} reports the DNS failure`, 90_000, async () => {
       const waiting = (await healStatus(lab)).find(({ node }) => node === host.name)?.waiting ?? [];
       return waiting.some(({ rule }) => rule === 'dnsFailure')
         ? { value: true }
@@ -99,7 +99,7 @@ function defineTests(lab: Lab): void {
     setHostRecords(first, incomplete);
     setHostRecords(second, { ...records, [nameOf('etcd1')]: '127.0.1.1' });
     setHostRecords(third, { ...records, [nameOf('etcd0')]: hostAddresses.etcd1 });
-    const { findings } = await check(lab);
+    const { findings } = await runPreflightCheck(lab);
     expect(findings.filter((each) => each.check === 'dns')).toMatchObject([
       { node: 'etcd0', result: 'fail', next: expect.stringContaining('getent ahosts etcd1.lab.test') },
       { node: 'etcd1', result: 'fail', next: expect.stringContaining('/etc/hosts') },
@@ -115,7 +115,7 @@ function defineTests(lab: Lab): void {
     setHostRecords(second, records);
     expect(await succeeds('bootstrap', '--yes')).toContain('https://etcd0.lab.test:2379');
     for (const host of lab.hosts) host.address = nameOf(host.name);
-    application = new Application(lab);
+    application = new ClientApplication(lab);
     await application.waitForWrite(third);
     await wipeIsRepaired(third);
     // The agents and etcd's own gateway are not mistaken for applications.
@@ -143,7 +143,7 @@ function defineTests(lab: Lab): void {
     await application!.waitForWrite(third);
 
     for (const host of lab.hosts) setHostRecords(host, records);
-    await until('no agent is waiting', 60_000, async () => {
+    await pollUntil('no agent is waiting', 60_000, async () => {
       const waiting = (await healStatus(lab)).flatMap((each) => each.waiting);
       return waiting.length === 0 ? { value: true } : { notYet: JSON.stringify(waiting) };
     });
@@ -168,14 +168,22 @@ function defineTests(lab: Lab): void {
     writeTopology(undefined, [{ name: 'etcd3', address: 'typo.lab.test' }]);
     expect(await apply()).toMatchObject({ code: 6, stderr: expect.stringContaining('getent ahosts typo') });
     for (const host of hostNames)
-      await must('ip', ['-n', namespaceOf(host), 'addr', 'add', `${peerAddressOf(host)}/24`, 'dev', 'eth0']);
+      await mustRun('ip', [
+        '-n',
+        networkNamespaceOf(host),
+        'addr',
+        'add',
+        `${peerAddressOf(host)}/24`,
+        'dev',
+        'eth0',
+      ]);
     // The other members would connect from the peer network, which their certificates do not cover.
     expect(await refused(onFirst(peerAddressOf('etcd0')))).toContain(peerAddressOf('etcd1'));
   });
 
   test('the apply command moves peer traffic to a separate network, and member replacement and snapshot restore still work', async () => {
     const exported = join(runDir, 'before');
-    await must('cp', ['-a', lab.stateDir, exported]);
+    await mustRun('cp', ['-a', lab.stateDir, exported]);
     writeTopology((host) => ({ peerAddress: peerAddressOf(host) }));
     const { code, stderr } = await apply();
     expect(code, stderr).toBe(0);
@@ -202,7 +210,7 @@ function defineTests(lab: Lab): void {
     await succeeds('snapshot', 'save', snapshot);
     await succeeds('restore', snapshot, '--yes', '--confirm', 'named');
     await waitForHealthyCluster(lab);
-    const keys = new Set(await application!.answer('keys', second));
+    const keys = new Set(await application!.request('keys', second));
     expect(saved.filter((key) => !keys.has(key))).toEqual([]);
   });
 }

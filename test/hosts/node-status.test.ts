@@ -3,18 +3,18 @@
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { untilMatches } from './lab/commands.js';
-import { fromPackage, type Host } from './lab/host.js';
+import { pollUntilMatches } from './lab/commands.js';
+import { agentFromPackage, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import {
-  check,
-  initialiseWith,
+  initCoordinatorWith,
+  runPreflightCheck,
   startAgents,
   waitForAgentPort,
   waitForHealthyCluster,
 } from './lab/operator.js';
-import { checkout, runDir } from './lab/paths.js';
+import { checkoutDir, runDir } from './lab/paths.js';
 import { skipGracePeriod, waitForUnitStatus } from './lab/services.js';
 import { WebhookReceiver } from './lab/webhook.js';
 
@@ -22,7 +22,7 @@ const stateDir = '/var/lib/etcd-agent';
 const configFile = '/etc/etcd-agent/agent.yaml';
 const topologyFile = join(runDir, 'cluster.yaml');
 
-await hostSuite(() => {}, defineTests, { equip: () => fromPackage });
+await hostSuite(() => {}, defineTests, { equip: () => agentFromPackage });
 
 function defineTests(lab: Lab): void {
   const etcd0 = lab.host('etcd0');
@@ -37,7 +37,7 @@ function defineTests(lab: Lab): void {
   }
 
   test('three agents bootstrap a cluster with a webhook', async () => {
-    await initialiseWith(lab, lab.hosts, { webhook: receiver.settings });
+    await initCoordinatorWith(lab, lab.hosts, { webhook: receiver.settings });
     await startAgents(lab);
     await lab.expect(0, 'bootstrap', '--yes');
     ids = await waitForHealthyCluster(lab);
@@ -45,7 +45,7 @@ function defineTests(lab: Lab): void {
 
   test('status shows a healthy cluster and a working etcdctl command, also with the agent stopped', async () => {
     const version = /^etcd Version: (\S+)/.exec(await etcd0.must('etcd', '--version'))![1]!;
-    copyFileSync(join(checkout, '.cache', 'etcd', version, 'etcdctl'), etcd0.path('/usr/bin/etcdctl'));
+    copyFileSync(join(checkoutDir, '.cache', 'etcd', version, 'etcdctl'), etcd0.path('/usr/bin/etcdctl'));
     const running = await nodeStatus(etcd0, /^waiting for +nothing$/m);
     await etcd0.must('systemctl', 'stop', 'etcd-agent');
     const stopped = await nodeStatus(etcd0, /^agent +not running$/m);
@@ -69,7 +69,8 @@ function defineTests(lab: Lab): void {
   });
 
   test('check and status report a typo in agent.yaml before the next start, and logLevel accepts warning', async () => {
-    const findings = async () => (await check(lab)).findings.filter((each) => each.check === 'agent-config');
+    const findings = async () =>
+      (await runPreflightCheck(lab)).findings.filter((each) => each.check === 'agent-config');
     await etcd0.sh(`echo "logLevl: warning" >>${configFile}`);
     expect(await findings()).toMatchObject([
       { node: 'etcd0', result: 'fail', message: expect.stringContaining('logLevl') },
@@ -89,14 +90,14 @@ function defineTests(lab: Lab): void {
       receiver.received
         .map(({ status, summary }) => `${status}: ${summary}`)
         .findLast((alert) => alert.includes('etcd1')) ?? '';
-    await untilMatches(/^firing: .*etcd1 is (down|unreachable)/, lastAlert);
+    await pollUntilMatches(/^firing: .*etcd1 is (down|unreachable)/, lastAlert);
     const { stdout, stderr } = await lab.coordinator(['status']);
     const advice = /coordinator (?:--state \S+ )?(apply[^#\n]*)/.exec(stdout + stderr);
     expect(advice, stdout + stderr).not.toBeNull();
     const words = advice![1]!.trim().replace('FILE', topologyFile).split(' ');
     await lab.expect(0, ...words, '--yes');
     await expectSameMembers();
-    await untilMatches(/^resolved: /, lastAlert);
+    await pollUntilMatches(/^resolved: /, lastAlert);
   });
 
   test('apply --converge also sends a lost member spec again', async () => {
@@ -145,15 +146,15 @@ WantedBy=multi-user.target
   });
 }
 
-async function rebootAfter(host: Host, damage: string): Promise<void> {
-  await untilMatches(/^boot-permit$/m, () => host.must('ls', stateDir));
+async function rebootAfter(host: LabHost, damage: string): Promise<void> {
+  await pollUntilMatches(/^boot-permit$/m, () => host.must('ls', stateDir));
   await host.sh(`systemctl stop etcd-agent; ${damage}`);
   await host.powerCut();
   await host.boot();
 }
 
-function nodeStatus(host: Host, pattern: RegExp): Promise<string> {
-  return untilMatches(pattern, async () => (await host.run('etcd-agent', 'status')).stdout);
+function nodeStatus(host: LabHost, pattern: RegExp): Promise<string> {
+  return pollUntilMatches(pattern, async () => (await host.run('etcd-agent', 'status')).stdout);
 }
 
 /** Returns the first line of a row of `etcd-agent status`. */

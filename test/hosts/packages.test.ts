@@ -6,16 +6,29 @@
 import { copyFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { until } from './lab/commands.js';
-import { asEl8, dnf, publish, publishEtcd, withUnreachableRepository } from './lab/el8.js';
+import { pollUntil } from './lab/commands.js';
+import { dnf, emulateEl8, publishEtcdRpm, publishRpms, withUnreachableRepository } from './lab/el8.js';
 import { installEtcd, setEtcdSource } from './lab/etcd-source.js';
-import { bare, fromPackage, type Host, type HostSoftware } from './lab/host.js';
+import { agentFromPackage, distributionOnly, type HostSoftware, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { check, healthy, initialise, probeAgent, startAgents, unitOf } from './lab/operator.js';
-import { agentPackage, coordinatorRpm, newerAgentPackage, packageMsMax, runSlow } from './lab/packages.js';
+import {
+  initCoordinator,
+  probeAgent,
+  runPreflightCheck,
+  startAgents,
+  unitFindingOf,
+  waitUntilHealthy,
+} from './lab/operator.js';
+import {
+  agentPackage,
+  coordinatorRpm,
+  newerAgentPackage,
+  packageMsMax,
+  runSlowCommand,
+} from './lab/packages.js';
 import type { HostName } from './lab/paths.js';
-import { mainPid, property } from './lab/services.js';
+import { mainPid, unitProperty } from './lab/services.js';
 import * as ssh from './lab/ssh.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
@@ -25,8 +38,8 @@ const timer = 'etcd-coordinator-certs.timer';
 const nextCommand = 'Next: systemctl enable --now etcd-agent';
 
 const equipment: Partial<Record<HostName, HostSoftware>> = {
-  etcd0: bare,
-  etcd1: fromPackage,
+  etcd0: distributionOnly,
+  etcd1: agentFromPackage,
   etcd2: { layers: ['dnf'], checkout: 'no' },
 };
 
@@ -37,11 +50,11 @@ await hostSuite(
   // These tests do not cut the power during dpkg, so it need not fsync every file.
   (host) => {
     host.write('/etc/dpkg/dpkg.cfg.d/lab', 'force-unsafe-io\n');
-    if (host.name === 'etcd2') asEl8(host);
+    if (host.name === 'etcd2') emulateEl8(host);
   },
   defineTests,
   // The hosts must have the same etcd version as the repository that these tests publish.
-  { equip: (name) => equipment[name] ?? fromPackage, release: 'bookworm' },
+  { equip: (name) => equipment[name] ?? agentFromPackage, release: 'bookworm' },
 );
 
 function defineTests(lab: Lab): void {
@@ -65,7 +78,7 @@ function defineTests(lab: Lab): void {
     });
 
     test('dnf installs the .rpm without enabling or starting anything, and needs nothing that EL 8 lacks', async () => {
-      await publish(etcd2, (await agentPackage()).rpm, await coordinatorRpm());
+      await publishRpms(etcd2, (await agentPackage()).rpm, await coordinatorRpm());
       const output = await dnf(etcd2, 'install', 'etcd-agent');
       expect(output.split(nextCommand)).toHaveLength(2);
       await expectInstalledOnly(etcd2);
@@ -98,8 +111,8 @@ function defineTests(lab: Lab): void {
       const kept = 'find /var/lib/etcd-coordinator -type f -exec sha256sum {} + | sort';
       const before = await etcd2.must('sh', '-c', kept);
       expect(before).toContain('/ca/etcd-root-ca-key.pem');
-      const said = await dnf(etcd2, 'remove', 'etcd-coordinator');
-      expect(said).toContain('Kept: /var/lib/etcd-coordinator, which contains the CA keys');
+      const output = await dnf(etcd2, 'remove', 'etcd-coordinator');
+      expect(output).toContain('Kept: /var/lib/etcd-coordinator, which contains the CA keys');
       expect((await etcd2.run('ls', '/usr/bin/coordinator', '/usr/lib/etcd-coordinator')).stdout).toBe('');
       expect((await etcd2.run('systemctl', 'is-active', timer)).stdout.trim()).toBe('inactive');
       expect(await etcd2.must('sh', '-c', kept)).toBe(before);
@@ -107,14 +120,14 @@ function defineTests(lab: Lab): void {
   });
 
   test('three agents are enrolled, two from the .deb and one from the .rpm', async () => {
-    await initialise(lab);
+    await initCoordinator(lab);
     await startAgents(lab);
   });
 
   describe('etcd installation with dnf', () => {
     test('the check command reports that bootstrap will install etcd with dnf', async () => {
       await setEtcdSource(lab, '{ from: package }');
-      const { findings } = await check(lab);
+      const { findings } = await runPreflightCheck(lab);
       const etcd = findings.filter((finding) => finding.check === 'etcd');
       expect(etcd.map(({ node, message }) => `${node}: ${message}`)).toEqual([
         `etcd0: /usr/bin/etcd ${etcdVersion}`,
@@ -124,10 +137,10 @@ function defineTests(lab: Lab): void {
     });
 
     test('fails with the reason if a repository is unreachable or none has etcd', async () => {
-      const away = await withUnreachableRepository(etcd2, () => installEtcd(lab, 'etcd2'));
-      expect(away.code).not.toBe(0);
-      expect(away.rows[0]!.message).toContain('cannot reach its repositories');
-      expect(away.rows[0]!.message).toContain("Failed to download metadata for repo 'baseos'");
+      const unreachableResult = await withUnreachableRepository(etcd2, () => installEtcd(lab, 'etcd2'));
+      expect(unreachableResult.code).not.toBe(0);
+      expect(unreachableResult.rows[0]!.message).toContain('cannot reach its repositories');
+      expect(unreachableResult.rows[0]!.message).toContain("Failed to download metadata for repo 'baseos'");
       const { code, rows, stderr } = await installEtcd(lab, 'etcd2');
       expect(code).not.toBe(0);
       expect(rows[0]!.message).toContain('repositories have no etcd');
@@ -135,45 +148,45 @@ function defineTests(lab: Lab): void {
     });
 
     test('installs etcd without enabling or starting it', async () => {
-      await publishEtcd(etcd2, etcdVersion);
+      await publishEtcdRpm(etcd2, etcdVersion);
       expect(await installEtcd(lab, 'etcd2')).toMatchObject({
         code: 0,
         rows: [{ node: 'etcd2', result: 'installed', message: `/usr/bin/etcd ${etcdVersion}` }],
       });
       expect(await etcd2.must('rpm', '-qf', '/usr/bin/etcd')).toContain(`etcd-${etcdVersion}-1.`);
       expect(await dnf(etcd2, 'history', 'info', 'last')).toMatch(/^Command Line +: -y -q install etcd$/m);
-      expect(await property(etcd2, 'etcd', 'FragmentPath')).toMatch(/^(\/usr)?\/lib\/systemd\//);
-      expect(await property(etcd2, 'etcd', 'UnitFileState')).toBe('disabled');
-      expect(await property(etcd2, 'etcd', 'ActiveState')).toBe('inactive');
+      expect(await unitProperty(etcd2, 'etcd', 'FragmentPath')).toMatch(/^(\/usr)?\/lib\/systemd\//);
+      expect(await unitProperty(etcd2, 'etcd', 'UnitFileState')).toBe('disabled');
+      expect(await unitProperty(etcd2, 'etcd', 'ActiveState')).toBe('inactive');
       expect(await etcd2.must('ls', '/var/lib/etcd')).toBe('');
     });
 
     test('the check command warns about the flags in the packaged etcd.service, and bootstrap overrides them', async () => {
-      expect(unitOf((await check(lab)).findings, 'etcd2')).toMatchObject({
+      expect(unitFindingOf((await runPreflightCheck(lab)).findings, 'etcd2')).toMatchObject({
         result: 'warn',
         message: expect.stringContaining('--name'),
       });
       await lab.expect(0, 'bootstrap', '--yes');
-      await healthy(lab);
+      await waitUntilHealthy(lab);
       const pid = await mainPid(etcd2, 'etcd');
       expect(await etcd2.must('readlink', `/proc/${pid}/exe`)).toBe('/usr/bin/etcd');
       expect(await etcd2.must('stat', '-c', '%U', `/proc/${pid}`)).toBe('etcd');
-      expect(await property(etcd2, 'etcd', 'ExecStart')).not.toContain('bash');
+      expect(await unitProperty(etcd2, 'etcd', 'ExecStart')).not.toContain('bash');
       expect(await etcd2.must('cat', '/etc/etcd/etcd.conf')).not.toContain('localhost:2379');
-      expect(await property(etcd2, 'etcd', 'UnitFileState')).toBe('enabled');
+      expect(await unitProperty(etcd2, 'etcd', 'UnitFileState')).toBe('enabled');
     });
   });
 
   describe('agent upgrade', () => {
     test('a .deb upgrade over ssh restarts the agent but not etcd, and keeps the configuration', async () => {
-      await ssh.allowRoot([etcd0, etcd2]);
+      await ssh.allowRootLogin([etcd0, etcd2]);
       await expectUpgrade(lab, etcd0, async () =>
         installOverSsh(lab, etcd0, (await newerAgentPackage()).deb, 'upgraded'),
       );
     });
 
     test('a dnf upgrade restarts the agent but not etcd, and keeps the configuration', async () => {
-      await publish(etcd2, (await newerAgentPackage()).rpm);
+      await publishRpms(etcd2, (await newerAgentPackage()).rpm);
       await expectUpgrade(lab, etcd2, () => dnf(etcd2, 'upgrade', 'etcd-agent'));
     });
 
@@ -181,7 +194,7 @@ function defineTests(lab: Lab): void {
       await etcd1.must('systemctl', 'stop', 'etcd-agent');
       const etcd = await mainPid(etcd1, 'etcd');
       await aptInstall(etcd1, (await newerAgentPackage()).deb);
-      expect(await property(etcd1, 'etcd-agent', 'ActiveState')).toBe('inactive');
+      expect(await unitProperty(etcd1, 'etcd-agent', 'ActiveState')).toBe('inactive');
       expect(await mainPid(etcd1, 'etcd')).toBe(etcd);
       await etcd1.must('systemctl', 'start', 'etcd-agent');
       await waitForAgent(lab, 'etcd1');
@@ -193,23 +206,23 @@ function defineTests(lab: Lab): void {
       const etcd = await mainPid(etcd0, 'etcd');
       const conf = await etcd0.must('sh', '-c', 'sha256sum /etc/etcd/*');
       expect(await etcd0.must('cat', dropIn)).toMatch(diskVerificationBlock);
-      const output = await runSlow(etcd0, 'apt-get', 'remove', '-y', '-q', 'etcd-agent');
+      const output = await runSlowCommand(etcd0, 'apt-get', 'remove', '-y', '-q', 'etcd-agent');
       expect(output).toContain('etcd starts without an agent from now on');
       await expectRemoved(etcd0);
       expect(await mainPid(etcd0, 'etcd')).toBe(etcd);
       expect(await etcd0.must('sh', '-c', 'sha256sum /etc/etcd/*')).toBe(conf);
       await etcd0.must('test', '-e', '/var/lib/etcd-agent/identity.json');
-      await healthy(lab);
+      await waitUntilHealthy(lab);
     });
 
     test('etcd then starts at boot without an agent, but never on a missing data directory', async () => {
       await etcd0.powerCut();
       await etcd0.boot();
-      await healthy(lab);
+      await waitUntilHealthy(lab);
       await etcd0.must('sh', '-c', `systemctl stop etcd && mv ${dataDir} ${dataDir}.away`);
       expect((await etcd0.run('systemctl', 'start', 'etcd')).code).toBe(1);
       await etcd0.must('sh', '-c', `mv ${dataDir}.away ${dataDir} && systemctl start etcd`);
-      await healthy(lab);
+      await waitUntilHealthy(lab);
     });
 
     test("reinstalling the .deb keeps the agent's identity and restores its check of the data before etcd starts", async () => {
@@ -218,7 +231,7 @@ function defineTests(lab: Lab): void {
       await etcd0.must('systemctl', 'enable', '--now', 'etcd-agent');
       await waitForAgent(lab, 'etcd0');
       expect(await etcd0.must('cat', dropIn)).toMatch(diskVerificationBlock);
-      expect(await property(etcd0, 'etcd', 'NeedDaemonReload')).toBe('no');
+      expect(await unitProperty(etcd0, 'etcd', 'NeedDaemonReload')).toBe('no');
       expect(await mainPid(etcd0, 'etcd')).toBe(etcd);
       // Neither the package upgrades nor the removal script count as another program's changes.
       const { stdout } = await lab.coordinator(['status', '-o', 'json']);
@@ -262,11 +275,11 @@ function defineTests(lab: Lab): void {
       await etcd1.must('systemctl', 'stop', 'etcd-agent', 'etcd');
       // Simulates a reboot.
       await etcd1.must('rm', '-f', '/run/etcd-agent/stop-mark');
-      const output = await runSlow(etcd1, 'apt-get', 'remove', '-y', '-q', 'etcd-agent');
+      const output = await runSlowCommand(etcd1, 'apt-get', 'remove', '-y', '-q', 'etcd-agent');
       expect((await etcd1.run('systemctl', 'start', 'etcd')).code).toBe(1);
       const command = /^ {2}(mv .*)$/m.exec(output)?.[1];
       await etcd1.must('sh', '-c', command ?? `echo no command in: ${output}; exit 1`);
-      await healthy(lab);
+      await waitUntilHealthy(lab);
     });
   });
 
@@ -278,7 +291,7 @@ function defineTests(lab: Lab): void {
     await etcd1.must('sh', '-c', `mkdir -p ${wal} && touch ${wal}/0.wal`);
     for (const host of [etcd0, etcd1]) {
       const etcd = await mainPid(host, 'etcd');
-      const output = await runSlow(host, 'apt-get', 'purge', '-y', '-q', 'etcd-agent');
+      const output = await runSlowCommand(host, 'apt-get', 'purge', '-y', '-q', 'etcd-agent');
       expect(output).toContain('Removed: /var/lib/etcd-agent');
       expect(output).toContain('Kept: etcd, its data');
       if (host === etcd0) {
@@ -296,23 +309,23 @@ function defineTests(lab: Lab): void {
         await host.must('test', '-e', path);
       expect(await mainPid(host, 'etcd')).toBe(etcd);
     }
-    await healthy(lab);
+    await waitUntilHealthy(lab);
   });
 }
 
 /** Expects the agent to be installed, but neither enabled nor started. */
-async function expectInstalledOnly(host: Host): Promise<void> {
-  expect(await property(host, 'etcd-agent', 'LoadState')).toBe('loaded');
-  expect(await property(host, 'etcd-agent', 'UnitFileState')).toBe('disabled');
-  expect(await property(host, 'etcd-agent', 'ActiveState')).toBe('inactive');
-  expect(await property(host, 'etcd', 'ActiveState')).toBe('inactive');
+async function expectInstalledOnly(host: LabHost): Promise<void> {
+  expect(await unitProperty(host, 'etcd-agent', 'LoadState')).toBe('loaded');
+  expect(await unitProperty(host, 'etcd-agent', 'UnitFileState')).toBe('disabled');
+  expect(await unitProperty(host, 'etcd-agent', 'ActiveState')).toBe('inactive');
+  expect(await unitProperty(host, 'etcd', 'ActiveState')).toBe('inactive');
   expect(await host.must('stat', '-c', '%a %U:%G', '/var/lib/etcd-agent')).toBe('700 root:root');
   await host.must('getent', 'passwd', 'etcd');
 }
 
 /** Expects the agent's unit, files and process to be gone. */
-async function expectRemoved(host: Host): Promise<void> {
-  expect(await property(host, 'etcd-agent', 'LoadState')).toBe('not-found');
+async function expectRemoved(host: LabHost): Promise<void> {
+  expect(await unitProperty(host, 'etcd-agent', 'LoadState')).toBe('not-found');
   expect(
     (
       await host.run(
@@ -325,7 +338,7 @@ async function expectRemoved(host: Host): Promise<void> {
   expect((await host.run('systemctl', 'is-enabled', 'etcd-agent')).stdout.trim()).not.toBe('enabled');
 }
 
-async function expectUpgrade(lab: Lab, host: Host, upgrade: () => Promise<string>): Promise<void> {
+async function expectUpgrade(lab: Lab, host: LabHost, upgrade: () => Promise<string>): Promise<void> {
   await host.must('sh', '-c', 'echo "logLevel: debug" >>/etc/etcd-agent/agent.yaml');
   const etcd = await mainPid(host, 'etcd');
   const agent = await mainPid(host, 'etcd-agent');
@@ -333,24 +346,24 @@ async function expectUpgrade(lab: Lab, host: Host, upgrade: () => Promise<string
   expect(await host.must('etcd-agent', '--version'), output).toBe((await newerAgentPackage()).version);
   expect(await mainPid(host, 'etcd-agent')).not.toBe(agent);
   expect(await mainPid(host, 'etcd')).toBe(etcd);
-  expect(await property(host, 'etcd', 'NRestarts')).toBe('0');
+  expect(await unitProperty(host, 'etcd', 'NRestarts')).toBe('0');
   expect(await host.must('cat', '/etc/etcd-agent/agent.yaml')).toContain('logLevel: debug');
   await waitForAgent(lab, host.name);
 }
 
 async function waitForAgent(lab: Lab, name: HostName): Promise<void> {
-  await until('the agent is back', 60_000, async () => probeAgent(lab, name));
+  await pollUntil('the agent is back', 60_000, async () => probeAgent(lab, name));
 }
 
 /** The hosts are offline, so all dependencies must already be installed. */
-async function aptInstall(host: Host, deb: string): Promise<string> {
+async function aptInstall(host: LabHost, deb: string): Promise<string> {
   const inHost = `/var/tmp/${basename(deb)}`;
   copyFileSync(deb, host.path(inHost));
-  return runSlow(host, 'apt-get', 'install', '-y', '-q', '--allow-downgrades', inHost);
+  return runSlowCommand(host, 'apt-get', 'install', '-y', '-q', '--allow-downgrades', inHost);
 }
 
 /** Runs `coordinator install` with this package on one host, and expects `result`. */
-async function installOverSsh(lab: Lab, { name }: Host, file: string, result: string): Promise<string> {
+async function installOverSsh(lab: Lab, { name }: LabHost, file: string, result: string): Promise<string> {
   const words = ['install', name, '--package', file, '--ssh-config', ssh.sshConfig, '-o', 'json'];
   const { stdout, stderr } = await lab.coordinator(words, { timeoutMs: packageMsMax });
   const [row] = (JSON.parse(stdout || '{"nodes":[]}') as { nodes: unknown[] }).nodes;
@@ -359,8 +372,8 @@ async function installOverSsh(lab: Lab, { name }: Host, file: string, result: st
 }
 
 /** Returns bash's completion of the command's first argument. */
-function bashCompletion(host: Host, command: string, partialWord: string): Promise<string> {
+function bashCompletion(host: LabHost, command: string, partialWord: string): Promise<string> {
   const source = `source /usr/share/bash-completion/completions/${command}`;
-  const ask = `COMP_WORDS=(${command} ${partialWord}); COMP_CWORD=1; _${command.replaceAll('-', '_')}`;
-  return host.must('bash', '-c', `${source}; ${ask}; echo $COMPREPLY`);
+  const completionScript = `COMP_WORDS=(${command} ${partialWord}); COMP_CWORD=1; _${command.replaceAll('-', '_')}`;
+  return host.must('bash', '-c', `${source}; ${completionScript}; echo $COMPREPLY`);
 }

@@ -6,22 +6,22 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { rotating } from '../support/rotation.js';
-import { until } from './lab/commands.js';
+import { rotatingVariant } from '../support/rotation.js';
+import { pollUntil } from './lab/commands.js';
 import { installEtcdctl } from './lab/etcd-packages.js';
-import { fromPackage } from './lab/host.js';
+import { agentFromPackage } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { initialiseWith, openEtcdctl, startAgents } from './lab/operator.js';
+import { initCoordinatorWith, openEtcdctl, startAgents } from './lab/operator.js';
 import { runDir } from './lab/paths.js';
 import { PatroniPair } from './lab/patroni-pair.js';
 
 // The Debian release alternates, so each mode runs twice in a row.
-const isSynchronous = rotating([true, true, false, false]);
+const isSynchronous = rotatingVariant([true, true, false, false]);
 
 await hostSuite(installEtcdctl, defineTests, {
   names: ['etcd0', 'etcd1'],
-  equip: () => ({ ...fromPackage, layers: ['patroni', 'agent'] }),
+  equip: () => ({ ...agentFromPackage, layers: ['patroni', 'agent'] }),
 });
 
 function defineTests(lab: Lab): void {
@@ -42,7 +42,7 @@ function defineTests(lab: Lab): void {
   async function resumeAsAdvised(output: string) {
     const printed = (verb: string) =>
       new RegExp(`patronictl (${verb} ${pair.scope})\\b`).exec(output)![1]!.split(' ');
-    await until('the last primary to be listed as running', 60_000, async () => {
+    await pollUntil('the last primary to be listed as running', 60_000, async () => {
       const list = await pair.patronictl(...printed('list'));
       expect(list).toContain('Maintenance mode: on');
       return new RegExp(`${pair.primary.name} .*running`).test(list) ? { value: true } : { notYet: list };
@@ -69,7 +69,9 @@ function defineTests(lab: Lab): void {
   }
 
   beforeAll(async () => {
-    await initialiseWith(lab, [member], { snapshots: { every: '6h', minFreeBytes: 0, continuous: true } });
+    await initCoordinatorWith(lab, [member], {
+      snapshots: { every: '6h', minFreeBytes: 0, continuous: true },
+    });
     await startAgents(lab, [member]);
     await lab.expect(0, 'bootstrap', '--yes');
     const out = join(runDir, 'patroni');
@@ -79,7 +81,7 @@ function defineTests(lab: Lab): void {
   });
 
   test('a restore to a point before a switchover keeps the running primary and its rows', async () => {
-    await until('a snapshot for the archive', 120_000, async () => {
+    await pollUntil('a snapshot for the archive', 120_000, async () => {
       const { stdout } = await lab.expect(0, 'snapshot', 'list');
       return stdout.includes('.snapshot.db') ? { value: true } : { notYet: stdout };
     });

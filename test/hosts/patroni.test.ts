@@ -7,42 +7,43 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { sleep } from '../support/wait.js';
-import { until } from './lab/commands.js';
-import { labUnits } from './lab/dependents.js';
+import { pollUntil } from './lab/commands.js';
+import { dependentUnitNames } from './lab/dependents.js';
 import { installEtcdctl } from './lab/etcd-packages.js';
-import { fromPackage } from './lab/host.js';
+import { agentFromPackage } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { createCluster, eventsSince, openEtcdctl, waitForHealthyCluster } from './lab/operator.js';
 import { runDir } from './lab/paths.js';
-import { lockRenewed, sql, startPatroni } from './lab/patroni.js';
-import { asExpected, mainPid, property, waitForNewPid } from './lab/services.js';
+import { runSql, startPatroni, waitForLockRenewal } from './lab/patroni.js';
+import { mainPid, probeEquals, unitProperty, waitForNewPid } from './lab/services.js';
 
 const password = 'not-a-secret';
 
 await hostSuite(installEtcdctl, defineTests, {
   // The Patroni of Debian 13 does not start if it has credentials while authentication is disabled.
   release: 'bookworm',
-  equip: (name) => (name === 'etcd0' ? { ...fromPackage, layers: ['patroni', 'agent'] } : fromPackage),
+  equip: (name) =>
+    name === 'etcd0' ? { ...agentFromPackage, layers: ['patroni', 'agent'] } : agentFromPackage,
 });
 
 function defineTests(lab: Lab): void {
   const etcd0 = lab.host('etcd0');
-  const invocations = (unit: string) => lab.onAll((host) => property(host, unit, 'InvocationID'));
+  const invocations = (unit: string) => lab.onAll((host) => unitProperty(host, unit, 'InvocationID'));
   const primary = async () => [
-    await property(etcd0, 'db', 'InvocationID'),
-    (await sql(etcd0, 'select pg_postmaster_start_time(), left(pg_walfile_name(pg_current_wal_lsn()), 8)'))
+    await unitProperty(etcd0, 'db', 'InvocationID'),
+    (await runSql(etcd0, 'select pg_postmaster_start_time(), left(pg_walfile_name(pg_current_wal_lsn()), 8)'))
       .stdout,
   ];
   let firstPrimary: string[];
   let etcdctl: Awaited<ReturnType<typeof openEtcdctl>>;
 
   async function insertRow(): Promise<void> {
-    expect(await sql(etcd0, 'insert into t default values')).toMatchObject({ code: 0, stderr: '' });
+    expect(await runSql(etcd0, 'insert into t default values')).toMatchObject({ code: 0, stderr: '' });
   }
 
   async function expectWritable(): Promise<void> {
-    await lockRenewed(etcd0);
+    await waitForLockRenewal(etcd0);
     await insertRow();
     expect(await primary()).toEqual(firstPrimary);
   }
@@ -56,9 +57,9 @@ function defineTests(lab: Lab): void {
     });
     etcdctl = await openEtcdctl(lab);
     const out = join(runDir, 'patroni');
-    const made = await lab.expect(0, 'certs', 'client', 'patroni', '--for', 'patroni', '--out', out);
+    const issued = await lab.expect(0, 'certs', 'client', 'patroni', '--for', 'patroni', '--out', out);
     cpSync(out, etcd0.path('/etc/patroni/etcd'), { recursive: true });
-    const settings = made.stdout
+    const settings = issued.stdout
       .replace(/^ {2}# (username: .*)$/m, '  $1')
       .replace(/^ {2}# password: .*$/m, `  password: ${password}`);
     expect(settings).toContain(`password: ${password}`);
@@ -70,19 +71,19 @@ function defineTests(lab: Lab): void {
 
   test('automatic defragmentation stops no dependent unit, and Patroni does not fail over', async () => {
     await etcd0.must('systemctl', 'stop', 'lab-bound');
-    const units = () => Promise.all(labUnits.map(invocations));
+    const units = () => Promise.all(dependentUnitNames.map(invocations));
     const before = await units();
     const sinceMs = Date.now();
     for (let at = 0; at < 44; at += 1) await etcdctl(['put', `/big/${at % 20}`], 'x'.repeat(1_000_000));
     const { header } = JSON.parse(await etcdctl(['put', '/last', 'x', '-w', 'json']));
     await etcdctl(['compact', '--physical', String(header.revision)]);
-    await until('every member is defragmented', 300_000, async () => {
+    await pollUntil('every member is defragmented', 300_000, async () => {
       await insertRow();
       await sleep(2_000);
       await etcdctl(['put', '/last', 'x']).catch(() => {});
       const done = eventsSince(lab, sinceMs).filter(({ evidence }) => evidence?.method !== undefined);
       const methods = done.map(({ node, evidence }) => `${node} ${evidence!.method}`).sort();
-      return asExpected(methods.join(), 'etcd0 offline,etcd1 online,etcd2 online');
+      return probeEquals(methods.join(), 'etcd0 offline,etcd1 online,etcd2 online');
     });
     expect(JSON.stringify(eventsSince(lab, sinceMs))).toContain('BindsTo= would stop lab-bound.service');
     expect(await units()).toEqual(before);

@@ -5,24 +5,24 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { bare, type Host } from './lab/host.js';
+import { distributionOnly, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import { commandMsMax, type Lab } from './lab/lab.js';
-import { checkout, fiveHostNames, hostNames } from './lab/paths.js';
-import { equipOperator, replay } from './lab/replay.js';
+import { checkoutDir, fiveHostNames, hostNames } from './lab/paths.js';
+import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 
-const section = readFileSync(join(checkout, 'README.md'), 'utf8')
+const section = readFileSync(join(checkoutDir, 'README.md'), 'utf8')
   .split(/^#+ /m)
   .find((text) => text.startsWith('Create a cluster'))!;
 const blocks = [...section.matchAll(/^```\n([\s\S]*?)^```$/gm)].map(([, text]) => text!);
 
 await hostSuite(() => {}, defineTests, {
   names: fiveHostNames.slice(0, 4),
-  equip: () => bare,
+  equip: () => distributionOnly,
 });
 
 function defineTests(lab: Lab): void {
-  const [first, , , spare] = lab.hosts as [Host, Host, Host, Host];
+  const [first, , , spare] = lab.hosts as [LabHost, LabHost, LabHost, LabHost];
   const converge = (options: string) =>
     first.runWith(
       { timeoutMs: commandMsMax },
@@ -53,10 +53,10 @@ function defineTests(lab: Lab): void {
     }
   });
 
-  beforeAll(() => equipOperator(lab, first));
+  beforeAll(() => prepareOperatorHost(lab, first));
 
   test('the second code block installs the coordinator and writes a topology', async () => {
-    await replay(first, blocks[1]!);
+    await replayShellBlock(first, blocks[1]!);
     // Generating 4096-bit RSA keys would take a minute here.
     const edit = 's/key: { algo: rsa, size: 4096 }/key: { algo: ecdsa, size: 256 }/';
     await first.must('sed', '-i', edit, '/root/cluster.yaml');
@@ -71,7 +71,7 @@ function defineTests(lab: Lab): void {
   });
 
   test('the third code block creates a healthy cluster', async () => {
-    const shown = await replay(first, blocks[2]!);
+    const shown = await replayShellBlock(first, blocks[2]!);
     for (const { address } of lab.hosts.slice(0, 3))
       expect(shown).toContain(`https://${address}:2379 is healthy`);
     const { stdout } = await first.run('coordinator', 'status', '-o', 'json');
@@ -104,21 +104,25 @@ function defineTests(lab: Lab): void {
   });
 
   test('the removal commands in docs/guides/uninstall.md leave no files and no etcd process on a host', async () => {
-    const page = readFileSync(join(checkout, 'docs/guides/uninstall.md'), 'utf8');
+    const page = readFileSync(join(checkoutDir, 'docs/guides/uninstall.md'), 'utf8');
     const [, removal] = /^## Removing everything\n[\s\S]*?\n((?: {4}.*\n)+)/m.exec(page) ?? [];
     const last = lab.hosts.at(-1)!;
-    await replay(last, removal!);
-    const made =
+    await replayShellBlock(last, removal!);
+    const createdPaths =
       '/etc/etcd /etc/etcd-agent /etc/systemd/system/etcd.service.d /usr/local/lib/etcd-agent /var/lib/etcd-agent';
-    const left = await last.run('sh', '-c', `ls -d ${made} /var/lib/etcd/default.etcd*; pgrep -x etcd`);
+    const left = await last.run(
+      'sh',
+      '-c',
+      `ls -d ${createdPaths} /var/lib/etcd/default.etcd*; pgrep -x etcd`,
+    );
     expect(left.stdout).toBe('');
   });
 
   test('purging the coordinator keeps the CA keys and reports that', async () => {
     const keys = 'sha256sum /var/lib/etcd-coordinator/ca/*-key.pem';
     const before = await first.must('sh', '-c', keys);
-    const said = await first.must('apt-get', 'purge', '-y', '-q', 'etcd-coordinator');
-    expect(said).toContain('Kept: /var/lib/etcd-coordinator, which contains the CA keys');
+    const output = await first.must('apt-get', 'purge', '-y', '-q', 'etcd-coordinator');
+    expect(output).toContain('Kept: /var/lib/etcd-coordinator, which contains the CA keys');
     expect((await first.run('sh', '-c', 'command -v coordinator')).stdout).toBe('');
     expect(await first.must('sh', '-c', keys)).toBe(before);
   });

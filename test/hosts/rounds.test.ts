@@ -8,20 +8,20 @@ import { afterAll, afterEach, test } from 'vitest';
 import { scenarios } from '../scenarios/index.js';
 import { rotatingSample } from '../support/rotation.js';
 import { fastHealing, HostsWorld } from '../worlds/hosts/hosts-world.js';
-import { drawRounds } from '../worlds/hosts/rounds.js';
-import { runRound } from '../worlds/hosts/run-round.js';
+import { randomFaultRounds } from '../worlds/hosts/rounds.js';
+import { runFaultRound } from '../worlds/hosts/run-round.js';
 import { runScenario } from '../worlds/hosts/run-scenario.js';
-import { fromPackage } from './lab/host.js';
+import { agentFromPackage } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { initialise } from './lab/operator.js';
+import { initCoordinator } from './lab/operator.js';
 import { fiveHostNames } from './lab/paths.js';
 
 const seed = process.env.ETCD_AGENT_TEST_SEED ?? '1';
 const count = Number(process.env.ETCD_AGENT_TEST_ROUNDS ?? '10');
 const isSample = process.env.ETCD_AGENT_TEST_ROUNDS === undefined;
 
-await hostSuite(() => {}, defineTests, { names: fiveHostNames, equip: () => fromPackage });
+await hostSuite(() => {}, defineTests, { names: fiveHostNames, equip: () => agentFromPackage });
 
 function defineTests(lab: Lab): void {
   let world: HostsWorld;
@@ -32,13 +32,13 @@ function defineTests(lab: Lab): void {
   });
 
   test('five agents bootstrap a cluster', async () => {
-    await initialise(lab, fastHealing);
+    await initCoordinator(lab, fastHealing);
     world = await HostsWorld.start(lab);
   });
 
   const five = scenarios.filter(({ nodes, ends }) => nodes === 5 && ends.kind === 'healed');
   for (const each of rotatingSample(five, isSample ? 3 : 1)) test(each.name, () => runScenario(world, each));
 
-  for (const round of rotatingSample(drawRounds(seed, count, fiveHostNames), isSample ? 4 : 1))
-    test(`round ${round.number}: ${round.text}`, () => runRound(world, round));
+  for (const round of rotatingSample(randomFaultRounds(seed, count, fiveHostNames), isSample ? 4 : 1))
+    test(`round ${round.number}: ${round.text}`, () => runFaultRound(world, round));
 }

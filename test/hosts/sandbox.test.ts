@@ -6,25 +6,25 @@ import type { StoredSnapshot } from '@etcd-agent/protocol';
 import { beforeAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { needs } from '../tools/needs.js';
-import { fromPackage, type Host } from './lab/host.js';
+import { agentFromPackage, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { initialiseWith, startAgents } from './lab/operator.js';
-import { runSlow } from './lab/packages.js';
+import { initCoordinatorWith, startAgents } from './lab/operator.js';
+import { runSlowCommand } from './lab/packages.js';
 import { runDir } from './lab/paths.js';
-import { mainPid, property } from './lab/services.js';
+import { mainPid, unitProperty } from './lab/services.js';
 import { WebhookReceiver } from './lab/webhook.js';
 
 const snapshots = '/srv/private/snapshots';
-const patience = { timeout: 120_000, interval: 1_000 };
+const pollOptions = { timeout: 120_000, interval: 1_000 };
 const normal = /^etcd 1000 0 (none: prio \d|best-effort: prio 4) /;
 const low = /^etcd 1000 10 best-effort: prio 7 /;
 
 if (needs('etcd 3.6.18'))
-  await hostSuite(recordRuns, defineTests, { names: ['etcd0'], equip: () => fromPackage });
+  await hostSuite(recordRuns, defineTests, { names: ['etcd0'], equip: () => agentFromPackage });
 
 /** Most runs are too short to observe, so each unit first records its user, OOM score, priorities and command. */
-function recordRuns(host: Host): void {
+function recordRuns(host: LabHost): void {
   writeFileSync(
     host.path('/etc/record-run'),
     'echo $(id -un; cat /proc/self/oom_score_adj; nice; ionice; grep ^ExecStart= /run/systemd/system/$1) $1 >>/srv/runs\n',
@@ -66,7 +66,7 @@ function defineTests(lab: Lab): void {
   async function suspend(pattern: string): Promise<string> {
     const find = `grep -lsa -e '${pattern}' /proc/[0-9]*/cmdline | cut -d/ -f3`;
     const script = `until pid=$(${find}); kill -STOP $pid 2>/dev/null; do sleep 0.03; done; echo $pid`;
-    return (await runSlow(host, 'sh', '-c', script)).trim();
+    return (await runSlowCommand(host, 'sh', '-c', script)).trim();
   }
   const suspendTestRestore = () => suspend('name=tria[l].--data-dir');
 
@@ -76,7 +76,7 @@ function defineTests(lab: Lab): void {
       '-c',
       'install -m 666 /dev/null /srv/runs; mkdir -m 700 /srv/private; rm -f /usr/bin/etcd',
     );
-    await initialiseWith(lab, [host], {
+    await initCoordinatorWith(lab, [host], {
       webhook: receiver.settings,
       etcd: { install: { from: 'file', ...etcdArchive(runDir, '3.6.18') } },
       snapshots: { every: '10s', keep: 100, minFreeBytes: 0, continuous: true, dir: snapshots },
@@ -94,7 +94,7 @@ function defineTests(lab: Lab): void {
   });
 
   test('scheduled test restores and replays have low priority, and work in a directory that only root can enter', async () => {
-    await expect.poll(journal, patience).toContain('a test replay of');
+    await expect.poll(journal, pollOptions).toContain('a test replay of');
     for (const command of ['"restore"', 'etcd" "--name=trial"', '--pre-vote']) expectRuns(command, low);
     expect(await host.must('stat', '-c', '%a %U', '/srv/private', snapshots)).toBe('700 root\n700 root');
   });
@@ -108,10 +108,10 @@ function defineTests(lab: Lab): void {
       const names = unverified();
       expect(names).toHaveLength(1);
       await kill(pid);
-      await expect.poll(journal, patience).toContain(`${names[0]} is kept as unverified`);
+      await expect.poll(journal, pollOptions).toContain(`${names[0]} is kept as unverified`);
       expect(readdirSync(host.path(snapshots))).toContain(names[0]);
     }
-    await expect.poll(unverified, patience).toEqual([]);
+    await expect.poll(unverified, pollOptions).toEqual([]);
     expect(await servicePids()).toEqual(before);
   });
 
@@ -119,7 +119,7 @@ function defineTests(lab: Lab): void {
     const pid = await suspendTestRestore();
     await expect.poll(journal, { timeout: 240_000, interval: 5_000 }).toContain('made no progress for 2');
     expect(await isRunning(pid)).toBe(false);
-    await expect.poll(unverified, patience).toEqual([]);
+    await expect.poll(unverified, pollOptions).toEqual([]);
   });
 
   test('a killed replay worker leaves no temporary etcd', async () => {
@@ -127,9 +127,9 @@ function defineTests(lab: Lab): void {
     const pid = await suspend('pre-vot[e].--snapshot-count');
     const [, worker] = /etcd-temporary-(\d+)/.exec(await host.must('cat', `/proc/${pid}/cgroup`))!;
     await kill(worker!);
-    await expect.poll(() => isRunning(pid), patience).toBe(false);
+    await expect.poll(() => isRunning(pid), pollOptions).toBe(false);
     expect(await servicePids()).toEqual(before);
-    expect(await property(host, 'etcd-agent', 'OOMPolicy')).toBe('continue');
+    expect(await unitProperty(host, 'etcd-agent', 'OOMPolicy')).toBe('continue');
   });
 
   test('a killed agent leaves no temporary etcd, even if it cannot start again', async () => {
@@ -139,12 +139,12 @@ function defineTests(lab: Lab): void {
     const pid = await suspendTestRestore();
     writeFileSync(config, 'logLevel: invalid\n');
     await kill(agent);
-    await expect.poll(() => isRunning(pid), patience).toBe(false);
+    await expect.poll(() => isRunning(pid), pollOptions).toBe(false);
     expect(await mainPid(host, 'etcd')).toBe(member);
     writeFileSync(config, valid);
     await host.must('systemctl', 'restart', 'etcd-agent');
     await expect
-      .poll(() => host.must('ls', '/run/etcd-agent', '/run/systemd/system'), patience)
+      .poll(() => host.must('ls', '/run/etcd-agent', '/run/systemd/system'), pollOptions)
       .not.toContain(`etcd-temporary-${agent}-`);
     expect(await host.must('systemctl', '--failed')).not.toContain('etcd-');
   });
@@ -154,7 +154,7 @@ function defineTests(lab: Lab): void {
     await lab.expect(0, 'apply', '-f', topology, '--converge', '--yes');
     const dryRun = () => lab.coordinator(['restore', '--until', 'end', '--dry-run']);
     // A last scheduled test may still be running.
-    await expect.poll(dryRun, patience).toMatchObject({ code: 0 });
+    await expect.poll(dryRun, pollOptions).toMatchObject({ code: 0 });
     expectRuns('--pre-vote', normal);
     await lab.expect(0, 'snapshot', 'verify', 'latest');
     expectRuns('etcd" "--name=trial"', normal);
@@ -165,7 +165,7 @@ function defineTests(lab: Lab): void {
   test('the killed test restores leave no files behind, and only root can read the snapshots', async () => {
     const others = () =>
       readdirSync(host.path(snapshots)).filter((name) => !/\.snapshot\.(db|json)$/.test(name));
-    await expect.poll(others, patience).toEqual(['incoming', 'log']);
+    await expect.poll(others, pollOptions).toEqual(['incoming', 'log']);
     const modes = await host.sh(`cd ${snapshots}; stat -c '%a %U:%G' . incoming log *.db | sort -u`);
     expect(modes).toBe('600 root:root\n700 root:root');
   });
@@ -178,14 +178,14 @@ function defineTests(lab: Lab): void {
     await lab.expect(0, 'heal', 'pause', '--for', '1h', '--reason', 'test');
     receiver.hangs = true;
     await host.must('systemctl', 'stop', 'etcd');
-    await expect.poll(() => receiver.unanswered, patience).toBeGreaterThan(0);
+    await expect.poll(() => receiver.hungRequests, pollOptions).toBeGreaterThan(0);
     await host.must('systemctl', 'stop', 'etcd-agent');
-    expect(await property(host, 'etcd-agent', 'Result')).toBe('success');
+    expect(await unitProperty(host, 'etcd-agent', 'Result')).toBe('success');
     receiver.hangs = false;
     await host.must('systemctl', 'start', 'etcd-agent');
-    await expect.poll(() => statuses('quorumLost').at(-1), patience).toBe('firing');
+    await expect.poll(() => statuses('quorumLost').at(-1), pollOptions).toBe('firing');
     await host.must('systemctl', 'start', 'etcd');
-    await expect.poll(() => statuses('quorumLost').at(-1), patience).toBe('resolved');
+    await expect.poll(() => statuses('quorumLost').at(-1), pollOptions).toBe('resolved');
     expect(await journal()).not.toContain(receiver.secret);
   });
 }

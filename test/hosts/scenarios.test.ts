@@ -8,28 +8,33 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { scenarios } from '../scenarios/index.js';
 import { rotatingSample } from '../support/rotation.js';
-import { newDisk, powerCut, wipe } from '../worlds/hosts/faults.js';
+import { mountEmptyDisk, powerCut, wipeDataDir } from '../worlds/hosts/faults.js';
 import { dataDir, fastHealing, HostsWorld } from '../worlds/hosts/hosts-world.js';
-import { isRunHere, runScenario } from '../worlds/hosts/run-scenario.js';
-import { until } from './lab/commands.js';
+import { runScenario, runsOnHosts } from '../worlds/hosts/run-scenario.js';
+import { pollUntil } from './lab/commands.js';
 import { walDir } from './lab/data-dir.js';
-import { fromPackage } from './lab/host.js';
+import { agentFromPackage } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { connected, initialise, waitForExplanation, waitForHealthyCluster } from './lab/operator.js';
+import {
+  agentConnectivity,
+  initCoordinator,
+  waitForExplanation,
+  waitForHealthyCluster,
+} from './lab/operator.js';
 import { healPartitions, partitionNetwork } from './lab/partition.js';
 import { hostNames, runDir } from './lab/paths.js';
 import { repairFile } from './lab/repair.js';
-import { mainPid, property } from './lab/services.js';
+import { mainPid, unitProperty } from './lab/services.js';
 
-await hostSuite(() => {}, defineTests, { equip: () => fromPackage });
+await hostSuite(() => {}, defineTests, { equip: () => agentFromPackage });
 
 function defineTests(lab: Lab): void {
   let world: HostsWorld;
   afterAll(() => world?.close());
 
   beforeAll(async () => {
-    await initialise(lab, fastHealing);
+    await initCoordinator(lab, fastHealing);
     world = await HostsWorld.start(lab);
   });
 
@@ -39,11 +44,11 @@ function defineTests(lab: Lab): void {
       await world.round(
         async () => {
           await partitionNetwork(['coordinator'], hostNames);
-          await wipe(wipedHost, 'killed');
+          await wipeDataDir(wipedHost, 'killed');
           const { code, stdout } = await lab.coordinator(['status']);
           for (const name of hostNames) expect(stdout).toContain(`the agent on ${name} cannot be reached`);
           expect(code).not.toBe(0);
-          await until('the new member', 60_000, async () => {
+          await pollUntil('the new member', 60_000, async () => {
             const repaired =
               !existsSync(wipedHost.path(repairFile)) && existsSync(wipedHost.path(walDir(dataDir)));
             return repaired ? { value: undefined } : { notYet: 'not healed' };
@@ -57,7 +62,7 @@ function defineTests(lab: Lab): void {
     test('a one-way partition from one host makes only that agent unreachable, and replaces no member', async () => {
       await world.round(async () => {
         await partitionNetwork(['etcd0'], ['coordinator'], { oneWay: true });
-        expect(await connected(lab)).toEqual({ etcd0: false, etcd1: true, etcd2: true });
+        expect(await agentConnectivity(lab)).toEqual({ etcd0: false, etcd1: true, etcd2: true });
         await healPartitions();
       });
     });
@@ -74,12 +79,12 @@ function defineTests(lab: Lab): void {
       await world.round(async () => {
         await clone.boot();
         const log = () => clone.must('journalctl', '-u', 'etcd-agent', '-b', '-o', 'cat');
-        await until('the clone logs wrongAddress', 90_000, async () => {
+        await pollUntil('the clone logs wrongAddress', 90_000, async () => {
           const text = await log();
           return text.includes('wrongAddress') ? { value: text } : { notYet: text.slice(-500) };
         });
         expect((await clone.run('systemctl', 'start', 'etcd')).code).toBe(1);
-        expect(await property(clone, 'etcd', 'ExecMainStartTimestampMonotonic')).toBe('0');
+        expect(await unitProperty(clone, 'etcd', 'ExecMainStartTimestampMonotonic')).toBe('0');
         await waitForHealthyCluster(lab);
       });
       expect(await mainPid(etcd0, 'etcd')).toBe(pid);
@@ -97,7 +102,7 @@ function defineTests(lab: Lab): void {
     test('a member whose volume is swapped for an empty one rejoins after the operator runs the node accept-disk command', async () => {
       await world.round(
         async () => {
-          await newDisk(host(), 512);
+          await mountEmptyDisk(host(), 512);
           await acceptDisk();
         },
         { replaced: [host()] },
@@ -108,7 +113,7 @@ function defineTests(lab: Lab): void {
       await world.round(async () => {
         await host().run('dd', 'if=/dev/zero', `of=${dataDir}/filler`, 'bs=1M');
         // The unit need not fail: a slow etcd stays below the start limit, and the agent restarts a failed one.
-        await until('etcd exits because the disk is full', 120_000, async () => {
+        await pollUntil('etcd exits because the disk is full', 120_000, async () => {
           const log = await host().must('journalctl', '-u', 'etcd', '-n', '2000', '-o', 'cat');
           const hasExited = /no space left on device.*Main process exited/s.test(log);
           return hasExited ? { value: undefined } : { notYet: log.slice(-500) };
@@ -129,6 +134,6 @@ function defineTests(lab: Lab): void {
     });
   });
 
-  const here = scenarios.filter((each) => each.nodes === 3 && isRunHere(each));
+  const here = scenarios.filter((each) => each.nodes === 3 && runsOnHosts(each));
   for (const each of rotatingSample(here, 6)) test(each.name, () => runScenario(world, each));
 }

@@ -6,14 +6,14 @@
 import { copyFileSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { until } from './lab/commands.js';
-import type { Host } from './lab/host.js';
+import { pollUntil } from './lab/commands.js';
+import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { healthy, initialise, waitForAgentPort } from './lab/operator.js';
+import { initCoordinator, waitForAgentPort, waitUntilHealthy } from './lab/operator.js';
 import { hostAddresses, runDir } from './lab/paths.js';
-import { mainPid, property } from './lab/services.js';
-import { holdPackages, putIntoRepository, smallDeb } from './lab/small-deb.js';
+import { mainPid, unitProperty } from './lab/services.js';
+import { buildSmallDeb, postinstPauseFile, putIntoRepository } from './lab/small-deb.js';
 import * as ssh from './lab/ssh.js';
 import { withoutAgent } from './layouts/agents.js';
 
@@ -53,12 +53,12 @@ function defineTests(lab: Lab): void {
   };
 
   test('the operator has an ssh key, a configuration with a jump host, and a package', async () => {
-    await initialise(lab);
-    deb = await smallDeb('0.1.0');
-    await ssh.makeOperator({ etcd1: 'User ann', etcd2: `ProxyJump ${hostAddresses.etcd0}` });
+    await initCoordinator(lab);
+    deb = await buildSmallDeb('0.1.0');
+    await ssh.createOperatorSshConfig({ etcd1: 'User ann', etcd2: `ProxyJump ${hostAddresses.etcd0}` });
     await etcd1.must('useradd', '--create-home', '--shell', '/bin/bash', 'ann');
     await Promise.all([etcd0, etcd1].map(ssh.startSshd));
-    for (const host of [etcd0, etcd2]) await ssh.authorise(host, 'root');
+    for (const host of [etcd0, etcd2]) await ssh.authoriseOperatorKey(host, 'root');
     await ssh.addKnownHost(etcd0);
   });
 
@@ -109,7 +109,7 @@ function defineTests(lab: Lab): void {
         etcd1: { error: { what: expect.stringContaining('authentication to etcd1 failed') } },
       });
       expect(report.etcd1.error?.next).toContain('ssh-add');
-      await ssh.authorise(etcd1, 'ann');
+      await ssh.authoriseOperatorKey(etcd1, 'ann');
     });
 
     test('install is refused before any copy if sudo requires a password', async () => {
@@ -138,18 +138,18 @@ function defineTests(lab: Lab): void {
   });
 
   describe('interruptions', () => {
-    const copying = (host: Host) =>
-      until('a copy is in progress', 120_000, async () => {
+    const copying = (host: LabHost) =>
+      pollUntil('a copy is in progress', 120_000, async () => {
         const dirs = await ssh.uploadDirsOn(host);
         const copies = await ssh.processesOn(host, 'sftp-held');
         return dirs.length > 0 && copies.length > 0 ? { value: true } : { notYet: `${dirs} ${copies}` };
       });
 
     test('a connection that is lost during the copy fails the install and leaves no files on the host', async () => {
-      await ssh.pauseCopies(etcd1);
+      await ssh.pauseSftp(etcd1);
       const running = ssh.startCoordinator(lab, ['install', 'etcd1', ...options(deb)]);
       await copying(etcd1);
-      await ssh.cutConnections(etcd1, 'ann');
+      await ssh.killSshSessions(etcd1, 'ann');
       const { code, stdout, stderr } = await running.ended;
       expect(code).toBe(5);
       expect(stdout).toContain('connection to etcd1 was lost');
@@ -166,7 +166,7 @@ function defineTests(lab: Lab): void {
       const itsCopies = await ssh.processesOn(etcd1, 'sftp-held');
       const next = ssh.startCoordinator(lab, ['install', 'etcd1', ...options(deb)]);
       // Once the copy has started, the coordinator knows its upload directory.
-      await until('the next run copies into its own upload directory', 120_000, async () => {
+      await pollUntil('the next run copies into its own upload directory', 120_000, async () => {
         const dirs = await ssh.uploadDirsOn(etcd1);
         const copies = (await ssh.processesOn(etcd1, 'sftp-held')).filter(
           (each) => !itsCopies.includes(each),
@@ -179,21 +179,21 @@ function defineTests(lab: Lab): void {
       expect(code).toBe(130);
       expect(stderr).toContain('run the same command again');
       expect(await ssh.uploadDirsOn(etcd1)).toEqual([]);
-      await ssh.resumeCopies(etcd1);
+      await ssh.resumeSftp(etcd1);
     });
 
     test('if the coordinator is killed while the package manager runs, the host finishes and cleans up', async () => {
-      await etcd1.must('touch', holdPackages);
+      await etcd1.must('touch', postinstPauseFile);
       const running = ssh.startCoordinator(lab, ['install', 'etcd1', ...options(deb)]);
-      await until('the package is unpacked', 120_000, async () => {
+      await pollUntil('the package is unpacked', 120_000, async () => {
         const scripts = await ssh.processesOn(etcd1, 'etcd-agent.postinst');
         return scripts.length > 0 ? { value: true } : { notYet: running.progress() };
       });
       running.kill('SIGKILL');
       await running.ended;
-      await ssh.cutConnections(etcd1, 'ann');
-      await etcd1.must('rm', holdPackages);
-      await until('the package is installed and the upload is removed', 120_000, async () => {
+      await ssh.killSshSessions(etcd1, 'ann');
+      await etcd1.must('rm', postinstPauseFile);
+      await pollUntil('the package is installed and the upload is removed', 120_000, async () => {
         const { stdout } = await etcd1.run('dpkg', '--status', 'etcd-agent');
         const dirs = await ssh.uploadDirsOn(etcd1);
         const isComplete = stdout.includes('install ok installed') && dirs.length === 0;
@@ -221,7 +221,7 @@ function defineTests(lab: Lab): void {
         /next: coordinator --state \S+ check, then coordinator --state \S+ bootstrap/,
       );
       for (const host of lab.hosts) {
-        expect(await property(host, 'etcd-agent', 'UnitFileState')).toBe('enabled');
+        expect(await unitProperty(host, 'etcd-agent', 'UnitFileState')).toBe('enabled');
         expect(await ssh.uploadDirsOn(host)).toEqual([]);
       }
     });
@@ -276,7 +276,7 @@ function defineTests(lab: Lab): void {
       const pids = (unit: string) => lab.onAll((host) => mainPid(host, unit));
       const agents = await pids('etcd-agent');
       const etcds = await pids('etcd');
-      deb = await smallDeb('0.1.1');
+      deb = await buildSmallDeb('0.1.1');
       await putIntoRepository(etcd0, deb);
       const words = ['install', 'etcd0', '--repo', '--ssh-config', ssh.sshConfig];
       const fromRepository = await lab.coordinator(words);
@@ -295,11 +295,11 @@ function defineTests(lab: Lab): void {
         expect(await host.must('dpkg-query', '-W', 'etcd-agent')).toContain('0.1.1');
       expect(await pids('etcd')).toEqual(etcds);
       for (const [at, pid] of (await pids('etcd-agent')).entries()) expect(pid).not.toBe(agents[at]);
-      await healthy(lab);
+      await waitUntilHealthy(lab);
     });
 
     test('a downgrade is refused', async () => {
-      deb = await smallDeb('0.1.0');
+      deb = await buildSmallDeb('0.1.0');
       const report = await install('etcd1');
       expect(report).toMatchObject({
         code: 6,

@@ -7,22 +7,29 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { fastHealing } from '../worlds/hosts/hosts-world.js';
-import { until, untilMatches } from './lab/commands.js';
-import { fromPackage } from './lab/host.js';
+import { pollUntil, pollUntilMatches } from './lab/commands.js';
+import { agentFromPackage } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import {
-  check,
-  healthy,
-  initialise,
+  initCoordinator,
   openEtcdctl,
+  runPreflightCheck,
   startAgents,
-  unitOf,
+  unitFindingOf,
   waitForExplanation,
   waitForHealthyCluster,
+  waitUntilHealthy,
 } from './lab/operator.js';
 import { hostNames, runDir } from './lab/paths.js';
-import { asExpected, expectRefused, kill, mainPid, property, waitForNewPid } from './lab/services.js';
+import {
+  expectRefused,
+  killMainProcess,
+  mainPid,
+  probeEquals,
+  unitProperty,
+  waitForNewPid,
+} from './lab/services.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
 const home = '/var/lib/etcd';
@@ -48,7 +55,7 @@ await hostSuite(
     }
   },
   defineTests,
-  { equip: () => fromPackage },
+  { equip: () => agentFromPackage },
 );
 
 function defineTests(lab: Lab): void {
@@ -65,18 +72,18 @@ function defineTests(lab: Lab): void {
     test('the check command enrolls the three agents with their join tokens and reports the problems of each etcd.service', async () => {
       await etcd2.must('systemctl', 'mask', 'etcd.service');
       await lab.onAll((host) => host.sh(`mount -t tmpfs -o size=8g,mode=755 data ${home}`));
-      await initialise(lab, fastHealing);
+      await initCoordinator(lab, fastHealing);
       await startAgents(lab);
-      const { code, findings } = await check(lab);
-      expect(unitOf(findings, 'etcd0')).toMatchObject({
+      const { code, findings } = await runPreflightCheck(lab);
+      expect(unitFindingOf(findings, 'etcd0')).toMatchObject({
         result: 'warn',
         message: expect.stringContaining('--snapshot-count'),
       });
-      expect(unitOf(findings, 'etcd1')).toMatchObject({
+      expect(unitFindingOf(findings, 'etcd1')).toMatchObject({
         result: 'warn',
         message: expect.stringContaining('--name --data-dir --listen-client-urls'),
       });
-      expect(unitOf(findings, 'etcd2')).toMatchObject({
+      expect(unitFindingOf(findings, 'etcd2')).toMatchObject({
         result: 'fail',
         message: expect.stringContaining('masked'),
         next: expect.stringContaining('systemctl unmask etcd'),
@@ -87,7 +94,9 @@ function defineTests(lab: Lab): void {
     test('the check command reports a directory that the etcd user cannot access, and the suggested chmod fixes it', async () => {
       await etcd2.must('sh', '-c', 'chown root:root /var/lib/etcd && chmod 700 /var/lib/etcd');
       const accountOf = async () =>
-        (await check(lab)).findings.find((each) => each.node === 'etcd2' && each.check === 'account');
+        (await runPreflightCheck(lab)).findings.find(
+          (each) => each.node === 'etcd2' && each.check === 'account',
+        );
       const found = await accountOf();
       expect(found).toMatchObject({ result: 'fail', next: 'on etcd2: chmod a+x /var/lib/etcd' });
       await etcd2.must('sh', '-c', found!.next!.replace('on etcd2: ', ''));
@@ -109,20 +118,20 @@ function defineTests(lab: Lab): void {
       expect(code).toBe(6);
       for (const host of lab.hosts) {
         expect((await host.run('test', '-e', '/etc/systemd/system/etcd.service.d')).code).toBe(1);
-        expect(await property(host, 'etcd.service', 'ActiveState')).toBe('inactive');
+        expect(await unitProperty(host, 'etcd.service', 'ActiveState')).toBe('inactive');
       }
       await etcd2.must('systemctl', 'unmask', 'etcd.service');
     });
 
     test("the check command fails on a host where the distribution's etcd is already running", async () => {
       await etcd0.sh(`install -d -m 700 -o etcd ${home}/default; systemctl start etcd`);
-      const { code, findings } = await check(lab);
-      expect(unitOf(findings, 'etcd0')).toMatchObject({
+      const { code, findings } = await runPreflightCheck(lab);
+      expect(unitFindingOf(findings, 'etcd0')).toMatchObject({
         result: 'fail',
         message: expect.stringContaining('already running'),
         next: expect.stringContaining('systemctl disable --now etcd'),
       });
-      expect(unitOf(findings, 'etcd2')).toMatchObject({ result: 'ok' });
+      expect(unitFindingOf(findings, 'etcd2')).toMatchObject({ result: 'ok' });
       expect(code).toBe(6);
       await etcd0.must('systemctl', 'stop', 'etcd.service');
     });
@@ -132,7 +141,9 @@ function defineTests(lab: Lab): void {
     test('the check command reports an ineffective variable in a custom drop-in, and a proxy that etcd does not use', async () => {
       etcd0.write(override, '[Service]\nEnvironment=GOMAXPROCS=3 ETCD_NAME=other\n');
       await etcd0.must('systemctl', 'daemon-reload');
-      const environment = (await check(lab)).findings.filter((each) => each.check === 'environment');
+      const environment = (await runPreflightCheck(lab)).findings.filter(
+        (each) => each.check === 'environment',
+      );
       expect(environment).toMatchObject([
         { node: 'etcd0', result: 'warn', message: expect.stringContaining(`ETCD_NAME in ${override};`) },
         { node: 'etcd1', result: 'ok', message: expect.stringContaining('HTTPS_PROXY') },
@@ -146,7 +157,7 @@ function defineTests(lab: Lab): void {
       await lab.expect(6, 'bootstrap', '--yes');
       expect(await etcd0.must('ls', '-A', walDir)).toBe('');
       await etcd0.sh(`mount -t tmpfs -o size=2g,mode=700 wal ${walDir}`);
-      const closed = (await check(lab)).findings.filter(
+      const closed = (await runPreflightCheck(lab)).findings.filter(
         ({ check, result }) => check === 'wal-dir' && result === 'fail',
       );
       expect(closed).toMatchObject([{ node: 'etcd0' }]);
@@ -155,9 +166,9 @@ function defineTests(lab: Lab): void {
 
     test('creates three healthy members even though systemd sets a proxy for every service', async () => {
       await lab.expect(0, 'bootstrap', '--yes');
-      await healthy(lab);
+      await waitUntilHealthy(lab);
       expect(await etcd0.must('realpath', `${dataDir}/member/wal`)).toMatch(/^\/mnt\/wal\//);
-      expect(await property(etcd0, 'etcd', 'RequiresMountsFor')).toContain(walDir);
+      expect(await unitProperty(etcd0, 'etcd', 'RequiresMountsFor')).toContain(walDir);
     });
 
     test('etcd gets additional variables from a custom drop-in, but no proxy', async () => {
@@ -178,15 +189,15 @@ function defineTests(lab: Lab): void {
         const host = lab.host(name);
         const started = await host.must('systemctl', 'show', '-p', 'ExecStart', '--value', 'etcd.service');
         expect(started.match(/argv\[\]=[^;]*/g)).toEqual(['argv[]=/usr/bin/etcd ']);
-        expect(await property(host, 'etcd.service', 'Environment')).toBe('');
-        expect(await property(host, 'etcd.service', 'EnvironmentFiles')).toBe(
+        expect(await unitProperty(host, 'etcd.service', 'Environment')).toBe('');
+        expect(await unitProperty(host, 'etcd.service', 'EnvironmentFiles')).toBe(
           '/etc/etcd/etcd.conf (ignore_errors=no)',
         );
-        expect(await property(host, 'etcd.service', 'DropInPaths')).toContain(
+        expect(await unitProperty(host, 'etcd.service', 'DropInPaths')).toContain(
           '/etcd.service.d/zz-etcd-agent.conf',
         );
-        expect(await property(host, 'etcd.service', 'NeedDaemonReload')).toBe('no');
-        expect(await property(host, 'etcd.service', 'UnitFileState')).toBe('enabled');
+        expect(await unitProperty(host, 'etcd.service', 'NeedDaemonReload')).toBe('no');
+        expect(await unitProperty(host, 'etcd.service', 'UnitFileState')).toBe('enabled');
         expect(await host.must('systemctl', 'cat', 'etcd.service')).toContain('# BEGIN disk verification');
       },
     );
@@ -238,9 +249,9 @@ function defineTests(lab: Lab): void {
       '%s: etcd.conf sets the initial cluster state to existing, and the marker file that allows a start without data is removed',
       async (name) => {
         const host = lab.host(name);
-        await until('the initial cluster state is existing', 60_000, async () => {
+        await pollUntil('the initial cluster state is existing', 60_000, async () => {
           const conf = await host.must('cat', '/etc/etcd/etcd.conf');
-          return asExpected(/^ETCD_INITIAL_CLUSTER_STATE="?(\w+)/m.exec(conf)?.[1] ?? conf, 'existing');
+          return probeEquals(/^ETCD_INITIAL_CLUSTER_STATE="?(\w+)/m.exec(conf)?.[1] ?? conf, 'existing');
         });
         expect((await host.run('test', '-e', '/run/etcd-agent/may-start-empty')).code).toBe(1);
       },
@@ -253,7 +264,7 @@ function defineTests(lab: Lab): void {
       const signalOthers = (signal: string) =>
         Promise.all(lab.hosts.slice(1).map((host) => host.run('systemctl', 'kill', '-s', signal, 'etcd')));
       await etcdctl(['put', 'written', '1']);
-      await until('a write and a slow read', 120_000, async () => {
+      await pollUntil('a write and a slow read', 120_000, async () => {
         // Without quorum, the read waits until it times out.
         await signalOthers('STOP');
         await etcdctl(['get', 'awaited', '--command-timeout=1s']).catch(() => {});
@@ -267,12 +278,12 @@ function defineTests(lab: Lab): void {
     });
 
     test('systemd restarts a crashed etcd only while its original data directory and separate WAL directory are in place', async () => {
-      await until('a WAL mark', 30_000, async () =>
-        asExpected(await etcd0.must('sh', '-c', 'grep -c "\\.wal " /run/etcd-agent/cleared; true'), '1'),
+      await pollUntil('a WAL mark', 30_000, async () =>
+        probeEquals(await etcd0.must('sh', '-c', 'grep -c "\\.wal " /run/etcd-agent/cleared; true'), '1'),
       );
       await etcd0.must('systemctl', 'stop', 'etcd-agent');
       const crashed = await mainPid(etcd0, 'etcd');
-      await kill(etcd0, 'etcd');
+      await killMainProcess(etcd0, 'etcd');
       await waitForNewPid(etcd0, 'etcd', crashed);
       const cleared = await etcd0.must('cat', '/run/etcd-agent/cleared');
       const wal = await etcd0.must('realpath', `${dataDir}/member/wal`);
@@ -299,7 +310,7 @@ function defineTests(lab: Lab): void {
         await etcd0.must('sh', '-c', undo);
       }
       await start();
-      expect(await property(etcd0, 'etcd', 'ActiveState')).toBe('active');
+      expect(await unitProperty(etcd0, 'etcd', 'ActiveState')).toBe('active');
       await etcd0.must('systemctl', 'start', 'etcd-agent');
       await waitForHealthyCluster(lab);
     });
@@ -307,7 +318,7 @@ function defineTests(lab: Lab): void {
     test('the agent, inside its systemd sandbox, repairs a member that lost its WAL and moves the WAL to a new directory', async () => {
       const before = await waitForHealthyCluster(lab);
       await etcd0.must('sh', '-c', `rm -r ${walDir}/*`);
-      await until('a new member', 120_000, async () => {
+      await pollUntil('a new member', 120_000, async () => {
         const { etcd0: id } = await waitForHealthyCluster(lab);
         return id === before.etcd0 ? { notYet: `${id}` } : { value: id };
       });
@@ -322,7 +333,7 @@ function defineTests(lab: Lab): void {
       const before = await waitForHealthyCluster(lab);
       for (const host of lab.hosts) {
         await host.must('sh', '-c', 'dpkg -i /var/cache/apt/archives/etcd-server_*.deb');
-        expect(await property(host, 'etcd', 'ActiveState')).toBe('active');
+        expect(await unitProperty(host, 'etcd', 'ActiveState')).toBe('active');
         expect(await host.must('stat', '-c', '%U %a', home)).toBe('etcd 700');
       }
       expect(await waitForHealthyCluster(lab)).toEqual(before);
@@ -350,7 +361,7 @@ function defineTests(lab: Lab): void {
 
     test('status names the parent directory that etcd cannot enter', async () => {
       await etcd1.must('sh', '-c', `chown root: ${home}; chmod 750 ${home}; systemctl kill -s KILL etcd`);
-      await untilMatches(/chmod o\+x \/var\/lib\/etcd /, async () => {
+      await pollUntilMatches(/chmod o\+x \/var\/lib\/etcd /, async () => {
         const { stdout, stderr } = await lab.coordinator(['status']);
         return (stdout + stderr).replace(/\s+/g, ' ');
       });

@@ -3,16 +3,16 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { until } from './lab/commands.js';
-import { bare } from './lab/host.js';
+import { pollUntil } from './lab/commands.js';
+import { distributionOnly } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { checkout } from './lab/paths.js';
-import { equipOperator, replay } from './lab/replay.js';
+import { checkoutDir } from './lab/paths.js';
+import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 
 /** The space and the dash must survive the escaping in the unit name. */
 const directory = '/srv/etcd backup-1';
-const manual = readFileSync(join(checkout, 'docs/guides/backup.md'), 'utf8');
+const manual = readFileSync(join(checkoutDir, 'docs/guides/backup.md'), 'utf8');
 const enable = /^ {4}(systemctl enable --now "etcd-coordinator-fetch@.*)$/m.exec(manual)![1]!;
 const often = '[Timer]\nOnCalendar=\nOnCalendar=*:*:0/10\nRandomizedDelaySec=0\nAccuracySec=1s\n';
 
@@ -20,7 +20,7 @@ await hostSuite(() => {}, fetchByTimer, {
   names: ['etcd0'],
   // Scheduled snapshots need etcdutl, which the etcd-server package of this release includes.
   release: 'trixie',
-  equip: () => ({ ...bare, layers: ['agent', 'coordinator'] }),
+  equip: () => ({ ...distributionOnly, layers: ['agent', 'coordinator'] }),
 });
 
 function fetchByTimer(lab: Lab): void {
@@ -29,7 +29,7 @@ function fetchByTimer(lab: Lab): void {
     `etcd-coordinator-fetch@${await host.must('systemd-escape', '--path', directory)}.${type}`;
   /** Reads the journal, because the next run may already have replaced the unit's state. */
   const logged = (...fields: string[]) =>
-    until(`the service logs ${fields.join(' ')}`, 120_000, async () => {
+    pollUntil(`the service logs ${fields.join(' ')}`, 120_000, async () => {
       const { stdout } = await host.run('journalctl', '-b', '-q', `UNIT=${await unit('service')}`, ...fields);
       if (stdout !== '') return { value: true };
       return { notYet: (await host.run('journalctl', '-n', '30', '-u', 'etcd-coordinator-fetch@*')).stdout };
@@ -37,7 +37,7 @@ function fetchByTimer(lab: Lab): void {
   const fetched = () => host.must('find', directory, '-type', 'f');
 
   test('the packaged coordinator bootstraps a cluster that takes scheduled snapshots', async () => {
-    await equipOperator(lab, host);
+    await prepareOperatorHost(lab, host);
     host.write(
       '/root/cluster.yaml',
       `name: prod
@@ -46,8 +46,8 @@ pki: { key: { algo: ecdsa, size: 256 } }
 snapshots: { every: 1h, minFreeBytes: 0 }
 `,
     );
-    await replay(host, 'coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb');
-    await until('the agent has verified a snapshot', 120_000, async () => {
+    await replayShellBlock(host, 'coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb');
+    await pollUntil('the agent has verified a snapshot', 120_000, async () => {
       const { stdout } = await host.run('coordinator', 'snapshot', 'list');
       return /\.snapshot\.db .*Z$/m.test(stdout) ? { value: true } : { notYet: stdout };
     });
@@ -56,7 +56,7 @@ snapshots: { every: 1h, minFreeBytes: 0 }
 
   test('the snapshot fetch timer starts its service, which fails while the destination directory is missing', async () => {
     host.write('/etc/systemd/system/etcd-coordinator-fetch@.timer.d/often.conf', often);
-    await replay(host, enable.replace('/srv/backup', `'${directory}'`));
+    await replayShellBlock(host, enable.replace('/srv/backup', `'${directory}'`));
     await logged('EXIT_STATUS=2');
     await logged('UNIT_RESULT=exit-code');
   });

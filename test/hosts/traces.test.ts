@@ -4,11 +4,11 @@
  */
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { must, run } from './lab/commands.js';
+import { mustRun, runCommand } from './lab/commands.js';
 import { hostSuite } from './lab/host-suite.js';
-import { isKilledRun, killedRun, runUntilKilled } from './lab/killed-run.js';
-import { fiveHostNames, labNamespace, namespaceOf } from './lab/paths.js';
-import { labProcesses, traces } from './lab/traces.js';
+import { isKilledRun, runUntilKilled, startAndKillRun } from './lab/killed-run.js';
+import { fiveHostNames, labNamespace, networkNamespaceOf } from './lab/paths.js';
+import { labProcesses, leakedResources } from './lab/traces.js';
 
 /** Addresses reserved for documentation. No machine has them, and a route lookup sends no packet. */
 const outsideAddresses = ['192.0.2.1', '2001:db8::1'];
@@ -28,8 +28,8 @@ if (isKilledRun) {
   );
 } else {
   const file = fileURLToPath(import.meta.url);
-  const booting = await killedRun(file, 'booting');
-  const atWork = booting && (await killedRun(file, 'atWork'));
+  const booting = await startAndKillRun(file, 'booting');
+  const atWork = booting && (await startAndKillRun(file, 'atWork'));
   await hostSuite(
     () => {},
     (lab) => {
@@ -45,20 +45,20 @@ if (isKilledRun) {
         expect(lab.hosts.map(({ isRunning }) => isRunning)).toEqual([true]);
       });
 
-      test.each([labNamespace, ...fiveHostNames.map((name) => namespaceOf(name))])(
+      test.each([labNamespace, ...fiveHostNames.map((name) => networkNamespaceOf(name))])(
         'network namespace %s has no route or link that leads out of the isolated test network',
         async (namespace) => {
-          const ip = (...words: string[]) => must('ip', ['-json', '-n', namespace, ...words]);
+          const ip = (...words: string[]) => mustRun('ip', ['-json', '-n', namespace, ...words]);
           for (const family of ['-4', '-6']) {
             const routes = JSON.parse(await ip(family, 'route', 'show', 'table', 'all')) as { dst: string }[];
             expect(routes.filter(({ dst }) => dst === 'default')).toEqual([]);
           }
           for (const address of outsideAddresses) {
-            const asked = await run('ip', ['-n', namespace, 'route', 'get', address]);
-            expect(asked.stderr).toContain('unreachable');
+            const route = await runCommand('ip', ['-n', namespace, 'route', 'get', address]);
+            expect(route.stderr).toContain('unreachable');
           }
           const ids = JSON.parse(await ip('netns', 'list-id')) as { nsid: number; name?: string }[];
-          const namespaces = [labNamespace, ...fiveHostNames.map((name) => namespaceOf(name))];
+          const namespaces = [labNamespace, ...fiveHostNames.map((name) => networkNamespaceOf(name))];
           for (const link of JSON.parse(await ip('link')) as Link[]) {
             if (['lo', 'br0'].includes(link.ifname)) continue;
             expect(namespaces, link.ifname).toContain(
@@ -69,9 +69,9 @@ if (isKilledRun) {
       );
 
       test('a finished run leaves nothing behind', async () => {
-        expect(await traces()).not.toEqual([]);
+        expect(await leakedResources()).not.toEqual([]);
         await lab.clear();
-        expect(await traces()).toEqual([]);
+        expect(await leakedResources()).toEqual([]);
       });
     },
     { names: ['etcd0'] },

@@ -10,30 +10,30 @@ import { json } from 'node:stream/consumers';
 import { Bucket } from '@etcd-agent/offsite';
 import { afterAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
-import { listen } from '../support/s3-front.js';
+import { listenOnFreePort } from '../support/s3-front.js';
 import { startS3Server } from '../support/s3-server.js';
 import { readTutorial } from '../support/tutorial.js';
 import { needs } from '../tools/needs.js';
-import { Application } from './lab/application.js';
-import { until, waitMsMax } from './lab/commands.js';
-import { bare } from './lab/host.js';
+import { ClientApplication } from './lab/application.js';
+import { pollUntil, waitMsMax } from './lab/commands.js';
+import { distributionOnly } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { runDir } from './lab/paths.js';
 import { relayIntoLab } from './lab/relay.js';
-import { equipOperator, replay } from './lab/replay.js';
-import { loseHosts } from './lab/total-loss.js';
+import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
+import { simulateTotalLoss } from './lab/total-loss.js';
 
 const recoveryFile = join(runDir, 'recovery.txt');
 
-if (needs('s3', 'etcd 3.6.18')) await hostSuite(() => {}, defineTests, { equip: () => bare });
+if (needs('s3', 'etcd 3.6.18')) await hostSuite(() => {}, defineTests, { equip: () => distributionOnly });
 
 function defineTests(lab: Lab): void {
   const first = lab.host('etcd0');
   const guide = readTutorial('../guides/lost-cluster.md', {})[0]!;
   const cleanups: (() => unknown)[] = [];
   let bucket: Bucket;
-  let application: Application;
+  let application: ClientApplication;
   let lostKeys: string[];
   afterAll(async () => {
     for (const cleanup of cleanups.reverse()) await cleanup();
@@ -44,7 +44,7 @@ function defineTests(lab: Lab): void {
     cleanups.push(() => s3.stop());
     bucket = new Bucket({ ...(await s3.createBucket()), prefix: 'etcd' }, s3.credentials.full);
     const events: string[] = [];
-    const receiver = await listen(
+    const receiver = await listenOnFreePort(
       createServer((request, response) => {
         (json(request) as Promise<{ event: string }>).then(
           ({ event }) => response.end(String(events.push(event))),
@@ -58,7 +58,7 @@ function defineTests(lab: Lab): void {
       cleanups.push(relay.stop);
       return `http://${relay.address}`;
     };
-    await equipOperator(lab, first);
+    await prepareOperatorHost(lab, first);
     const blocks = readTutorial('production.md', {
       ACCESS_KEY: s3.credentials.full.accessKeyId,
       SECRET_KEY: s3.credentials.full.secretAccessKey,
@@ -67,7 +67,8 @@ function defineTests(lab: Lab): void {
       'https://s3.eu-central-1.amazonaws.com': await urlInLab(Number(new URL(s3.endpoint).port)),
       'example-etcd-backups': bucket.destination.bucket,
     });
-    const watchOnly = async () => /to enable healing/.test(await replay(first, 'coordinator explain etcd1'));
+    const watchOnly = async () =>
+      /to enable healing/.test(await replayShellBlock(first, 'coordinator explain etcd1'));
 
     for (const block of blocks) {
       if (block.language === 'yaml') {
@@ -79,12 +80,14 @@ function defineTests(lab: Lab): void {
         copyFileSync(first.path('/root/recovery.txt'), recoveryFile);
         await first.must('rm', '/root/recovery.txt');
       }
-      const output = await replay(first, block.text);
+      const output = await replayShellBlock(first, block.text);
       for (const line of block.prints) expect(output).toContain(line);
     }
 
     expect(await watchOnly()).toBe(false);
-    expect(await replay(first, 'eval "$(coordinator env)"; etcdctl member list')).toContain('started, etcd2');
+    expect(await replayShellBlock(first, 'eval "$(coordinator env)"; etcdctl member list')).toContain(
+      'started, etcd2',
+    );
     expect(events.filter((event) => event === 'test')).toHaveLength(3);
     expect(JSON.parse((await first.run('coordinator', 'status', '-o', 'json')).stdout)).toMatchObject({
       uploads: { newest: { name: expect.any(String) } },
@@ -97,7 +100,7 @@ function defineTests(lab: Lab): void {
   test('the guide rebuilds the cluster on empty hosts, and loses at most 10 s of writes', async () => {
     // The application reads its certificate from this directory.
     cpSync(first.path('/var/lib/etcd-coordinator'), lab.stateDir, { recursive: true });
-    application = new Application(lab);
+    application = new ClientApplication(lab);
     cleanups.push(() => application.close());
     const archive = '/root/etcd-v3.6.18-linux-amd64.tar.gz';
     const webhookUrl = '/etc/etcd-coordinator/webhook-url';
@@ -107,15 +110,15 @@ function defineTests(lab: Lab): void {
       [archive]: readFileSync(first.path(archive)),
       [webhookUrl]: readFileSync(first.path(webhookUrl)),
     };
-    const durableKeys = await loseHosts(lab.hosts, bucket, application);
+    const durableKeys = await simulateTotalLoss(lab.hosts, bucket, application);
     await lab.onAll((host) => host.reinstall());
     await lab.onAll((host) => host.boot());
-    await equipOperator(lab, first);
+    await prepareOperatorHost(lab, first);
     await first.sh('dpkg -i /root/etcd-coordinator_*.deb; mkdir -p /etc/etcd-coordinator');
     for (const [path, bytes] of Object.entries(keptFiles))
       writeFileSync(first.path(path), bytes, { mode: 0o600 });
 
-    const output = await replay(first, guide.text, 0, { answer: 'prod' });
+    const output = await replayShellBlock(first, guide.text, 0, { answer: 'prod' });
 
     expect(output.match(/Type the name/g)).toHaveLength(1);
     expect(output).toMatch(/Recovery point: revision \d+.*\s+from s3:\S+ and the archived log/);
@@ -125,12 +128,12 @@ function defineTests(lab: Lab): void {
 
   test('backups continue, and running the command again keeps the new writes', async () => {
     await application.waitForWrite(first);
-    expect(await replay(first, guide.text)).toContain('already rebuilt');
+    expect(await replayShellBlock(first, guide.text)).toContain('already rebuilt');
     expect(await application.missingOn(first)).toEqual(lostKeys);
-    await until('a healthy status', waitMsMax, async () => {
+    await pollUntil('a healthy status', waitMsMax, async () => {
       const { code, stdout, stderr } = await first.run('coordinator', 'status');
       return code === 0 ? { value: true } : { notYet: stdout + stderr };
     });
-    await replay(first, 'coordinator backup verify --recovery-file recovery.txt');
+    await replayShellBlock(first, 'coordinator backup verify --recovery-file recovery.txt');
   });
 }

@@ -6,19 +6,25 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { etcdBinaries, etcdVersions } from '../support/etcd-binaries.js';
 import { rotatingSample } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
-import { until } from './lab/commands.js';
-import type { Host } from './lab/host.js';
+import { pollUntil } from './lab/commands.js';
+import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { healthy, initialise, probeAgent, startAgents, waitForAgentPort } from './lab/operator.js';
+import {
+  initCoordinator,
+  probeAgent,
+  startAgents,
+  waitForAgentPort,
+  waitUntilHealthy,
+} from './lab/operator.js';
 import { checkoutInHost, hostNames, nodeInHost, runDir } from './lab/paths.js';
 import {
-  asExpected,
-  callServices,
   expectRefused,
-  kill,
+  killMainProcess,
   mainPid,
-  property,
+  probeEquals,
+  runWithSystemdAdapter,
+  unitProperty,
   waitForNewPid,
 } from './lab/services.js';
 
@@ -39,7 +45,7 @@ function defineTests(lab: Lab): void {
   const etcd2 = lab.host('etcd2');
 
   beforeAll(async () => {
-    await initialise(lab);
+    await initCoordinator(lab);
     await startAgents(lab);
     // This enrols the agents, which a dry run does not.
     await lab.expect(0, 'check');
@@ -54,10 +60,10 @@ function defineTests(lab: Lab): void {
       etcd0.write('/etc/etcd-agent/agent.yaml', `${line}\n`);
       await etcd0.must('systemctl', 'reset-failed', 'etcd-agent');
       await etcd0.run('systemctl', 'restart', 'etcd-agent');
-      await until('the unit fails', 60_000, async () =>
-        asExpected(await property(etcd0, 'etcd-agent', 'ActiveState'), 'failed'),
+      await pollUntil('the unit fails', 60_000, async () =>
+        probeEquals(await unitProperty(etcd0, 'etcd-agent', 'ActiveState'), 'failed'),
       );
-      expect(await property(etcd0, 'etcd-agent', 'NRestarts')).toBe('0');
+      expect(await unitProperty(etcd0, 'etcd-agent', 'NRestarts')).toBe('0');
       await etcd0.must('journalctl', '--sync');
       expect(await etcd0.must('journalctl', '-u', 'etcd-agent', '-o', 'cat')).toContain(reason);
       await etcd0.must('rm', '/etc/etcd-agent/agent.yaml');
@@ -70,14 +76,14 @@ function defineTests(lab: Lab): void {
     const topology = join(runDir, 'cluster.yaml');
     const dryRun = () => lab.coordinator(['bootstrap', '--dry-run']);
     const units = "systemctl list-units --all --plain --no-legend 'etcd-rehearsal-*'";
-    const leftovers = (host: Host) =>
+    const leftovers = (host: LabHost) =>
       host.must(
         'sh',
         '-c',
         `${units}; ls /run/etcd-agent /run/systemd/system /var/tmp | grep rehearsal; true`,
       );
 
-    async function useBinary(host: Host, binary: string): Promise<void> {
+    async function useBinary(host: LabHost, binary: string): Promise<void> {
       host.write('/etc/etcd-agent/agent.yaml', `etcdBinary: ${binary}\n`);
       await host.must('systemctl', 'restart', 'etcd-agent');
       await waitForAgentPort(host);
@@ -96,7 +102,7 @@ function defineTests(lab: Lab): void {
       expect(code, stderr).toBe(6);
       for (const host of lab.hosts) {
         expect(stderr).toMatch(new RegExp(`${host.name}: etcd 3.6.18 .*mlock`));
-        await until('the cleanup', 60_000, async () => asExpected(await leftovers(host), ''));
+        await pollUntil('the cleanup', 60_000, async () => probeEquals(await leftovers(host), ''));
       }
       await lab.expect(0, 'apply', '-f', topology);
     });
@@ -108,7 +114,7 @@ function defineTests(lab: Lab): void {
       await etcd2.must('chmod', '755', hanging);
       await useBinary(etcd2, hanging);
       const running = dryRun();
-      const pid = await until('the rehearsal etcd runs', 60_000, async () => {
+      const pid = await pollUntil('the rehearsal etcd runs', 60_000, async () => {
         const [unit] = (await etcd2.must('sh', '-c', units)).split(' ');
         const value = unit ? await mainPid(etcd2, unit).catch(() => '0') : '0';
         const { stdout } = await etcd2.run('cat', `/proc/${value}/comm`);
@@ -117,10 +123,10 @@ function defineTests(lab: Lab): void {
       expect(await etcd2.must('stat', '-c', '%U', `/proc/${pid}`)).toBe('etcd');
       expect(await etcd2.must('cat', `/proc/${pid}/status`)).toMatch(/CapBnd:\s+0+\n/);
       expect(await etcd2.must('cat', `/proc/${pid}/limits`)).toMatch(/locked memory +32768 /);
-      await kill(etcd2, 'etcd-agent');
+      await killMainProcess(etcd2, 'etcd-agent');
       await running;
       for (const host of lab.hosts) {
-        await until('the cleanup', 60_000, async () => asExpected(await leftovers(host), ''));
+        await pollUntil('the cleanup', 60_000, async () => probeEquals(await leftovers(host), ''));
         await useBinary(host, 'auto');
       }
       await etcd2.must('rm', hanging, override);
@@ -186,7 +192,7 @@ function defineTests(lab: Lab): void {
     });
 
     test('stops etcd gracefully, reports a clean stop, and starts it again', async () => {
-      const states = await callServices(
+      const states = await runWithSystemdAdapter(
         etcd2,
         `await see('running');
          await services.stop(15_000);
@@ -204,14 +210,14 @@ function defineTests(lab: Lab): void {
         cleared: false,
         started: expect.objectContaining({ kind: expect.stringMatching(/^(activating|active)$/) }),
       });
-      await healthy(lab);
+      await waitUntilHealthy(lab);
     });
 
     test('kills an etcd that does not exit by the deadline, and reports the signal', async () => {
       // etcd ignores this signal.
       etcd2.write(ignoredSignalDropIn, '[Service]\nKillSignal=SIGWINCH\n');
       await etcd2.must('systemctl', 'daemon-reload');
-      const states = await callServices(etcd2, `await services.stop(500); await see('killed');`);
+      const states = await runWithSystemdAdapter(etcd2, `await services.stop(500); await see('killed');`);
       expect(states.killed).toEqual({
         kind: 'failed',
         result: 'signal',
@@ -221,8 +227,8 @@ function defineTests(lab: Lab): void {
       });
       await etcd2.must('rm', ignoredSignalDropIn);
       await etcd2.must('systemctl', 'daemon-reload');
-      await callServices(etcd2, verifyAndStart);
-      await healthy(lab);
+      await runWithSystemdAdapter(etcd2, verifyAndStart);
+      await waitUntilHealthy(lab);
     });
 
     test('reports an etcd that hit the start limit as failed, reads its log tail, and can start it again', async () => {
@@ -233,21 +239,21 @@ function defineTests(lab: Lab): void {
       await etcd2.must('systemctl', 'daemon-reload');
       // Otherwise the previous test's start counts toward the limit. systemd 252 forgets it at a reload, but 257 does not.
       await etcd2.must('systemctl', 'reset-failed', 'etcd');
-      await kill(etcd2, 'etcd');
-      await until('etcd.service fails', 60_000, async () =>
-        asExpected(await property(etcd2, 'etcd', 'ActiveState'), 'failed'),
+      await killMainProcess(etcd2, 'etcd');
+      await pollUntil('etcd.service fails', 60_000, async () =>
+        probeEquals(await unitProperty(etcd2, 'etcd', 'ActiveState'), 'failed'),
       );
-      const seen = await callServices(
+      const observed = await runWithSystemdAdapter(
         etcd2,
         `await see('state'); seen.words = await services.logTail(2_000);`,
       );
-      expect(seen.state).toMatchObject({
+      expect(observed.state).toMatchObject({
         kind: 'failed',
         lastExit: { kind: 'exited', code: 7 },
         // The kill and the three restart attempts.
         exitsInARow: 4,
       });
-      expect(seen.words).toContain('no space left');
+      expect(observed.words).toContain('no space left');
       const tries = async () => {
         await etcd2.must('journalctl', '--sync');
         return (await etcd2.must('journalctl', '-u', 'etcd', '-o', 'cat')).split('no space left').length - 1;
@@ -256,24 +262,24 @@ function defineTests(lab: Lab): void {
       // The start limit now rejects a manual start. The adapter's start resets the counter.
       expect((await etcd2.run('systemctl', 'start', 'etcd')).code).toBe(1);
       expect(await tries()).toBe(3);
-      const again = await callServices(
+      const rerun = await runWithSystemdAdapter(
         etcd2,
         `${verifyAndStart}
          for (let n = 0; n < 600 && (await services.observe()).kind !== 'failed'; n++) await pause(100);
          await see('state');`,
       );
-      expect(again.state).toMatchObject({ kind: 'failed', exitsInARow: 3 });
+      expect(rerun.state).toMatchObject({ kind: 'failed', exitsInARow: 3 });
       expect(await tries()).toBe(6);
       await etcd2.must('rm', brokenDropIn);
       await etcd2.must('systemctl', 'daemon-reload');
-      await callServices(etcd2, verifyAndStart);
-      await healthy(lab);
+      await runWithSystemdAdapter(etcd2, verifyAndStart);
+      await waitUntilHealthy(lab);
     });
 
     test('reports a start that is refused for missing data as conditionFailed', async () => {
       await etcd2.must('systemctl', 'stop', 'etcd');
       await etcd2.must('mv', dataDir, `${dataDir}.away`);
-      const states = await callServices(
+      const states = await runWithSystemdAdapter(
         etcd2,
         `await services.start();
          for (let n = 0; n < 600 && (await services.observe()).kind !== 'conditionFailed'; n++) await pause(100);
@@ -282,7 +288,7 @@ function defineTests(lab: Lab): void {
       expect(states.refused).toMatchObject({ kind: 'conditionFailed' });
       await etcd2.must('mv', `${dataDir}.away`, dataDir);
       await etcd2.must('systemctl', 'start', 'etcd');
-      await healthy(lab);
+      await waitUntilHealthy(lab);
     });
   });
 
@@ -326,9 +332,9 @@ function defineTests(lab: Lab): void {
     });
 
     test("systemctl status shows the node's name, cluster, configuration generation and health", async () => {
-      await until('the status text', 60_000, async () =>
-        asExpected(
-          await property(etcd1, 'etcd-agent', 'StatusText'),
+      await pollUntil('the status text', 60_000, async () =>
+        probeEquals(
+          await unitProperty(etcd1, 'etcd-agent', 'StatusText'),
           'etcd1 of etcd-cluster, generation 1: healthy',
         ),
       );
@@ -338,14 +344,14 @@ function defineTests(lab: Lab): void {
     });
 
     test('the watchdog restarts a suspended agent and one with a stalled loop, but not etcd', async () => {
-      const shortenWatchdog = async (host: Host) => {
+      const shortenWatchdog = async (host: LabHost) => {
         host.write(watchdogDropIn, '[Service]\nWatchdogSec=8s\n');
         await host.must('systemctl', 'daemon-reload');
         await host.must('systemctl', 'restart', 'etcd-agent');
-        expect(await property(host, 'etcd-agent', 'WatchdogUSec')).toBe('8s');
+        expect(await unitProperty(host, 'etcd-agent', 'WatchdogUSec')).toBe('8s');
       };
       const expectWatchdogRestart = async (
-        host: Host,
+        host: LabHost,
         faultCommand: (pid: string) => string,
         limitMs: number,
       ) => {
@@ -355,9 +361,9 @@ function defineTests(lab: Lab): void {
         await host.must('sh', '-c', faultCommand(agent));
         await waitForNewPid(host, 'etcd-agent', agent, limitMs);
         await host.must('sh', '-c', `[ ! -p ${etcdConf} ] || rm ${etcdConf}`);
-        await until('the agent is back', 60_000, async () => probeAgent(lab, host.name));
+        await pollUntil('the agent is back', 60_000, async () => probeAgent(lab, host.name));
         expect(await mainPid(host, 'etcd')).toBe(etcd);
-        expect(await property(host, 'etcd-agent', 'NRestarts')).toBe('1');
+        expect(await unitProperty(host, 'etcd-agent', 'NRestarts')).toBe('1');
         const log = await host.must('journalctl', '-u', 'etcd-agent', '-o', 'cat');
         expect(log).toContain('Watchdog timeout');
         await host.must('rm', watchdogDropIn);
@@ -371,16 +377,16 @@ function defineTests(lab: Lab): void {
         expectWatchdogRestart(etcd1, () => `rm ${etcdConf} && mkfifo ${etcdConf}`, 120_000),
       ]);
       expect(log).toContain('the agent is hung');
-      await until('etcd.conf is recreated', 30_000, async () =>
-        asExpected(`${(await etcd1.run('test', '-f', etcdConf)).code}`, '0'),
+      await pollUntil('etcd.conf is recreated', 30_000, async () =>
+        probeEquals(`${(await etcd1.run('test', '-f', etcdConf)).code}`, '0'),
       );
       for (const name of hostNames)
-        await until('the agent is back', 60_000, async () => probeAgent(lab, name));
+        await pollUntil('the agent is back', 60_000, async () => probeAgent(lab, name));
     });
   });
 
   test('a setting that passes the trial start but fails on the first real member is rolled back, and no other member restarts', async () => {
-    await healthy(lab);
+    await waitUntilHealthy(lab);
     const check = `[ "$ETCD_DATA_DIR $ETCD_MAX_WALS" != "${dataDir} 7" ]\n`;
     etcd1.write('/usr/local/bin/reject-setting', check);
     etcd1.write(brokenDropIn, '[Service]\nExecStartPre=/bin/sh /usr/local/bin/reject-setting\n');
@@ -393,7 +399,7 @@ function defineTests(lab: Lab): void {
     const { code, stderr } = await lab.coordinator(['apply', '-f', edited, '--canary', 'etcd1', '--yes']);
     expect(stderr).toContain('etcd1 failed after the change and was rolled back');
     expect(code).toBe(3);
-    await healthy(lab);
+    await waitUntilHealthy(lab);
     expect(await pids()).toEqual(before);
     for (const host of lab.hosts) expect(await host.must('cat', etcdConf)).not.toContain('ETCD_MAX_WALS');
     await etcd1.must('rm', brokenDropIn);
@@ -404,9 +410,9 @@ function defineTests(lab: Lab): void {
     test('etcd keeps running while its agent is restarted or killed', async () => {
       const before = await mainPid(etcd1, 'etcd');
       await etcd1.must('systemctl', 'restart', 'etcd-agent');
-      await kill(etcd1, 'etcd-agent');
-      await until('the agent is back', 60_000, async () => probeAgent(lab, 'etcd1'));
-      expect(await property(etcd1, 'etcd-agent', 'NRestarts')).toBe('1');
+      await killMainProcess(etcd1, 'etcd-agent');
+      await pollUntil('the agent is back', 60_000, async () => probeAgent(lab, 'etcd1'));
+      expect(await unitProperty(etcd1, 'etcd-agent', 'NRestarts')).toBe('1');
       expect(await mainPid(etcd1, 'etcd')).toBe(before);
     });
 
@@ -414,15 +420,15 @@ function defineTests(lab: Lab): void {
       await etcd0.must('systemctl', 'disable', 'etcd-agent');
       await etcd0.powerCut();
       await etcd0.boot();
-      expect(await property(etcd0, 'etcd', 'UnitFileState')).toBe('enabled');
+      expect(await unitProperty(etcd0, 'etcd', 'UnitFileState')).toBe('enabled');
       await expectRefused(etcd0);
-      expect((await callServices(etcd0, `await see('state');`)).state).toMatchObject({
+      expect((await runWithSystemdAdapter(etcd0, `await see('state');`)).state).toMatchObject({
         kind: 'conditionFailed',
         why: expect.stringContaining('waiting for the agent'),
         isRequested: true,
       });
       await etcd0.must('systemctl', 'enable', '--now', 'etcd-agent');
-      await healthy(lab);
+      await waitUntilHealthy(lab);
     });
   });
 }

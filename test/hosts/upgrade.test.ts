@@ -10,15 +10,15 @@ import { afterAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { needs } from '../tools/needs.js';
 import { fastHealing } from '../worlds/hosts/hosts-world.js';
-import { Application } from './lab/application.js';
-import { until } from './lab/commands.js';
+import { ClientApplication } from './lab/application.js';
+import { pollUntil } from './lab/commands.js';
 import { installEtcdctl } from './lab/etcd-packages.js';
 import { setEtcdSource } from './lab/etcd-source.js';
-import { fromPackage, type Host } from './lab/host.js';
+import { agentFromPackage, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { addAddress, removeAddress } from './lab/network.js';
-import { createCluster, healthy, waitForAgentPort, waitForHealthyCluster } from './lab/operator.js';
+import { createCluster, waitForAgentPort, waitForHealthyCluster, waitUntilHealthy } from './lab/operator.js';
 import { runDir, subnet } from './lab/paths.js';
 
 /** An unused address in the lab's subnet. */
@@ -26,7 +26,7 @@ const newAddress = '192.168.124.33';
 const current = '/usr/local/lib/etcd-agent/etcd/current/etcd';
 
 if (needs('etcd 3.5.37'))
-  await hostSuite(installEtcdctl, defineTests, { equip: () => fromPackage, release: 'bookworm' });
+  await hostSuite(installEtcdctl, defineTests, { equip: () => agentFromPackage, release: 'bookworm' });
 
 interface Agent {
   readonly name: string;
@@ -34,7 +34,7 @@ interface Agent {
 }
 
 function defineTests(lab: Lab): void {
-  let application: Application | undefined;
+  let application: ClientApplication | undefined;
   afterAll(() => application?.close());
   const upgrade = () =>
     lab.coordinator(['upgrade', '--yes', '--snapshot', join(runDir, `before-${Date.now()}.db`)]);
@@ -44,8 +44,8 @@ function defineTests(lab: Lab): void {
     return JSON.parse(stdout) as Awaited<ReturnType<typeof status>>;
   }
 
-  function waitForBinarySwitch(hosts: readonly Host[]): Promise<Host> {
-    return until('a host switches binaries', 300_000, async () => {
+  function waitForBinarySwitch(hosts: readonly LabHost[]): Promise<LabHost> {
+    return pollUntil('a host switches binaries', 300_000, async () => {
       const host = hosts.find((each) => existsSync(each.path(current)));
       return host === undefined ? { notYet: 'none has' } : { value: host };
     });
@@ -53,7 +53,7 @@ function defineTests(lab: Lab): void {
 
   test('before the upgrade, bootstrap starts three members on etcd 3.4, and none has a pending restart', async () => {
     await createCluster(lab, { ...fastHealing, continuous: 'false' });
-    application = new Application(lab);
+    application = new ClientApplication(lab);
     const { members, agents } = await status();
     expect(members.map(({ version }) => version)).toEqual(['3.4.23', '3.4.23', '3.4.23']);
     // The unit has recorded the settings that etcd started with.
@@ -72,9 +72,9 @@ function defineTests(lab: Lab): void {
     expect(code, stderr).not.toBe(0);
     await second.boot();
     await waitForAgentPort(second);
-    await healthy(lab);
-    const again = await upgrade();
-    expect(again.code, again.stderr).toBe(0);
+    await waitUntilHealthy(lab);
+    const rerun = await upgrade();
+    expect(rerun.code, rerun.stderr).toBe(0);
     const { members } = await status();
     expect(members.map(({ version }) => version)).toEqual(['3.5.37', '3.5.37', '3.5.37']);
     for (const host of lab.hosts) expect(await application!.missingOn(host), host.name).toEqual([]);
@@ -90,7 +90,7 @@ function defineTests(lab: Lab): void {
     const planned = await lab.coordinator(['apply', '-f', topology, '--dry-run']);
     expect(planned.stderr).toContain(`${subnet.application} is connected to ${host.name}`);
     const running = apply();
-    await until('etcd.conf has the new address', 300_000, async () =>
+    await pollUntil('etcd.conf has the new address', 300_000, async () =>
       readFileSync(host.path('/etc/etcd/etcd.conf'), 'utf8').includes(newAddress)
         ? { value: true }
         : { notYet: 'it has the old address' },
@@ -103,8 +103,8 @@ function defineTests(lab: Lab): void {
     await addAddress(host.name, newAddress);
     await host.boot();
     await waitForAgentPort(host);
-    const again = await apply();
-    expect(again.code, again.stderr).toBe(0);
+    const rerun = await apply();
+    expect(rerun.code, rerun.stderr).toBe(0);
     host.address = newAddress;
     await waitForHealthyCluster(lab);
     for (const each of lab.hosts) expect(await application!.missingOn(each), each.name).toEqual([]);

@@ -6,21 +6,26 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { beforeAll, expect, test } from 'vitest';
 import { expectExit, type TestCluster, testCluster, waitFor } from '../support/index.js';
-import { bootstrapArchived, segmentsOf, waitForWindows, waitMs } from '../worlds/history/archived-cluster.js';
+import {
+  archiveSegmentPaths,
+  bootstrapWithArchiving,
+  waitForRecoveryWindows,
+  waitMs,
+} from '../worlds/history/archived-cluster.js';
 
 let cluster: TestCluster;
 
 beforeAll(async () => {
   cluster = await testCluster({ nodes: 1 });
-  await bootstrapArchived(cluster);
+  await bootstrapWithArchiving(cluster);
   await cluster.must(['monitoring', 'export', join(cluster.dir, 'monitoring')]);
   return () => cluster.close();
 });
 
 test('an impossible minFreeBytes pauses the archive and degrades the cluster, and reverting it leaves no gap', async () => {
   const node = cluster.nodes[0]!;
-  const [before] = await waitForWindows(cluster, await put('/before'));
-  const segments = segmentsOf(node);
+  const [before] = await waitForRecoveryWindows(cluster, await put('/before'));
+  const segments = archiveSegmentPaths(node);
   expect(segments).not.toEqual([]);
   expect((await cluster.must(['status'])).stdout).toMatch(/^log archive: the lag is \d+s\n\n/m);
 
@@ -34,12 +39,12 @@ test('an impossible minFreeBytes pauses the archive and degrades the cluster, an
   expectExit(status, 3, `free disk space on ${node.name}`, 'lower snapshots.minFreeBytes');
   expect(status.stdout).toContain('; the log archive is degraded\n');
   expect(status.stdout).toMatch(new RegExp(`${node.name}: \\w+ behind: .* minFreeBytes need`));
-  expect(segmentsOf(node)).toEqual(expect.arrayContaining(segments));
+  expect(archiveSegmentPaths(node)).toEqual(expect.arrayContaining(segments));
 
   expect((await cluster.must(['data', 'log', '/'])).stderr).toContain('archived changes may be missing');
   await applyMinFreeBytes('0');
   await waitFor('the archive to catch up', async () => (await lagSeconds()) < 10, waitMs, 1_000);
-  expect(await waitForWindows(cluster, revision)).toMatchObject([{ from: before!.from }]);
+  expect(await waitForRecoveryWindows(cluster, revision)).toMatchObject([{ from: before!.from }]);
   expect(await archive()).toMatchObject({ degraded: false, nodes: [{ problem: null }] });
   await cluster.must(['status']);
 });

@@ -1,8 +1,8 @@
 /** Authentication on a single real member, through restores. */
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { pasteNext } from '../support/advice.js';
-import { expectExit, rotatingEtcd, type TestCluster, testCluster } from '../support/index.js';
+import { runSuggestedCommand } from '../support/advice.js';
+import { expectExit, rotatingEtcdVersion, type TestCluster, testCluster } from '../support/index.js';
 
 let cluster: TestCluster;
 const run = (...args: string[]) => cluster.coordinator(args);
@@ -11,7 +11,7 @@ const path = (name: string) => join(cluster.dir, name);
 const restore = (target: string) => run('restore', target, '--yes', '--confirm', cluster.name);
 
 beforeAll(async () => {
-  cluster = await testCluster({ nodes: 1, version: rotatingEtcd('3.5.30') });
+  cluster = await testCluster({ nodes: 1, version: rotatingEtcdVersion('3.5.30') });
   await cluster.prepare();
   expectExit(await cluster.bootstrap(), 0);
   expectExit(await run('snapshot', 'save', path('disabled.db')), 0);
@@ -41,7 +41,7 @@ test('a restore that disables authentication is reported until it is enabled aga
   const status = await run('status');
   expectExit(status, 3);
   expect(status.stdout).toContain('authentication is disabled');
-  expectExit(await pasteNext(status, '--yes'), 0);
+  expectExit(await runSuggestedCommand(status, '--yes'), 0);
   expectExit(await run('status'), 0);
   expect(await json('auth', 'status')).toMatchObject({ enabled: true });
 });
@@ -59,7 +59,7 @@ test('a client without an etcd user is reported when its certificate is issued, 
   expectExit(restored, 0, 'after the restore, user app is removed');
   expect(restored.stderr).not.toMatch(/user unchanged|authentication is/);
   expect((await json('status')).authDrift.changes).toEqual(['since the restore, user app is removed']);
-  expectExit(await pasteNext(restored, '--yes'), 6, 'etcdctl user add app');
+  expectExit(await runSuggestedCommand(restored, '--yes'), 6, 'etcdctl user add app');
   expectExit(await restore('undo'), 0);
   expectExit(await run('status'), 0);
 });

@@ -14,7 +14,7 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { eventLines, newestEvent, quarantinesOn } from '../worlds/loopback/agent-record.js';
+import { eventLines, latestEventSequence, listQuarantinedDirs } from '../worlds/loopback/agent-record.js';
 import { withEtcdAdmin } from '../worlds/loopback/etcd-access.js';
 import { backUpHost, powerOff, restoreHost } from '../worlds/loopback/faults.js';
 
@@ -76,11 +76,15 @@ describe('an interrupted bootstrap --reset', () => {
     const data = dataOf(old);
     // No peer responds when the host returns.
     for (const node of others) node.pauseAgent();
-    let mark = newestEvent(old);
+    let mark = latestEventSequence(old);
     await old.startAgent();
-    const asks =
+    const waitPattern =
       /^waiting startEtcd etcd starts anyway in .*; waiting for the other agents .*: no agent is responding/;
-    await waitFor('the waiting event', () => eventLines(old, mark).some((line) => asks.test(line)), 30_000);
+    await waitFor(
+      'the waiting event',
+      () => eventLines(old, mark).some((line) => waitPattern.test(line)),
+      30_000,
+    );
     for (const node of others) node.resumeAgent();
     await waitFor('the node to be fenced', () => eventLines(old, mark).includes('done fence stopEtcd'));
     expect(old.etcdPids()).toEqual([]);
@@ -88,7 +92,7 @@ describe('an interrupted bootstrap --reset', () => {
     // The fence survives an agent restart, even if no peer responds.
     await old.terminateAgent();
     for (const node of others) node.pauseAgent();
-    mark = newestEvent(old);
+    mark = latestEventSequence(old);
     await old.startAgent();
     const waits = /^waiting fence a peer reported .*generation \d+.*: waiting for the coordinator$/;
     await waitFor('the waiting event', () => eventLines(old, mark).some((line) => waits.test(line)));
@@ -108,7 +112,7 @@ describe('an interrupted bootstrap --reset', () => {
 function dataOf(node: TestNode) {
   const wals = readdirSync(join(node.dataDir, 'member', 'wal')).filter((name) => name.endsWith('.wal'));
   expect(wals).not.toEqual([]);
-  return { inode: statSync(node.dataDir).ino, wals, aside: quarantinesOn(node) };
+  return { inode: statSync(node.dataDir).ino, wals, aside: listQuarantinedDirs(node) };
 }
 
 describe('a host reinstalled before its etcd first started', () => {

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   expectBootstrapped,
   expectExit,
-  fingerprint,
+  fingerprintDirectory,
   injectFaultAt,
   killAndWait,
   startProgram,
@@ -33,10 +33,10 @@ describe('a foreign data directory', () => {
     const [node] = cluster.nodes;
     mkdirSync(join(node!.dataDir, 'photos'), { recursive: true });
     writeFileSync(join(node!.dataDir, 'photos', 'holiday.jpg'), 'irreplaceable');
-    const before = fingerprint(node!.dataDir);
+    const before = fingerprintDirectory(node!.dataDir);
     const outcome = await cluster.bootstrap();
     expectExit(outcome, 6, node!.name, 'photos', 'next:');
-    expect(fingerprint(node!.dataDir)).toEqual(before);
+    expect(fingerprintDirectory(node!.dataDir)).toEqual(before);
     expect(cluster.record(), 'the bootstrap has not started').toBeUndefined();
     expect(cluster.etcdPids()).toEqual({ etcd0: undefined, etcd1: undefined, etcd2: undefined });
     rmSync(node!.dataDir, { recursive: true });
@@ -45,11 +45,11 @@ describe('a foreign data directory', () => {
   test("with another cluster's WAL fails the bootstrap, which reports that cluster's ID", async () => {
     const [, node] = cluster.nodes;
     const clusterId = await makeForeignMember(node!);
-    const before = fingerprint(node!.dataDir);
+    const before = fingerprintDirectory(node!.dataDir);
     for (const more of [[], ['--reset']]) {
       const outcome = await cluster.bootstrap(...more);
       expectExit(outcome, 6, node!.name, `its WAL belongs to cluster ${clusterId}`, 'next:');
-      expect(fingerprint(node!.dataDir)).toEqual(before);
+      expect(fingerprintDirectory(node!.dataDir)).toEqual(before);
     }
     expect(node!.etcdPids()).toEqual([]);
   });
@@ -57,9 +57,9 @@ describe('a foreign data directory', () => {
   test('no longer blocks the bootstrap after it is moved away', async () => {
     const [, node] = cluster.nodes;
     renameSync(node!.dataDir, `${node!.dataDir}.old`);
-    const before = fingerprint(`${node!.dataDir}.old`);
+    const before = fingerprintDirectory(`${node!.dataDir}.old`);
     await expectBootstrapped(cluster, await cluster.bootstrap());
-    expect(fingerprint(`${node!.dataDir}.old`)).toEqual(before);
+    expect(fingerprintDirectory(`${node!.dataDir}.old`)).toEqual(before);
   });
 });
 

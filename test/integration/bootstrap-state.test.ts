@@ -7,7 +7,7 @@ import { beforeAll, expect, test } from 'vitest';
 import {
   expectBootstrapped,
   expectExit,
-  fingerprint,
+  fingerprintDirectory,
   type TestCluster,
   testCluster,
   waitFor,
@@ -28,7 +28,7 @@ beforeAll(async () => {
 test('a dry run prints the plan and changes nothing on any host', async () => {
   const dirs = [cluster.stateDir, ...cluster.nodes.map(({ dir }) => dir)];
   // An idle agent keeps rewriting its activity file in the runtime directory.
-  const fingerprints = () => dirs.map((dir) => fingerprint(dir, /agent\.log$|(^|\/)run(\/|$)/));
+  const fingerprints = () => dirs.map((dir) => fingerprintDirectory(dir, /agent\.log$|(^|\/)run(\/|$)/));
   // An agent writes its startup event shortly after it starts listening.
   for (const node of cluster.nodes)
     await waitFor(`the first event of ${node.name}`, () =>
@@ -88,7 +88,7 @@ test('state import with a wrong passphrase exits with code 7 and creates no stat
     stateDir: nowhere,
   });
   expectExit(outcome, 7, 'passphrase is wrong');
-  expect(fingerprint(nowhere)).toEqual([]);
+  expect(fingerprintDirectory(nowhere)).toEqual([]);
 });
 
 test('a state directory with an outdated configuration version is refused, but state import fetches the current version from the agents', async () => {

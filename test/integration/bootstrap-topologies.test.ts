@@ -40,8 +40,8 @@ test('a single node with RSA 2048 keys bootstraps with extra SANs, and its quota
   await expectVerified(cluster, '10.99.0.1');
   const { dns } = readCertificate(pemOf(cluster, 'etcd.pem'));
   expect(dns).toContain('*.example.org');
-  const there = { clientURL: `https://127.0.0.9:${node!.ports.client}` } as TestNode;
-  expectExit(await cluster.etcdctl(['endpoint', 'health'], [there]), 0);
+  const endpoint = { clientURL: `https://127.0.0.9:${node!.ports.client}` } as TestNode;
+  expectExit(await cluster.etcdctl(['endpoint', 'health'], [endpoint]), 0);
   // Restarting the only member causes an outage, so a script must pass --yes.
   expect((await cluster.coordinator(['quota', 'set', '3GiB'])).code).not.toBe(0);
   expect(cluster.nodes[0]!.confValue('ETCD_QUOTA_BACKEND_BYTES')).toBeUndefined();

@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { expectExit, rotatingEtcd } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
-import { rotateCa, setUpOperator } from '../worlds/careless/certificates/fixture.js';
+import { expectExit, rotatingEtcdVersion } from '../support/index.js';
+import { rotatingVariant } from '../support/rotation.js';
+import { rotateCaArgs, setUpOperator } from '../worlds/careless/certificates/fixture.js';
 import { runSeed, versionOfSeed } from '../worlds/careless/run-seed.js';
 
-const sequence = rotating(['overlap', 'random', 'stolen']);
+const sequence = rotatingVariant(['overlap', 'random', 'stolen']);
 
 if (sequence === 'random')
   test('random certificate commands lock no client out', { timeout: 900_000 }, async () => {
@@ -15,7 +15,7 @@ if (sequence === 'random')
       mode: 'certificates',
       seed: 1,
       commands: 4,
-      version: rotatingEtcd(versionOfSeed(1)),
+      version: rotatingEtcdVersion(versionOfSeed(1)),
     });
     if (failure !== undefined) expect.fail(failure);
   });
@@ -30,7 +30,7 @@ if (sequence === 'stolen')
       await operator.must(operator.nameCas({ etcdCa: next?.setting }));
       await clients.copyOperator();
       clients.denied.push(...clients.valid.splice(0));
-      await operator.must(rotateCa('--stolen'));
+      await operator.must(rotateCaArgs('--stolen'));
       await operator.issue('app');
       await clients.expectDenied();
     }
@@ -45,7 +45,7 @@ if (sequence === 'overlap')
     const previousKey = key();
     await operator.must(operator.nameCas({ etcdCa: (await company(2)).setting }));
     // A node that joins during the overlap has never had certificates from the previous CAs.
-    await operator.must(rotateCa());
+    await operator.must(rotateCaArgs());
     await operator.issue('updated');
     const unlisted = await operator.clients.copyOperator();
     const topology = site.inForce();
@@ -60,7 +60,7 @@ if (sequence === 'overlap')
     await cluster.startAgents(cluster.nodes.slice(1, 3));
     expectExit(await cluster.bootstrap(), 0);
     await operator.inspector.settle();
-    await operator.must(rotateCa('--abort'));
+    await operator.must(rotateCaArgs('--abort'));
     await operator.must(['restart', '--pending', '--yes']);
     expect(key()).toBe(previousKey);
     operator.clients.release(operator.clients.valid.slice(1));

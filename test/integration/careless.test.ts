@@ -1,15 +1,15 @@
 /** Fixed seeds of the careless operator test. `npm run test:careless` runs any others. */
 
 import { afterAll, expect, test } from 'vitest';
-import { requestedOr, rotatingEtcd } from '../support/index.js';
-import { rotating, rotatingSample } from '../support/rotation.js';
-import { HierarchyRunner } from '../worlds/careless/certificates/run-hierarchies.js';
+import { requestedEtcdVersionOr, rotatingEtcdVersion } from '../support/index.js';
+import { rotatingSample, rotatingVariant } from '../support/rotation.js';
+import { CaHierarchyRunner } from '../worlds/careless/certificates/run-hierarchies.js';
 import { runSeed, versionOfSeed } from '../worlds/careless/run-seed.js';
 
 const seeds = rotatingSample([1, 2, 3, 4], 4).map((seed) => ({
   seed,
   commands: 3,
-  version: requestedOr(versionOfSeed(seed)),
+  version: requestedEtcdVersionOr(versionOfSeed(seed)),
 }));
 
 test.each(seeds)(
@@ -21,14 +21,14 @@ test.each(seeds)(
   },
 );
 
-const runner = new HierarchyRunner();
+const runner = new CaHierarchyRunner();
 afterAll(() => runner.close());
 
 // An ordinary hierarchy, and either a serverAuth-only root or a SHA-1 signature.
-test.each([rotating([3, 12, 15]), rotating([34, 85])])(
+test.each([rotatingVariant([3, 12, 15]), rotatingVariant([34, 85])])(
   'a randomly generated CA hierarchy (seed %i) either works for all clients or is refused',
   async (seed) => {
-    const { failure } = await runner.run(seed, rotatingEtcd(versionOfSeed(2)));
+    const { failure } = await runner.run(seed, rotatingEtcdVersion(versionOfSeed(2)));
     if (failure !== undefined) expect.fail(failure);
   },
 );

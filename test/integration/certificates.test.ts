@@ -8,18 +8,18 @@ import {
   describeOutcome,
   etcdctlTimeouts,
   expectExit,
-  rotatingEtcd,
+  rotatingEtcdVersion,
   runProgram,
   sleep,
   waitFor,
 } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { expectOnlyDelays } from '../worlds/loopback/availability.js';
 import { connectRepeatedly } from '../worlds/loopback/connection-attempts.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 /** These variants each need a cluster of their own, so a third of the rotations omit both. */
-const renewal = rotating(['neither', 'CA', 'apply']);
+const renewal = rotatingVariant(['neither', 'CA', 'apply']);
 
 interface Row {
   readonly node: string;
@@ -39,7 +39,7 @@ async function startWorld(
   const pki = `pki: { key: { algo: ecdsa, size: 256 }${expiry === undefined ? '' : `, expiry: ${expiry}, caExpiry: ${caExpiry}`} }`;
   const world = await HealingWorld.start({
     healing: { hang: '1m' },
-    version: rotatingEtcd('3.5.30'),
+    version: rotatingEtcdVersion('3.5.30'),
     arrange: (cluster) =>
       cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(/^pki: .*$/m, pki)),
   });
@@ -161,7 +161,7 @@ describe('certificates', () => {
       expect(code, stderr).toBe(0);
     });
 
-  const expired = rotating(['every certificate', 'the CA in use', 'every certificate']);
+  const expired = rotatingVariant(['every certificate', 'the CA in use', 'every certificate']);
 
   test(`work again after one renewal if ${expired} has expired`, async (context) => {
     const lifetime = shortLifetime();

@@ -6,17 +6,17 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { expectExit, rotatingEtcd, runProgram, type TestNode, waitFor } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
-import { wipe } from '../worlds/loopback/faults.js';
+import { expectExit, rotatingEtcdVersion, runProgram, type TestNode, waitFor } from '../support/index.js';
+import { rotatingVariant } from '../support/rotation.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 const aes128 = 'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256';
 const aes256 = 'TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384';
 const ecdsa = 'TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256';
 const opensslNames = { [aes128]: 'ECDHE-RSA-AES128-GCM-SHA256', [aes256]: 'ECDHE-RSA-AES256-GCM-SHA384' };
-const version = rotatingEtcd('3.4.23', '3.7.5', '3.3.25', '3.6.18');
-const operation = rotating(['apply', 'repair', 'restore']);
+const version = rotatingEtcdVersion('3.4.23', '3.7.5', '3.3.25', '3.6.18');
+const operation = rotatingVariant(['apply', 'repair', 'restore']);
 
 describe(`etcd ${version}`, () => {
   let world: HealingWorld;
@@ -89,7 +89,7 @@ describe(`etcd ${version}`, () => {
   if (operation === 'repair')
     test('a repair keeps the suites', async () => {
       const [victim] = await world.followers();
-      await world.round(() => wipe(victim!, 'killed'), { repaired: [victim!] });
+      await world.round(() => wipeDataDir(victim!, 'killed'), { repaired: [victim!] });
       expect(await negotiable()).toEqual([aes128]);
     });
 

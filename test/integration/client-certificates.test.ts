@@ -7,20 +7,20 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   type EtcdVersion,
   expectExit,
-  requestedOr,
+  requestedEtcdVersionOr,
   sleep,
   type TestCluster,
   type TestNode,
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
-import { repairsOf } from '../worlds/loopback/agent-record.js';
-import { wipe } from '../worlds/loopback/faults.js';
+import { rotatingVariant } from '../support/rotation.js';
+import { readPastRepairs } from '../worlds/loopback/agent-record.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
 
 type Variant = readonly [mode: 'require' | 'ignore', version: EtcdVersion];
 // etcd 3.5.30 denies even status and member list requests without a token.
-const [mode, preferred] = rotating<Variant>([
+const [mode, preferred] = rotatingVariant<Variant>([
   ['require', '3.5.30'],
   ['ignore', '3.6.18'],
   ['require', '3.3.25'],
@@ -28,7 +28,7 @@ const [mode, preferred] = rotating<Variant>([
   ['require', '3.7.5'],
   ['ignore', '3.6.18'],
 ]);
-const version = requestedOr(preferred);
+const version = requestedEtcdVersionOr(preferred);
 const healing = '{ watch: 500ms, evidence: 500ms, stopped: 3s, removed: 3s, replace: 3s, hold: 0s }';
 
 describe(`password login with clientCertificates: ${mode}, on etcd ${version}`, () => {
@@ -125,8 +125,8 @@ describe(`password login with clientCertificates: ${mode}, on etcd ${version}`, 
   test('a wiped member is repaired while a client whose certificate has a common name writes through the JSON gateway', () =>
     whileWriting('repair', 'named', async () => {
       const node = cluster.node('etcd1');
-      await wipe(node, 'killed');
-      await waitFor('the repair', () => repairsOf(node).length > 0, 180_000, 200);
+      await wipeDataDir(node, 'killed');
+      await waitFor('the repair', () => readPastRepairs(node).length > 0, 180_000, 200);
       await waitFor('a healthy cluster', isHealthy, 60_000, 1_000);
     }));
 

@@ -2,33 +2,37 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createRequest, generateKey, readCertificate } from '@etcd-agent/pki';
+import { createCsr, generateKey, readCertificate } from '@etcd-agent/pki';
 import { beforeAll, expect, test } from 'vitest';
 import {
   describeOutcome,
   etcdctlTimeouts,
   expectExit,
-  rotatingEtcd,
+  rotatingEtcdVersion,
   sleep,
   startProgram,
   type TestNode,
   waitFor,
 } from '../support/index.js';
-import { accessOf, type ClientFiles, issueClient } from '../worlds/loopback/client-access.js';
+import {
+  type ClientTlsFiles,
+  issueClientCertificate,
+  probeReadAccess,
+} from '../worlds/loopback/client-access.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
-import { wipe } from '../worlds/loopback/faults.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 let world: HealingWorld;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ healing: { hang: '1m' }, version: rotatingEtcd('3.5.30') });
+  world = await HealingWorld.start({ healing: { hang: '1m' }, version: rotatingEtcdVersion('3.5.30') });
   return () => world.close();
 });
 
-const client = (name: string, ...flags: string[]) => issueClient(world.cluster, name, ...flags);
-const reads = (files: ClientFiles, key?: string) => accessOf(world.cluster, files, key);
-const all = (answer: string) => world.nodes.map(() => answer);
+const client = (name: string, ...flags: string[]) => issueClientCertificate(world.cluster, name, ...flags);
+const reads = (files: ClientTlsFiles, key?: string) => probeReadAccess(world.cluster, files, key);
+const all = (response: string) => world.nodes.map(() => response);
 
 test('a client certificate, with a generated key or from a CSR, is accepted until it is revoked', async () => {
   const { cluster, nodes } = world;
@@ -37,7 +41,7 @@ test('a client certificate, with a generated key or from a CSR, is accepted unti
   const key = await generateKey({ algo: 'ecdsa', size: 256 });
   writeFileSync(own, key);
   const csr = join(cluster.dir, 'own.csr');
-  writeFileSync(csr, await createRequest({ key, subject: { CN: 'root', names: [] } }));
+  writeFileSync(csr, await createCsr({ key, subject: { CN: 'root', names: [] } }));
   const other = { ...(await client('own', '--csr', csr)), ETCDCTL_KEY: own };
   const certificate = readCertificate(readFileSync(other.ETCDCTL_CERT, 'utf8'));
   // The subject in the CSR is ignored.
@@ -97,7 +101,7 @@ test('a corrupt CRL is repaired, and the members accept clients again', async ()
   writeFileSync(join(node.confDir, 'etcd.crl'), 'damaged');
   await waitFor(
     'the member to accept clients again',
-    async () => (await reads(app)).every((answer) => answer === 'ok'),
+    async () => (await reads(app)).every((response) => response === 'ok'),
     60_000,
     1_000,
   );
@@ -111,16 +115,16 @@ test('auth enable requires a user for every client, and a wiped member rejoins w
   const refused = await cluster.coordinator(['auth', 'enable', '--yes']);
   expect(refused.code, describeOutcome(refused)).toBe(6);
   expect(refused.stderr).toContain('app: etcd has no user app');
-  const ask = (...args: string[]) => etcdctl(cluster, other, args);
+  const query = (...args: string[]) => etcdctl(cluster, other, args);
   const isOld = cluster.binaries.version.startsWith('3.3.');
-  await ask('user', 'add', ...(isOld ? ['app:unknown'] : ['app', '--no-password']));
-  await ask('role', 'add', 'app');
-  await ask('role', 'grant-permission', 'app', 'readwrite', '--prefix=true', 'app/');
-  await ask('user', 'grant-role', 'app', 'app');
+  await query('user', 'add', ...(isOld ? ['app:unknown'] : ['app', '--no-password']));
+  await query('role', 'add', 'app');
+  await query('role', 'grant-permission', 'app', 'readwrite', '--prefix=true', 'app/');
+  await query('user', 'grant-role', 'app', 'app');
   expectExit(await cluster.coordinator(['auth', 'enable', '--yes']), 0);
   expect([await reads(app), await reads(app, 'others/x')]).toEqual([all('ok'), all('denied')]);
   const id = await world.memberId(node);
-  await world.round(() => wipe(node, 'killed'), { repaired: [node] });
+  await world.round(() => wipeDataDir(node, 'killed'), { repaired: [node] });
   world.expectRepaired(node, 'rejoinDataGone', id);
   expectExit(await cluster.coordinator(['status']), 0);
   expectExit(await cluster.coordinator(['auth', 'disable', '--yes']), 0);
@@ -134,8 +138,8 @@ test('renewing a client certificate keeps its key and original options', async (
   const read = () => readCertificate(readFileSync(join(out, 'client.pem'), 'utf8'));
   const before = read();
   expect(before.subject.CN).toBe('');
-  const again = await cluster.must(['certs', 'client', 'db']);
-  expect(again.stdout).toContain('# username: db');
+  const rerun = await cluster.must(['certs', 'client', 'db']);
+  expect(rerun.stdout).toContain('# username: db');
   const { serial, subject, notBefore, notAfter, publicKeySha256 } = read();
   expect(serial).not.toBe(before.serial);
   expect([subject.CN, publicKeySha256]).toEqual(['', before.publicKeySha256]);

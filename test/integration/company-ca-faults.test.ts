@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { expect, test } from 'vitest';
 import { expectExit } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
-import { rotateCa, setUpOperator } from '../worlds/careless/certificates/fixture.js';
+import { rotatingVariant } from '../support/rotation.js';
+import { rotateCaArgs, setUpOperator } from '../worlds/careless/certificates/fixture.js';
 import { type Ca, createSigner } from '../worlds/careless/certificates/openssl.js';
 
 function signerOf(root: Ca) {
@@ -29,8 +29,8 @@ test("bootstrap stops on a certificate that only Go's TLS rejects, and a running
   await operator.issue('app');
 
   expectExit(await operator.site.run(operator.nameCas({})), 0);
-  await expectRefused(rotateCa(), /path length constraint of 1/);
-  const [trait, reason] = rotating([
+  await expectRefused(rotateCaArgs(), /path length constraint of 1/);
+  const [trait, reason] = rotatingVariant([
     ['serverAuth only', /clientAuth/],
     ['SHA-1', /SHA-?1/i],
   ] as const);
@@ -51,11 +51,11 @@ test('a killed CA rotation can be aborted', async () => {
     ),
     0,
   );
-  await expectRefused(rotateCa(), /Level 1 CA/);
+  await expectRefused(rotateCaArgs(), /Level 1 CA/);
 
   expectExit(await operator.site.run(operator.nameCas({ etcdCa: (await company(2)).setting })), 0);
-  const step = rotating(['Install the agent', 'Install the etcd', 'Restart ']);
-  const running = site.start(rotateCa());
+  const step = rotatingVariant(['Install the agent', 'Install the etcd', 'Restart ']);
+  const running = site.start(rotateCaArgs());
   running.onLine((line) => {
     if (line.startsWith(step)) running.kill('SIGKILL');
   });
@@ -63,7 +63,7 @@ test('a killed CA rotation can be aborted', async () => {
   await operator.inspector.settle();
   // Resuming must change nothing before it is confirmed.
   if (step === 'Install the agent') await expectRefused(['certs', 'rotate-ca'], /--yes/);
-  await operator.must(rotateCa('--abort'));
+  await operator.must(rotateCaArgs('--abort'));
   expect([key(), operator.stage]).toEqual([previousKey, undefined]);
 });
 

@@ -1,11 +1,11 @@
 /** One complete activity of `npm run test:consistency` per rotation, and the checker's own Go tests. */
 import { describe, test } from 'vitest';
 import { consistencyMsMax, expectConsistentHistory } from '../support/consistency.js';
-import { expectExit, root, runProgram } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
+import { expectExit, repoRoot, runProgram } from '../support/index.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 
-const [during, etcd] = rotating([
+const [during, etcd] = rotatingVariant([
   ['faults', '3.7.5'],
   ['settings', '3.6.18'],
   ['moves', '3.5.37'],
@@ -26,7 +26,7 @@ describe.runIf(needs('etcd 3.5.37', 'etcd 3.6.18', 'etcd 3.7.5'))(
         GOWORK: 'off',
         CGO_ENABLED: '0',
       };
-      const args = ['-C', `${root}/test/consistency`, 'test', '-trimpath', '-vet=off', '.'];
+      const args = ['-C', `${repoRoot}/test/consistency`, 'test', '-trimpath', '-vet=off', '.'];
       expectExit(await runProgram('go', args, { env, timeoutMs: consistencyMsMax }), 0);
     });
 

@@ -5,22 +5,22 @@ import { join } from 'node:path';
 import { expect, type TestContext, test } from 'vitest';
 import { runPlaybook } from '../support/ansible.js';
 import {
-  clusterOf,
+  clusterForTest,
   etcdBinaries,
   expectExit,
-  fingerprint,
-  root,
-  rotatingEtcd,
+  fingerprintDirectory,
+  repoRoot,
+  rotatingEtcdVersion,
   type TestNode,
 } from '../support/index.js';
 import { mockSsh } from '../support/mock-ssh.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { credentialsText, startS3Server } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
 
 /** One host with a running agent, and no state directory. */
 async function bareHost(context: TestContext) {
-  const cluster = await clusterOf(context, { nodes: 1, version: rotatingEtcd('3.5.30') });
+  const cluster = await clusterForTest(context, { nodes: 1, version: rotatingEtcdVersion('3.5.30') });
   await cluster.node('etcd0').startAgent();
   // The mock ssh reports no etcd, which the plan accepts only with an installation source.
   cluster.writeTopology(
@@ -53,11 +53,11 @@ test.runIf(needs('ansible'))(
       etcd_topology: cluster.topologyFile,
       etcd_options: ['--state', cluster.stateDir, '--host', 'etcd0=etcd0'],
     };
-    const PATH = [join(root, 'node_modules/.bin'), env.PATH].join(':');
+    const PATH = [join(repoRoot, 'node_modules/.bin'), env.PATH].join(':');
     const play = (...more: string[]) =>
       runPlaybook(
         cluster.dir,
-        [join(root, 'docs/guides/converge.yml'), '-e', JSON.stringify(variables), ...more],
+        [join(repoRoot, 'docs/guides/converge.yml'), '-e', JSON.stringify(variables), ...more],
         { PATH },
       );
 
@@ -65,9 +65,9 @@ test.runIf(needs('ansible'))(
     expect(existsSync(cluster.stateDir)).toBe(false);
     expect(await play()).toBe(1);
     expectExit(await cluster.etcdctl(['put', 'key', 'value']), 0);
-    const before = [fingerprint(cluster.stateDir), cluster.etcdPids()];
+    const before = [fingerprintDirectory(cluster.stateDir), cluster.etcdPids()];
     expect(await play()).toBe(0);
-    expect([fingerprint(cluster.stateDir), cluster.etcdPids()]).toEqual(before);
+    expect([fingerprintDirectory(cluster.stateDir), cluster.etcdPids()]).toEqual(before);
     appendFileSync(cluster.topologyFile, '\nsnapshot: {}\n');
     await expect(play()).rejects.toThrow(/not a known key[\s\S]*changed=0 .*failed=1/);
   },
@@ -91,7 +91,7 @@ test('advice names apply --converge and its file until the operator applies a to
 });
 
 test('apply --converge needs no SSH for manually enrolled hosts, and upgrades to a newly installed etcd before changing settings', async (context) => {
-  const manual = await clusterOf(context, { nodes: 1, version: '3.4.23' });
+  const manual = await clusterForTest(context, { nodes: 1, version: '3.4.23' });
   const [node] = manual.nodes as [TestNode];
   const text = readFileSync(manual.topologyFile, 'utf8').replace(
     'etcd: {',
@@ -118,7 +118,7 @@ test('apply --converge needs no SSH for manually enrolled hosts, and upgrades to
 });
 
 test.runIf(needs('s3')).for([
-  rotating([
+  rotatingVariant([
     ['new', ['init', 'backup-key', 'install', 'bootstrap']],
     ['running', ['backup-key', 'apply']],
   ] as const),
@@ -128,7 +128,7 @@ test.runIf(needs('s3')).for([
     const [{ cluster, converge }, s3] = await Promise.all([bareHost(context), startS3Server()]);
     context.onTestFinished(() => s3.stop());
     if (age === 'running') expectExit(await converge(), 0);
-    const state = () => existsSync(cluster.stateDir) && fingerprint(cluster.stateDir);
+    const state = () => existsSync(cluster.stateDir) && fingerprintDirectory(cluster.stateDir);
     const before = state();
     const file = join(cluster.dir, 'recovery.txt');
     const credentialsFile = join(cluster.dir, 's3.ini');

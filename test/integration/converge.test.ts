@@ -8,13 +8,13 @@ import {
   describeOutcome,
   etcdArchive,
   expectExit,
-  fingerprint,
-  type Outcome,
+  fingerprintDirectory,
+  type ProgramOutcome,
   type TestCluster,
   testCluster,
 } from '../support/index.js';
 import { mockSsh } from '../support/mock-ssh.js';
-import { rotating, rotatingSample } from '../support/rotation.js';
+import { rotatingSample, rotatingVariant } from '../support/rotation.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 
 interface Converge {
@@ -57,7 +57,7 @@ function start(more: readonly string[], stateDir = cluster.stateDir) {
 
 const converge = (...more: string[]) => start(more).ended;
 
-function documentOf(outcome: Outcome, code = 0): Converge {
+function documentOf(outcome: ProgramOutcome, code = 0): Converge {
   expectExit(outcome, code);
   return JSON.parse(outcome.stdout) as Converge;
 }
@@ -77,13 +77,13 @@ async function killAt(prefixes: readonly string[], ...more: string[]): Promise<v
 }
 
 async function expectConverged(version: string, ...more: string[]): Promise<void> {
-  const before = [fingerprint(cluster.stateDir), cluster.etcdPids()];
+  const before = [fingerprintDirectory(cluster.stateDir), cluster.etcdPids()];
   expect(documentOf(await converge(...more))).toMatchObject({
     outcome: 'nothingToDo',
     changed: false,
     stages: [],
   });
-  expect([fingerprint(cluster.stateDir), cluster.etcdPids()]).toEqual(before);
+  expect([fingerprintDirectory(cluster.stateDir), cluster.etcdPids()]).toEqual(before);
   const { members } = JSON.parse((await cluster.must(['status', '-o', 'json'])).stdout) as {
     members: { name: string; health: string; version: string }[];
   };
@@ -123,25 +123,25 @@ test('apply --converge creates a cluster despite being killed, and a second run 
 });
 
 test('apply --converge changes no setting if the same topology adds a node whose agent cannot be installed', async () => {
-  const before = fingerprint(cluster.stateDir);
+  const before = fingerprintDirectory(cluster.stateDir);
   edit([0, 1], '3.5.16', 'snapshotCount: 5000,');
   expectExit(await converge('--yes'), 6, '--package');
-  expect(fingerprint(cluster.stateDir)).toEqual(before);
+  expect(fingerprintDirectory(cluster.stateDir)).toEqual(before);
   await cluster.node('etcd1').startAgent();
 });
 
 test('apply --converge changes no setting if the same topology requests an unsupported etcd downgrade', async () => {
-  const before = fingerprint(cluster.stateDir);
+  const before = fingerprintDirectory(cluster.stateDir);
   edit([0, 1], '3.3.25', 'snapshotCount: 5000,');
   expectExit(await converge('--yes'), 6, 'downgrade');
-  expect(fingerprint(cluster.stateDir)).toEqual(before);
+  expect(fingerprintDirectory(cluster.stateDir)).toEqual(before);
 });
 
 test('apply --converge changes a setting, upgrades etcd and adds a node under one plan, despite being killed', async () => {
   edit([0, 1], '3.5.30', 'snapshotCount: 5000,');
   const first = cluster.node('etcd0');
   const files = () => [
-    fingerprint(cluster.stateDir),
+    fingerprintDirectory(cluster.stateDir),
     readdirSync(first.dir, { recursive: true }).filter((name) => name.includes('3.5.30')),
   ];
   const before = files();
@@ -188,7 +188,7 @@ test('reports the completed stages after a failure, and prints a command that re
   await expectConverged('3.5.30');
 });
 
-const replaced = rotating(['lost', 'healthy', 'reinstalled']);
+const replaced = rotatingVariant(['lost', 'healthy', 'reinstalled']);
 
 if (replaced === 'healthy')
   test('replaces a healthy node and changes a setting in one run', async () => {

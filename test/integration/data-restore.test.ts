@@ -3,28 +3,28 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { connectKeys, type KeyClient, prefixRange } from '@etcd-agent/etcd';
+import { connectKeyClient, type KeyClient, prefixRange } from '@etcd-agent/etcd';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   type EtcdVersion,
   expectExit,
-  programs,
-  requestedOr,
+  programPaths,
+  requestedEtcdVersionOr,
   type TestCluster,
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { etcdCredentials, raiseAlarm } from '../worlds/loopback/etcd-access.js';
 
 type Variant = readonly [mode: 'require' | 'identify', version: EtcdVersion];
-const [mode, preferredVersion] = rotating<Variant>([
+const [mode, preferredVersion] = rotatingVariant<Variant>([
   ['require', '3.5.30'],
   ['identify', '3.7.5'],
   ['identify', '3.3.25'],
   ['require', '3.7.5'],
 ]);
-const version = requestedOr(preferredVersion);
+const version = requestedEtcdVersionOr(preferredVersion);
 const bytes = (text: string) => Buffer.from(text, 'latin1');
 const numbered = (prefix: string, count: number, value: string) =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [`${prefix}${at}`, value]));
@@ -74,7 +74,7 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
     const result = join(cluster.dir, 'result.json');
     const words = [
       process.execPath,
-      programs.coordinator,
+      programPaths.coordinator,
       '--state',
       cluster.stateDir,
       '-o',
@@ -105,11 +105,11 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
     await cluster.prepare();
     expectExit(await cluster.bootstrap(), 0);
     const endpoint = cluster.nodes[0]!.clientURL;
-    keys = await connectKeys({
+    keys = await connectKeyClient({
       endpoint,
       ...(await etcdCredentials(cluster)),
       deadlineMs: 60_000,
-      answerBytesMax: 1e6,
+      responseBytesMax: 1e6,
     });
     await create({ '/app/changed': 'first', '/app/gone': 'deleted before the snapshot' });
     await Promise.all([remove('/app/changed'), remove('/app/gone')]);

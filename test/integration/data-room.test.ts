@@ -9,8 +9,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   describeOutcome,
   expectExit,
-  type Outcome,
-  rotatingEtcd,
+  type ProgramOutcome,
+  rotatingEtcdVersion,
   type TestCluster,
   testCluster,
   waitFor,
@@ -18,14 +18,14 @@ import {
 import { testSampler } from '../support/test-sampler.js';
 import { expectOnlyDelays } from '../worlds/loopback/availability.js';
 import { etcdCredentials, etcdctl } from '../worlds/loopback/etcd-access.js';
-import { Writer } from '../worlds/loopback/writer.js';
+import { BackgroundWriter } from '../worlds/loopback/writer.js';
 
 const sampledTest = testSampler(3);
 
 const quotaBytes = 20 * 1024 * 1024;
 const largerQuotaBytes = 64 * 1024 * 1024;
 
-const version = rotatingEtcd('3.4.23');
+const version = rotatingEtcdVersion('3.4.23');
 
 describe(`data and maintenance commands on etcd ${version}`, () => {
   let cluster: TestCluster;
@@ -48,7 +48,7 @@ describe(`data and maintenance commands on etcd ${version}`, () => {
     await cluster?.close();
   });
 
-  async function runExpecting(args: readonly string[], code: number): Promise<Outcome> {
+  async function runExpecting(args: readonly string[], code: number): Promise<ProgramOutcome> {
     const outcome = await cluster.coordinator(args);
     expect(outcome.code, `coordinator ${args.join(' ')} ${describeOutcome(outcome)}`).toBe(code);
     return outcome;
@@ -122,7 +122,7 @@ describe(`data and maintenance commands on etcd ${version}`, () => {
 
   test('data delete --preset openshift test-restores a snapshot, then deletes during concurrent writes', async () => {
     const snapshot = join(cluster.dir, 'before.snapshot.db');
-    const writer = await Writer.start(cluster, '/others/');
+    const writer = await BackgroundWriter.start(cluster, '/others/');
     const done = await runJson([
       'data',
       'delete',
@@ -214,7 +214,7 @@ describe(`data and maintenance commands on etcd ${version}`, () => {
   test('quota set applies the quota with a rolling restart, leader last, while a client writes', async () => {
     const leader = (await quotaUsage()).find(({ leads }) => leads)!.node;
     const pids = cluster.etcdPids();
-    const writer = await Writer.start(cluster, '/quota/');
+    const writer = await BackgroundWriter.start(cluster, '/quota/');
     await runExpecting(['quota', 'set', '64MiB', '--yes'], 0);
     const written = await writer.stop();
     expect((await quotaUsage()).map((each) => each.quotaBytes)).toEqual([

@@ -2,10 +2,10 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { connectKeys, prefixRange } from '@etcd-agent/etcd';
+import { connectKeyClient, prefixRange } from '@etcd-agent/etcd';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
-  clusterOf,
+  clusterForTest,
   type EtcdVersion,
   etcdctlTimeouts,
   expectExit,
@@ -17,7 +17,7 @@ import {
   waitFor,
 } from '../support/index.js';
 import { releasedPrograms } from '../support/releases.js';
-import { rotating, rotatingSample } from '../support/rotation.js';
+import { rotatingSample, rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 
@@ -110,7 +110,7 @@ describe.each(rotatingSample(all, 2).filter(([version]) => needs(`etcd ${version
         endpoint: node.clientURL,
         deadlineMs: waitMs,
       };
-      const client = await connectKeys({ ...connection, answerBytesMax: 4 * 1024 ** 2 });
+      const client = await connectKeyClient({ ...connection, responseBytesMax: 4 * 1024 ** 2 });
       const read = () => client.pageWithValues(prefixRange(Buffer.from('/archive/')), 10, '0');
       await read();
       const reading = Array.from({ length: 6 }, async () => {
@@ -203,9 +203,9 @@ describe.each(rotatingSample(all, 2).filter(([version]) => needs(`etcd ${version
   },
 );
 
-if (rotating([false, true, false]) && needs('release 15b0a96f')) {
+if (rotatingVariant([false, true, false]) && needs('release 15b0a96f')) {
   test('if one agent is too old and another member is down, the writes are read on the third node', async (context) => {
-    const cluster = await clusterOf(context);
+    const cluster = await clusterForTest(context);
     const older = cluster.node('etcd0');
     const down = cluster.node('etcd1');
     const third = cluster.node('etcd2');

@@ -24,11 +24,11 @@ import {
   waitFor,
 } from '../support/index.js';
 import { kill } from '../support/process-table.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import type { TestNode } from '../support/test-node.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { StreamClient } from '../worlds/loopback/stream-client.js';
-import { Writer } from '../worlds/loopback/writer.js';
+import { BackgroundWriter } from '../worlds/loopback/writer.js';
 
 const waitMs = 120_000;
 const mebibyte = 1024 ** 2;
@@ -102,8 +102,8 @@ async function expectIntact(): Promise<void> {
   }
 }
 
-async function underClients<T>(act: () => Promise<T>): Promise<T> {
-  const writer = await Writer.start(cluster, '/client/');
+async function withClientLoad<T>(act: () => Promise<T>): Promise<T> {
+  const writer = await BackgroundWriter.start(cluster, '/client/');
   const streams = await StreamClient.start(cluster, writer, { leases: 6 });
   try {
     const result = await act();
@@ -116,7 +116,7 @@ async function underClients<T>(act: () => Promise<T>): Promise<T> {
 }
 
 /** Starts `defrag NODE`, and returns while the tool is running. */
-async function holdDefrag(node: TestNode) {
+async function pauseDefrag(node: TestNode) {
   rmSync(flag('held'), { force: true });
   writeFileSync(flag('hold'), '');
   const command = cluster.startCoordinator(['defrag', node.name]);
@@ -134,7 +134,7 @@ async function expectOfflineDefrag(): Promise<void> {
   const plan = await json('defrag', '--dry-run');
   expect(plan).toMatchObject({ methods: { etcd0: 'offline', etcd1: 'offline' }, warnings: [] });
 
-  const results = await underClients(defrag);
+  const results = await withClientLoad(defrag);
   expect(results.map(({ method }) => method)).toEqual(['offline', 'offline', 'offline']);
   for (const { beforeBytes, afterBytes } of results) expect(afterBytes).toBeLessThan(beforeBytes);
   // The file is preallocated, so its length would overstate the live data by up to 16 MiB.
@@ -145,7 +145,7 @@ async function expectOfflineDefrag(): Promise<void> {
   expect(events.filter(({ rule, kind }) => rule === 'startEtcd' || kind === 'failed')).toEqual([]);
 }
 
-if (rotating([false, false, false, true])) {
+if (rotatingVariant([false, false, false, true])) {
   describe(`etcd ${etcdVersions[0]}`, () => {
     beforeAll(() => start(etcdVersions[0]!));
     afterAll(close);
@@ -169,7 +169,7 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     const automatic = (node: TestNode) =>
       eventsOf(node).find(({ evidence }) => evidence?.tookMs !== undefined);
     await fragment();
-    await underClients(async () => {
+    await withClientLoad(async () => {
       await apply(`${topology}maintenance: { minReclaimableBytes: 4MiB, minReclaimablePercent: 10 }\n`);
       await waitFor('three defragmentations', () => cluster.nodes.every(automatic), waitMs, 200);
     });
@@ -181,7 +181,7 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
   test('a member stopped for offline defragmentation restarts if the coordinator or the agent dies, even while healing is paused', async () => {
     const node = cluster.node('etcd1');
     await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
-    const first = await holdDefrag(node);
+    const first = await pauseDefrag(node);
     process.kill(first.command.pid!, 'SIGKILL');
     await first.command.ended;
     expect((await cluster.coordinator(['explain', node.name])).stdout).toContain('database is defragmented');
@@ -190,7 +190,7 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     first.release();
     await expectIntact();
 
-    const second = await holdDefrag(node);
+    const second = await pauseDefrag(node);
     await node.terminateAgent('SIGTERM');
     expect(node.etcdPids()).toHaveLength(1);
     expect((await second.command.ended).code).not.toBe(0);
@@ -198,7 +198,7 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     await node.startAgent();
     await expectIntact();
 
-    const third = await holdDefrag(node);
+    const third = await pauseDefrag(node);
     const { ino } = statSync(databaseOf(node));
     await node.terminateAgent('SIGKILL');
     await node.startAgent();
@@ -210,7 +210,7 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
   });
 
   test('if a second member hangs during an offline defragmentation, the defragmentation is cancelled to restore quorum', async () => {
-    const { command, release } = await holdDefrag(cluster.node('etcd1'));
+    const { command, release } = await pauseDefrag(cluster.node('etcd1'));
     const pid = cluster.node('etcd2').etcdPid()!;
     kill(pid, 'SIGSTOP');
     expectExit(await command.ended, 1, 'lost their quorum');

@@ -5,9 +5,9 @@ import { readdirSync, readFileSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type TestCluster, testCluster, waitFor } from '../support/index.js';
-import { mountSmall } from '../support/small-disk.js';
+import { mountSmallDisk } from '../support/small-disk.js';
 import { needs } from '../tools/needs.js';
-import { put, waitMs } from '../worlds/history/archived-cluster.js';
+import { putKey, waitMs } from '../worlds/history/archived-cluster.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 
 let cluster: TestCluster;
@@ -38,7 +38,7 @@ describe.runIf(needs('root'))('the snapshot schedule', () => {
   beforeAll(async () => {
     cluster = await testCluster({ nodes: 1 });
     dir = join(cluster.dir, 'backups');
-    const disk = mountSmall(dir, '1g', expect.fail);
+    const disk = mountSmallDisk(dir, '1g', expect.fail);
     return () => {
       disk.unmount();
       return cluster.close();
@@ -48,7 +48,7 @@ describe.runIf(needs('root'))('the snapshot schedule', () => {
   test('continues after a snapshot that is dated a year ahead, and latest is the new one', async () => {
     await cluster.prepare();
     await cluster.must(['bootstrap', '--yes']);
-    for (let at = 0; at < 10; at += 1) await put(cluster, `/app/${at}`, 'x'.repeat(100_000));
+    for (let at = 0; at < 10; at += 1) await putKey(cluster, `/app/${at}`, 'x'.repeat(100_000));
     cluster.writeTopology(
       `${cluster.topologyText()}snapshots: { every: 1h, minFreeBytes: 0, dir: ${dir} }\n`,
     );

@@ -17,15 +17,15 @@ import {
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import {
-  type Archive,
+  createTar,
+  type EtcdArchive,
   etcdArchive,
   expectBootstrapped,
   expectExit,
-  mountSmall,
-  type Outcome,
+  mountSmallDisk,
+  type ProgramOutcome,
   type TestCluster,
   type TestNode,
-  tarOf,
   testCluster,
   waitFor,
 } from '../support/index.js';
@@ -34,7 +34,7 @@ import { needs } from '../tools/needs.js';
 
 const MiB = 1024 ** 2;
 let cluster: TestCluster;
-let good: Archive;
+let good: EtcdArchive;
 
 beforeAll(async () => {
   cluster = await testCluster({ version: '3.5.30', nodes: 2 });
@@ -43,13 +43,14 @@ beforeAll(async () => {
 });
 
 /** Writes a topology file that installs etcd from this archive. */
-function topologyWith({ file, sha256 }: Archive): void {
+function topologyWith({ file, sha256 }: EtcdArchive): void {
   const install = `install: { from: file, file: "${file}", sha256: "${sha256}" }`;
   cluster.writeTopology(cluster.topologyText().replace('etcd: {', `etcd: { ${install},`));
 }
 
 const installDir = (node: TestNode) => join(node.stateDir, 'etcd');
-const part = (node: TestNode, { sha256 }: Archive) => join(installDir(node), 'incoming', `${sha256}.part`);
+const part = (node: TestNode, { sha256 }: EtcdArchive) =>
+  join(installDir(node), 'incoming', `${sha256}.part`);
 const sizeOf = (path: string) => (existsSync(path) ? statSync(path).size : 0);
 
 interface Row {
@@ -57,7 +58,7 @@ interface Row {
   readonly result: string;
   readonly message: string;
 }
-function rowsOf({ stdout }: Outcome): Row[] {
+function rowsOf({ stdout }: ProgramOutcome): Row[] {
   return (JSON.parse(stdout) as { nodes: Row[] }).nodes;
 }
 const install = (...words: string[]) => cluster.coordinator(['etcd', 'install', '-o', 'json', ...words]);
@@ -99,16 +100,18 @@ test('an upload interrupted by killing the agent resumes from the partial file',
   // The partial file is not sent again, so it must be an intact prefix of the archive.
   const archiveBytes = readFileSync(good.file);
   expect(readFileSync(part(node, good)).equals(archiveBytes.subarray(0, receivedBytes))).toBe(true);
-  const again = await install('etcd0');
-  expectExit(again, 0);
-  expect(rowsOf(again)).toMatchObject([{ result: 'installed', message: expect.stringContaining('3.5.30') }]);
+  const rerun = await install('etcd0');
+  expectExit(rerun, 0);
+  expect(rowsOf(rerun)).toMatchObject([{ result: 'installed', message: expect.stringContaining('3.5.30') }]);
   expect(readlinkSync(join(installDir(node), 'current'))).toBe('3.5.30');
   expect(readdirSync(join(installDir(node), 'current')).sort()).toEqual(['etcd', 'etcdctl', 'source.json']);
   expect(existsSync(join(installDir(node), 'incoming'))).toBe(false);
   const audited = readFileSync(join(cluster.stateDir, 'audit.jsonl'), 'utf8');
-  const begun = [...audited.matchAll(/"operation":"([^"]+)".*"action":"etcd install".*"nodes":\["etcd0"\]/g)];
+  const started = [
+    ...audited.matchAll(/"operation":"([^"]+)".*"action":"etcd install".*"nodes":\["etcd0"\]/g),
+  ];
   expect(audited).toMatch(
-    new RegExp(`"operation":"${begun.at(-1)![1]}","event":"ended","outcome":"ok".*"version":"3\\.5\\.30"`),
+    new RegExp(`"operation":"${started.at(-1)![1]}","event":"ended","outcome":"ok".*"version":"3\\.5\\.30"`),
   );
 });
 
@@ -116,7 +119,7 @@ test.runIf(needs('root'))(
   'insufficient disk space is reported before anything is uploaded',
   async ({ skip }) => {
     const node = cluster.node('etcd1');
-    const disk = mountSmall(installDir(node), '60m', skip);
+    const disk = mountSmallDisk(installDir(node), '60m', skip);
     try {
       const full = await install('etcd1');
       expect(full.code).not.toBe(0);
@@ -134,7 +137,7 @@ test('an archive in which etcd is a symlink is refused, and the installed versio
   const trap = join(cluster.dir, 'trap');
   mkdirSync(trap);
   symlinkSync('/bin/sh', join(trap, 'etcd'));
-  topologyWith(tarOf(join(cluster.dir, 'trap.tar.gz'), trap, 'etcd'));
+  topologyWith(createTar(join(cluster.dir, 'trap.tar.gz'), trap, 'etcd'));
   expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
   const refused = await install('etcd0');
   expect(refused.code).not.toBe(0);
@@ -146,7 +149,7 @@ test('an archive in which etcd is a symlink is refused, and the installed versio
 });
 
 /** An archive and a plain binary whose ELF header names an architecture that no test machine has (s390x). */
-function foreignEtcds(): Archive[] {
+function foreignEtcds(): EtcdArchive[] {
   const directory = join(cluster.dir, 'foreign');
   mkdirSync(directory, { recursive: true });
   const binary = Buffer.alloc(MiB);
@@ -156,7 +159,7 @@ function foreignEtcds(): Archive[] {
   writeFileSync(file, binary);
   writeFileSync(join(directory, 'README.md'), 'etcd');
   return [
-    tarOf(join(cluster.dir, 'foreign.tar.gz'), cluster.dir, 'foreign/README.md', 'foreign/etcd'),
+    createTar(join(cluster.dir, 'foreign.tar.gz'), cluster.dir, 'foreign/README.md', 'foreign/etcd'),
     { file, sha256: createHash('sha256').update(binary).digest('hex') },
   ];
 }
@@ -222,9 +225,9 @@ test('installing another etcd version is refused while members run, and a rerun 
   const pids = cluster.etcdPids();
   topologyWith(etcdArchive(cluster.dir, '3.5.16'));
   expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
-  const held = await install();
-  expectExit(held, 6);
-  expect(rowsOf(held)).toMatchObject(
+  const blocked = await install();
+  expectExit(blocked, 6);
+  expect(rowsOf(blocked)).toMatchObject(
     cluster.nodes.map(() => ({ result: 'held', message: expect.stringContaining('etcd is running') })),
   );
   expectExit(await cluster.bootstrap(), 0);

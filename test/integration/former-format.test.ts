@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { type EtcdVersion, etcdBinaries } from '../support/etcd-binaries.js';
 import { skewedClockEnv } from '../support/faketime.js';
-import { programs } from '../support/programs.js';
+import { programPaths } from '../support/programs.js';
 import { rotatingSample } from '../support/rotation.js';
-import { rcloneProgram } from '../support/s3-server.js';
+import { rcloneBinary } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
 
 const isRoot = needs('root');
@@ -218,7 +218,7 @@ test.runIf(isRoot && hasS3)('format 7 opens with its bucket and recovery file, a
     coordinator backup verify
     echo "topology: $(coordinator --state imported topology | grep -c -e emergencyRetention -e credentialsFile)"
   `,
-    { RCLONE: rcloneProgram() },
+    { RCLONE: rcloneBinary() },
   );
   expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
   expect(stdout).toContain('topology: 2\n');
@@ -304,7 +304,7 @@ test.runIf(isRoot && hasS3)(
     echo "from the bucket: $(keys)"
     coordinator apply -f playground/cluster.yaml --converge --yes
   `,
-      { RCLONE: rcloneProgram() },
+      { RCLONE: rcloneBinary() },
     );
     expect(stdout).toContain('keys: value-1 value-3 after-snapshot after-delete\n');
     expect(stdout).toMatch(/^2026-12-27T20:22:4\dZ +16 +delete +root +key\/2$/m);
@@ -352,7 +352,7 @@ ${commands}`;
         PATH: process.env.PATH,
         HOME: dir,
         NODE: process.execPath,
-        COORDINATOR: programs.coordinator,
+        COORDINATOR: programPaths.coordinator,
         ARCHIVE: archive,
         ETCD: etcd,
         ETCDCTL: etcdctl,

@@ -1,9 +1,15 @@
 /** Adding and removing nodes through the topology while a client writes. */
 import { readFileSync, renameSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
-import { describeOutcome, expectExit, rotatingEtcd, type TestNode, waitFor } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
-import { wipe } from '../worlds/loopback/faults.js';
+import {
+  describeOutcome,
+  expectExit,
+  rotatingEtcdVersion,
+  type TestNode,
+  waitFor,
+} from '../support/index.js';
+import { rotatingVariant } from '../support/rotation.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 let world: HealingWorld;
@@ -12,7 +18,7 @@ let all: string;
 beforeAll(async () => {
   world = await HealingWorld.start({
     healing: { hang: '1m' },
-    version: rotatingEtcd('3.5.30'),
+    version: rotatingEtcdVersion('3.5.30'),
     nodes: 6,
     initialNodes: 1,
     arrange: ({ topologyFile }) => {
@@ -97,7 +103,7 @@ async function expectGrowth(from: number, to: number, names: readonly string[] =
       for (const node of wiped) {
         // This wait also covers starting the agents and the bootstrap's checks.
         await waitFor('a new member', async () => ((await world.list()) ?? []).length > from, 240_000, 200);
-        await wipe(node, 'killed');
+        await wipeDataDir(node, 'killed');
       }
       await joined;
     },
@@ -107,7 +113,7 @@ async function expectGrowth(from: number, to: number, names: readonly string[] =
 
 test('a one-node cluster grows to three nodes without losing a write', () => expectGrowth(1, 3));
 
-const wipedNames = rotating([[], [], ['etcd1']]);
+const wipedNames = rotatingVariant([[], [], ['etcd1']]);
 
 test(`the cluster grows to five nodes without losing a write (wiped members: ${wipedNames.length})`, () =>
   expectGrowth(3, 5, wipedNames));
@@ -141,8 +147,8 @@ test('a replaced healthy host is removed only after its replacement has joined',
   expect(applied.stderr).toContain('etcd0 will be removed after');
   expect((await cluster.must(['topology'])).stdout).toMatch(/name: etcd0\b/);
   // Applying the same file again does not require --remove a second time.
-  const again = await cluster.coordinator(['apply', '-f', withNodes(next)]);
-  expect(again.stderr).toContain('etcd0 will be removed after');
+  const rerun = await cluster.coordinator(['apply', '-f', withNodes(next)]);
+  expect(rerun.stderr).toContain('etcd0 will be removed after');
   // The removed nodes' agents have been running since the previous test, and must not have rejoined.
   expect(await waitFor('the member list', () => world.list())).toHaveLength(3);
   for (const node of nodes.slice(3, 5)) await node.terminateAgent();

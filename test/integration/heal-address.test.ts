@@ -9,7 +9,7 @@ import {
   waitFor,
 } from '../support/index.js';
 import { needs } from '../tools/needs.js';
-import { eventLines, newestEvent } from '../worlds/loopback/agent-record.js';
+import { eventLines, latestEventSequence } from '../worlds/loopback/agent-record.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 
 /** From the network benchmarking range: otherwise unused, and not classified as loopback. */
@@ -32,7 +32,7 @@ test.runIf(needs('root'))(
     await powerOff(node);
     alias.remove();
     node.configure({ listen: `127.0.0.1:${node.ports.agent}` });
-    const mark = newestEvent(node);
+    const mark = latestEventSequence(node);
     await node.startAgent();
     const waits = `waiting wrongAddress ${node.peerURL} `;
     await waitFor('the waiting event', () => eventLines(node, mark).some((line) => line.startsWith(waits)));

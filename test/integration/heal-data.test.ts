@@ -4,20 +4,20 @@
  */
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { rotatingEtcd, sleep, type TestNode, waitFor } from '../support/index.js';
+import { rotatingEtcdVersion, sleep, type TestNode, waitFor } from '../support/index.js';
 import { testSampler } from '../support/test-sampler.js';
-import { repairsOf } from '../worlds/loopback/agent-record.js';
+import { readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { changeMembers, etcdctl, raiseAlarm, withEtcdAdmin } from '../worlds/loopback/etcd-access.js';
 import {
-  copyRunning,
+  copyLiveDataDir,
   corruptWal,
   divergeStore,
-  hang,
   powerOff,
   removeDataDir,
-  rollBack,
+  rollBackDataDir,
+  suspendEtcd,
   truncateDb,
-  wipe,
+  wipeDataDir,
 } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
@@ -27,7 +27,7 @@ const alarmTimeoutMs = 90_000;
 
 type Role = 'leader' | 'follower';
 
-const version = rotatingEtcd('3.3.25', '3.7.5', '3.6.18');
+const version = rotatingEtcdVersion('3.3.25', '3.7.5', '3.6.18');
 let world: HealingWorld;
 
 beforeAll(async () => {
@@ -47,7 +47,7 @@ test.each(['follower', 'leader'] as const)(
   async (role) => {
     const [broken] = await assignRoles(role);
     const oldId = await world.memberId(broken);
-    await world.round(() => wipe(broken, 'killed'), { repaired: [broken] });
+    await world.round(() => wipeDataDir(broken, 'killed'), { repaired: [broken] });
     // If etcd was starting during the deletion, it starts empty, and the agent diagnoses it from its first log lines.
     world.expectRepaired(broken, /^rejoin(DataGone|Corrupt)$/, oldId);
     expect(await world.memberId(broken)).not.toBe(oldId);
@@ -94,10 +94,10 @@ test('a leader with a diverged store rejoins, and the CORRUPT alarm is cleared',
   await divergedNode.startAgent();
   await world.waitUntilHealthy(60_000);
   await world.makeLeader(divergedNode);
-  const before = repairsOf(divergedNode).length;
+  const before = readPastRepairs(divergedNode).length;
   await raiseAlarm(world.cluster, other, 'CORRUPT', '0'.repeat(16));
   await world.withEventsOnFailure(
-    waitFor('the repair', () => repairsOf(divergedNode).length > before, alarmTimeoutMs, 100),
+    waitFor('the repair', () => readPastRepairs(divergedNode).length > before, alarmTimeoutMs, 100),
   );
   world.expectRepaired(divergedNode, 'rejoinHashDiffers', oldId);
   await world.waitUntilHealthy(60_000);
@@ -116,13 +116,13 @@ test('a leader with a diverged store rejoins, and the CORRUPT alarm is cleared',
 test('a leader rejoins after its data is replaced with an older copy and it is killed', async () => {
   const [broken] = await assignRoles('leader');
   const oldId = await world.memberId(broken);
-  const older = copyRunning(broken);
+  const older = copyLiveDataDir(broken);
   await world.round(
     async () => {
       // The agent samples the WAL position once a second.
       await sleep(2_500);
-      hang(broken);
-      rollBack(broken, older);
+      suspendEtcd(broken);
+      rollBackDataDir(broken, older);
       await broken.killEtcd();
     },
     { repaired: [broken] },

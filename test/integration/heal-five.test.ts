@@ -4,12 +4,12 @@
  * removed that could not be added back.
  */
 import { beforeAll, expect, test } from 'vitest';
-import { rotatingEtcd, sleep, type TestNode, waitFor } from '../support/index.js';
-import { eventLines, newestEvent, repairsOf } from '../worlds/loopback/agent-record.js';
-import { hang, wipe } from '../worlds/loopback/faults.js';
+import { rotatingEtcdVersion, sleep, type TestNode, waitFor } from '../support/index.js';
+import { eventLines, latestEventSequence, readPastRepairs } from '../worlds/loopback/agent-record.js';
+import { suspendEtcd, wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-const version = rotatingEtcd('3.5.30', '3.7.5', '3.4.23');
+const version = rotatingEtcdVersion('3.5.30', '3.7.5', '3.4.23');
 const addsWhileUnreachable = version >= '3.5.30';
 let world: HealingWorld;
 
@@ -24,7 +24,7 @@ test('the leader and a follower both rejoin after being wiped simultaneously', a
   const ids = await Promise.all([first, second].map((node) => world.memberId(node)));
   await world.round(
     async () => {
-      await Promise.all([wipe(first, 'killed'), wipe(second, 'killed')]);
+      await Promise.all([wipeDataDir(first, 'killed'), wipeDataDir(second, 'killed')]);
     },
     { repaired: [first, second], withinMs: 90_000 },
   );
@@ -33,24 +33,24 @@ test('the leader and a follower both rejoin after being wiped simultaneously', a
 });
 
 test('a wiped member is repaired without removing another member that is temporarily unresponsive', async () => {
-  const [broken, silent] = world.nodes as [TestNode, TestNode];
-  const others = world.nodes.filter((node) => node !== broken && node !== silent);
+  const [broken, unreachable] = world.nodes as [TestNode, TestNode];
+  const others = world.nodes.filter((node) => node !== broken && node !== unreachable);
   const oldId = await world.memberId(broken);
-  const silentId = await world.memberId(silent);
-  const mark = newestEvent(broken);
-  const before = repairsOf(broken).length;
+  const unreachableId = await world.memberId(unreachable);
+  const mark = latestEventSequence(broken);
+  const before = readPastRepairs(broken).length;
   await world.round(
     async () => {
-      silent.pauseAgent();
-      hang(silent);
+      unreachable.pauseAgent();
+      suspendEtcd(unreachable);
       // Let the peers' requests time out, so that no observation from before the hang is used.
       await sleep(3_000);
-      await wipe(broken, 'killed');
+      await wipeDataDir(broken, 'killed');
       if (addsWhileUnreachable) {
         await world.withEventsOnFailure(
           waitFor(
             'the repair while a member is unresponsive',
-            () => repairsOf(broken).length > before,
+            () => readPastRepairs(broken).length > before,
             60_000,
             100,
           ),
@@ -72,13 +72,13 @@ test('a wiped member is repaired without removing another member that is tempora
         );
       }
       expect((await waitFor('a member list', () => world.list(others))).map(({ id }) => id)).toContain(
-        silentId,
+        unreachableId,
       );
-      process.kill(silent.etcdPid()!, 'SIGCONT');
-      silent.resumeAgent();
+      process.kill(unreachable.etcdPid()!, 'SIGCONT');
+      unreachable.resumeAgent();
     },
     addsWhileUnreachable ? { withinMs: 60_000 } : { repaired: [broken], withinMs: 90_000 },
   );
   world.expectRepaired(broken, 'rejoinDataGone', oldId);
-  expect(await world.memberId(silent)).toBe(silentId);
+  expect(await world.memberId(unreachable)).toBe(unreachableId);
 });

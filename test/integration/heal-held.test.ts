@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import type { RewrittenFile } from '@etcd-agent/protocol';
 import { beforeAll, expect, test } from 'vitest';
 import { runAnsible } from '../support/ansible.js';
-import { rotatingEtcd, sleep, type TestNode, waitFor } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingEtcdVersion, sleep, type TestNode, waitFor } from '../support/index.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
-import { eventLines, newestEvent } from '../worlds/loopback/agent-record.js';
-import { wipe } from '../worlds/loopback/faults.js';
+import { eventLines, latestEventSequence } from '../worlds/loopback/agent-record.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 let world: HealingWorld;
@@ -19,7 +19,7 @@ let world: HealingWorld;
 const quietMs = 5_000;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ version: rotatingEtcd('3.3.25'), healing: { hold: '10m' } });
+  world = await HealingWorld.start({ version: rotatingEtcdVersion('3.3.25'), healing: { hold: '10m' } });
   return () => world.close();
 });
 
@@ -29,8 +29,8 @@ test('a member wiped while healing is paused reports the pause, and rejoins afte
   await world.round(
     async () => {
       await world.cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'moving racks']);
-      const mark = newestEvent(node!);
-      await wipe(node!, 'killed');
+      const mark = latestEventSequence(node!);
+      await wipeDataDir(node!, 'killed');
       await waitForEvent(node!, mark, /^waiting rejoinDataGone .*paused until .*moving racks/);
       await sleep(quietMs);
       expect(eventLines(node!, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
@@ -55,8 +55,8 @@ test('a member wiped again soon after a repair waits for the minimum repair inte
   const oldId = await world.memberId(node);
   await world.round(
     async () => {
-      const mark = newestEvent(node);
-      await wipe(node, 'killed');
+      const mark = latestEventSequence(node);
+      await wipeDataDir(node, 'killed');
       await waitForEvent(node, mark, /^waiting rejoinDataGone .*next repair in \d/);
       await sleep(quietMs);
       expect(eventLines(node, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
@@ -74,7 +74,7 @@ test('a member wiped again soon after a repair waits for the minimum repair inte
 test("a port conflict is reported with etcd's last log line, and etcd starts once the port is free", async () => {
   const [node] = await world.followers();
   await world.round(async () => {
-    const mark = newestEvent(node!);
+    const mark = latestEventSequence(node!);
     const other = createServer((socket) => socket.destroy());
     // A running agent could restart etcd before the port is taken.
     node!.pauseAgent();
@@ -123,7 +123,7 @@ test('while healing is paused, status reports an externally edited etcd.conf, an
   await cluster.must(['heal', 'resume']);
 });
 
-if (rotating([false, false, true]) && needs('ansible')) {
+if (rotatingVariant([false, false, true]) && needs('ansible')) {
   test('Ansible rewrites etcd.conf twice, and the agent reports and reverts both changes', async () => {
     const reported = await rewrittenFiles();
     const node = world.nodes.find(({ name }) => !reported.some((row) => row.node === name))!;

@@ -3,22 +3,22 @@
  * `ETCD_AGENT_TEST_SEEDS=3,4,5 npm run test:all -- heal-interrupted` injects the faults at other random times.
  */
 import { beforeAll, expect, test } from 'vitest';
-import { rotatingEtcd, seeded, waitFor } from '../support/index.js';
+import { rotatingEtcdVersion, seededRandom, waitFor } from '../support/index.js';
 import { rotatingSample } from '../support/rotation.js';
-import { journalOf, repairsOf } from '../worlds/loopback/agent-record.js';
-import { wipe } from '../worlds/loopback/faults.js';
+import { readPastRepairs, readRepairJournal } from '../worlds/loopback/agent-record.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { replaceManually } from '../worlds/loopback/manual-replacement.js';
 import {
   injectFaultAtEveryStage,
   injectFaultsAtRandom,
-  type Victim,
+  type KillTarget,
 } from '../worlds/loopback/repair-faults.js';
 
 /** In order. Polling can miss a short stage, so any later stage also counts as reached. */
 const stages = ['removing', 'quarantining', 'adding', 'added', 'joining', 'promoting', 'finishing'];
 
-const version = rotatingEtcd('3.5.30', '3.7.5', '3.6.18');
+const version = rotatingEtcdVersion('3.5.30', '3.7.5', '3.6.18');
 let world: HealingWorld;
 
 beforeAll(async () => {
@@ -26,7 +26,7 @@ beforeAll(async () => {
   return () => world.close();
 });
 
-test.each(rotatingSample<Victim>(['agent and etcd', 'agent'], 2))(
+test.each(rotatingSample<KillTarget>(['agent and etcd', 'agent'], 2))(
   'a wiped leader rejoins without losing writes, with its %s killed at every repair stage',
   async (victim) => {
     const leader = world.nodes[1]!;
@@ -35,7 +35,7 @@ test.each(rotatingSample<Victim>(['agent and etcd', 'agent'], 2))(
     let at: readonly string[] = [];
     await world.round(
       async () => {
-        await wipe(leader, 'running');
+        await wipeDataDir(leader, 'running');
         ({ at } = await injectFaultAtEveryStage(leader, victim, 90_000));
       },
       { repaired: [leader], withinMs: 90_000 },
@@ -55,8 +55,8 @@ test.each(seeds)(
     const oldId = await world.memberId(node);
     await world.round(
       async () => {
-        await wipe(node, 'killed');
-        const { at } = await injectFaultsAtRandom(node, seeded(seed), { times: 5, withinMs: 400 });
+        await wipeDataDir(node, 'killed');
+        const { at } = await injectFaultsAtRandom(node, seededRandom(seed), { times: 5, withinMs: 400 });
         expect(at, 'injected faults').not.toEqual([]);
       },
       { repaired: [node], withinMs: 90_000 },
@@ -70,9 +70,14 @@ test.each(rotatingSample(['added', 'removing'], 2))(
   async (stage) => {
     const node = world.nodes[0]!;
     await world.round(async () => {
-      await wipe(node, 'killed');
+      await wipeDataDir(node, 'killed');
       const reached = stages.slice(stages.indexOf(stage));
-      await waitFor(`the stage ${stage}`, () => reached.includes(journalOf(node)?.stage ?? ''), 30_000, 1);
+      await waitFor(
+        `the stage ${stage}`,
+        () => reached.includes(readRepairJournal(node)?.stage ?? ''),
+        30_000,
+        1,
+      );
       node.pauseAgent();
       await replaceManually(world, node);
       node.resumeAgent();
@@ -82,7 +87,7 @@ test.each(rotatingSample(['added', 'removing'], 2))(
 
 test('if an operator replaces a member while its idle agent is suspended, the resumed agent accepts it and starts no repair', async () => {
   const node = world.nodes[1]!;
-  const before = repairsOf(node).length;
+  const before = readPastRepairs(node).length;
   let id = '';
   await world.round(async () => {
     node.pauseAgent();
@@ -90,5 +95,5 @@ test('if an operator replaces a member while its idle agent is suspended, the re
     node.resumeAgent();
   });
   expect(await world.memberId(node)).toBe(id);
-  expect(repairsOf(node)).toHaveLength(before);
+  expect(readPastRepairs(node)).toHaveLength(before);
 });

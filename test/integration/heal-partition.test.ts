@@ -2,20 +2,20 @@
  * Network partitions: the minority takes no action, no member is replaced for being unreachable, and no write is lost.
  */
 import { beforeAll, expect, test } from 'vitest';
-import { rotatingEtcd, sleep, waitFor } from '../support/index.js';
-import { eventLines, newestEvent, repairsOf } from '../worlds/loopback/agent-record.js';
-import { wipe } from '../worlds/loopback/faults.js';
+import { rotatingEtcdVersion, sleep, waitFor } from '../support/index.js';
+import { eventLines, latestEventSequence, readPastRepairs } from '../worlds/loopback/agent-record.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
 import type { HealingWorld } from '../worlds/loopback/healing-world.js';
-import { Partitions } from '../worlds/loopback/partitions.js';
+import { NetworkPartitions } from '../worlds/loopback/partitions.js';
 
-let partitions: Partitions;
+let partitions: NetworkPartitions;
 let world: HealingWorld;
 
 /** Longer than every policy delay that could trigger an action. */
 const partitionMs = 6_000;
 
 beforeAll(async () => {
-  partitions = await Partitions.start({ version: rotatingEtcd('3.3.25') });
+  partitions = await NetworkPartitions.start({ version: rotatingEtcdVersion('3.3.25') });
   world = partitions.world;
   return () => partitions.close();
 });
@@ -52,18 +52,18 @@ test('a member behind a one-way partition is not replaced, and recovers with the
     partitions.healAll();
   });
   expect(await world.memberId(node!)).toBe(id);
-  expect(world.nodes.flatMap((each) => repairsOf(each))).toEqual([]);
+  expect(world.nodes.flatMap((each) => readPastRepairs(each))).toEqual([]);
 });
 
 test('an isolated, wiped member reports that it waits for quorum, and rejoins after the partition', async () => {
   const [node] = await world.followers();
   const others = world.nodes.filter((each) => each !== node);
   const oldId = await world.memberId(node!);
-  const mark = newestEvent(node!);
+  const mark = latestEventSequence(node!);
   await world.round(
     async () => {
       partitions.isolate(node!);
-      await wipe(node!, 'killed');
+      await wipeDataDir(node!, 'killed');
       await waitFor('the waiting event', () =>
         eventLines(node!, mark).some((line) => /^waiting rejoin.* quorum: /.test(line)),
       );

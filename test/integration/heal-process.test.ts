@@ -8,9 +8,9 @@ import { beforeAll, expect, test } from 'vitest';
 import {
   freePorts,
   killAndWait,
-  mountSmall,
-  namesIn,
-  rotatingEtcd,
+  listDirectory,
+  mountSmallDisk,
+  rotatingEtcdVersion,
   type SmallDisk,
   sleep,
   startProgram,
@@ -18,14 +18,24 @@ import {
   waitFor,
 } from '../support/index.js';
 import { testSampler } from '../support/test-sampler.js';
-import { eventLines, newestEvent, repairsOf } from '../worlds/loopback/agent-record.js';
+import { eventLines, latestEventSequence, readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { changeMembers, etcdctl, raiseAlarm, withEtcdAdmin } from '../worlds/loopback/etcd-access.js';
-import { divergeStore, hang, loseConf, powerOff, wipe } from '../worlds/loopback/faults.js';
-import { HealingWorld, type Round, type RoundOptions } from '../worlds/loopback/healing-world.js';
+import {
+  deleteEtcdConfig,
+  divergeStore,
+  powerOff,
+  suspendEtcd,
+  wipeDataDir,
+} from '../worlds/loopback/faults.js';
+import {
+  type FaultRoundOptions,
+  type FaultRoundResult,
+  HealingWorld,
+} from '../worlds/loopback/healing-world.js';
 
 const sampledTest = testSampler(4);
 
-const version = rotatingEtcd('3.7.5');
+const version = rotatingEtcdVersion('3.7.5');
 let world: HealingWorld;
 
 beforeAll(async () => {
@@ -45,7 +55,7 @@ test('a hung leader and a hung follower are each restarted', async () => {
   const [follower, leader] = world.nodes;
   await world.makeLeader(leader!);
   for (const node of [leader!, follower!]) {
-    const { events } = await roundWithoutRepair(async () => hang(node));
+    const { events } = await roundWithoutRepair(async () => suspendEtcd(node));
     expect(events[node.name]!.join('\n')).toContain('done unhang restartEtcd');
   }
 });
@@ -62,10 +72,10 @@ if (/^3\.[67]\./.test(version)) {
           await Promise.all(Array.from({ length: 50 }, (_, key) => admin.put(`filler${key}`, `${round}`)));
       });
       // No client writes, so the leader sends its snapshot when it has the new member's name to replicate.
-      const repairs = repairsOf(node).length;
-      await wipe(node, 'killed');
+      const repairs = readPastRepairs(node).length;
+      await wipeDataDir(node, 'killed');
       await world.withEventsOnFailure(
-        waitFor('the repair', () => repairsOf(node).length > repairs, 60_000, 100),
+        waitFor('the repair', () => readPastRepairs(node).length > repairs, 60_000, 100),
       );
       await world.waitUntilHealthy(60_000);
       world.expectRepaired(node, 'rejoinDataGone', id);
@@ -84,7 +94,7 @@ test('a deleted etcd configuration directory is restored with identical files', 
     text?.replace(/(?<=^ETCD_INITIAL_CLUSTER=")[^"]*/m, (list) => list.split(',').sort().join());
   const read = () => names.map((name) => sortMembers(node.read('etc', name)));
   const before = read();
-  const { events } = await roundWithoutRepair(() => loseConf(node));
+  const { events } = await roundWithoutRepair(() => deleteEtcdConfig(node));
   expect(read()).toEqual(before);
   expect(events[node.name]!.join('\n')).toContain('done restoreFiles');
 });
@@ -106,18 +116,18 @@ sampledTest(
   async () => {
     const [node, other] = world.nodes;
     const id = await world.memberId(node!);
-    const mark = newestEvent(other!);
-    const repairs = repairsOf(node!).length;
+    const mark = latestEventSequence(other!);
+    const repairs = readPastRepairs(node!).length;
     await raiseAlarm(world.cluster, other!, 'NOSPACE', id);
     await waitFor(
       'the waiting event',
       () => eventLines(other!, mark).some((line) => /^waiting noSpace .*NOSPACE/.test(line)),
       90_000,
     );
-    expect(repairsOf(node!)).toHaveLength(repairs);
-    await wipe(node!, 'killed');
+    expect(readPastRepairs(node!)).toHaveLength(repairs);
+    await wipeDataDir(node!, 'killed');
     await world.withEventsOnFailure(
-      waitFor('the repair', () => repairsOf(node!).length > repairs, 60_000, 100),
+      waitFor('the repair', () => readPastRepairs(node!).length > repairs, 60_000, 100),
     );
     await world.waitUntilHealthy(60_000);
     expect(await world.admin(other!).alarms()).toEqual([{ memberId: id, type: 'NOSPACE' }]);
@@ -129,18 +139,18 @@ sampledTest(
   'if authentication denies the agents access, a wiped member rejoins only after they get a role',
   async () => {
     const [node, other] = world.nodes as [TestNode, TestNode, TestNode];
-    const ask = (...args: string[]) => etcdctl(world.cluster, other, args);
+    const query = (...args: string[]) => etcdctl(world.cluster, other, args);
     const id = await world.memberId(node);
     // Simulate agents set up by an older coordinator, which have no client certificates of their own.
     for (const { stateDir } of world.nodes) rmSync(join(stateDir, 'certificates', 'etcd-client.pem'));
     for (const args of ['user add root:x', 'role add root', 'user grant-role root root', 'auth enable'])
-      await ask(...args.split(' '));
-    const mark = newestEvent(node);
+      await query(...args.split(' '));
+    const mark = latestEventSequence(node);
     try {
       const hasReported = (rule: string) => () =>
         eventLines(node, mark).some((line) => line.startsWith(`waiting ${rule} `));
       await world.withEventsOnFailure(waitFor('the accessDenied event', hasReported('accessDenied')));
-      await wipe(node, 'killed');
+      await wipeDataDir(node, 'killed');
       await world.withEventsOnFailure(
         waitFor('the repair to be reported as waiting', hasReported('rejoinDataGone')),
       );
@@ -150,13 +160,13 @@ sampledTest(
       expect(newEvents.join('\n')).not.toContain('quorumLost');
       expect((await world.list([other]))!.map((member) => member.id)).toContain(id);
       const grantAgentRole = async () => {
-        await ask('user', 'add', ...(version === '3.3.25' ? ['etcd:unknown'] : ['etcd', '--no-password']));
-        await ask('user', 'grant-role', 'etcd', 'root');
+        await query('user', 'add', ...(version === '3.3.25' ? ['etcd:unknown'] : ['etcd', '--no-password']));
+        await query('user', 'grant-role', 'etcd', 'root');
       };
       await world.round(grantAgentRole, { repaired: [node] });
       world.expectRepaired(node, 'rejoinDataGone', id);
     } finally {
-      await ask('auth', 'disable');
+      await query('auth', 'disable');
     }
   },
 );
@@ -173,7 +183,7 @@ test('a member whose store silently diverges is detected and rejoins, and health
     await world.waitUntilHealthy(60_000);
   }
   await world.withEventsOnFailure(
-    waitFor('the repair', () => repairsOf(diverged).at(-1)?.oldMemberId === oldId, 120_000, 100),
+    waitFor('the repair', () => readPastRepairs(diverged).at(-1)?.oldMemberId === oldId, 120_000, 100),
   );
   await world.waitUntilHealthy(60_000);
   world.expectRepaired(diverged, 'rejoinHashDiffers', oldId);
@@ -188,7 +198,7 @@ test("the agent neither starts etcd on another cluster's data nor moves it, and 
     await powerOff(node);
     renameSync(node.dataDir, own);
     await createForeignDataDir(world, node);
-    const mark = newestEvent(node);
+    const mark = latestEventSequence(node);
     await node.startAgent();
     await world.withEventsOnFailure(
       waitFor('the waiting event', () =>
@@ -209,8 +219,8 @@ test('a new empty disk is used only after accept-disk, and status and explain re
   const [, other] = world.nodes;
   const oldId = await world.memberId(node);
   await powerOff(node);
-  const mark = newestEvent(node);
-  const disk = mountSmall(node.dataDir, '600m', (why) => context.skip(why));
+  const mark = latestEventSequence(node);
+  const disk = mountSmallDisk(node.dataDir, '600m', (why) => context.skip(why));
   try {
     await node.startAgent();
     await world.withEventsOnFailure(
@@ -261,10 +271,10 @@ async function reportsLowSpaceAndCrashes(node: TestNode, disk: SmallDisk): Promi
 /** Runs a round and asserts that no member ID changed and no repair ran. */
 async function roundWithoutRepair(
   fault: () => Promise<void>,
-  roundOptions: RoundOptions = {},
-): Promise<Round> {
+  roundOptions: FaultRoundOptions = {},
+): Promise<FaultRoundResult> {
   const ids = async () => Promise.all(world.nodes.map((node) => world.memberId(node)));
-  const repairs = () => world.nodes.map((node) => repairsOf(node).length);
+  const repairs = () => world.nodes.map((node) => readPastRepairs(node).length);
   const before = { ids: await ids(), repairs: repairs() };
   const round = await world.round(fault, roundOptions);
   expect({ ids: await ids(), repairs: repairs() }).toEqual(before);
@@ -285,6 +295,10 @@ async function createForeignDataDir(world: HealingWorld, node: TestNode): Promis
   const foreignEtcd = startProgram(world.cluster.binaries.etcd, args);
   // etcd creates the WAL last, and the WAL identifies the cluster and member.
   const wal = join(node.dataDir, 'member', 'wal');
-  await waitFor('etcd to create its WAL', () => namesIn(wal).some((name) => name.endsWith('.wal')), 60_000);
+  await waitFor(
+    'etcd to create its WAL',
+    () => listDirectory(wal).some((name) => name.endsWith('.wal')),
+    60_000,
+  );
   await killAndWait(foreignEtcd.pid);
 }

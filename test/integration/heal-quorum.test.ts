@@ -4,9 +4,16 @@
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { rotatingEtcd, sleep, type TestNode, waitFor } from '../support/index.js';
-import { eventLines, newestEvent } from '../worlds/loopback/agent-record.js';
-import { copyDisk, hang, powerOff, rollBack, shortenRecord, wipe } from '../worlds/loopback/faults.js';
+import { rotatingEtcdVersion, sleep, type TestNode, waitFor } from '../support/index.js';
+import { eventLines, latestEventSequence } from '../worlds/loopback/agent-record.js';
+import {
+  copyDisk,
+  powerOff,
+  rollBackDataDir,
+  shortenWalRecord,
+  suspendEtcd,
+  wipeDataDir,
+} from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 let world: HealingWorld;
@@ -16,7 +23,7 @@ let copyOfThird: string;
 const quietMs = 6_000;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ version: rotatingEtcd('3.4.23') });
+  world = await HealingWorld.start({ version: rotatingEtcdVersion('3.4.23') });
   // The rollback test uses this copy. By then the peers have observed this member for long enough.
   const third = world.nodes[2]!;
   await powerOff(third);
@@ -30,11 +37,11 @@ test('with two of three members wiped, no agent acts; restoring the data of one 
   const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
   const stash = join(first.dir, 'stash');
   const ids = await Promise.all([first, second].map((node) => world.memberId(node)));
-  const marks = world.nodes.map(newestEvent);
+  const marks = world.nodes.map(latestEventSequence);
   await world.round(
     async () => {
       renameSync(join(first.dataDir, 'member'), stash);
-      await Promise.all([first.killEtcd(), wipe(second, 'killed')]);
+      await Promise.all([first.killEtcd(), wipeDataDir(second, 'killed')]);
       await Promise.all([
         ...[first, second].map((node) => world.waitForExplanation(node, 'quorum: ')),
         world.waitForExplanation(third, 'linearizable reads are failing:'),
@@ -68,8 +75,8 @@ test('a running member with deleted files keeps voting, and is replaced once a s
       await powerOff(second);
       // Peers detect the failure by their own timeouts. Ignore the events from before that.
       await world.waitForExplanation(first, `both unreachable on ${second.name}`);
-      const mark = newestEvent(first);
-      await wipe(first, 'running');
+      const mark = latestEventSequence(first);
+      await wipeDataDir(first, 'running');
       await sleep(quietMs);
       // These writes need its vote.
       await writer.waitForWrites(5);
@@ -85,11 +92,11 @@ test('a running member with deleted files keeps voting, and is replaced once a s
 test('after a total power loss, a host with a rolled-back disk rejoins instead of starting etcd', async () => {
   const third = world.nodes[2]!;
   const oldId = await world.memberId(third);
-  const mark = newestEvent(third);
+  const mark = latestEventSequence(third);
   await world.round(
     async () => {
       await Promise.all(world.nodes.map(powerOff));
-      rollBack(third, copyOfThird);
+      rollBackDataDir(third, copyOfThird);
       await Promise.all(world.nodes.map((node) => node.startAgent()));
     },
     { repaired: [third] },
@@ -101,16 +108,16 @@ test('after a total power loss, a host with a rolled-back disk rejoins instead o
 test('a member with a corrupt WAL is not started while the only other copy of recent writes is offline', async () => {
   const [broken, good, stale] = world.nodes as [TestNode, TestNode, TestNode];
   const oldId = await world.memberId(broken);
-  const mark = newestEvent(broken);
+  const mark = latestEventSequence(broken);
   await world.round(
     async (writer) => {
       stale.pauseAgent();
-      hang(stale);
+      suspendEtcd(stale);
       // From here on, only the other two members form a quorum.
       await sleep(4_000);
       await writer.waitForWrites(2);
-      hang(broken);
-      shortenRecord(broken.dataDir);
+      suspendEtcd(broken);
+      shortenWalRecord(broken.dataDir);
       await powerOff(good);
       await broken.killEtcd();
       process.kill(stale.etcdPid()!, 'SIGCONT');
@@ -131,17 +138,17 @@ test('a member with a corrupt WAL is not started while the only other copy of re
 test('after two of three hosts lose power, the first to return waits for the other before it starts etcd', async () => {
   const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
   const ids = await Promise.all(world.nodes.map((node) => world.memberId(node)));
-  const mark = newestEvent(third);
+  const mark = latestEventSequence(third);
   await world.round(async () => {
     await Promise.all([powerOff(first), powerOff(second)]);
     await world.waitForExplanation(third, 'can only start etcd');
     await sleep(quietMs);
     expect(eventLines(third, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
-    const beforeStart = newestEvent(first);
-    const began = performance.now();
+    const beforeStart = latestEventSequence(first);
+    const startedAt = performance.now();
     await first.startAgent({ ETCD_AGENT_TEST_TIMERS: 'someUnaskedMsMax=15000' });
     await waitFor('quorum', async () => (await world.list([third])) !== undefined, 90_000);
-    expect(performance.now() - began).toBeGreaterThan(14_000);
+    expect(performance.now() - startedAt).toBeGreaterThan(14_000);
     expect(eventLines(first, beforeStart).join('\n')).toContain(`still waiting for ${second.name}, which`);
     await second.startAgent();
   });

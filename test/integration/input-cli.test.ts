@@ -9,8 +9,8 @@ import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import {
   describeOutcome,
-  type Outcome,
-  programs,
+  type ProgramOutcome,
+  programPaths,
   runProgram,
   skewedClockEnv,
   type TestCluster,
@@ -26,10 +26,10 @@ beforeAll(async () => {
 });
 
 const coordinator = (args: readonly string[], env: Record<string, string> = {}) =>
-  runProgram(programs.coordinator, args, { env });
+  runProgram(programPaths.coordinator, args, { env });
 
 /** Checks the standard failure format: empty stdout, an error on stderr, and no stack trace. */
-function expectFailure(outcome: Outcome, code: number, ...lines: readonly RegExp[]): void {
+function expectFailure(outcome: ProgramOutcome, code: number, ...lines: readonly RegExp[]): void {
   expect(outcome.code, describeOutcome(outcome)).toBe(code);
   expect(outcome.stdout).toBe('');
   expect(outcome.stderr).toMatch(/^error: /m);
@@ -81,7 +81,7 @@ describe('the command line', () => {
   });
 
   it('prints the same help from the launcher script as from dist/main.js', async () => {
-    const mainProgram = join(programs.coordinator, '../../dist/main.js');
+    const mainProgram = join(programPaths.coordinator, '../../dist/main.js');
     for (const args of [['--help'], ['help', 'restore'], ['quota', 'set', '-h'], ['nothing', '--help']]) {
       const [quick, slow] = await Promise.all([
         coordinator(args),
@@ -324,7 +324,7 @@ describe('the CA files in the state directory', () => {
     }
     before.clear();
   });
-  const expectCa = (outcome: Outcome, what: RegExp, cause: RegExp) =>
+  const expectCa = (outcome: ProgramOutcome, what: RegExp, cause: RegExp) =>
     expectFailure(outcome, 7, what, cause, /^ {2}where: \S+\/ca\/agent-ca\.pem$/m, /^ {2}next: {2}\S/m);
   const token = () => cluster.coordinator(['token', 'etcd0']);
 

@@ -10,8 +10,8 @@ import {
   defaultEtcdVersion,
   describeOutcome,
   etcdBinaries,
-  mountSmall,
-  type Outcome,
+  mountSmallDisk,
+  type ProgramOutcome,
   skewedClockEnv,
   type TestCluster,
   type TestNode,
@@ -52,7 +52,7 @@ async function failures(exit = 6): Promise<Finding[]> {
 }
 
 /** Runs a bootstrap that must fail its preflight checks, and verifies that no etcd was started. */
-async function refusedBootstrap(): Promise<Outcome> {
+async function refusedBootstrap(): Promise<ProgramOutcome> {
   const outcome = await cluster.bootstrap();
   expect(outcome.code, describeOutcome(outcome)).toBe(6);
   expect(outcome.stdout).toBe('');
@@ -65,15 +65,15 @@ async function refusedBootstrap(): Promise<Outcome> {
 }
 
 /** Restarts the agent with different settings or environment variables until the end of the test. */
-async function agentWith(settings: Record<string, string>, env: Record<string, string> = {}, who = node) {
+async function agentWith(settings: Record<string, string>, env: Record<string, string> = {}, target = node) {
   undo.push(async () => {
-    await who.terminateAgent();
-    who.configure({});
-    await who.startAgent();
+    await target.terminateAgent();
+    target.configure({});
+    await target.startAgent();
   });
-  await who.terminateAgent();
-  who.configure(settings);
-  await who.startAgent(env);
+  await target.terminateAgent();
+  target.configure(settings);
+  await target.startAgent(env);
 }
 
 /** Only `--version` is run, so a stub is enough to test that etcd 3.5.1 is refused. */
@@ -201,7 +201,7 @@ describe('a host', () => {
   });
 
   it('whose data disk is full fails check', async ({ skip }) => {
-    const disk = mountSmall(join(node.dir, 'disk'), '8m', skip);
+    const disk = mountSmallDisk(join(node.dir, 'disk'), '8m', skip);
     undo.push(disk.unmount);
     const text = cluster.topologyText();
     const changed = text.replace(node.dataDir, join(disk.path, 'data'));
@@ -253,7 +253,7 @@ describe('a full agent state disk', () => {
   }) => {
     const small = await testCluster({ nodes: 1 });
     const only = small.nodes[0]!;
-    const disk = mountSmall(only.stateDir, '4m', skip);
+    const disk = mountSmallDisk(only.stateDir, '4m', skip);
     undo.push(disk.unmount);
     undo.push(() => only.terminateAgent());
     undo.push(async () => {
@@ -267,8 +267,8 @@ describe('a full agent state disk', () => {
     expect(outcome.stderr).toMatch(/^ {2}next: /m);
     expect(outcome.stderr).not.toContain('COORDINATOR_DEBUG');
     disk.empty();
-    const again = await small.bootstrap();
-    expect(again.code, describeOutcome(again)).toBe(0);
+    const rerun = await small.bootstrap();
+    expect(rerun.code, describeOutcome(rerun)).toBe(0);
 
     // The disk is full after a power loss. The agent can still take its lock, and etcd uses a separate disk.
     await powerOff(only);

@@ -3,29 +3,29 @@ import { existsSync, mkdirSync, readdirSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import {
-  clusterOf,
+  clusterForTest,
   describeOutcome,
-  type Outcome,
-  type Running,
+  type ProgramOutcome,
+  type RunningProgram,
   type TestCluster,
   testCluster,
 } from '../support/index.js';
 import { rotatingSample } from '../support/rotation.js';
 
 /** Sends SIGINT at the first matching line. Fails with the program's outcome if it exits before printing that line. */
-async function interruptAt(running: Running, line: RegExp, afterMs = 0): Promise<Outcome> {
-  let seen = false;
+async function interruptAt(running: RunningProgram, line: RegExp, afterMs = 0): Promise<ProgramOutcome> {
+  let observed = false;
   running.onLine((text) => {
-    if (seen || !line.test(text)) return;
-    seen = true;
+    if (observed || !line.test(text)) return;
+    observed = true;
     setTimeout(() => running.kill('SIGINT'), afterMs);
   });
   const outcome = await running.ended;
-  expect(seen, describeOutcome(outcome)).toBe(true);
+  expect(observed, describeOutcome(outcome)).toBe(true);
   return outcome;
 }
 
-function expectInterrupted(outcome: Outcome): void {
+function expectInterrupted(outcome: ProgramOutcome): void {
   expect(outcome.code, describeOutcome(outcome)).toBe(130);
   expect(outcome.stdout).toBe('');
   expect(outcome.stderr).toMatch(/interrupted; run the same command again to resume\n$/);
@@ -86,12 +86,12 @@ describe('Ctrl-C during a bootstrap', () => {
 
 describe('Ctrl-C during a check', () => {
   it('closes the temporary listeners, so the next check finds the ports free', async (context) => {
-    const cluster = await clusterOf(context, { nodes: 2 });
+    const cluster = await clusterForTest(context, { nodes: 2 });
     await cluster.prepare();
     const interruptCheck = () => interruptAt(cluster.startCoordinator(['check']), /^Check \.\.\.$/, 30);
     let interrupted = await interruptCheck();
     // The check may finish before the signal arrives, but not five times in a row.
-    for (let again = 1; again <= 4 && interrupted.code === 0; again += 1)
+    for (let retry = 1; retry <= 4 && interrupted.code === 0; retry += 1)
       interrupted = await interruptCheck();
     expectInterrupted(interrupted);
     const outcome = await cluster.coordinator(['check']);

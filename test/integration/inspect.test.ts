@@ -8,14 +8,14 @@ import { acceptsConnections } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import {
-  clusterOf,
+  clusterForTest,
   describeOutcome,
   etcdctlTimeouts,
   etcdVersions,
-  fingerprint,
+  fingerprintDirectory,
   freePorts,
-  programs,
-  rotatingEtcd,
+  programPaths,
+  rotatingEtcdVersion,
   runProgram,
   type TestCluster,
   type TestNode,
@@ -105,7 +105,7 @@ function startHost(cluster: TestCluster, node: TestNode, plaintextPort: number):
     ...tls('ETCD_PEER'),
   };
   const script = '"$0" & read -r line && exec env -i PATH="$PATH" "$@"';
-  const agent = [process.execPath, programs.agent, 'run', '--config', node.configFile];
+  const agent = [process.execPath, programPaths.agent, 'run', '--config', node.configFile];
   return spawn('unshare', [...ownProcesses, 'sh', '-c', script, node.etcd, ...agent], {
     env,
     stdio: ['pipe', 'ignore', 'ignore'],
@@ -115,7 +115,7 @@ function startHost(cluster: TestCluster, node: TestNode, plaintextPort: number):
 test('adopt inspect audits a manually built TLS cluster, both as an etcd client and through agents, and changes nothing', async (context) => {
   const canIsolate = spawnSync('unshare', [...ownProcesses, 'true']).status === 0;
   context.skip(!canIsolate, 'PID namespaces are not available');
-  const cluster = await clusterOf(context, { version: rotatingEtcd('3.4.23') });
+  const cluster = await clusterForTest(context, { version: rotatingEtcdVersion('3.4.23') });
   const { nodes, topologyFile } = cluster;
   const [etcd0, etcd1] = nodes as [TestNode, TestNode];
   await runbookCertificates(cluster);
@@ -152,7 +152,7 @@ test('adopt inspect audits a manually built TLS cluster, both as an etcd client 
       revision: keys.header.revision,
       index: Status.raftIndex,
       term: Status.raftTerm,
-      files: nodes.map(({ confDir }) => fingerprint(confDir)),
+      files: nodes.map(({ confDir }) => fingerprintDirectory(confDir)),
     };
   };
   const before = await observe();
@@ -212,7 +212,7 @@ test('adopt inspect audits a manually built TLS cluster, both as an etcd client 
 test.for(rotatingSample(etcdVersions, 6))(
   'inspecting etcd %s over http reports a second cluster, v2 keys, an alarm and authentication',
   async (version, context) => {
-    const cluster = await clusterOf(context, { version, nodes: 2 });
+    const cluster = await clusterForTest(context, { version, nodes: 2 });
     const [url, otherURL] = cluster.nodes.map(({ name, etcd, dataDir, ports }) => {
       const client = `http://127.0.0.1:${ports.client}`;
       const peer = `http://127.0.0.1:${ports.peer}`;

@@ -3,11 +3,11 @@
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { expectExit, type Outcome, waitFor } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
+import { expectExit, type ProgramOutcome, waitFor } from '../support/index.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
-import { continuous, waitMs } from '../worlds/history/archived-cluster.js';
-import { KubernetesWorld, lifeMsMax } from '../worlds/kubernetes/kubernetes-world.js';
+import { continuousBackupYaml, waitMs } from '../worlds/history/archived-cluster.js';
+import { KubernetesWorld, lifetimeMsMax } from '../worlds/kubernetes/kubernetes-world.js';
 
 const createCompanyCa = `
 ca() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -addext keyUsage=critical,keyCertSign,cRLSign "$@"; }
@@ -16,7 +16,7 @@ ca -subj '/CN=Company Servers' -days 3650 -keyout issuing-key.pem -out issuing.p
   -addext basicConstraints=critical,CA:true,pathlen:0
 cat issuing.pem root.pem > company.pem`;
 
-describe.runIf(needs('root', 'kube-apiserver'))('kube-apiserver', { timeout: lifeMsMax }, () => {
+describe.runIf(needs('root', 'kube-apiserver'))('kube-apiserver', { timeout: lifetimeMsMax }, () => {
   let world: KubernetesWorld;
 
   beforeAll(async () => {
@@ -30,7 +30,7 @@ describe.runIf(needs('root', 'kube-apiserver'))('kube-apiserver', { timeout: lif
     const flags = issued.stdout.replaceAll('=/etc/', `=${dir}/etc/`).trim().split('\n');
 
     /** Performs the printed steps in order, and returns the outcome of the last command among them. */
-    const follow = async (printed: Outcome): Promise<Outcome> => {
+    const follow = async (printed: ProgramOutcome): Promise<ProgramOutcome> => {
       let last = printed;
       for (const line of printed.stderr.split('\n')) {
         const copy = /copy the files in (\S+) to (\S+)/.exec(line);
@@ -74,12 +74,15 @@ describe.runIf(needs('root', 'kube-apiserver'))('kube-apiserver', { timeout: lif
     await world.expectWritesAndCompaction();
   });
 
-  if (rotating([true, false, false]))
+  if (rotatingVariant([true, false, false]))
     test("gets a namespace's deleted objects back after a compaction, through the undo that data log prints", async () => {
       const { dir } = world;
       const json = async (script: string) => JSON.parse((await world.must(script)).stdout);
       const { stdout: topology } = await world.must('coordinator topology');
-      writeFileSync(join(dir, 'cluster.yaml'), topology.replace(/^snapshots:.*\n( .*\n)*/m, '') + continuous);
+      writeFileSync(
+        join(dir, 'cluster.yaml'),
+        topology.replace(/^snapshots:.*\n( .*\n)*/m, '') + continuousBackupYaml,
+      );
       await world.must('coordinator apply -f cluster.yaml --yes');
       const isArchiving = async () =>
         (await json('coordinator snapshot list -o json || true')).recoverable.length >= 3;

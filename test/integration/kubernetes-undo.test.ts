@@ -4,15 +4,15 @@ import { expectExit, sleep } from '../support/index.js';
 import { needs } from '../tools/needs.js';
 import { ControlPlane } from '../worlds/kubernetes/control-plane.js';
 import {
-  claimSpec,
-  definition,
-  deployment,
+  crdManifest,
+  deploymentManifest,
   manifest,
   password,
-  secret,
-  service,
-  statefulSet,
-  volume,
+  secretManifest,
+  serviceManifest,
+  statefulSetManifest,
+  volumeClaimSpec,
+  volumeManifest,
 } from '../worlds/kubernetes/manifests.js';
 
 let plane: ControlPlane;
@@ -51,32 +51,32 @@ describe.runIf(needs('root', 'kube-apiserver', 'kube-controller-manager', 'kubec
     plane = new ControlPlane();
     await plane.start();
     const namespaces = ['shop', 'bank', 'stuck'].map((name) => manifest('Namespace', `name: ${name}`));
-    await plane.create([definition('Widget'), definition('Database'), ...namespaces]);
+    await plane.create([crdManifest('Widget'), crdManifest('Database'), ...namespaces]);
     await plane.eventually('kubectl get widgets,databases');
     plane.startControllers();
     await plane.create([
-      volume('retained'),
-      volume('scratch'),
-      deployment('namespace: shop, name: web'),
-      statefulSet('namespace: shop, name: db', 'retained'),
-      manifest('PersistentVolumeClaim', 'namespace: shop, name: cache', claimSpec('scratch')),
-      service('namespace: shop, name: web', 30080),
-      service('namespace: shop, name: admin', 30081),
-      secret('namespace: shop, name: login'),
+      volumeManifest('retained'),
+      volumeManifest('scratch'),
+      deploymentManifest('namespace: shop, name: web'),
+      statefulSetManifest('namespace: shop, name: db', 'retained'),
+      manifest('PersistentVolumeClaim', 'namespace: shop, name: cache', volumeClaimSpec('scratch')),
+      serviceManifest('namespace: shop, name: web', 30080),
+      serviceManifest('namespace: shop, name: admin', 30081),
+      secretManifest('namespace: shop, name: login'),
       manifest('Widget example.com/v1', 'namespace: shop, name: blue'),
       manifest('Database example.com/v1', 'namespace: bank, name: ledger'),
-      secret('name: leaked'),
-      secret('name: other'),
+      secretManifest('name: leaked'),
+      secretManifest('name: other'),
       manifest('ConfigMap', 'namespace: bank, name: obsolete'),
       manifest('ConfigMap', 'namespace: stuck, name: guarded, finalizers: [example.com/cleanup]'),
-      deployment('namespace: stuck, name: web'),
+      deploymentManifest('namespace: stuck, name: web'),
     ]);
     const widget = await ownedBy('Widget', 'shop', 'blue');
     const database = await ownedBy('Database', 'bank', 'ledger');
     await plane.create([
-      deployment(`name: blue, ${widget}`),
-      secret(`name: blue, ${widget}`),
-      secret(`name: ledger, ${database}`),
+      deploymentManifest(`name: blue, ${widget}`),
+      secretManifest(`name: blue, ${widget}`),
+      secretManifest(`name: ledger, ${database}`),
       manifest('ConfigMap', `name: ledger, ${database}`),
     ]);
     await plane.eventually('[ $(kubectl get pvc,pods -A | grep -cE "Bound|^[a-z]+ +pod/") = 6 ]');
@@ -87,7 +87,7 @@ describe.runIf(needs('root', 'kube-apiserver', 'kube-controller-manager', 'kubec
   test('the printed undo restores a namespace after a compaction, and says what cannot come back', async () => {
     await plane.must(`kubectl delete ns shop --wait=false; kubectl delete secret leaked
       kubectl wait --for=delete ns/shop --timeout=4m; kubectl delete pv scratch`);
-    await plane.create([service('name: squatter', 30081)]);
+    await plane.create([serviceManifest('name: squatter', 30081)]);
     const changes = await logOf('/registry/');
     const deletes = changes.filter(({ operation }: { operation: string }) => operation === 'delete');
     expect(deletes).toMatchObject([
@@ -112,7 +112,7 @@ describe.runIf(needs('root', 'kube-apiserver', 'kube-controller-manager', 'kubec
   test('the printed undo restores the objects of a CRD that was installed again, and their dependents', async () => {
     await plane.must(`kubectl delete crd databases.example.com; kubectl delete -n bank cm obsolete
       kubectl wait -n bank --for=delete secret/ledger cm/ledger --timeout=4m`);
-    await plane.create([definition('Database')]);
+    await plane.create([crdManifest('Database')]);
     await compact();
     const printed = await pasteUndo('crd databases.example.com');
     expect(printed).toMatch(/keep customresourcedefinition\S+ 1 databases.example.com created again/);
@@ -131,7 +131,7 @@ describe.runIf(needs('root', 'kube-apiserver', 'kube-controller-manager', 'kubec
   test.each(['history', 'archive'])(
     'an object with a finalizer returns from the %s without its deletionTimestamp',
     async (name) => {
-      await plane.create([manifest('PersistentVolumeClaim', `name: ${name}`, claimSpec('none'))]);
+      await plane.create([manifest('PersistentVolumeClaim', `name: ${name}`, volumeClaimSpec('none'))]);
       await plane.must(`kubectl delete pvc ${name}`);
       if (name === 'archive') await compact();
       await pasteUndo('1 key', `/registry/persistentvolumeclaims/default/${name}`);

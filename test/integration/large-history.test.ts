@@ -5,15 +5,15 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { PeakMemory } from '../bench/support/peak-memory.js';
-import { rotatingEtcd } from '../support/etcd-binaries.js';
+import { rotatingEtcdVersion } from '../support/etcd-binaries.js';
 import { sleep, type TestCluster, testCluster, waitFor } from '../support/index.js';
 import {
-  continuous,
+  continuousBackupYaml,
   etcdctl,
-  pasteUndo,
-  put,
+  putKey,
+  runSuggestedUndo,
+  waitForRecoveryWindows,
   waitForTestReplays,
-  waitForWindows,
 } from '../worlds/history/archived-cluster.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { withEtcdAdmin } from '../worlds/loopback/etcd-access.js';
@@ -24,15 +24,20 @@ const write = (count: number, entryAt: (at: number) => [string, string]) =>
   withEtcdAdmin(cluster, cluster.nodes[0]!, async (etcd) => {
     for (let at = 0; at < count; at += 1) await etcd.put(...entryAt(at));
   });
-const compact = async () => cluster.etcdctl(['compact', String(await put(cluster, '/later'))]);
+const compact = async () => cluster.etcdctl(['compact', String(await putKey(cluster, '/later'))]);
 
 beforeAll(async () => {
-  cluster = await testCluster({ nodes: 1, version: rotatingEtcd('3.4.23', '3.5.37', '3.6.18', '3.7.5') });
+  cluster = await testCluster({
+    nodes: 1,
+    version: rotatingEtcdVersion('3.4.23', '3.5.37', '3.6.18', '3.7.5'),
+  });
   await cluster.prepare();
   await cluster.must(['bootstrap', '--yes']);
   await write(140, (at) => [`/app/other/${at}`, 'x'.repeat(1e6)]);
   await write(values.length, (at) => [`/app/${10 + at}`, values[at]!]);
-  cluster.writeTopology(cluster.topologyText(undefined, '{ hang: 5s, hangUptime: 5s }') + continuous);
+  cluster.writeTopology(
+    cluster.topologyText(undefined, '{ hang: 5s, hangUptime: 5s }') + continuousBackupYaml,
+  );
   await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
   await waitForTestReplays(cluster);
   return () => cluster.close();
@@ -43,7 +48,7 @@ test('data log shows a recent delete without a replay, and its undo downloads on
   await etcdctl(cluster, 'put', '/app/4-leased', '1', `--lease=${lease}`);
   await compact();
   await sleep(8_000);
-  await waitForWindows(cluster);
+  await waitForRecoveryWindows(cluster);
   await etcdctl(cluster, 'del', '/app/', '/app/5');
   const listed = await cluster.must(['data', 'log', '/app/', '-o', 'json']);
   expect(JSON.parse(listed.stdout).changes).toMatchObject([{ operation: 'delete', keys: 31, leased: 1 }]);
@@ -51,7 +56,7 @@ test('data log shows a recent delete without a replay, and its undo downloads on
   expect(log.stderr).not.toContain('Read the archive');
 
   await compact();
-  expect((await pasteUndo(log)).stderr).toMatch(/Download [23](\.\d+)? MiB/);
+  expect((await runSuggestedUndo(log)).stderr).toMatch(/Download [23](\.\d+)? MiB/);
   const { stdout } = await cluster.etcdctl(['get', '/app/', '/app/5', '--print-value-only']);
   expect(stdout.trim() === values.join('\n')).toBe(true);
 });
@@ -60,7 +65,7 @@ test("the temporary etcd's memory does not grow with 500 MB of replayed writes",
   for (let round = 0; round < 5; round += 1) {
     await write(500, (at) => ['/large', String(at).padEnd(200_000)]);
     await compact();
-    await waitForWindows(cluster, await put(cluster, '/later'));
+    await waitForRecoveryWindows(cluster, await putKey(cluster, '/later'));
   }
   const memory = new PeakMemory();
   await cluster

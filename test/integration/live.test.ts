@@ -4,12 +4,12 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, readlinkSync, renameSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { join } from 'node:path';
-import type { LiveDocument } from '@etcd-agent/coordinator';
+import type { LiveStatusDocument } from '@etcd-agent/coordinator';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import {
   expectExit,
-  programs,
-  type Running,
+  programPaths,
+  type RunningProgram,
   type TestCluster,
   testCluster,
   waitFor,
@@ -23,13 +23,13 @@ beforeAll(async () => {
   await cluster.must(['init', '-f', cluster.topologyFile]);
 }, 240_000);
 
-function start(...args: string[]): Running {
+function start(...args: string[]): RunningProgram {
   const running = cluster.startCoordinator(args, { timeoutMs: 600_000 });
   onTestFinished(() => running.kill('SIGKILL'));
   return running;
 }
 
-const linesOf = (running: Running): string[] => running.stdout().split('\n').slice(0, -1);
+const linesOf = (running: RunningProgram): string[] => running.stdout().split('\n').slice(0, -1);
 
 function send(url: string, headers: Record<string, string> = {}, method = 'GET'): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
@@ -39,7 +39,10 @@ function send(url: string, headers: Record<string, string> = {}, method = 'GET')
   });
 }
 
-async function signIn(ui: Running, index = 0): Promise<{ link: string; page: string; cookie: string }> {
+async function signIn(
+  ui: RunningProgram,
+  index = 0,
+): Promise<{ link: string; page: string; cookie: string }> {
   const link = await waitFor('a link', () => linesOf(ui)[index], waitMs);
   const { headers } = await send(link);
   return {
@@ -99,13 +102,15 @@ test('ui and status --watch report a failed agent and a missing state directory'
   stream.setEncoding('utf8').on('data', (chunk: string) => {
     received += chunk;
   });
-  const shown = (what: string, matches: (document: LiveDocument) => boolean | undefined) =>
+  const shown = (what: string, matches: (document: LiveStatusDocument) => boolean | undefined) =>
     waitFor(
       what,
       () => {
         const message = received.split('\n\n').at(-2);
         const document =
-          message === undefined ? undefined : (JSON.parse(message.slice('data: '.length)) as LiveDocument);
+          message === undefined
+            ? undefined
+            : (JSON.parse(message.slice('data: '.length)) as LiveStatusDocument);
         return document !== undefined && matches(document) === true && document.cluster!;
       },
       waitMs,
@@ -171,7 +176,7 @@ test('ui and status --watch report a failed agent and a missing state directory'
 
 test('in a terminal, status --watch adapts to the window size and exits on Ctrl-C', async () => {
   const ttyFile = join(cluster.dir, 'tty');
-  const watch = `${process.execPath} ${programs.coordinator} --state ${cluster.stateDir} status --watch`;
+  const watch = `${process.execPath} ${programPaths.coordinator} --state ${cluster.stateDir} status --watch`;
   const command = `tty > ${ttyFile}; stty rows 20 cols 120; ${watch}; echo "exit $?"; stty -a`;
   const child = spawn('script', ['-qec', command, '/dev/null'], {
     env: { PATH: process.env.PATH, TERM: 'xterm' },

@@ -9,26 +9,26 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   formatRecoveryFile,
-  generateIdentity,
+  generateAgeIdentity,
   listSnapshots,
   parseRecoveryFile,
-  type Recovery,
-  readDescription,
+  type RecoveryFile,
+  readSnapshotDescription,
   type SnapshotDescription,
-  snapshotKeys,
   snapshotName,
+  snapshotObjectKeys,
 } from '@etcd-agent/offsite';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   expectExit,
-  type Outcome,
-  programs,
+  type ProgramOutcome,
+  programPaths,
   runProgram,
   type TestCluster,
   waitFor,
 } from '../support/index.js';
 import { mockSsh } from '../support/mock-ssh.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { waitMs } from '../worlds/history/archived-cluster.js';
 import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js';
@@ -38,26 +38,29 @@ const confirmed = ['--yes', '--confirm', 'test'];
 let world: BucketWorld;
 let cluster: TestCluster;
 let env: Record<string, string>;
-let recovery: Recovery;
+let recovery: RecoveryFile;
 /** The name of the newest snapshot. */
 let newest: string;
 
 const inDir = (name: string) => join(cluster.dir, name);
-const keysOf = (name: string) => snapshotKeys(world.bucket.destination, cluster.name, name);
+const keysOf = (name: string) => snapshotObjectKeys(world.bucket.destination, cluster.name, name);
 const storedValue = async () => (await cluster.etcdctl(['get', 'key', '--print-value-only'])).stdout.trim();
 
-function rebuild(more: readonly string[], stateDir = cluster.stateDir): Promise<Outcome> {
+function rebuild(more: readonly string[], stateDir = cluster.stateDir): Promise<ProgramOutcome> {
   const files = ['--recovery-file', world.recoveryFile, '--credentials-file', inDir('state.ini')];
   const args = ['rebuild', ...files, '--host', 'etcd0=etcd0', ...more];
   return cluster.coordinator(args, { env, stateDir, timeoutMs: 2 * waitMs });
 }
 
 /** Runs the command with or without a state directory, and checks that it writes nothing. */
-async function expectRefused(more: readonly string[], message: string | RegExp): Promise<Outcome> {
+async function expectRefused(more: readonly string[], message: string | RegExp): Promise<ProgramOutcome> {
   const digest = () =>
     execFileSync('sh', ['-c', 'find "$0" -type f | sort | xargs sha256sum', cluster.stateDir]);
   const before = String(digest());
-  const outcome = await rebuild([...more, ...confirmed], rotating([cluster.stateDir, inDir('absent')]));
+  const outcome = await rebuild(
+    [...more, ...confirmed],
+    rotatingVariant([cluster.stateDir, inDir('absent')]),
+  );
   expect(outcome.stderr).toMatch(message);
   expect(outcome.stderr).toContain('nothing was changed');
   expect(outcome.code).not.toBe(0);
@@ -66,7 +69,7 @@ async function expectRefused(more: readonly string[], message: string | RegExp):
   return outcome;
 }
 
-function editedRecoveryFile(changes: Partial<Recovery>): string[] {
+function editedRecoveryFile(changes: Partial<RecoveryFile>): string[] {
   writeFileSync(inDir('edited.txt'), formatRecoveryFile({ ...recovery, ...changes }));
   return ['--recovery-file', inDir('edited.txt')];
 }
@@ -74,7 +77,7 @@ function editedRecoveryFile(changes: Partial<Recovery>): string[] {
 /** Copies the newest snapshot, as if a host had just uploaded it. */
 async function uploadCopy(changes: Partial<SnapshotDescription>): Promise<string> {
   const { bucket } = world;
-  const original = await readDescription(bucket, cluster.name, newest);
+  const original = await readSnapshotDescription(bucket, cluster.name, newest);
   const description = { ...original, takenAt: new Date().toISOString(), ...changes };
   const name = snapshotName(description);
   await bucket.put(keysOf(name).data, await bucket.get(keysOf(newest).data, 1e7));
@@ -128,7 +131,7 @@ describe.runIf(needs('s3'))('a rebuild from the bucket', () => {
     });
 
     test('a wrong recovery file or a damaged snapshot is refused before any change', async () => {
-      const otherKey = await generateIdentity();
+      const otherKey = await generateAgeIdentity();
       await expectRefused(
         editedRecoveryFile({ ...otherKey, passphrase: 'another passphrase' }),
         /recovery.file/,
@@ -168,7 +171,7 @@ describe.runIf(needs('s3'))('a rebuild from the bucket', () => {
       const chosen: string[] = [];
       for (const words of stderr.match(/(?<=coordinator )--state \S+ rebuild [^#]*/g)!) {
         const args = [...words.trim().split(' '), '--dry-run', '-o', 'json'];
-        const planned = await runProgram(programs.coordinator, args, { env });
+        const planned = await runProgram(programPaths.coordinator, args, { env });
         expectExit(planned, 0);
         chosen.push(JSON.parse(planned.stdout).recoveryPoint.snapshot);
       }
@@ -178,7 +181,7 @@ describe.runIf(needs('s3'))('a rebuild from the bucket', () => {
     test('the recovery file can be a pipe with the keys from before and after a rotation', async () => {
       execFileSync('mkfifo', [inDir('pipe')]);
       const previous = formatRecoveryFile({ ...recovery, passphrase: 'the previous passphrase' });
-      const current = formatRecoveryFile({ ...recovery, ...(await generateIdentity()) });
+      const current = formatRecoveryFile({ ...recovery, ...(await generateAgeIdentity()) });
       const written = writeFile(inDir('pipe'), previous + current);
       expectExit(await rebuild(['--recovery-file', inDir('pipe'), '--dry-run'], inDir('absent')), 0);
       await written;

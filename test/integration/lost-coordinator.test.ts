@@ -5,26 +5,26 @@ import { connectEtcd, type EtcdError } from '@etcd-agent/etcd';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   expectExit,
-  mountSmall,
-  rotatingEtcd,
+  mountSmallDisk,
+  rotatingEtcdVersion,
   type SmallDisk,
   type TestNode,
   waitFor,
 } from '../support/index.js';
 import { needs } from '../tools/needs.js';
-import { eventLines, repairsOf } from '../worlds/loopback/agent-record.js';
+import { eventLines, readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { type EtcdCredentials, requestV2 } from '../worlds/loopback/etcd-access.js';
-import { powerOff, wipe } from '../worlds/loopback/faults.js';
+import { powerOff, wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
-import { Writer } from '../worlds/loopback/writer.js';
+import { BackgroundWriter } from '../worlds/loopback/writer.js';
 
 let world: HealingWorld;
 let walDisk: SmallDisk | undefined;
-let writer: Writer;
+let writer: BackgroundWriter;
 /** The connection options, with the credentials copied from a host. */
 let connection: string[];
 
-const version = rotatingEtcd('3.5.30');
+const version = rotatingEtcdVersion('3.5.30');
 const canMountWal = needs('root');
 const hasV2 = version < '3.6';
 
@@ -39,7 +39,7 @@ beforeAll(async () => {
       text = text.replace('etcd: {', `$& options: { ${options} },`);
       if (canMountWal) {
         const { dir, dataDir } = cluster.node('etcd1');
-        walDisk = mountSmall(join(dir, 'wal'), '1g', (why) => expect.fail(why));
+        walDisk = mountSmallDisk(join(dir, 'wal'), '1g', (why) => expect.fail(why));
         text = text.replace(`dataDir: ${dataDir}`, `$&, walDir: ${join(dir, 'wal')}`);
       }
       cluster.writeTopology(text);
@@ -52,7 +52,7 @@ beforeAll(async () => {
     expectExit(await cluster.etcdctl(words.split(' ')), 0);
   if (hasV2) expect(await requestV2(cluster, cluster.nodes[0]!, 'PUT', 'flannel')).toBe(201);
   await cluster.must(['auth', 'enable', '--yes']);
-  writer = await Writer.start(cluster, 'app/', cluster.nodes, credentialsOf('app'));
+  writer = await BackgroundWriter.start(cluster, 'app/', cluster.nodes, credentialsOf('app'));
   renameSync(cluster.stateDir, path('lost'));
 });
 
@@ -117,7 +117,7 @@ test('enrolling agents with a new coordinator leaves etcd running, and repairs w
   await second.startAgent();
   await world.waitUntilHealthy(120_000);
 
-  await wipe(first, 'killed');
+  await wipeDataDir(first, 'killed');
   await world.withEventsOnFailure(
     waitFor(
       'the repair to wait',
@@ -125,9 +125,9 @@ test('enrolling agents with a new coordinator leaves etcd running, and repairs w
       120_000,
     ),
   );
-  expect(repairsOf(first)).toEqual([]);
+  expect(readPastRepairs(first)).toEqual([]);
   await reenrol(third);
-  await world.withEventsOnFailure(waitFor('the repair', () => repairsOf(first).length === 1, 120_000));
+  await world.withEventsOnFailure(waitFor('the repair', () => readPastRepairs(first).length === 1, 120_000));
   await world.waitUntilHealthy(120_000);
 });
 
@@ -180,8 +180,8 @@ test('a new coordinator that takes over with adopt take and adopt finish keeps t
   }
 
   const node = cluster.node('etcd1');
-  await wipe(node, 'killed');
-  await world.withEventsOnFailure(waitFor('the repair', () => repairsOf(node).length === 1, 120_000));
+  await wipeDataDir(node, 'killed');
+  await world.withEventsOnFailure(waitFor('the repair', () => readPastRepairs(node).length === 1, 120_000));
   await world.waitUntilHealthy(120_000);
   for (const { clientURL: endpoint } of nodes) {
     const revoked = await connectEtcd({ endpoint, ...credentialsOf('revoked'), deadlineMs: 2_000 });

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   type EtcdVersion,
   expectExit,
-  rotatingEtcd,
+  rotatingEtcdVersion,
   sleep,
   type TestCluster,
   testCluster,
@@ -182,7 +182,7 @@ function closedWindow(): string {
   return `window: { from: "${time(6)}", to: "${time(7)}" }`;
 }
 
-const version = rotatingEtcd('3.5.30', '3.7.5', '3.4.23', '3.3.25');
+const version = rotatingEtcdVersion('3.5.30', '3.7.5', '3.4.23', '3.3.25');
 
 describe(`three members with etcd ${version}`, () => {
   const reportsInUse = !version.startsWith('3.3.');

@@ -5,8 +5,8 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { describeOutcome, type Outcome, rotatingEtcd, waitFor } from '../support/index.js';
-import { wipe } from '../worlds/loopback/faults.js';
+import { describeOutcome, type ProgramOutcome, rotatingEtcdVersion, waitFor } from '../support/index.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 const pages = [
@@ -36,7 +36,7 @@ const commands = new Set(
     ].map(([, words]) => words!),
   ),
 );
-const tried = new Set([
+const tested = new Set([
   // Needs a snapshot schedule: test/integration/snapshot-fetch.test.ts.
   'snapshot fetch --to /srv/backup --keep 30',
   // Adding, removing and replacing nodes: test/integration/grow.test.ts.
@@ -82,7 +82,7 @@ let world: HealingWorld;
 const placeholders: Record<string, string> = {};
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ version: rotatingEtcd('3.5.30'), nodes: 3 });
+  world = await HealingWorld.start({ version: rotatingEtcdVersion('3.5.30'), nodes: 3 });
   const { dir, topologyFile } = world.cluster;
   writeFileSync(join(dir, 'passphrase'), 'correct horse battery\n');
   Object.assign(placeholders, {
@@ -96,9 +96,9 @@ beforeAll(async () => {
 });
 
 /** Runs one command from a page. `more` holds extra arguments, such as flags that answer its prompts. */
-async function runDocumented(line: string, more: readonly string[] = [], code = 0): Promise<Outcome> {
+async function runDocumented(line: string, more: readonly string[] = [], code = 0): Promise<ProgramOutcome> {
   expect(commands, 'a line of the manual').toContain(line);
-  tried.add(line);
+  tested.add(line);
   const words = [...line.matchAll(/"([^"]*)"|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain!);
   const typed = words.map((word) => placeholders[word] ?? word);
   const [flag, state] = typed;
@@ -179,7 +179,7 @@ test('recovery guides: a restore is undone, keys are deleted, and a lost quorum 
   await runDocumented('data delete --preset openshift', confirmed);
   await runDocumented('audit list');
   const lost = world.nodes.slice(0, 2);
-  await Promise.all(lost.map((node) => wipe(node, 'killed')));
+  await Promise.all(lost.map((node) => wipeDataDir(node, 'killed')));
   await waitFor('no quorum', async () => (await world.list()) === undefined, 30_000);
   await runDocumented('recover --dry-run');
   await runDocumented('recover', confirmed);
@@ -187,5 +187,5 @@ test('recovery guides: a restore is undone, keys are deleted, and a lost quorum 
 });
 
 test('every command in the backup, maintenance and recovery guides is run by a test', () => {
-  expect([...commands].filter((command) => !tried.has(command))).toEqual([]);
+  expect([...commands].filter((command) => !tested.has(command))).toEqual([]);
 });

@@ -13,10 +13,15 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
-import { eventLines, newestEvent, quarantinesOn, repairsOf } from '../worlds/loopback/agent-record.js';
+import {
+  eventLines,
+  latestEventSequence,
+  listQuarantinedDirs,
+  readPastRepairs,
+} from '../worlds/loopback/agent-record.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
-import { Writer, type Written } from '../worlds/loopback/writer.js';
+import { BackgroundWriter, type WriteResults } from '../worlds/loopback/writer.js';
 
 let world: HealingWorld;
 let first: TestNode | undefined;
@@ -81,12 +86,12 @@ test('a replaced member rejoins with a new ID, and its previous data is quaranti
 test('a running member removed with member remove keeps its data and does not rejoin until member replace is run', async () => {
   const oldId = await world.memberId(third!);
   const written = await whileWriting('removed/', async () => {
-    let mark = newestEvent(third!);
+    let mark = latestEventSequence(third!);
     expect(await removal(third!)).toMatchObject({ outcome: 'removed', memberId: oldId, missed: [] });
     await world.waitUntilHealthy(60_000, [first!, second!]);
     await waitForRemovalEvent(third!, oldId, mark);
     // A restarted agent learns of the removal from its stored spec.
-    mark = newestEvent(third!);
+    mark = latestEventSequence(third!);
     await third!.terminateAgent();
     await third!.startAgent();
     await waitForRemovalEvent(third!, oldId, mark);
@@ -115,7 +120,7 @@ test('a reinstalled host replaces its still-listed member and gets a new ID', as
   expect(replaces).toBe(oldId);
   const newMemberId = await world.memberId(second!);
   expect(newMemberId).not.toBe(oldId);
-  const repairs = repairsOf(second!);
+  const repairs = readPastRepairs(second!);
   expect(repairs).toMatchObject([{ rule: 'rejoinReplaced', oldMemberId: oldId, newMemberId }]);
 });
 
@@ -125,7 +130,7 @@ test('a member removed while its host was down stays out when the host returns',
   const removed = await removal(third!);
   expect(removed).toMatchObject({ outcome: 'removed', missed: [{ node: third!.name }] });
   expect(await runJson(['apply', '-f', world.cluster.topologyFile], 0)).toMatchObject({ missed: [] });
-  const mark = newestEvent(third!);
+  const mark = latestEventSequence(third!);
   await third!.startAgent();
   await waitForRemovalEvent(third!, oldId, mark);
   await expectStaysRemoved(third!);
@@ -171,8 +176,8 @@ async function observeState() {
     nodes: world.nodes.map((node) => ({
       name: node.name,
       spec: node.read('agent', 'member-spec.json'),
-      repairs: repairsOf(node).length,
-      quarantines: quarantinesOn(node),
+      repairs: readPastRepairs(node).length,
+      quarantines: listQuarantinedDirs(node),
     })),
   };
 }
@@ -181,8 +186,8 @@ function idOf({ members }: Awaited<ReturnType<typeof observeState>>, node: TestN
   return members.find(({ peerURLs }) => peerURLs.includes(node.peerURL))!.id;
 }
 
-async function whileWriting(prefix: string, act: () => Promise<void>): Promise<Written> {
-  const writer = await Writer.start(world.cluster, prefix);
+async function whileWriting(prefix: string, act: () => Promise<void>): Promise<WriteResults> {
+  const writer = await BackgroundWriter.start(world.cluster, prefix);
   try {
     await waitFor('the first writes', () => writer.count > 10);
     await act();
@@ -207,8 +212,8 @@ async function waitForRemovalEvent(node: TestNode, previousId: string, after: nu
  * Checks that, after every policy delay, the node has no etcd, member entry or repair, and still has its previous data.
  */
 async function expectStaysRemoved(node: TestNode): Promise<void> {
-  const aside = quarantinesOn(node);
-  const mark = newestEvent(node);
+  const aside = listQuarantinedDirs(node);
+  const mark = latestEventSequence(node);
   await sleep(quietMs);
   expect(eventLines(node, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
   expect(node.etcdPids()).toEqual([]);
@@ -216,7 +221,7 @@ async function expectStaysRemoved(node: TestNode): Promise<void> {
   expect(
     (await waitFor('a member list', () => world.list(others))).flatMap(({ peerURLs }) => peerURLs),
   ).not.toContain(node.peerURL);
-  expect(quarantinesOn(node)).toEqual(aside);
+  expect(listQuarantinedDirs(node)).toEqual(aside);
   expect(walsIn(node.dataDir)).not.toEqual([]);
 }
 

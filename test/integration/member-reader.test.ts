@@ -1,21 +1,24 @@
 /** The built-in gRPC transport must give the same results as that of the etcd3 library, for every etcd version. */
-import { connectDowngrade, connectEtcd, connectReader, type EtcdAdmin } from '@etcd-agent/etcd';
-import { openGrpc, openReconnectingGrpc } from '@etcd-agent/platform';
+import { connectDowngradeClient, connectEtcd, connectMemberClient, type EtcdAdmin } from '@etcd-agent/etcd';
+import { openGrpcClient, openReconnectingGrpc } from '@etcd-agent/platform';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { BareEtcd, bareTlsFiles, etcdVersions, waitFor, workspace } from '../support/index.js';
+import { BareEtcd, bareTlsFiles, createWorkspace, etcdVersions, waitFor } from '../support/index.js';
 import { needs } from '../tools/needs.js';
 
 test.each(etcdVersions)(
   'the gRPC reader returns the same results as the etcd3 client for etcd %s',
   async (version) => {
-    const dir = workspace('reader');
+    const dir = createWorkspace('reader');
     const tlsFiles = await bareTlsFiles(`${dir}/tls`);
     const etcd = await BareEtcd.create('zürich', dir, version, tlsFiles);
     etcd.start([{ name: etcd.name, peerURLs: [etcd.peerURL] }], 'new');
     const { admin } = etcd;
     await waitFor('the cluster version', () => /initial cluster version/.test(etcd.log), 60_000);
     await admin.put('greeting', 'hello');
-    const reader = connectReader({ endpoint: etcd.clientURL, ...tlsFiles, deadlineMs: 20_000 }, openGrpc);
+    const reader = connectMemberClient(
+      { endpoint: etcd.clientURL, ...tlsFiles, deadlineMs: 20_000 },
+      openGrpcClient,
+    );
     onTestFinished(() => {
       admin.close();
       reader.close();
@@ -57,12 +60,15 @@ test.each(etcdVersions)(
 );
 
 test.runIf(needs('etcd 3.7.5'))('a downgrade is reported until it is canceled', async () => {
-  const dir = workspace('downgrade');
+  const dir = createWorkspace('downgrade');
   const tlsFiles = await bareTlsFiles(`${dir}/tls`);
   const etcd = await BareEtcd.create('etcd0', dir, '3.7.5', tlsFiles);
   etcd.start([{ name: etcd.name, peerURLs: [etcd.peerURL] }], 'new');
   await waitFor('the cluster version', () => /initial cluster version/.test(etcd.log), 60_000);
-  const member = connectDowngrade({ endpoint: etcd.clientURL, ...tlsFiles, deadlineMs: 20_000 }, openGrpc);
+  const member = connectDowngradeClient(
+    { endpoint: etcd.clientURL, ...tlsFiles, deadlineMs: 20_000 },
+    openGrpcClient,
+  );
   onTestFinished(() => {
     etcd.admin.close();
     member.close();

@@ -20,7 +20,7 @@ import {
   waitFor,
 } from '../support/index.js';
 import { releasedPrograms } from '../support/releases.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 
@@ -138,8 +138,8 @@ test('a monitoring client certificate grants no access beyond metrics, and no ot
 
   const others = [{}, await selfSignedIdentity(), agentTlsIdentity(other), coordinatorTlsIdentity(cluster)];
   for (const path of ['/metrics', '/metrics/etcd']) {
-    const answers = await Promise.all(others.map((client) => scrape(node, client, path)));
-    expect(answers.map(({ status }) => status)).toEqual([401, 401, 403, 403]);
+    const responses = await Promise.all(others.map((client) => scrape(node, client, path)));
+    expect(responses.map(({ status }) => status)).toEqual([401, 401, 403, 403]);
   }
 });
 
@@ -215,7 +215,7 @@ sampledTest(
   },
 );
 
-if (rotating([false, false, true]) && needs('release 9bfa68d')) {
+if (rotatingVariant([false, false, true]) && needs('release 9bfa68d')) {
   test('an older or unconfigured agent serves no metrics', async () => {
     const other = await testCluster({ nodes: 1 });
     onTestFinished(() => other.close());

@@ -11,16 +11,16 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { base64, LegacyCluster } from '../worlds/legacy/legacy-cluster.js';
-import { wipe } from '../worlds/loopback/faults.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
 
 const confirmed = ['--yes', '--confirm', 'test'];
 const longLease = 1001;
-const endingLease = 1002;
+const expiringLease = 1002;
 /** The size of the target cluster. */
-const nodes = rotating([1, 1, 1, 3]);
+const nodes = rotatingVariant([1, 1, 1, 3]);
 let source: LegacyCluster;
 let target: TestCluster;
 
@@ -50,7 +50,7 @@ const normalized = (kvs: unknown): unknown =>
 
 describe.runIf(needs('etcd 3.2'))('migration from etcd 3.2', () => {
   beforeAll(async () => {
-    source = await LegacyCluster.start(3, rotating([2048, 2048, 4096]));
+    source = await LegacyCluster.start(3, rotatingVariant([2048, 2048, 4096]));
     const etcdCa = `{ cert: ${source.dir}/etcd-root-ca.pem, key: ${source.dir}/etcd-root-ca-key.pem }`;
     target = await testCluster({ nodes, pki: `{ key: { algo: ecdsa, size: 256 }, etcdCa: ${etcdCa} }` });
     await target.prepare();
@@ -58,7 +58,7 @@ describe.runIf(needs('etcd 3.2'))('migration from etcd 3.2', () => {
     await Promise.all(Array.from({ length: 100 }, (_, at) => source.put(`/app/${at}`, `value ${at}`)));
     await source.put(Uint8Array.of(0xff, 0, 0xfe), Uint8Array.of(0, 0x80, 0xff));
     await source.put(Uint8Array.of(0), '');
-    for (const ID of [longLease, endingLease]) {
+    for (const ID of [longLease, expiringLease]) {
       await source.call('lease/grant', { ID, TTL: 3600 });
       await source.put(`/lease/${ID}`, 'owner', ID);
     }
@@ -101,7 +101,7 @@ describe.runIf(needs('etcd 3.2'))('migration from etcd 3.2', () => {
     expect((await target.coordinator(['status'])).stderr).toContain('next: run the same migrate command');
 
     // etcd expires a lease by revoking it. That raises the revision, but is not a client's write.
-    await source.call('kv/lease/revoke', { ID: endingLease });
+    await source.call('kv/lease/revoke', { ID: expiringLease });
     const expired = await source.contents();
     const { stdout } = await target.must(migrate(...overTls(), ...confirmed));
     expect(JSON.parse(stdout)).toMatchObject({
@@ -163,7 +163,7 @@ describe.runIf(needs('etcd 3.2'))('migration from etcd 3.2', () => {
   if (nodes === 3) {
     test('the agents still repair a member with the migrated authentication', async () => {
       const node = target.nodes[2]!;
-      await wipe(node, 'killed');
+      await wipeDataDir(node, 'killed');
       const isRepaired = async () => (await target.etcdctl(['get', '/app/1'], [node])).code === 0;
       await waitFor('the repair', isRepaired, 300_000);
     });

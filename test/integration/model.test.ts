@@ -8,13 +8,18 @@ import {
   type BareEtcd as Bare,
   BareEtcd,
   bareTlsFiles,
+  createWorkspace,
   type EtcdVersion,
   etcdVersions,
   sleep,
-  workspace,
 } from '../support/index.js';
 import { rotatingSample } from '../support/rotation.js';
-import { describeStep, type MembershipWorld, type Step, StepRunner } from '../worlds/membership-steps.js';
+import {
+  describeStep,
+  type MembershipStep,
+  MembershipStepRunner,
+  type MembershipWorld,
+} from '../worlds/membership-steps.js';
 import { SimChance } from '../worlds/simulated/chance.js';
 import { ModelCluster } from '../worlds/simulated/etcd-cluster.js';
 
@@ -34,7 +39,7 @@ const electionMs = 3_500;
 const removalMs = 2_500;
 
 /** Steps that occur in repairs. `role` is the role with which this etcd version adds members. */
-function repairSteps(role: 'learner' | 'voter'): Step[] {
+function repairSteps(role: 'learner' | 'voter'): MembershipStep[] {
   const through = 'n0';
   return [
     { kind: 'add', through, node: 's0', role },
@@ -84,15 +89,19 @@ function repairSteps(role: 'learner' | 'voter'): Step[] {
 }
 
 /** Generates random steps. Each choice depends on the model's earlier results, so that most steps are feasible. */
-async function randomSteps(version: EtcdVersion, seed: string, count: number): Promise<[Step, string][]> {
+async function randomSteps(
+  version: EtcdVersion,
+  seed: string,
+  count: number,
+): Promise<[MembershipStep, string][]> {
   const chance = new SimChance(seed);
-  const runner = new StepRunner(simulated(version, seed));
+  const runner = new MembershipStepRunner(simulated(version, seed));
   const nodes = [...first, ...spares];
   const running = new Set(first);
   // Whether a wiped member can start under its old ID depends on which member led, and real etcd elects at random.
   const wiped = new Set<string>();
-  const shown: [Step, string][] = [];
-  const run = async (step: Step) => {
+  const shown: [MembershipStep, string][] = [];
+  const run = async (step: MembershipStep) => {
     const result = await runner.run(step);
     shown.push([step, result]);
     return result;
@@ -101,8 +110,8 @@ async function randomSteps(version: EtcdVersion, seed: string, count: number): P
   for (let waits = 0; shown.length < count; ) {
     // Favor the longest-running node, which is the most likely to be a member. A step never targets the node that
     // receives the request, so one always remains for the next step.
-    const asked = [...running];
-    const through = chance.happens(0.3) ? asked[0]! : chance.pick(asked);
+    const queried = [...running];
+    const through = chance.happens(0.3) ? queried[0]! : chance.pick(queried);
     const node = chance.pick(nodes.filter((each) => each !== through));
     const learners = version !== '3.3.25';
     const draw = chance.int(0, 9);
@@ -152,10 +161,13 @@ describe.concurrent.each(rotatingSample(etcdVersions, 3))('etcd %s and its model
   }, 120_000);
 });
 
-async function inModel(version: EtcdVersion, steps: readonly Step[]): Promise<[Step, string][]> {
-  const runner = new StepRunner(simulated(version, version));
+async function inModel(
+  version: EtcdVersion,
+  steps: readonly MembershipStep[],
+): Promise<[MembershipStep, string][]> {
+  const runner = new MembershipStepRunner(simulated(version, version));
   await runner.bootstrap(first);
-  const shown: [Step, string][] = [];
+  const shown: [MembershipStep, string][] = [];
   for (const step of steps) shown.push([step, await runner.run(step)]);
   return shown;
 }
@@ -164,14 +176,14 @@ async function inModel(version: EtcdVersion, steps: readonly Step[]): Promise<[S
 async function compare(
   version: EtcdVersion,
   name: string,
-  expected: readonly [Step, string][],
+  expected: readonly [MembershipStep, string][],
 ): Promise<void> {
-  const dir = workspace(`model-${name}`);
+  const dir = createWorkspace(`model-${name}`);
   const tlsFiles = await bareTlsFiles(join(dir, 'tls'));
   const etcds = new Map<string, Bare>();
   for (const node of [...first, ...spares])
     etcds.set(node, await BareEtcd.create(node, dir, version, tlsFiles));
-  const runner = new StepRunner(real(etcds));
+  const runner = new MembershipStepRunner(real(etcds));
   try {
     await runner.bootstrap(first);
     const transcript: string[] = [];
@@ -200,7 +212,7 @@ function real(etcds: ReadonlyMap<string, Bare>): MembershipWorld {
     start: (node, list) => at(node).start(list ?? bootstrap, list === undefined ? 'new' : 'existing'),
     kill: (node) => at(node).kill(),
     wipe: (node) => at(node).wipe(),
-    ended: (node) => {
+    lastExit: (node) => {
       const { exitCode, log } = at(node);
       return exitCode === null ? undefined : { code: exitCode, words: log };
     },
@@ -225,8 +237,8 @@ function simulated(version: EtcdVersion, seed: string): MembershipWorld {
       ),
     kill: async (node) => at(node).kill(),
     wipe: async (node) => at(node).wipe(),
-    ended: (node) => {
-      const { cause, lastWords } = at(node).ended ?? {};
+    lastExit: (node) => {
+      const { cause, lastWords } = at(node).lastExit ?? {};
       return cause?.kind === 'exited' ? { code: cause.code, words: lastWords ?? '' } : undefined;
     },
     wait: (ms) => cluster.wait(ms),

@@ -11,15 +11,21 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { pasteNext } from '../support/advice.js';
-import { expectExit, fingerprint, type TestCluster, testCluster, workspace } from '../support/index.js';
+import { runSuggestedCommand } from '../support/advice.js';
+import {
+  createWorkspace,
+  expectExit,
+  fingerprintDirectory,
+  type TestCluster,
+  testCluster,
+} from '../support/index.js';
 
 let cluster: TestCluster;
 let home: string;
 let dir: string;
 
 beforeAll(async () => {
-  home = workspace('export');
+  home = createWorkspace('export');
   dir = join(home, 'prod');
   cluster = await testCluster({ nodes: 3 });
   await cluster.prepare();
@@ -32,7 +38,7 @@ test('monitoring export changes nothing if given a wrong directory or option, an
   const other = join(home, 'prometheus');
   mkdirSync(other);
   writeFileSync(join(other, 'prometheus.yml'), 'mine');
-  const before = fingerprint(home);
+  const before = fingerprintDirectory(home);
   const attempt = (...args: string[]) => cluster.coordinator(['monitoring', 'export', ...args]);
   for (const args of [
     [''],
@@ -43,9 +49,9 @@ test('monitoring export changes nothing if given a wrong directory or option, an
     expectExit(await attempt(...args), 2);
   const refused = await attempt(other);
   expectExit(refused, 6);
-  expect(fingerprint(home)).toEqual(before);
+  expect(fingerprintDirectory(home)).toEqual(before);
   expect((await cluster.must(['certs', 'list'])).stdout).not.toContain('monitor/');
-  expectExit(await pasteNext(refused, '--name', 'advised'), 0);
+  expectExit(await runSuggestedCommand(refused, '--name', 'advised'), 0);
   expect(read('prometheus.yml', other)).toBe('mine');
 });
 

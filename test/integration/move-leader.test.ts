@@ -1,19 +1,19 @@
 /** Operator commands while a member is slow or hung. Automatic transfers and restarts are disabled. */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { expectExit, kill, rotatingEtcd, sleep, type TestNode, waitFor } from '../support/index.js';
+import { expectExit, kill, rotatingEtcdVersion, sleep, type TestNode, waitFor } from '../support/index.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { skipUnlessPermitted, slowDisk } from '../worlds/loopback/slowness.js';
-import { Writer } from '../worlds/loopback/writer.js';
+import { BackgroundWriter } from '../worlds/loopback/writer.js';
 
-const version = rotatingEtcd('3.7.5', '3.4.23');
+const version = rotatingEtcdVersion('3.7.5', '3.4.23');
 /** A writer does not wait for a slow write, so the leader is always syncing. */
 const writerPace = { deadlineMs: 1_000, pauseMs: 300 };
 
 describe(`etcd ${version} with the template's timings`, () => {
   let world: HealingWorld;
-  let writer: Writer;
+  let writer: BackgroundWriter;
   const run = (...args: string[]) => world.cluster.coordinator(args);
 
   beforeAll(async () => {
@@ -23,7 +23,7 @@ describe(`etcd ${version} with the template's timings`, () => {
       arrange: (cluster) =>
         cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(/^etcd: .*\n/m, '')),
     });
-    writer = await Writer.start(world.cluster, 'key/', world.nodes, undefined, writerPace);
+    writer = await BackgroundWriter.start(world.cluster, 'key/', world.nodes, undefined, writerPace);
   });
 
   afterAll(async () => {

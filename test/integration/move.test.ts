@@ -10,8 +10,8 @@ import {
   describeOutcome,
   expectExit,
   freePorts,
-  root,
-  rotatingEtcd,
+  repoRoot,
+  rotatingEtcdVersion,
   type TestNode,
   waitFor,
 } from '../support/index.js';
@@ -21,7 +21,7 @@ import { HealingWorld } from '../worlds/loopback/healing-world.js';
 let world: HealingWorld;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ healing: { hang: '1m' }, version: rotatingEtcd('3.5.30') });
+  world = await HealingWorld.start({ healing: { hang: '1m' }, version: rotatingEtcdVersion('3.5.30') });
   return () => world.close();
 });
 
@@ -29,10 +29,10 @@ beforeAll(async () => {
 async function topologyWith(newAddresses: ReadonlyMap<TestNode, string>): Promise<string> {
   const { stdout } = await world.cluster.must(['topology']);
   return [...newAddresses].reduce(
-    (text, [{ name }, place]) =>
+    (text, [{ name }, address]) =>
       text.replace(
         new RegExp(`(name: ${name},.*? address: )[^,]+,`),
-        `$1${place}, listenClient: ["127.0.0.1"],`,
+        `$1${address}, listenClient: ["127.0.0.1"],`,
       ),
     stdout,
   );
@@ -87,10 +87,12 @@ test('a move resumes if the agent missed its rollback and the member started at 
   const previous = await topologyWith(new Map());
   const moved = previous.replace(`clientPort: ${node.ports.client}`, `clientPort: ${port}`);
   // No command can be stopped between the agent's last response and the rollback, so run those steps directly.
-  const load = (path: string) => import(join(root, `coordinator/dist/${path}.js`));
+  const load = (path: string) => import(join(repoRoot, `coordinator/dist/${path}.js`));
   const update = await load('operations/rolling/member-update');
-  const maintenance = await (await load('cluster/record/open-maintenance')).openMaintenance(cluster.stateDir);
-  const reached = await (await load('cluster/agents/ask-agents')).reachAgents(
+  const maintenance = await (await load('cluster/record/open-maintenance')).openMaintenanceContext(
+    cluster.stateDir,
+  );
+  const connections = await (await load('cluster/agents/ask-agents')).connectToAgents(
     maintenance.cluster,
     maintenance.nodeAddresses,
   );
@@ -103,11 +105,11 @@ test('a move resumes if the agent missed its rollback and the member started at 
     checkpoint,
     [{ node: node.name, endpoint: maintenance.nodeAddresses[1].clientURL }],
     target,
-    reached,
+    connections,
   );
   await powerOff(node);
-  await update.rollBackMemberUpdate(checkpoint, reached);
-  for (const link of reached.links) link.close();
+  await update.rollBackMemberUpdate(checkpoint, connections);
+  for (const link of connections.links) link.close();
   await node.startAgent();
 
   await waitFor(
@@ -138,10 +140,10 @@ test('three nodes move to new addresses one at a time, even if apply is killed t
     });
     expect((await killed.ended).stderr).toMatch(/Restart etcd\d: done/);
     const secondRun = cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--yes']);
-    const hasTurn = (node: TestNode) =>
+    const isRestarting = (node: TestNode) =>
       secondRun.stderr().includes(`Restart ${node.name} ...`) &&
       node.confValue('ETCD_LISTEN_PEER_URLS')!.includes(newAddresses.get(node)!);
-    await waitFor("the next member's turn", () => nodes.some(hasTurn), 120_000, 5);
+    await waitFor("the next member's turn", () => nodes.some(isRestarting), 120_000, 5);
     secondRun.kill('SIGKILL');
     await secondRun.ended;
     // The agent may have received the restart request already.
@@ -155,8 +157,8 @@ test('three nodes move to new addresses one at a time, even if apply is killed t
     const old = await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes'], { stateDir: copy });
     expect(old.code, describeOutcome(old)).toBe(6);
     expect(old.stderr).toContain('state directory is stale');
-    const again = await apply(text, '--yes');
-    expect(again.code, describeOutcome(again)).toBe(0);
+    const rerun = await apply(text, '--yes');
+    expect(rerun.code, describeOutcome(rerun)).toBe(0);
     for (const [node, address] of newAddresses) node.address = address;
   });
   expect((await world.list())?.map(({ peerURLs }) => peerURLs.join()).sort()).toEqual(

@@ -3,28 +3,28 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
+  createWorkspace,
   defaultEtcdVersion,
   etcdBinaries,
   expectExit,
-  programs,
-  root,
+  programPaths,
+  repoRoot,
   runProgram,
-  workspace,
 } from '../support/index.js';
-import { nodeRelease } from '../support/node-release.js';
+import { nodeReleaseBinary } from '../support/node-release.js';
 import { rotatingSample } from '../support/rotation.js';
 
-const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+const { engines } = JSON.parse(readFileSync(join(repoRoot, 'package.json'), 'utf8'));
 const oldest = `${engines.node.replace('>=', '')}.0`;
 
 test.each(rotatingSample([oldest, '26.15.1'], 2))(
   'Node.js %s bootstraps a cluster and repairs a wiped member',
   async (version) => {
-    const home = workspace('node');
+    const home = createWorkspace('node');
     // A deprecation warning predicts a failure on a later Node.js, so it also fails the test.
     const env = { ETCD_BIN: etcdBinaries(defaultEtcdVersion).etcd, HOME: home, TMPDIR: home };
-    const args = ['--throw-deprecation', programs.coordinator, '-o', 'json', 'playground', 'demo'];
-    const outcome = await runProgram(await nodeRelease(version), args, { env });
+    const args = ['--throw-deprecation', programPaths.coordinator, '-o', 'json', 'playground', 'demo'];
+    const outcome = await runProgram(await nodeReleaseBinary(version), args, { env });
     expectExit(outcome, 0, 'is a healthy voter');
     const { fault, writes } = JSON.parse(outcome.stdout);
     expect(fault.memberAfter).not.toBe(fault.memberBefore);

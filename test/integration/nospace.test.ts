@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { AgentEvent } from '@etcd-agent/protocol';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { expectExit, rotatingEtcd, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import { expectExit, rotatingEtcdVersion, type TestCluster, testCluster, waitFor } from '../support/index.js';
 import { testSampler } from '../support/test-sampler.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 
@@ -26,7 +26,7 @@ function writeTopology(more = ''): void {
 }
 
 beforeAll(async () => {
-  cluster = await testCluster({ version: rotatingEtcd('3.5.30'), nodes: 3 });
+  cluster = await testCluster({ version: rotatingEtcdVersion('3.5.30'), nodes: 3 });
   writeTopology();
   await cluster.prepare();
   expectExit(await cluster.bootstrap(), 0);

@@ -2,28 +2,28 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { pasteNext } from '../support/advice.js';
+import { runSuggestedCommand } from '../support/advice.js';
 import {
   expectBootstrapped,
   expectExit,
   freePorts,
-  programs,
+  programPaths,
   runProgram,
   type TestCluster,
   type TestNode,
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { type Release, releasedPrograms } from '../support/releases.js';
-import { rotating } from '../support/rotation.js';
+import { type ReleasedPrograms, releasedPrograms } from '../support/releases.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 
 /** 49b20a35 supports every setting, so it runs together with a release that must refuse one. */
-const commits = rotating([['49b20a35', '27d9949'], ['15b0a96f'], ['9bfa68d']]);
-const wipedNode = rotating(['etcd1', 'etcd2']);
+const commits = rotatingVariant([['49b20a35', '27d9949'], ['15b0a96f'], ['9bfa68d']]);
+const wipedNode = rotatingVariant(['etcd1', 'etcd2']);
 
 let cluster: TestCluster;
-let release: Release;
+let release: ReleasedPrograms;
 
 /** etcd0 and etcd1 run the agent of `commit`; etcd2 runs the current one. */
 function withAgentsOf(commit: string, tests: () => void): void {
@@ -104,7 +104,7 @@ withAgentsOf('15b0a96f', () => {
 
 withAgentsOf('9bfa68d', () => {
   test('status shows the version of each agent', async () => {
-    const current = /\d+\.\d+\.\d+/.exec((await runProgram(programs.agent, ['--version'])).stdout)![0];
+    const current = /\d+\.\d+\.\d+/.exec((await runProgram(programPaths.agent, ['--version'])).stdout)![0];
     expect(current).not.toBe('0.1.0');
     expect((await status()).agents.map(({ version }) => version)).toEqual(['0.1.0', '0.1.0', current]);
     expect((await cluster.must(['status'])).stdout).toMatch(/^etcd0 +\S+ +0\.1\.0 +yes/m);
@@ -178,7 +178,7 @@ withAgentsOf('27d9949', () => {
     const applied = await apply(withSetting, '--no-restart');
     expectExit(applied, 0, 'restart --pending');
     expect(restartedSince(pids)).toEqual([]);
-    expectExit(await pasteNext(applied, '--yes'), 0);
+    expectExit(await runSuggestedCommand(applied, '--yes'), 0);
     expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
     expect((await cluster.must(['status'])).stderr).not.toContain('next:');
   });

@@ -7,18 +7,22 @@ import { join } from 'node:path';
 import { createAuthority, crossCertify, readCertificate, splitCertificates } from '@etcd-agent/pki';
 import { beforeAll, expect, type TestContext, test } from 'vitest';
 import {
-  clusterOf,
+  clusterForTest,
+  createWorkspace,
   describeOutcome,
   expectExit,
-  rotatingEtcd,
+  rotatingEtcdVersion,
   runProgram,
   type TestCluster,
-  workspace,
 } from '../support/index.js';
-import { accessOf, type ClientFiles, issueClient } from '../worlds/loopback/client-access.js';
+import {
+  type ClientTlsFiles,
+  issueClientCertificate,
+  probeReadAccess,
+} from '../worlds/loopback/client-access.js';
 
 /** A company's PKI files: a root and an intermediate signing CA. */
-interface Company {
+interface CorporatePki {
   readonly dir: string;
   readonly root: string;
   /** Both certificates, with the signing CA first. */
@@ -28,10 +32,10 @@ interface Company {
   readonly sign: string;
 }
 
-let company: Company;
+let corporatePki: CorporatePki;
 
 beforeAll(async () => {
-  const dir = workspace('company');
+  const dir = createWorkspace('company');
   const authority = (CN: string) =>
     createAuthority({
       ...{ subject: { CN, names: [{ O: 'Company' }] }, key: { algo: 'ecdsa', size: 256 } as const },
@@ -47,14 +51,14 @@ beforeAll(async () => {
     writeFileSync(join(dir, name), text, { mode });
     return join(dir, name);
   };
-  company = {
+  corporatePki = {
     dir,
     root: root!.certificate,
     chain: file('chain.pem', issuingCertificate! + root!.certificate),
     key: file('issuing-key.pem', issuing!.key),
     sign: '',
   };
-  file('root.pem', company.root);
+  file('root.pem', corporatePki.root);
   file('issuing.pem', issuingCertificate!);
   file('chain-2.pem', next! + root!.certificate);
   file('issuing-2-key.pem', later!.key);
@@ -74,167 +78,170 @@ rm "$request"
 `,
   );
   chmodSync(sign, 0o755);
-  company = { ...company, sign };
+  corporatePki = { ...corporatePki, sign };
 });
 
 const pki = (how: string, more = '') =>
-  `{ key: { algo: ecdsa, size: 256 }, etcdCa: { cert: ${company.chain}, ${how} }${more} }`;
+  `{ key: { algo: ecdsa, size: 256 }, etcdCa: { cert: ${corporatePki.chain}, ${how} }${more} }`;
 
 const cluster = (context: TestContext, how: string, more = '') =>
-  clusterOf(context, { nodes: 1, version: rotatingEtcd('3.5.30'), pki: pki(how, more) });
+  clusterForTest(context, { nodes: 1, version: rotatingEtcdVersion('3.5.30'), pki: pki(how, more) });
 
 /** Connects as a client that trusts only the company root, like the company's other applications. */
-async function isAccepted(made: TestCluster, files: ClientFiles): Promise<boolean> {
-  const [access] = await accessOf(made, { ...files, ETCDCTL_CACERT: join(company.dir, 'root.pem') });
+async function isAccepted(target: TestCluster, files: ClientTlsFiles): Promise<boolean> {
+  const [access] = await probeReadAccess(target, {
+    ...files,
+    ETCDCTL_CACERT: join(corporatePki.dir, 'root.pem'),
+  });
   return access === 'ok';
 }
 
 const serverOf = ({ nodes }: TestCluster) => readFileSync(join(nodes[0]!.confDir, 'etcd.pem'), 'utf8');
 
 test('an intermediate CA issues the certificates, and clients that trust the root connect until revoked', async (context) => {
-  const made = await cluster(context, `key: ${company.key}`);
-  await made.prepare();
-  expectExit(await made.bootstrap(), 0);
-  expect(readCertificate(serverOf(made)).issuerCN).toBe('Company Servers');
-  const app = await issueClient(made, 'app');
-  expect(await isAccepted(made, app)).toBe(true);
+  const target = await cluster(context, `key: ${corporatePki.key}`);
+  await target.prepare();
+  expectExit(await target.bootstrap(), 0);
+  expect(readCertificate(serverOf(target)).issuerCN).toBe('Company Servers');
+  const app = await issueClientCertificate(target, 'app');
+  expect(await isAccepted(target, app)).toBe(true);
   // Switching to another intermediate under the same root needs no restart.
-  const pids = made.etcdPids();
-  const { stdout } = await made.must(['topology']);
-  made.writeTopology(stdout.replace('chain.pem', 'chain-2.pem').replace('issuing-key', 'issuing-2-key'));
-  expectExit(await made.coordinator(['apply', '-f', made.topologyFile]), 0);
-  expectExit(await made.coordinator(['certs', 'renew', '--due']), 0);
-  expect(readCertificate(serverOf(made)).issuerCN).toBe('Company Servers 2');
-  expect(await isAccepted(made, app)).toBe(true);
-  expect(made.etcdPids()).toEqual(pids);
-  expect((await made.must(['certs', 'renew', '--due'])).stdout).toContain('no certificate was renewed');
-  expectExit(await made.coordinator(['certs', 'revoke', 'app', '--yes']), 0);
-  expect(await isAccepted(made, app)).toBe(false);
-  expectExit(await made.coordinator(['status']), 0);
+  const pids = target.etcdPids();
+  const { stdout } = await target.must(['topology']);
+  target.writeTopology(stdout.replace('chain.pem', 'chain-2.pem').replace('issuing-key', 'issuing-2-key'));
+  expectExit(await target.coordinator(['apply', '-f', target.topologyFile]), 0);
+  expectExit(await target.coordinator(['certs', 'renew', '--due']), 0);
+  expect(readCertificate(serverOf(target)).issuerCN).toBe('Company Servers 2');
+  expect(await isAccepted(target, app)).toBe(true);
+  expect(target.etcdPids()).toEqual(pids);
+  expect((await target.must(['certs', 'renew', '--due'])).stdout).toContain('no certificate was renewed');
+  expectExit(await target.coordinator(['certs', 'revoke', 'app', '--yes']), 0);
+  expect(await isAccepted(target, app)).toBe(false);
+  expectExit(await target.coordinator(['status']), 0);
   // The separate peer CA can be rotated, but the company's CA cannot.
-  const refused = await made.coordinator(['certs', 'rotate-ca', 'etcd', '--yes']);
+  const refused = await target.coordinator(['certs', 'rotate-ca', 'etcd', '--yes']);
   expect(refused.code, describeOutcome(refused)).toBe(6);
-  const rotated = await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 });
+  const rotated = await target.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 });
   expectExit(rotated, 0);
   expect(rotated.stdout).toContain('rotated the CAs: peer, agent');
 });
 
 test('a signer program signs every certificate, and invalid output from it is rejected', async (context) => {
-  const signer = join(workspace('signer'), 'sign');
+  const signer = join(createWorkspace('signer'), 'sign');
   const write = (script: string) => writeFileSync(signer, script, { mode: 0o755 });
-  const made = await cluster(context, `signer: [${signer}]`);
-  await made.prepare();
-  const good = readFileSync(company.sign, 'utf8');
+  const target = await cluster(context, `signer: [${signer}]`);
+  await target.prepare();
+  const good = readFileSync(corporatePki.sign, 'utf8');
   for (const [script, why] of [
     ['#!/bin/sh\necho no such role >&2; exit 3\n', 'code 3: no such role'],
     ['#!/bin/sh\nyes\n', 'more than 65536 bytes'],
-    [`#!/bin/sh\ncat ${company.dir}/issuing.pem\n`, 'for a different key'],
+    [`#!/bin/sh\ncat ${corporatePki.dir}/issuing.pem\n`, 'for a different key'],
     [good.replace(' -copy_extensions copy', ''), 'it is not valid for'],
     [good.replace('-days 30', '-days 1'), 'three daily renewal attempts'],
   ] as const) {
     write(script);
-    const outcome = await made.bootstrap();
+    const outcome = await target.bootstrap();
     expect(outcome.code, describeOutcome(outcome)).toBe(1);
     expect(outcome.stderr).toContain(why);
   }
   write(good);
-  expectExit(await made.bootstrap(), 0);
-  expect(await isAccepted(made, await issueClient(made, 'app'))).toBe(true);
-  const before = serverOf(made);
-  expectExit(await made.coordinator(['certs', 'renew']), 0);
-  expect(serverOf(made)).not.toBe(before);
-  expectExit(await made.coordinator(['status']), 0);
+  expectExit(await target.bootstrap(), 0);
+  expect(await isAccepted(target, await issueClientCertificate(target, 'app'))).toBe(true);
+  const before = serverOf(target);
+  expectExit(await target.coordinator(['certs', 'renew']), 0);
+  expect(serverOf(target)).not.toBe(before);
+  expectExit(await target.coordinator(['status']), 0);
   // Switch to another signer. The members still trust the same root.
-  const { stdout } = await made.must(['topology']);
-  made.writeTopology(stdout.replace(signer, company.sign));
-  expectExit(await made.coordinator(['apply', '-f', made.topologyFile]), 0);
+  const { stdout } = await target.must(['topology']);
+  target.writeTopology(stdout.replace(signer, corporatePki.sign));
+  expectExit(await target.coordinator(['apply', '-f', target.topologyFile]), 0);
   writeFileSync(signer, '#!/bin/sh\nexit 1\n');
-  expectExit(await made.coordinator(['certs', 'renew']), 0);
-  const signed = new Set(readFileSync(join(company.dir, 'signed'), 'utf8').split('\n'));
+  expectExit(await target.coordinator(['certs', 'renew']), 0);
+  const signed = new Set(readFileSync(join(corporatePki.dir, 'signed'), 'utf8').split('\n'));
   for (const name of ['operator', 'etcd0-server', 'etcd0-agent', 'client-app'])
     expect(signed).toContain(name);
 });
 
 test('bootstrap writes CSRs to a directory and resumes after they are manually signed', async (context) => {
-  const requests = join(workspace('requests'), 'etcd');
-  const made = await cluster(context, `requests: ${requests}`);
-  await made.prepare();
-  const waits = await made.bootstrap();
+  const requests = join(createWorkspace('requests'), 'etcd');
+  const target = await cluster(context, `requests: ${requests}`);
+  await target.prepare();
+  const waits = await target.bootstrap();
   expect(waits.code, describeOutcome(waits)).toBe(6);
   expect(waits.stderr).toContain('3 certificate requests');
   const signAll = async () => {
     for (const name of readdirSync(requests).filter((each) => each.endsWith('.csr'))) {
       const request = readFileSync(join(requests, name), 'utf8');
-      const { stdout } = await runProgram(company.sign, [], { stdin: request });
+      const { stdout } = await runProgram(corporatePki.sign, [], { stdin: request });
       writeFileSync(join(requests, name.replace(/csr$/, 'pem')), stdout);
     }
   };
   await signAll();
-  expectExit(await made.bootstrap(), 0);
-  const app = join(made.dir, 'app');
-  expect((await made.coordinator(['certs', 'client', 'app', '--out', app])).code).toBe(6);
+  expectExit(await target.bootstrap(), 0);
+  const app = join(target.dir, 'app');
+  expect((await target.coordinator(['certs', 'client', 'app', '--out', app])).code).toBe(6);
   await signAll();
-  expect(await isAccepted(made, await issueClient(made, 'app'))).toBe(true);
+  expect(await isAccepted(target, await issueClientCertificate(target, 'app'))).toBe(true);
   // A new DNS name requires a new CSR for the same key.
-  const { stdout } = await made.must(['topology']);
-  made.writeTopology(stdout.replace('name: etcd0,', 'name: etcd0, dns: [db0.example.org],'));
-  const named = await made.coordinator(['apply', '-f', made.topologyFile, '--yes']);
+  const { stdout } = await target.must(['topology']);
+  target.writeTopology(stdout.replace('name: etcd0,', 'name: etcd0, dns: [db0.example.org],'));
+  const named = await target.coordinator(['apply', '-f', target.topologyFile, '--yes']);
   expect(named.stderr, describeOutcome(named)).toContain('to be signed');
   await signAll();
-  expectExit(await made.coordinator(['certs', 'renew']), 0);
-  expect(readCertificate(serverOf(made)).dns).toContain('db0.example.org');
+  expectExit(await target.coordinator(['certs', 'renew']), 0);
+  expect(readCertificate(serverOf(target)).dns).toContain('db0.example.org');
 });
 
 test('a running cluster rotates to a company CA and back, and its clients keep working', async (context) => {
-  const made = await clusterOf(context, { nodes: 1, version: rotatingEtcd('3.5.30') });
-  await made.prepare();
-  expectExit(await made.bootstrap(), 0);
-  const app = await issueClient(made, 'app');
-  const { stdout } = await made.must(['topology']);
-  made.writeTopology(stdout.replace(/^pki: .*$/m, `pki: ${pki(`key: ${company.key}`)}`));
-  const applied = await made.coordinator(['apply', '-f', made.topologyFile]);
+  const target = await clusterForTest(context, { nodes: 1, version: rotatingEtcdVersion('3.5.30') });
+  await target.prepare();
+  expectExit(await target.bootstrap(), 0);
+  const app = await issueClientCertificate(target, 'app');
+  const { stdout } = await target.must(['topology']);
+  target.writeTopology(stdout.replace(/^pki: .*$/m, `pki: ${pki(`key: ${corporatePki.key}`)}`));
+  const applied = await target.coordinator(['apply', '-f', target.topologyFile]);
   expectExit(applied, 0);
   expect(applied.stderr).toContain('certs rotate-ca');
-  expectExit(await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
-  expect(readCertificate(serverOf(made)).issuerCN).toBe('Company Servers');
+  expectExit(await target.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
+  expect(readCertificate(serverOf(target)).issuerCN).toBe('Company Servers');
   expect(
-    splitCertificates(readFileSync(join(made.nodes[0]!.confDir, 'etcd-root-ca.pem'), 'utf8')),
+    splitCertificates(readFileSync(join(target.nodes[0]!.confDir, 'etcd-root-ca.pem'), 'utf8')),
   ).toHaveLength(2);
-  expect(await accessOf(made, app)).toEqual(['ok']);
-  expect(await isAccepted(made, await issueClient(made, 'app'))).toBe(true);
-  expectExit(await made.coordinator(['certs', 'rotate-ca', '--finish', '--yes']), 0);
-  expectExit(await made.coordinator(['restart', '--pending', '--yes'], { timeoutMs: 120_000 }), 0);
-  expect(await isAccepted(made, app)).toBe(true);
-  expectExit(await made.coordinator(['status']), 0);
+  expect(await probeReadAccess(target, app)).toEqual(['ok']);
+  expect(await isAccepted(target, await issueClientCertificate(target, 'app'))).toBe(true);
+  expectExit(await target.coordinator(['certs', 'rotate-ca', '--finish', '--yes']), 0);
+  expectExit(await target.coordinator(['restart', '--pending', '--yes'], { timeoutMs: 120_000 }), 0);
+  expect(await isAccepted(target, app)).toBe(true);
+  expectExit(await target.coordinator(['status']), 0);
 
   // Rotate back to a generated CA, while clients trust only the company root.
-  made.writeTopology(stdout);
-  expectExit(await made.coordinator(['apply', '-f', made.topologyFile]), 0);
-  expectExit(await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
-  expect(readCertificate(serverOf(made)).issuerCN).not.toContain('Company Servers 2');
-  expect(await isAccepted(made, app)).toBe(true);
+  target.writeTopology(stdout);
+  expectExit(await target.coordinator(['apply', '-f', target.topologyFile]), 0);
+  expectExit(await target.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
+  expect(readCertificate(serverOf(target)).issuerCN).not.toContain('Company Servers 2');
+  expect(await isAccepted(target, app)).toBe(true);
 });
 
 test('init refuses a chain without its root, a chain in the wrong order and a mismatched key', async (context) => {
-  const made = await cluster(context, `key: ${company.key}`);
-  const init = () => made.coordinator(['init', '-f', made.topologyFile]);
-  const text = readFileSync(made.topologyFile, 'utf8');
-  made.writeTopology(text.replace('chain.pem', 'issuing.pem'));
+  const target = await cluster(context, `key: ${corporatePki.key}`);
+  const init = () => target.coordinator(['init', '-f', target.topologyFile]);
+  const text = readFileSync(target.topologyFile, 'utf8');
+  target.writeTopology(text.replace('chain.pem', 'issuing.pem'));
   const rootless = await init();
   expect(rootless.code, describeOutcome(rootless)).toBe(2);
   expect(rootless.stderr).toContain(
     '"Company Servers" was signed by "Company Root", whose certificate is missing',
   );
-  const reversed = join(made.dir, 'turned.pem');
-  writeFileSync(reversed, company.root + readFileSync(join(company.dir, 'issuing.pem'), 'utf8'));
-  made.writeTopology(text.replace(company.chain, reversed));
+  const reversed = join(target.dir, 'turned.pem');
+  writeFileSync(reversed, corporatePki.root + readFileSync(join(corporatePki.dir, 'issuing.pem'), 'utf8'));
+  target.writeTopology(text.replace(corporatePki.chain, reversed));
   expect((await init()).stderr).toContain('must begin with the signing CA');
-  const other = join(made.dir, 'other-key.pem');
+  const other = join(target.dir, 'other-key.pem');
   const { key } = await createAuthority({
     ...{ subject: { CN: 'x', names: [] }, key: { algo: 'ecdsa', size: 256 }, expiry: '1h', now: new Date() },
   });
   writeFileSync(other, key);
-  made.writeTopology(text.replace(company.key, other));
+  target.writeTopology(text.replace(corporatePki.key, other));
   const wrongKey = await init();
   expect(wrongKey.code, describeOutcome(wrongKey)).toBe(2);
   expect(wrongKey.stderr).toContain('does not match the first certificate');
@@ -252,8 +259,8 @@ openssl pkey -in ca.key -outform DER -out key.der
 `;
 
 test('server certificates without localhost and the node name work for etcdctl and the JSON gateway, with a DER-encoded CA', async (context) => {
-  const cluster = await clusterOf(context, {
-    version: rotatingEtcd('3.5.30'),
+  const cluster = await clusterForTest(context, {
+    version: rotatingEtcdVersion('3.5.30'),
     nodes: 1,
     address: '127.0.0.2',
   });
@@ -285,7 +292,7 @@ test('server certificates without localhost and the node name work for etcdctl a
   await cluster.must(['restart', 'etcd0', '--yes']);
 
   await cluster.must(['certs', 'client', 'app', '--out', file('app')]);
-  const api = rotatingEtcd('3.5.30').startsWith('3.3.') ? 'v3beta' : 'v3';
+  const api = rotatingEtcdVersion('3.5.30').startsWith('3.3.') ? 'v3beta' : 'v3';
   const put = () =>
     runProgram('curl', [
       ...['-fsS', '--noproxy', '*', '--cacert', file('root.pem')],

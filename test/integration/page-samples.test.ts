@@ -1,24 +1,24 @@
 /** The layout, accessibility and staleness of the page, with sample documents from the real server. */
-import { type LiveDocument, uiServer } from '@etcd-agent/coordinator';
+import { type LiveStatusDocument, loadUiServer } from '@etcd-agent/coordinator';
 import axe from 'axe-core';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { needs } from '../tools/needs.js';
-import { desktop, launchBrowser, openPage } from '../worlds/browser/browser.js';
-import { markup, samples } from '../worlds/browser/samples.js';
+import { desktopViewport, launchBrowser, openPage } from '../worlds/browser/browser.js';
+import { injectedMarkup, pageSamples } from '../worlds/browser/samples.js';
 
-type Name = keyof typeof samples;
-const names = Object.keys(samples) as Name[];
+type Name = keyof typeof pageSamples;
+const names = Object.keys(pageSamples) as Name[];
 const phone = { width: 320, height: 700 };
 let browser: Browser;
 
 /** `show` sends a sample and waits until the page has drawn it. */
 async function open(options: BrowserContextOptions = {}) {
-  const { startUiServer, readPageAssets } = await uiServer();
-  const listeners = new Set<(document: LiveDocument) => void>();
-  const subscribe = (listener: (document: LiveDocument) => void) => {
+  const { startUiServer, readPageAssets } = await loadUiServer();
+  const listeners = new Set<(document: LiveStatusDocument) => void>();
+  const subscribe = (listener: (document: LiveStatusDocument) => void) => {
     listeners.add(listener);
-    listener({ ...samples.starting, staleAfterMs: 3_600_000 });
+    listener({ ...pageSamples.starting, staleAfterMs: 3_600_000 });
     return () => void listeners.delete(listener);
   };
   const server = await startUiServer({ port: 0, assets: await readPageAssets(), source: { subscribe } });
@@ -30,7 +30,7 @@ async function open(options: BrowserContextOptions = {}) {
   });
   await expect.poll(() => listeners.size, { timeout: 60_000 }).toBe(1);
   const show = async (name: Name, staleAfterMs = 3_600_000) => {
-    const { cluster, ...rest }: LiveDocument = samples[name];
+    const { cluster, ...rest }: LiveStatusDocument = pageSamples[name];
     for (const send of listeners)
       send({ ...rest, staleAfterMs, cluster: cluster && { ...cluster, id: name } });
     await page.waitForSelector(cluster ? `.cluster-id:text-is("etcd cluster ${name}")` : '.placeholder', {
@@ -55,7 +55,7 @@ describe.runIf(needs('chromium'))('the web status page with sample cluster state
 
   test('every state fits one desktop screen, and the width of a phone', async () => {
     const { page, show } = await open();
-    for (const viewport of [desktop, phone]) {
+    for (const viewport of [desktopViewport, phone]) {
       await page.setViewportSize(viewport);
       for (const name of names) {
         await show(name);
@@ -63,7 +63,7 @@ describe.runIf(needs('chromium'))('the web status page with sample cluster state
           [],
         );
         const whole = name === 'longText' ? 'html' : 'html, :is(#members, #network, #backups) .panel-body';
-        if (viewport === desktop) expect(await overflowing(page, whole, 'Height'), name).toEqual([]);
+        if (viewport === desktopViewport) expect(await overflowing(page, whole, 'Height'), name).toEqual([]);
       }
     }
   });
@@ -81,7 +81,7 @@ describe.runIf(needs('chromium'))('the web status page with sample cluster state
   test('shows HTML in cluster data as plain text, and loads nothing from other sites', async () => {
     const { page, show } = await open();
     await show('longText');
-    expect(await page.textContent('#timeline')).toContain(markup);
+    expect(await page.textContent('#timeline')).toContain(injectedMarkup);
     expect(await page.locator('main img, main script, #injected').count()).toBe(0);
   });
 

@@ -1,17 +1,17 @@
 /** The page of `coordinator ui` in real Chromium follows a real cluster through faults, without being reloaded. */
 import type { Page } from 'playwright-core';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { describeOutcome, type Running, type TestNode, waitFor } from '../support/index.js';
+import { describeOutcome, type RunningProgram, type TestNode, waitFor } from '../support/index.js';
 import { needs } from '../tools/needs.js';
 import { launchBrowser, openPage } from '../worlds/browser/browser.js';
-import { markup } from '../worlds/browser/samples.js';
-import { powerOff, wipe } from '../worlds/loopback/faults.js';
+import { injectedMarkup } from '../worlds/browser/samples.js';
+import { powerOff, wipeDataDir } from '../worlds/loopback/faults.js';
 import type { HealingWorld } from '../worlds/loopback/healing-world.js';
-import { Partitions } from '../worlds/loopback/partitions.js';
+import { NetworkPartitions } from '../worlds/loopback/partitions.js';
 
-let partitions: Partitions;
+let partitions: NetworkPartitions;
 let world: HealingWorld;
-let ui: Running;
+let ui: RunningProgram;
 let page: Page;
 let forbiddenEvents: readonly string[];
 
@@ -35,7 +35,7 @@ async function showsHealthy(): Promise<void> {
 
 describe.runIf(needs('chromium'))('the web status page with a real cluster', () => {
   beforeAll(async () => {
-    partitions = await Partitions.start();
+    partitions = await NetworkPartitions.start();
     world = partitions.world;
     ui = world.cluster.startCoordinator(['ui'], { timeoutMs: 900_000 });
     const browser = await launchBrowser();
@@ -62,9 +62,16 @@ describe.runIf(needs('chromium'))('the web status page with a real cluster', () 
 
   test('shows HTML in cluster data as plain text', async () => {
     // The pause also keeps the wipe in the next test visible for as long as that test needs.
-    const paused = await world.cluster.coordinator(['heal', 'pause', '--for', '1h', '--reason', markup]);
+    const paused = await world.cluster.coordinator([
+      'heal',
+      'pause',
+      '--for',
+      '1h',
+      '--reason',
+      injectedMarkup,
+    ]);
     expect(paused.code, describeOutcome(paused)).toBe(0);
-    await shows('#advice', markup);
+    await shows('#advice', injectedMarkup);
     await shows('#agents.paused');
     expect(await page.locator('main img, main script, #injected').count()).toBe(0);
   });
@@ -72,7 +79,7 @@ describe.runIf(needs('chromium'))('the web status page with a real cluster', () 
   test('shows a wiped member as degraded, then shows its repair once the heal resume command copied from the page is run', async () => {
     const [node] = (await world.followers()) as [TestNode];
     const oldId = await world.memberId(node);
-    await wipe(node, 'killed');
+    await wipeDataDir(node, 'killed');
     await shows('#health.warn', 'Degraded');
     await shows('#tolerance.warn', '0 more failures');
     await shows(`${drawn(node)}.bad`);

@@ -1,18 +1,18 @@
 /** Each rotation runs a few of the generated fault pairs. `npm run test:pairs` runs all of them. */
 import { expect, test } from 'vitest';
-import { describeOutcome, root, runProgram } from '../support/index.js';
-import { rotatingSample, rotations } from '../support/rotation.js';
+import { describeOutcome, repoRoot, runProgram } from '../support/index.js';
+import { rotatingSample, testRotationCount } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
-import { pairs } from '../worlds/pairs/tables.js';
+import { faultPairs } from '../worlds/pairs/tables.js';
 
 /** Two pairs in five. An odd stride includes every condition and missing part. */
-const sampled = pairs.filter((_, index) => index % 5 === 0 || index % 5 === 2);
+const sampled = faultPairs.filter((_, index) => index % 5 === 0 || index % 5 === 2);
 
 // The command runs a DNS outage in a private mount namespace, which a Vitest worker cannot enter.
-for (const { name, condition } of rotatingSample(sampled, rotations)) {
+for (const { name, condition } of rotatingSample(sampled, testRotationCount)) {
   if (['full-disk', 'dns-outage', 'slow-leader'].includes(condition) && !needs('root')) continue;
   test(`the agents, or the commands that the CLI suggests, recover the cluster from two simultaneous faults: ${name}`, async () => {
-    const outcome = await runProgram(process.execPath, [`${root}/test/dist/worlds/pairs/main.js`, name], {
+    const outcome = await runProgram(process.execPath, [`${repoRoot}/test/dist/worlds/pairs/main.js`, name], {
       env: process.env as Record<string, string>,
       timeoutMs: 590_000,
     });

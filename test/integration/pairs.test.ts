@@ -1,9 +1,9 @@
 /** Each rotation runs one of three fault pairs. pairs-rotating.test.ts samples the whole table. */
 import { test } from 'vitest';
-import { rotatingEtcd } from '../support/index.js';
+import { rotatingEtcdVersion } from '../support/index.js';
 import { rotatingSample } from '../support/rotation.js';
-import { runRealPair } from '../worlds/pairs/run-real-pair.js';
-import { pairs } from '../worlds/pairs/tables.js';
+import { runRealFaultPair } from '../worlds/pairs/run-real-pair.js';
+import { faultPairs } from '../worlds/pairs/tables.js';
 
 test.each(
   rotatingSample(
@@ -13,6 +13,6 @@ test.each(
 )(
   'the agents, or the commands that the CLI suggests, recover the cluster from two simultaneous faults: %s',
   async (name) => {
-    await runRealPair(pairs.find((pair) => pair.name === name)!, rotatingEtcd('3.7.5'));
+    await runRealFaultPair(faultPairs.find((pair) => pair.name === name)!, rotatingEtcdVersion('3.7.5'));
   },
 );

@@ -12,7 +12,7 @@ import {
   type TestCluster,
   testCluster,
 } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { installBinaries } from '../worlds/loopback/upgrades.js';
 
@@ -22,7 +22,7 @@ const all: readonly Variant[] = [
   ['require', '3.3.25', '3.4.23'],
   ['require', '3.6.18', '3.7.5'],
 ];
-const [mode, from, to] = rotating(all);
+const [mode, from, to] = rotatingVariant(all);
 
 describe.runIf(needs(`etcd ${from}`, `etcd ${to}`))(
   `clientCertificates: ${mode}, from etcd ${from} to ${to}`,

@@ -4,13 +4,13 @@ import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { defaultEtcdVersion, expectExit, type TestNode } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
-import { wipe } from '../worlds/loopback/faults.js';
-import { advertising, allHttp, httpCluster } from '../worlds/loopback/http-cluster.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
+import { advertiseHttp, allHttp, httpCluster } from '../worlds/loopback/http-cluster.js';
 import { installBinaries } from '../worlds/loopback/upgrades.js';
 
-const scenario = rotating(['maintenance', 'interrupted switch', 'failed switch']);
+const scenario = rotatingVariant(['maintenance', 'interrupted switch', 'failed switch']);
 
 if (scenario === 'interrupted switch')
   test('an interrupted switch of the peer URLs to https is rolled back by applying the previous topology file', async ({
@@ -19,7 +19,7 @@ if (scenario === 'interrupted switch')
     const { world, apply, interruptApply, listed } = await httpCluster(defaultEtcdVersion, 'separate');
     onTestFinished(() => world.close());
     await world.roundWithoutOutage(async () => {
-      await interruptApply(advertising);
+      await interruptApply(advertiseHttp);
       expect((await listed('peerURLs'))?.join()).toContain('https:');
       expectExit(await apply(allHttp, '--yes'), 0);
     });
@@ -36,7 +36,9 @@ if (scenario === 'failed switch')
       node.configure({ etcdBinary });
     });
     onTestFinished(() => world.close());
-    await world.roundWithoutOutage(async () => expect((await apply(advertising, '--yes')).code).not.toBe(0));
+    await world.roundWithoutOutage(async () =>
+      expect((await apply(advertiseHttp, '--yes')).code).not.toBe(0),
+    );
     expectExit(await apply(allHttp, '--dry-run', '--exit-code'), 0);
   });
 
@@ -86,7 +88,7 @@ if (scenario === 'maintenance' && needs('etcd 3.4.23', 'etcd 3.5.30'))
     await run('upgrade', '--yes', '--snapshot', join(cluster.dir, 'upgrade.db'));
 
     await Promise.all([first, second, third].map((node) => node.terminateAgent()));
-    for (const node of [first, second, third]) await wipe(node, 'killed');
+    for (const node of [first, second, third]) await wipeDataDir(node, 'killed');
     await cluster.startAgents();
     await run('recover', '--yes', '--confirm', cluster.name);
     await expectHttp();

@@ -1,13 +1,13 @@
 /** A cluster with http clients and peers is fully managed, and `apply` hardens it step by step while clients write. */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { expectExit, rotatingEtcd, type TestNode } from '../support/index.js';
-import { wipe } from '../worlds/loopback/faults.js';
+import { expectExit, rotatingEtcdVersion, type TestNode } from '../support/index.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
 import type { HealingWorld } from '../worlds/loopback/healing-world.js';
-import { advertising, httpCluster, listening } from '../worlds/loopback/http-cluster.js';
+import { advertiseHttp, httpCluster, listenHttp } from '../worlds/loopback/http-cluster.js';
 import { HttpWriter } from '../worlds/loopback/http-writer.js';
 
-const version = rotatingEtcd('3.5.30', '3.4.23', '3.7.5');
+const version = rotatingEtcdVersion('3.5.30', '3.4.23', '3.7.5');
 // Only etcd 3.5 and later serve http and https on the same port.
 const ports = version >= '3.5' ? 'shared' : 'separate';
 
@@ -28,7 +28,7 @@ describe(`etcd ${version}, ${ports} ports`, () => {
 
   test('a wiped member is repaired over http peer URLs', async () => {
     const [victim] = (await world.followers()) as [TestNode];
-    await world.round(() => wipe(victim, 'killed'), { repaired: [victim] });
+    await world.round(() => wipeDataDir(victim, 'killed'), { repaired: [victim] });
     expect(await subject.listed('clientURLs')).toEqual(subject.endpoints.toSorted());
     for (const endpoint of subject.endpoints) expect(await subject.putOverHttp(endpoint)).toBe(0);
     expect(await subject.hardening()).toEqual([
@@ -40,10 +40,10 @@ describe(`etcd ${version}, ${ports} ports`, () => {
 
   test('apply switches the peer URLs to https even if it is killed and rerun, and the members then advertise https client URLs', async () => {
     await world.roundWithoutOutage(async () => {
-      await subject.interruptApply(advertising);
-      expectExit(await subject.apply(advertising, '--yes'), 0);
+      await subject.interruptApply(advertiseHttp);
+      expectExit(await subject.apply(advertiseHttp, '--yes'), 0);
       expect(await subject.listed('clientURLs')).toEqual(subject.endpoints.toSorted());
-      expectExit(await subject.apply(listening, '--yes'), 0);
+      expectExit(await subject.apply(listenHttp, '--yes'), 0);
       for (const node of world.nodes) node.peerScheme = 'https';
     });
     expect(await subject.listed('clientURLs')).toEqual(world.nodes.map(({ clientURL }) => clientURL).sort());
@@ -74,7 +74,7 @@ describe(`etcd ${version}, ${ports} ports`, () => {
   });
 
   test('plaintext can be enabled again, with a warning', async () => {
-    expectExit(await subject.apply(listening, '--yes'), 0, /warning: .*http:\/\/127/);
+    expectExit(await subject.apply(listenHttp, '--yes'), 0, /warning: .*http:\/\/127/);
     expect(await subject.putOverHttp(subject.endpoints[0]!)).toBe(0);
     // Only the agents and etcd itself are connected now.
     for (const node of world.nodes) world.admin(node).close();

@@ -4,19 +4,19 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
+  createWorkspace,
   defaultEtcdVersion,
   etcdBinaries,
   expectExit,
-  fingerprint,
+  fingerprintDirectory,
   kill,
-  type Outcome,
-  processesOf,
-  programs,
-  root,
+  type ProgramOutcome,
+  processesUsingDir,
+  programPaths,
+  repoRoot,
   runProgram,
   startProgram,
   waitFor,
-  workspace,
 } from '../support/index.js';
 import { testSampler } from '../support/test-sampler.js';
 
@@ -27,13 +27,13 @@ let home: string;
 let dir: string;
 
 beforeAll(() => {
-  home = workspace('playground');
+  home = createWorkspace('playground');
   dir = join(home, 'p');
 });
 
-function coordinator(...args: string[]): Promise<Outcome> {
+function coordinator(...args: string[]): Promise<ProgramOutcome> {
   // A private home and temporary directory reveal any writes outside the playground directory.
-  return runProgram(programs.coordinator, args, { env: environment() });
+  return runProgram(programPaths.coordinator, args, { env: environment() });
 }
 
 function environment(): Record<string, string> {
@@ -41,7 +41,7 @@ function environment(): Record<string, string> {
   return { ETCD_BIN: etcd, HOME: home, TMPDIR: join(home, 'tmp') };
 }
 
-async function ctl(...args: string[]): Promise<Outcome> {
+async function ctl(...args: string[]): Promise<ProgramOutcome> {
   const { stdout } = await coordinator('--state', join(dir, 'coordinator'), '-o', 'json', 'env');
   const { variables } = JSON.parse(stdout) as { variables: Record<string, string> };
   return runProgram(etcdctl, args, { env: variables, timeoutMs: 20_000 });
@@ -55,7 +55,7 @@ describe('playground', () => {
     expect((await ctl('put', 'kept', 'through everything')).code).toBe(0);
     expect(readdirSync(home).sort()).toEqual(['p', 'tmp']);
     expect(readdirSync(join(home, 'tmp'))).toEqual([]);
-    expect(processesOf(dir)).toHaveLength(6);
+    expect(processesUsingDir(dir)).toHaveLength(6);
   });
 
   test('up on a running playground restarts no process', async () => {
@@ -84,11 +84,11 @@ describe('playground', () => {
   });
 
   describe('break', () => {
-    function breakIt(...args: string[]): Promise<Outcome> {
+    function breakIt(...args: string[]): Promise<ProgramOutcome> {
       return coordinator('playground', 'break', '--dir', dir, ...args);
     }
     const pidOf = (node: string) =>
-      processesOf(dir).find(({ dataDir }) => dataDir === join(dir, node, 'data'))?.pid;
+      processesUsingDir(dir).find(({ dataDir }) => dataDir === join(dir, node, 'data'))?.pid;
 
     test.each([
       [[], 'no fault specified'],
@@ -156,7 +156,7 @@ describe('playground', () => {
 
     sampledTest('Ctrl-C stops the progress output of --wipe, and the repair continues', async () => {
       const running = startProgram(
-        programs.coordinator,
+        programPaths.coordinator,
         ['playground', 'break', 'follower', '--wipe', '--dir', dir],
         { env: environment() },
       );
@@ -174,21 +174,24 @@ describe('playground', () => {
 
   test('down --keep stops every process, and up resumes with the same data', async () => {
     expectExit(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
-    expect(processesOf(dir)).toEqual([]);
+    expect(processesUsingDir(dir)).toEqual([]);
     const stopped = await coordinator('playground', 'status', '--dir', dir);
     expectExit(stopped, 5, 'agents not running: etcd0, etcd1, etcd2');
     // While it is stopped, a member loses its data. The next up is not given the etcd path.
     rmSync(join(dir, 'etcd1', 'data'), { recursive: true });
     const { ETCD_BIN: _, ...env } = environment();
     const words = ['playground', 'up', '--detach', '--dir', dir];
-    expectExit(await runProgram(programs.coordinator, words, { env: { ...env, PATH: '/usr/bin:/bin' } }), 0);
+    expectExit(
+      await runProgram(programPaths.coordinator, words, { env: { ...env, PATH: '/usr/bin:/bin' } }),
+      0,
+    );
     expect((await ctl('get', 'kept', '--print-value-only')).stdout).toBe('through everything\n');
     expect(JSON.parse(readFileSync(join(dir, 'playground.json'), 'utf8'))).toMatchObject({ etcd });
   });
 
   test('down removes the directory and leaves no process', async () => {
     expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
-    expect(processesOf(dir)).toEqual([]);
+    expect(processesUsingDir(dir)).toEqual([]);
     expect(existsSync(dir)).toBe(false);
     expectExit(await coordinator('playground', 'down', '--dir', dir), 1, 'there is no playground');
   });
@@ -197,7 +200,7 @@ describe('playground', () => {
     const other = join(home, 'documents');
     mkdirSync(other);
     writeFileSync(join(other, 'thesis.txt'), 'years of work');
-    const before = fingerprint(other);
+    const before = fingerprintDirectory(other);
     for (const command of ['up', 'down', 'status']) {
       expectExit(await coordinator('playground', command, '--dir', other), 6, 'is not a playground');
     }
@@ -205,15 +208,15 @@ describe('playground', () => {
     writeFileSync(join(other, 'playground.json'), '{}');
     expectExit(await coordinator('playground', 'down', '--dir', other), 6, 'is not a playground');
     expect(readFileSync(join(other, 'thesis.txt'), 'utf8')).toBe('years of work');
-    expect(fingerprint(other).filter((line) => line.startsWith('thesis'))).toEqual(
+    expect(fingerprintDirectory(other).filter((line) => line.startsWith('thesis'))).toEqual(
       before.filter((line) => line.startsWith('thesis')),
     );
   });
 
   /** Runs `playground up` and sends SIGINT at the first line that starts with `line`. */
-  async function upUntil(line: string, ...args: string[]): Promise<Outcome> {
+  async function upUntil(line: string, ...args: string[]): Promise<ProgramOutcome> {
     const all = ['playground', 'up', '--nodes', '1', '--dir', dir, ...args];
-    const running = startProgram(programs.coordinator, all, { env: environment() });
+    const running = startProgram(programPaths.coordinator, all, { env: environment() });
     let pressed = false;
     running.onLine((each) => {
       if (pressed || !each.startsWith(line)) return;
@@ -227,7 +230,7 @@ describe('playground', () => {
     const outcome = await upUntil('Press Ctrl-C to stop and remove', '-o', 'json');
     expectExit(outcome, 0, 'Stopped 1 nodes and removed');
     expect(JSON.parse(outcome.stdout)).toMatchObject({ kind: 'Playground' });
-    expect(processesOf(dir)).toEqual([]);
+    expect(processesUsingDir(dir)).toEqual([]);
     expect(existsSync(dir)).toBe(false);
   });
 
@@ -235,7 +238,7 @@ describe('playground', () => {
     'foreground up, once stopped by another command, exits without touching a newer playground',
     async () => {
       const all = ['playground', 'up', '--nodes', '1', '--dir', dir];
-      const running = startProgram(programs.coordinator, all, { env: environment() });
+      const running = startProgram(programPaths.coordinator, all, { env: environment() });
       await new Promise<void>((resolve) => {
         running.onLine((line) => {
           if (line.startsWith('Press Ctrl-C to stop')) resolve();
@@ -254,15 +257,15 @@ describe('playground', () => {
     sampledTest(`foreground up interrupted at "${phase}" exits 130 and leaves nothing behind`, async () => {
       let outcome = await upUntil(phase);
       // Startup may finish before the signal arrives, which gives exit code 0, but not five times in a row.
-      for (let again = 1; again <= 4 && outcome.code === 0; again += 1) outcome = await upUntil(phase);
+      for (let retry = 1; retry <= 4 && outcome.code === 0; retry += 1) outcome = await upUntil(phase);
       expectExit(outcome, 130, 'everything was stopped and removed');
-      expect(processesOf(dir)).toEqual([]);
+      expect(processesUsingDir(dir)).toEqual([]);
       expect(existsSync(dir)).toBe(false);
     });
 
   sampledTest('an interrupted up --detach stops its processes and keeps the directory', async () => {
     expectExit(await upUntil('Start 1 agents', '--detach'), 130, `kept ${dir}`, `playground up --dir ${dir}`);
-    expect(processesOf(dir)).toEqual([]);
+    expect(processesUsingDir(dir)).toEqual([]);
     expect(existsSync(dir)).toBe(true);
     expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
     expect(existsSync(dir)).toBe(false);
@@ -274,7 +277,7 @@ describe('playground', () => {
     expectExit(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
     expectExit(await upUntil('Start 1 agents', '--nodes', '1'), 130, `kept ${dir}`);
     expectExit(await upUntil('Press Ctrl-C to stop the playground and keep'), 0, `kept their data in ${dir}`);
-    expect(processesOf(dir)).toEqual([]);
+    expect(processesUsingDir(dir)).toEqual([]);
     expectExit(await coordinator('playground', 'up', '--detach', '--dir', dir), 0);
     expect((await ctl('get', 'kept', '--print-value-only')).stdout).toBe('again\n');
     expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
@@ -303,7 +306,7 @@ interface Demo {
 
 describe('demo', () => {
   afterAll(() => {
-    expect(processesOf(home)).toEqual([]);
+    expect(processesUsingDir(home)).toEqual([]);
   });
 
   test('repairs a wiped member under load, keeps every acknowledged write, undoes a delete, exits 0 and cleans up', async () => {
@@ -330,7 +333,7 @@ describe('demo', () => {
     expect(report.healMs).toBeGreaterThan(1_000);
     expect(report.writes.longestStallMs).toBeGreaterThan(0);
     expect(readdirSync(join(home, 'tmp'))).toEqual([]);
-    expect(processesOf(join(home, 'tmp'))).toEqual([]);
+    expect(processesUsingDir(join(home, 'tmp'))).toEqual([]);
   });
 
   test('refuses to run with fewer than three nodes', async () => {
@@ -338,45 +341,54 @@ describe('demo', () => {
   });
 
   sampledTest('exits 130 and cleans up if interrupted during the repair', async () => {
-    const running = startProgram(programs.coordinator, ['playground', 'demo'], { env: environment() });
+    const running = startProgram(programPaths.coordinator, ['playground', 'demo'], { env: environment() });
     running.onLine((line) => {
       if (line.includes('replacing the member')) running.kill('SIGINT');
     });
     expectExit(await running.ended, 130, 'interrupted');
     expect(readdirSync(join(home, 'tmp'))).toEqual([]);
-    expect(processesOf(home)).toEqual([]);
+    expect(processesUsingDir(home)).toEqual([]);
   });
 
   // The `playground up` tests cover the other phases.
   sampledTest('exits 130 and cleans up if interrupted while etcd starts', async () => {
-    const running = startProgram(programs.coordinator, ['playground', 'demo'], { env: environment() });
+    const running = startProgram(programPaths.coordinator, ['playground', 'demo'], { env: environment() });
     running.onLine((line) => {
       if (line.startsWith('Wait until all members') && line.endsWith(' ...')) running.kill('SIGINT');
     });
     expectExit(await running.ended, 130, 'interrupted');
     expect(readdirSync(join(home, 'tmp'))).toEqual([]);
-    expect(processesOf(home)).toEqual([]);
+    expect(processesUsingDir(home)).toEqual([]);
   });
 });
 
 test('the README playground commands work verbatim in a new shell in a checkout', async () => {
-  const readme = readFileSync(join(root, 'README.md'), 'utf8');
+  const readme = readFileSync(join(repoRoot, 'README.md'), 'utf8');
   const block = [...readme.matchAll(/^```\n([\s\S]*?)^```$/gm)].find(([, text]) =>
     text!.includes('playground up'),
   )![1]!;
   expect(block).toContain('/tmp/playground');
-  const words = `cd '${root}'\n${block.replaceAll('/tmp/playground', join(home, 'pasted'))}`;
+  const words = `cd '${repoRoot}'\n${block.replaceAll('/tmp/playground', join(home, 'pasted'))}`;
   // The PATH includes node, but neither etcdctl nor this checkout.
-  const env = { COORDINATOR_CHECKOUT: root, HOME: home, PATH: `${dirname(process.execPath)}:/usr/bin:/bin` };
+  const env = {
+    COORDINATOR_CHECKOUT: repoRoot,
+    HOME: home,
+    PATH: `${dirname(process.execPath)}:/usr/bin:/bin`,
+  };
   const outcome = await runProgram('/bin/bash', ['-ec', words], { env });
-  expectExit(outcome, 0, 'is a healthy voter', `next: eval "$(${root}/node_modules/.bin/coordinator --state`);
+  expectExit(
+    outcome,
+    0,
+    'is a healthy voter',
+    `next: eval "$(${repoRoot}/node_modules/.bin/coordinator --state`,
+  );
   expect(outcome.stdout.match(/, started, etcd\d, /g)).toHaveLength(3);
   expect(outcome.stderr).not.toContain('environment variable');
-  expect(processesOf(home)).toEqual([]);
+  expect(processesUsingDir(home)).toEqual([]);
 });
 
 function pids(): number[] {
-  return processesOf(dir)
+  return processesUsingDir(dir)
     .map(({ pid }) => pid)
     .sort((a, b) => a - b);
 }

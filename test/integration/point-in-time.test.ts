@@ -2,21 +2,28 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { pasteNext } from '../support/advice.js';
-import { expectExit, rotatingEtcd, sleep, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import { runSuggestedCommand } from '../support/advice.js';
 import {
-  bootstrapArchived,
-  continuous,
+  expectExit,
+  rotatingEtcdVersion,
+  sleep,
+  type TestCluster,
+  testCluster,
+  waitFor,
+} from '../support/index.js';
+import {
+  archiveSegmentPaths,
+  bootstrapWithArchiving,
+  continuousBackupYaml,
+  currentRecoveryTime,
   etcdctl,
-  pasteUndo,
-  put,
-  sampledTime,
-  segmentsOf,
-  valuesUnder,
+  listRecoveryWindows,
+  putKey,
+  runSuggestedUndo,
+  valuesWithPrefix,
+  waitForRecoveryWindows,
   waitForTestReplays,
-  waitForWindows,
   waitMs,
-  windowsOf,
   workerPid,
 } from '../worlds/history/archived-cluster.js';
 
@@ -33,7 +40,7 @@ describe('a cluster without an archive', () => {
   const asUser = (...args: string[]) => etcdctl(cluster, '--user', 'alice:hunter2', ...args);
 
   beforeAll(async () => {
-    cluster = await testCluster({ version: rotatingEtcd('3.4.23', '3.7.5'), nodes: 1 });
+    cluster = await testCluster({ version: rotatingEtcdVersion('3.4.23', '3.7.5'), nodes: 1 });
     await cluster.prepare();
     await cluster.must(['bootstrap', '--yes']);
     await etcdctl(cluster, 'user', 'add', 'alice:hunter2');
@@ -44,8 +51,8 @@ describe('a cluster without an archive', () => {
   });
 
   test('data log names the user, summarizes a mass delete, hides values and prints an undo that works', async () => {
-    for (const name of ['a', 'b', '\x1b[2J', 'a']) await put(cluster, `/app/config/${name}`);
-    await put(cluster, '/other');
+    for (const name of ['a', 'b', '\x1b[2J', 'a']) await putKey(cluster, `/app/config/${name}`);
+    await putKey(cluster, '/other');
     const deleted = (await asUser('del', '--prefix', '/app/')).header.revision;
     const deletedMs = Date.now();
     const { changes } = await json(cluster, 'data', 'log', '/app/');
@@ -61,7 +68,7 @@ describe('a cluster without an archive', () => {
     expect(log.stdout).toMatch(/delete +alice +\/app\/config\/\* \(3 keys\)/);
     expect(JSON.stringify([changes, log])).not.toMatch(/classified|hunter2/);
     expectOutput(await cluster.coordinator(['data', 'log', '/other', '--values']), 0, 'classified');
-    expectOutput(await pasteUndo(log), 0, '3 keys restored');
+    expectOutput(await runSuggestedUndo(log), 0, '3 keys restored');
     expect(
       await json(cluster, 'data', 'log', '/app/', '--until', String(deleted), '--limit', '1'),
     ).toMatchObject({ more: true, changes: [{ keys: 3 }] });
@@ -78,18 +85,18 @@ describe('a cluster without an archive', () => {
   });
 
   test('a local time resolves to the writes from 5 s earlier and to no later one, and is shown with its zone', async () => {
-    const revision = await put(cluster, '/timed', 'before');
+    const revision = await putKey(cluster, '/timed', 'before');
     await sleep(5_000);
     const atMs = Date.now();
-    await put(cluster, '/timed', 'after');
+    await putKey(cluster, '/timed', 'after');
     const local = new Date(atMs + 8 * 3_600_000).toISOString().replace('T', ' ').slice(0, -1);
     const plan = await cluster.must(
       ['data', 'restore', '/timed', '--until', local, '--overwrite', '--dry-run'],
       { env: { TZ: 'Asia/Shanghai' } },
     );
     expect(plan.stdout).toMatch(new RegExp(`is revision ${revision}, the state at \\S+\\+08:00`));
-    expectOutput(await pasteNext(plan, ...confirmed), 0);
-    expect(await valuesUnder(cluster, '/timed')).toEqual(['before']);
+    expectOutput(await runSuggestedCommand(plan, ...confirmed), 0);
+    expect(await valuesWithPrefix(cluster, '/timed')).toEqual(['before']);
   });
 
   test.each([
@@ -123,18 +130,18 @@ describe('a cluster without an archive', () => {
   });
 
   test('once apply enables the archive, a replay keeps the writes that authentication allowed and no others', async () => {
-    cluster.writeTopology(cluster.topologyText() + continuous);
+    cluster.writeTopology(cluster.topologyText() + continuousBackupYaml);
     await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
-    await waitForWindows(cluster);
+    await waitForRecoveryWindows(cluster);
     await asUser('put', '/auth/1', 'allowed');
     await etcdctl(cluster, 'user', 'revoke-role', 'alice', 'root');
     expectOutput(await cluster.etcdctl(['--user', 'alice:hunter2', 'put', '/auth/2', 'denied']), 1);
-    await put(cluster, '/auth/3', 'root');
+    await putKey(cluster, '/auth/3', 'root');
     await etcdctl(cluster, 'user', 'add', 'early:pass');
-    const time = await sampledTime(cluster);
+    const time = await currentRecoveryTime(cluster);
     await etcdctl(cluster, 'user', 'add', 'late:pass');
     await cluster.must(['restore', '--until', time, ...confirmed]);
-    expect(await valuesUnder(cluster, '/auth/')).toEqual(['allowed', 'root']);
+    expect(await valuesWithPrefix(cluster, '/auth/')).toEqual(['allowed', 'root']);
     expect((await etcdctl(cluster, 'user', 'list')).users).toEqual(['alice', 'early', 'root']);
   });
 });
@@ -145,41 +152,41 @@ describe('a cluster with snapshots.continuous', () => {
   const revisions: number[] = [];
 
   beforeAll(async () => {
-    cluster = await testCluster({ version: rotatingEtcd('3.6.18', '3.5.30'), nodes: 2 });
-    await bootstrapArchived(cluster);
+    cluster = await testCluster({ version: rotatingEtcdVersion('3.6.18', '3.5.30'), nodes: 2 });
+    await bootstrapWithArchiving(cluster);
     for (const name of 'abc') {
-      revisions.push(await put(cluster, `/app/${name}`, name));
-      await waitForWindows(cluster, revisions.at(-1));
+      revisions.push(await putKey(cluster, `/app/${name}`, name));
+      await waitForRecoveryWindows(cluster, revisions.at(-1));
     }
-    beforeDelete = await sampledTime(cluster);
+    beforeDelete = await currentRecoveryTime(cluster);
     await etcdctl(cluster, 'del', '--prefix', '/app/');
-    await put(cluster, '/later', 'later');
+    await putKey(cluster, '/later', 'later');
     await cluster.must(['compact', '--yes']);
     return () => cluster.close();
   });
 
   test('every agent tests a replay after its snapshot, and an idle cluster archives nothing', async () => {
     await waitForTestReplays(cluster);
-    await windowsOf(cluster);
-    const before = cluster.nodes.map(segmentsOf);
+    await listRecoveryWindows(cluster);
+    const before = cluster.nodes.map(archiveSegmentPaths);
     await cluster.coordinator(['status']);
     await cluster.must(['alarm', 'list']);
     expectOutput(await cluster.coordinator(['snapshot', 'list']), 0, /^etcd1 +\S+ +\S+ +\d+-\d+ +current$/m);
-    expect(cluster.nodes.map(segmentsOf)).toEqual(before);
+    expect(cluster.nodes.map(archiveSegmentPaths)).toEqual(before);
   });
 
   test('a compacted delete is found in the archive and undone, even with one agent down', async () => {
     await cluster.node('etcd0').terminateAgent();
     const log = await cluster.must(['data', 'log', '/app/', '--since', '1h']);
     expect(log.stdout.match(/create|delete/g)).toEqual(['create', 'create', 'create', 'delete']);
-    expectOutput(await pasteUndo(log), 0, '3 keys restored');
-    expect(await valuesUnder(cluster, '/app/')).toEqual(['a', 'b', 'c']);
+    expectOutput(await runSuggestedUndo(log), 0, '3 keys restored');
+    expect(await valuesWithPrefix(cluster, '/app/')).toEqual(['a', 'b', 'c']);
     await cluster.startAgents();
-    await waitForWindows(cluster, await put(cluster, '/later', 'later'));
+    await waitForRecoveryWindows(cluster, await putKey(cluster, '/later', 'later'));
   });
 
   test('end is the last acknowledged write, and the plan fixes its revision', async () => {
-    const revision = String(await put(cluster, '/later', 'later'));
+    const revision = String(await putKey(cluster, '/later', 'later'));
     expect(await json(cluster, 'snapshot', 'verify', '--until', 'end')).toMatchObject({
       until: { revision },
       content: { revision },
@@ -196,7 +203,7 @@ describe('a cluster with snapshots.continuous', () => {
 
   test('a missing, truncated or altered segment is never skipped, and an intact host is used instead', async () => {
     const paths = cluster.nodes.map(
-      (node) => segmentsOf(node).find((path) => basename(path).includes(`-rev${revisions[1]}-`))!,
+      (node) => archiveSegmentPaths(node).find((path) => basename(path).includes(`-rev${revisions[1]}-`))!,
     );
     const saved = paths.map((path) => readFileSync(path));
     const restore = (until: string) => cluster.coordinator(['restore', '--until', until, ...confirmed]);
@@ -218,7 +225,7 @@ describe('a cluster with snapshots.continuous', () => {
   });
 
   test('an interrupted restore to a time resumes, raises the revision and leaves the abandoned history restorable', async () => {
-    const newest = await put(cluster, '/later', 'abandoned');
+    const newest = await putKey(cluster, '/later', 'abandoned');
     const args = ['restore', '--until', beforeDelete, ...confirmed];
     const running = cluster.startCoordinator(args);
     await waitFor('the restore to begin', () => 'underWay' in cluster.record()!, waitMs, 5);
@@ -227,14 +234,14 @@ describe('a cluster with snapshots.continuous', () => {
       new RegExp(`is revision ${revisions[2]}, the state at [^]* newest revisions will be lost`),
     );
     await cluster.must(args);
-    expect([await valuesUnder(cluster, '/app/'), await valuesUnder(cluster, '/later')]).toEqual([
+    expect([await valuesWithPrefix(cluster, '/app/'), await valuesWithPrefix(cluster, '/later')]).toEqual([
       ['a', 'b', 'c'],
       [],
     ]);
-    await waitForWindows(cluster);
-    const raised = await put(cluster, '/raised');
+    await waitForRecoveryWindows(cluster);
+    const raised = await putKey(cluster, '/raised');
     // The first snapshot after a restore must not precede the archive, which would leave a gap.
-    expect((await waitForWindows(cluster, raised)).filter(({ current }) => current)).toHaveLength(2);
+    expect((await waitForRecoveryWindows(cluster, raised)).filter(({ current }) => current)).toHaveLength(2);
     expect(raised).toBeGreaterThan(newest);
     expect((await json(cluster, 'snapshot', 'verify', '--until', String(raised))).content.revision).toBe(
       String(raised),
@@ -249,7 +256,7 @@ describe('a cluster with snapshots.continuous', () => {
       '--yes',
     ]);
     expectOutput(refused, 6, 'uses the data from before a restore');
-    expectOutput(await pasteNext(refused, '--yes'), 0);
-    expect(await valuesUnder(cluster, '/later')).toEqual(['abandoned']);
+    expectOutput(await runSuggestedCommand(refused, '--yes'), 0);
+    expect(await valuesWithPrefix(cluster, '/later')).toEqual(['abandoned']);
   });
 });

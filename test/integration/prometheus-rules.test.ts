@@ -2,19 +2,24 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { monitoringFiles } from '@etcd-agent/coordinator';
+import { loadMonitoringFiles } from '@etcd-agent/coordinator';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { workspace } from '../support/index.js';
-import { root } from '../support/programs.js';
+import { createWorkspace } from '../support/index.js';
+import { repoRoot } from '../support/programs.js';
 import { rotatingSample } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
-import { type AlertScenario, outages, plannedWork, warnings } from '../worlds/prometheus/alert-scenarios.js';
+import {
+  type AlertScenario,
+  outageScenarios,
+  plannedWorkScenarios,
+  warningScenarios,
+} from '../worlds/prometheus/alert-scenarios.js';
 import { promtool } from '../worlds/prometheus/programs.js';
-import { ruleTest } from '../worlds/prometheus/rule-test.js';
-import { SampledCluster } from '../worlds/prometheus/sampled-cluster.js';
+import { alertRuleTest } from '../worlds/prometheus/rule-test.js';
+import { ClusterMetricSamples } from '../worlds/prometheus/sampled-cluster.js';
 
-const { generatedFiles } = await monitoringFiles();
+const { generateMonitoringFiles } = await loadMonitoringFiles();
 const nodes = ['192.0.2.1', '2001:db8::1', 'etcd.example'].map((address, index) => ({
   name: `n${index}`,
   address,
@@ -23,40 +28,42 @@ const nodes = ['192.0.2.1', '2001:db8::1', 'etcd.example'].map((address, index) 
 let home: string;
 
 beforeAll(() => {
-  home = workspace('rules');
+  home = createWorkspace('rules');
   for (const cluster of ['prod', 'prod-2']) exportTo(cluster);
 });
 
 test('every rule has a scenario in which it fires and one in which it stays silent', () => {
-  const { groups } = parse(generatedFiles({ cluster: 'prod', nodes, authority: '' }).get('rules.yml')!);
+  const { groups } = parse(
+    generateMonitoringFiles({ cluster: 'prod', nodes, authority: '' }).get('rules.yml')!,
+  );
   const alerts = new Set((groups[0].rules as { alert: string }[]).map(({ alert }) => alert));
-  const scenarios = [...plannedWork, ...outages, ...warnings];
+  const scenarios = [...plannedWorkScenarios, ...outageScenarios, ...warningScenarios];
   expect(new Set(scenarios.flatMap(({ fires = [] }) => fires.map((each) => each.split(' ')[0])))).toEqual(
     alerts,
   );
   expect(new Set(scenarios.flatMap(({ silent = [] }) => silent))).toEqual(alerts);
-  expect(plannedWork.flatMap(({ fires = [] }) => fires)).toEqual([]);
+  expect(plannedWorkScenarios.flatMap(({ fires = [] }) => fires)).toEqual([]);
 });
 
 if (needs('prometheus')) {
   describe.each([
-    ['planned work fires no alert', plannedWork],
-    ['an outage fires its alert', outages],
-    ['warnings', warnings],
+    ['planned work fires no alert', plannedWorkScenarios],
+    ['an outage fires its alert', outageScenarios],
+    ['warnings', warningScenarios],
   ])('%s', (_group, scenarios) => {
     for (const scenario of scenarios) test(scenario.name, () => evaluate(scenario));
   });
 
   test('a second, healthy cluster in the same Prometheus neither hides nor duplicates the alerts of a failing cluster', async () => {
     for (const scenario of rotatingSample(
-      outages.filter(({ minutes }) => minutes <= 15),
+      outageScenarios.filter(({ minutes }) => minutes <= 15),
       3,
     ))
       await evaluate(scenario, 'prod-2');
   });
 
   test('the alert for a slow member names the member, the cause and the latency', async () => {
-    const cluster = new SampledCluster('prod', ['n0', 'n1', 'n2'], 0);
+    const cluster = new ClusterMetricSamples('prod', ['n0', 'n1', 'n2'], 0);
     cluster.slow('network', 'n1');
     const { rules } = parse(readFileSync(join(home, 'prod', 'rules.yml'), 'utf8')).groups[0];
     const { annotations } = rules.find(({ alert }: { alert: string }) => alert === 'EtcdMemberSlow');
@@ -75,7 +82,7 @@ if (needs('prometheus')) {
 
   test("with the exported settings, etcd's own quorum rule is silent with one target down and fires with two", async () => {
     const scrape = readFileSync(join(home, 'prod', 'scrape.yml'), 'utf8');
-    const manual = readFileSync(join(root, 'docs/guides/prometheus.md'), 'utf8');
+    const manual = readFileSync(join(repoRoot, 'docs/guides/prometheus.md'), 'utf8');
     const setting = (name: string) => {
       const [line, value] = new RegExp(`${name}: '(.*)',`).exec(scrape)!;
       expect(manual).toContain(line);
@@ -131,7 +138,7 @@ function exportTo(cluster: string, hostDirectory?: string): void {
     ['monitor-key.pem', ''],
   ] as const;
   for (const [name, text] of [
-    ...generatedFiles({ cluster, nodes, authority: '', hostDirectory }),
+    ...generateMonitoringFiles({ cluster, nodes, authority: '', hostDirectory }),
     ...credentials,
   ])
     writeFileSync(join(home, cluster, name), text);
@@ -139,7 +146,7 @@ function exportTo(cluster: string, hostDirectory?: string): void {
 
 async function evaluate(scenario: AlertScenario, neighbour?: string): Promise<void> {
   const ruleFiles = ['prod/rules.yml', ...(neighbour === undefined ? [] : [`${neighbour}/rules.yml`])];
-  await expectSuccess(ruleTest(scenario, ruleFiles, 'prod', neighbour));
+  await expectSuccess(alertRuleTest(scenario, ruleFiles, 'prod', neighbour));
 }
 
 async function expectSuccess(unitTest: object): Promise<void> {

@@ -5,15 +5,15 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
+  createWorkspace,
   defaultEtcdVersion,
   etcdBinaries,
   expectExit,
-  type Outcome,
-  processesOf,
-  programs,
+  type ProgramOutcome,
+  processesUsingDir,
+  programPaths,
   runProgram,
   waitFor,
-  workspace,
 } from '../support/index.js';
 import { needs } from '../tools/needs.js';
 import { promtool } from '../worlds/prometheus/programs.js';
@@ -34,7 +34,7 @@ let prometheus: Prometheus;
 
 describe.runIf(needs('prometheus'))('Prometheus with the exported files', () => {
   beforeAll(async () => {
-    const home = workspace('prometheus');
+    const home = createWorkspace('prometheus');
     playground = join(home, 'playground');
     exported = join(home, 'prometheus-host');
     const up = [
@@ -46,7 +46,7 @@ describe.runIf(needs('prometheus'))('Prometheus with the exported files', () => 
       '--etcd',
       etcdBinaries(defaultEtcdVersion).etcd,
     ];
-    expectExit(await runProgram(programs.coordinator, up), 0);
+    expectExit(await runProgram(programPaths.coordinator, up), 0);
     await coordinator('monitoring', 'export', join(home, 'export'));
     renameSync(join(home, 'export'), exported);
     prometheus = await startPrometheus(join(exported, 'prometheus.yml'), join(home, 'storage'));
@@ -78,7 +78,7 @@ describe.runIf(needs('prometheus'))('Prometheus with the exported files', () => 
 
   test('a repair fires no alert', async () => {
     const wipe = ['playground', 'break', 'leader', '--wipe', '--dir', playground];
-    expectExit(await runProgram(programs.coordinator, wipe), 0);
+    expectExit(await runProgram(programPaths.coordinator, wipe), 0);
     await everyTargetIsScraped();
     expect(await everFired()).toEqual([]);
   });
@@ -98,13 +98,13 @@ describe.runIf(needs('prometheus'))('Prometheus with the exported files', () => 
     await waitFor('the first snapshot, which the dashboard needs', hasSnapshot, waitMsMax, 500);
     const hasLatency = async () => {
       // An idle member does not sync, and `status` sends a test write.
-      await runProgram(programs.coordinator, ['--state', join(playground, 'coordinator'), 'status']);
+      await runProgram(programPaths.coordinator, ['--state', join(playground, 'coordinator'), 'status']);
       const series = ['delay_seconds', 'latency_seconds{operation="wal_sync"}'];
       const found = series.map((name) => prometheus.query(`count_over_time(etcd_agent_member_${name}[30m])`));
       return (await Promise.all(found)).every((samples) => samples.length > 0);
     };
     await waitFor('the latency figures, which the dashboard needs', hasLatency, waitMsMax, 3_000);
-    const lost = ['etcd1', 'etcd2'].flatMap((node) => processesOf(join(playground, node)));
+    const lost = ['etcd1', 'etcd2'].flatMap((node) => processesUsingDir(join(playground, node)));
     expect(lost).toHaveLength(4);
     for (const { pid } of lost) process.kill(pid, 'SIGKILL');
     const firing = async () =>
@@ -156,8 +156,8 @@ describe.runIf(needs('prometheus'))('Prometheus with the exported files', () => 
   });
 });
 
-async function coordinator(...args: string[]): Promise<Outcome> {
-  const outcome = await runProgram(programs.coordinator, [
+async function coordinator(...args: string[]): Promise<ProgramOutcome> {
+  const outcome = await runProgram(programPaths.coordinator, [
     '--state',
     join(playground, 'coordinator'),
     ...args,

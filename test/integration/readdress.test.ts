@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { expect, type TestContext, test } from 'vitest';
-import { clusterOf, expectExit, rotatingEtcd, type TestCluster } from '../support/index.js';
-import { rotating, rotatingSample } from '../support/rotation.js';
+import { clusterForTest, expectExit, rotatingEtcdVersion, type TestCluster } from '../support/index.js';
+import { rotatingSample, rotatingVariant } from '../support/rotation.js';
 import { powerOff } from '../worlds/loopback/faults.js';
-import { Writer } from '../worlds/loopback/writer.js';
+import { BackgroundWriter } from '../worlds/loopback/writer.js';
 
 const confirmed = ['--yes', '--confirm', 'test'];
 const longTimeout = { timeoutMs: 300_000 };
@@ -18,13 +18,13 @@ const phases = [
   'Restore the snapshot',
   'Start etcd',
 ];
-const secondCase = rotating(['single host', 'single host', 'lost host']);
+const secondCase = rotatingVariant(['single host', 'single host', 'lost host']);
 
 test('three hosts with new addresses keep every acknowledged write, even if the command is killed', async (context) => {
-  const cluster = await clusterOf(context, { version: rotatingEtcd('3.5.30') });
+  const cluster = await clusterForTest(context, { version: rotatingEtcdVersion('3.5.30') });
   await cluster.prepare();
   expectExit(await cluster.bootstrap(), 0);
-  const writer = await Writer.start(cluster, 'key/');
+  const writer = await BackgroundWriter.start(cluster, 'key/');
   // The first node falls behind, so it must not be the source.
   await powerOff(cluster.nodes[0]!);
   await writer.waitForWrites(10);
@@ -57,7 +57,7 @@ test('three hosts with new addresses keep every acknowledged write, even if the 
 
 if (secondCase === 'single host') {
   test('a single host with a new address keeps its keys and their history', async (context) => {
-    const cluster = await clusterOf(context, { nodes: 1 });
+    const cluster = await clusterForTest(context, { nodes: 1 });
     await cluster.prepare();
     expectExit(await cluster.bootstrap(), 0);
     const { header } = JSON.parse((await cluster.etcdctl(['put', 'key', 'first', '-w', 'json'])).stdout);
@@ -74,7 +74,7 @@ if (secondCase === 'single host') {
 
 if (secondCase === 'lost host') {
   test('if a host is lost halfway, the other two finish at their new addresses', async (context) => {
-    const cluster = await clusterOf(context, { version: rotatingEtcd('3.4.23') });
+    const cluster = await clusterForTest(context, { version: rotatingEtcdVersion('3.4.23') });
     await cluster.prepare();
     expectExit(await cluster.bootstrap(), 0);
     expectExit(await cluster.etcdctl(['put', 'key', 'value']), 0);

@@ -1,10 +1,10 @@
 /** Quorum recovery from a survivor whose agent is too old to replay its WAL. */
 import { rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { expectExit, programs, waitFor } from '../support/index.js';
+import { expectExit, programPaths, waitFor } from '../support/index.js';
 import { releasedPrograms } from '../support/releases.js';
 import { needs } from '../tools/needs.js';
-import { quarantinesOn } from '../worlds/loopback/agent-record.js';
+import { listQuarantinedDirs } from '../worlds/loopback/agent-record.js';
 import { loadingMarker, loseMajority } from '../worlds/loopback/loading-survivor.js';
 
 /** A release whose agent cannot replay the WAL. */
@@ -18,9 +18,9 @@ test.runIf(hasPreviousRelease)(
   async () => {
     const { world, survivor, written } = await loseMajority((await releasedPrograms(previousRelease)).agent);
     expectExit(await world.cluster.coordinator(recover, patient), 6, 'so that the agent can replay the log');
-    expect(quarantinesOn(survivor)).toEqual([]);
+    expect(listQuarantinedDirs(survivor)).toEqual([]);
     await survivor.terminateAgent();
-    survivor.agentProgram = programs.agent;
+    survivor.agentProgram = programPaths.agent;
     await survivor.startAgent();
     await world.cluster.must(recover, patient);
     await world.expectWritesKept(written);

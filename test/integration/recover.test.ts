@@ -1,13 +1,19 @@
 /** Tests the output and effects of `coordinator recover` after a majority is killed, wiped or unreachable. */
 import { beforeAll, describe, expect, test } from 'vitest';
-import { describeOutcome, type Outcome, programs, rotatingEtcd, waitFor } from '../support/index.js';
-import { rotating, rotatingSample } from '../support/rotation.js';
+import {
+  describeOutcome,
+  type ProgramOutcome,
+  programPaths,
+  rotatingEtcdVersion,
+  waitFor,
+} from '../support/index.js';
+import { rotatingSample, rotatingVariant } from '../support/rotation.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
-import { powerOff, wipe } from '../worlds/loopback/faults.js';
+import { powerOff, wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { loseMajority } from '../worlds/loopback/loading-survivor.js';
 import { restorePhases } from '../worlds/loopback/restore-world.js';
-import { Writer, type Written } from '../worlds/loopback/writer.js';
+import { BackgroundWriter, type WriteResults } from '../worlds/loopback/writer.js';
 
 /** The fields of `recover -o json` that the tests read. */
 interface RecoverView {
@@ -29,11 +35,11 @@ const killedPhases = phases.filter(
 );
 
 const confirmed = ['--yes', '--confirm', 'test'];
-const variant = rotating(['unreachable node', 'intact majority', 'five members']);
+const variant = rotatingVariant(['unreachable node', 'intact majority', 'five members']);
 const count = variant === 'five members' ? 5 : 3;
 
 test('recover keeps every acknowledged write in the WAL of a survivor that is still loading', async () => {
-  const { world, written } = await loseMajority(programs.agent);
+  const { world, written } = await loseMajority(programPaths.agent);
   const { stderr } = await world.cluster.must(['recover', ...confirmed], { timeoutMs: 240_000 });
   await world.expectWritesKept(written);
   expect(stderr).toContain('replay the raft log of etcd0');
@@ -45,17 +51,17 @@ describe(`a cluster of ${count} members`, () => {
   const majority = Math.floor(count / 2) + 1;
   const recover = (...more: string[]) =>
     world.cluster.coordinator(['recover', ...more], { timeoutMs: 120_000 });
-  const view = ({ stdout }: Outcome) => JSON.parse(stdout) as RecoverView;
+  const view = ({ stdout }: ProgramOutcome) => JSON.parse(stdout) as RecoverView;
   const noQuorum = () =>
     waitFor('the loss of quorum', async () => (await world.list()) === undefined, 120_000);
 
   beforeAll(async () => {
-    world = await HealingWorld.start({ version: rotatingEtcd('3.5.30'), nodes: count });
+    world = await HealingWorld.start({ version: rotatingEtcdVersion('3.5.30'), nodes: count });
     return () => world.close();
   });
 
   test('after a majority is wiped, an interrupted recover resumes and loses no more writes than reported', async () => {
-    const writer = await Writer.start(world.cluster, 'last/');
+    const writer = await BackgroundWriter.start(world.cluster, 'last/');
     await waitFor('writes', () => writer.count > 10, 60_000);
     const previousId = world.cluster.record()!.clusterId;
     const lost = world.nodes.slice(0, majority);
@@ -70,7 +76,7 @@ describe(`a cluster of ${count} members`, () => {
     await Promise.all(survivors.map(powerOff));
     const shared = writer.count;
     await waitFor('writes without the survivors', () => writer.count > shared + 30, 60_000);
-    await Promise.all(lost.map((node) => wipe(node, 'killed')));
+    await Promise.all(lost.map((node) => wipeDataDir(node, 'killed')));
     await Promise.all(survivors.map((node) => node.startAgent()));
     await noQuorum();
     await Promise.all(
@@ -148,28 +154,28 @@ describe(`a cluster of ${count} members`, () => {
 
   if (variant === 'unreachable node') {
     test('recover requires --without or its alias --give-up for an unreachable node, which later rejoins with a new member ID', async () => {
-      const away = world.nodes[count - 1]!;
+      const unreachable = world.nodes[count - 1]!;
       const wiped = world.nodes.slice(0, majority - 1);
-      const previousId = await world.memberId(away);
-      await powerOff(away);
-      await Promise.all(wiped.map((node) => wipe(node, 'killed')));
+      const previousId = await world.memberId(unreachable);
+      await powerOff(unreachable);
+      await Promise.all(wiped.map((node) => wipeDataDir(node, 'killed')));
       await noQuorum();
       const refused = await recover(...confirmed, '-o', 'json');
       expect(refused.code, describeOutcome(refused)).toBe(6);
-      expect(view(refused)).toMatchObject({ outcome: 'silent', missing: [away.name] });
-      const outcome = await recover(...confirmed, '--give-up', away.name);
+      expect(view(refused)).toMatchObject({ outcome: 'silent', missing: [unreachable.name] });
+      const outcome = await recover(...confirmed, '--give-up', unreachable.name);
       expect([0, 3], describeOutcome(outcome)).toContain(outcome.code);
-      const others = world.nodes.filter((node) => node !== away);
+      const others = world.nodes.filter((node) => node !== unreachable);
       await world.waitUntilHealthy(120_000, others);
-      await away.startAgent();
+      await unreachable.startAgent();
       await world.cluster.must(['recover', '--resume']);
       await world.waitUntilHealthy(120_000);
-      expect(await world.memberId(away)).not.toBe(previousId);
+      expect(await world.memberId(unreachable)).not.toBe(previousId);
     });
   }
 
   /** Asserts that no write acknowledged before the reported time was lost. */
-  async function expectLossWithinReport(written: Written, report: RecoverView): Promise<void> {
+  async function expectLossWithinReport(written: WriteResults, report: RecoverView): Promise<void> {
     const listed = await etcdctl(world.cluster, world.nodes[0]!, ['get', 'last/', '--prefix', '--keys-only']);
     const present = new Set(listed.split('\n'));
     const before = report.losses?.kept.before;

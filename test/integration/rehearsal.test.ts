@@ -8,12 +8,12 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { etcdBinaries } from '../support/etcd-binaries.js';
 import { expectExit, type TestCluster, type TestNode, testCluster, waitFor } from '../support/index.js';
 import { freePorts } from '../support/ports.js';
-import { processesOf } from '../support/process-table.js';
-import { rotating } from '../support/rotation.js';
+import { processesUsingDir } from '../support/process-table.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 
 const isAvailable = needs('etcd 3.6.18');
-const otherVersion = rotating(['3.3.25', '3.4.23', '3.5.37', '3.7.5'] as const);
+const otherVersion = rotatingVariant(['3.3.25', '3.4.23', '3.5.37', '3.7.5'] as const);
 
 let cluster: TestCluster;
 let node: TestNode;
@@ -38,9 +38,9 @@ async function useBinary(etcdBinary: string): Promise<void> {
   await node.startAgent();
 }
 
-const throwaways = () => processesOf(node.runDir).map(({ command }) => command);
+const temporaryProcesses = () => processesUsingDir(node.runDir).map(({ command }) => command);
 const leftovers = () => [
-  ...throwaways(),
+  ...temporaryProcesses(),
   ...readdirSync(node.runDir).filter((name) => name.includes('rehearsal')),
 ];
 const metricsAt = (port: number) => `options: { ETCD_LISTEN_METRICS_URLS: "http://127.0.0.1:${port}" }`;
@@ -82,7 +82,7 @@ describe.runIf(isAvailable)('bootstrap', () => {
     },
   );
 
-  test.each([rotating(['coordinator', 'agent'])])(
+  test.each([rotatingVariant(['coordinator', 'agent'])])(
     'leaves nothing behind if the %s is killed while settings are tested on a temporary etcd',
     async (victim) => {
       const hanging = join(node.dir, 'hanging-etcd');
@@ -91,7 +91,7 @@ describe.runIf(isAvailable)('bootstrap', () => {
       });
       await useBinary(hanging);
       const running = cluster.startCoordinator(['bootstrap', '--dry-run']);
-      await waitFor('the throwaway etcd', () => throwaways().includes('sleep 600'), 60_000);
+      await waitFor('the throwaway etcd', () => temporaryProcesses().includes('sleep 600'), 60_000);
       if (victim === 'agent') await node.terminateAgent();
       else running.kill('SIGKILL');
       await running.ended;

@@ -6,30 +6,30 @@ import {
   Bucket,
   deleteSnapshot,
   formatRecoveryFile,
-  generateIdentity,
+  generateAgeIdentity,
   type SnapshotDescription,
-  snapshotKeys,
+  snapshotObjectKeys,
   uploadSnapshot,
 } from '@etcd-agent/offsite';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   etcdBinaries,
   expectExit,
-  type Outcome,
+  type ProgramOutcome,
   type TestCluster,
   testCluster,
   waitFor,
 } from '../support/index.js';
 import { freePorts } from '../support/ports.js';
-import { root, runProgram, startProgram } from '../support/programs.js';
+import { repoRoot, runProgram, startProgram } from '../support/programs.js';
 import { rotatingSample } from '../support/rotation.js';
-import { type S3Front, startS3Front } from '../support/s3-front.js';
-import { ageProgram, credentialsText, startS3Server } from '../support/s3-server.js';
+import { type S3FaultProxy, startS3FaultProxy } from '../support/s3-front.js';
+import { ageBinary, credentialsText, startS3Server } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
 
 let cluster: TestCluster;
 let bucket: Bucket;
-let front: S3Front;
+let front: S3FaultProxy;
 let recipient: string;
 /** The name of the intact snapshot, which is older than every other one. */
 let good: string;
@@ -39,14 +39,14 @@ const sha256Of = (name: string) =>
   createHash('sha256')
     .update(readFileSync(path(name)))
     .digest('hex');
-const keysOf = (name: string) => snapshotKeys(bucket.destination, cluster.name, name);
+const keysOf = (name: string) => snapshotObjectKeys(bucket.destination, cluster.name, name);
 const withKey = () => ['--recovery-file', path('recovery.txt')];
 const verify = (name: string, ...more: string[]) =>
   cluster.coordinator(['snapshot', 'verify', name, ...withKey(), '-o', 'json', ...more]);
 const storedValue = async () =>
   (await cluster.etcdctl(['get', '/app/key', '--print-value-only'])).stdout.trim();
 
-function documentOf(outcome: Outcome, code = 0): Record<string, unknown> {
+function documentOf(outcome: ProgramOutcome, code = 0): Record<string, unknown> {
   expectExit(outcome, code);
   return JSON.parse(outcome.stdout) as Record<string, unknown>;
 }
@@ -83,10 +83,10 @@ describe.runIf(needs('s3'))('snapshots in a bucket', () => {
   beforeAll(async () => {
     const s3 = await startS3Server();
     cluster = await testCluster({ nodes: 1 });
-    front = await startS3Front(s3.endpoint);
+    front = await startS3FaultProxy(s3.endpoint);
     bucket = new Bucket(await s3.createBucket(), s3.credentials.full);
     const { bucket: name, prefix } = bucket.destination;
-    const key = await generateIdentity();
+    const key = await generateAgeIdentity();
     recipient = key.recipient;
     const files = {
       'recovery.txt': formatRecoveryFile({
@@ -95,7 +95,7 @@ describe.runIf(needs('s3'))('snapshots in a bucket', () => {
         cluster: cluster.name,
       }),
       'identity.txt': `${key.identity}\n`,
-      'other.txt': `${(await generateIdentity()).identity}\n`,
+      'other.txt': `${(await generateAgeIdentity()).identity}\n`,
       full: credentialsText(s3.credentials.full),
       'write-only': credentialsText(s3.credentials.writeOnly),
       wrong: credentialsText({ ...s3.credentials.full, secretAccessKey: 'mistyped-secret' }),
@@ -238,11 +238,11 @@ describe.runIf(needs('s3'))('snapshots in a bucket', () => {
   test.runIf(needs('etcd 3.7.5'))('the documented age and etcdutl commands restore a snapshot', async () => {
     const { etcd, etcdctl, etcdutl } = etcdBinaries('3.7.5');
     writeFileSync(path('NAME.db.age'), await bucket.get(keysOf(good).data, 1024 ** 2));
-    const page = readFileSync(join(root, 'docs/guides/offsite.md'), 'utf8');
+    const page = readFileSync(join(repoRoot, 'docs/guides/offsite.md'), 'utf8');
     const documented = (name: string) =>
       new RegExp(`^ {4}${name} (--d.*|snapshot.*)$`, 'm').exec(page)![1]!.split(' ');
     const cwd = cluster.dir;
-    expectExit(await runProgram(ageProgram(), documented('age'), { cwd }), 0);
+    expectExit(await runProgram(ageBinary(), documented('age'), { cwd }), 0);
     expectExit(await runProgram(etcdutl!, documented('etcdutl'), { cwd }), 0);
     const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`) as [string, string];
     const env = {

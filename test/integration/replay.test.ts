@@ -11,35 +11,35 @@ import { expect, test } from 'vitest';
 import {
   BareEtcd,
   bareTlsFiles,
-  clusterOf,
+  clusterForTest,
   expectExit,
   kill,
-  root,
-  rotatingEtcd,
+  repoRoot,
+  rotatingEtcdVersion,
   runProgram,
-  seeded,
+  seededRandom,
   sleep,
   type TestCluster,
   waitFor,
 } from '../support/index.js';
 import { rotatingSample } from '../support/rotation.js';
 import {
-  bootstrapArchived,
-  segmentsOf,
-  waitForWindows,
+  archiveSegmentPaths,
+  bootstrapWithArchiving,
+  waitForRecoveryWindows,
   waitMs,
   workerPid,
 } from '../worlds/history/archived-cluster.js';
-import { base64, Gateway, mixedTraffic } from '../worlds/history/gateway.js';
+import { base64, EtcdGatewayClient, sendMixedTraffic } from '../worlds/history/gateway.js';
 import { type EtcdCredentials, etcdCredentials } from '../worlds/loopback/etcd-access.js';
-import { wipe } from '../worlds/loopback/faults.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
 
-const version = rotatingEtcd('3.7.5', '3.4.23', '3.6.18', '3.5.37');
+const version = rotatingEtcdVersion('3.7.5', '3.4.23', '3.6.18', '3.5.37');
 const requestedTargets = process.env.ETCD_AGENT_TEST_TARGETS;
-const { withPointInTime } = await import(
-  join(root, 'coordinator/dist/operations/backup/history/point-in-time.js')
+const { withPointInTimeSnapshot } = await import(
+  join(repoRoot, 'coordinator/dist/operations/backup/history/point-in-time.js')
 );
-const { openCluster } = await import(join(root, 'coordinator/dist/cluster/record/open-cluster.js'));
+const { openCluster } = await import(join(repoRoot, 'coordinator/dist/cluster/record/open-cluster.js'));
 
 /** Repeats a request that an election or a repair has interrupted. */
 async function eventually<T>(act: () => Promise<T>): Promise<T> {
@@ -53,7 +53,7 @@ async function eventually<T>(act: () => Promise<T>): Promise<T> {
 }
 
 async function stateAt(endpoint: string, credentials: EtcdCredentials, revision: string) {
-  const gateway = new Gateway(endpoint, credentials);
+  const gateway = new EtcdGatewayClient(endpoint, credentials);
   const admin = await connectEtcd({ endpoint, ...credentials, deadlineMs: 30_000 });
   try {
     return { ...(await gateway.state(revision)), ...(await admin.hashKV(revision)) };
@@ -72,7 +72,7 @@ async function replayedState(cluster: TestCluster, revision: string) {
   // A warning would mean that a host's replay failed and another one was used.
   const terminal = { ...context.terminal, show: (warning: string) => expect.fail(warning) };
   const until = { kind: 'revision', typed: revision, revision: Number(revision) };
-  await withPointInTime(
+  await withPointInTimeSnapshot(
     { ...context, terminal },
     await openCluster(cluster.stateDir),
     { until },
@@ -92,10 +92,10 @@ async function replayedState(cluster: TestCluster, revision: string) {
 }
 
 test(`etcd ${version}: a replay matches every key, user, role and hash despite elections, NOSPACE, a wiped member and killed archivers`, async (context) => {
-  const cluster = await clusterOf(context, { version });
-  await bootstrapArchived(cluster, 'snapshotCount: 1000,');
+  const cluster = await clusterForTest(context, { version });
+  await bootstrapWithArchiving(cluster, 'snapshotCount: 1000,');
   const credentials = await etcdCredentials(cluster);
-  const gateways = cluster.nodes.map(({ clientURL }) => new Gateway(clientURL, credentials));
+  const gateways = cluster.nodes.map(({ clientURL }) => new EtcdGatewayClient(clientURL, credentials));
   const gateway = gateways[0]!;
   const wiped = cluster.node('etcd2');
   const put = async (): Promise<string> =>
@@ -103,10 +103,10 @@ test(`etcd ${version}: a replay matches every key, user, role and hash despite e
   // A new member receives a snapshot instead of the log only if it is more than 5,000 entries behind.
   for (let batch = 0; batch < 88; batch++) await Promise.all(Array.from({ length: 64 }, put));
 
-  const random = seeded(Date.now());
+  const random = seededRandom(Date.now());
   const stop = new AbortController();
   context.onTestFinished(() => stop.abort());
-  const traffic = gateways.map((each) => mixedTraffic(each, random, stop.signal));
+  const traffic = gateways.map((each) => sendMixedTraffic(each, random, stop.signal));
   const alarm = (action: string) =>
     eventually(() =>
       gateway.call('maintenance/alarm', {
@@ -148,7 +148,10 @@ test(`etcd ${version}: a replay matches every key, user, role and hash despite e
         .terminateAgent()
         .then(() => sleep(1_000))
         .then(() => cluster.startAgents()),
-    () => wipe(wiped, 'killed').then(() => eventually(() => gateways[2]!.call('kv/range', { key: 'AA==' }))),
+    () =>
+      wipeDataDir(wiped, 'killed').then(() =>
+        eventually(() => gateways[2]!.call('kv/range', { key: 'AA==' })),
+      ),
   ];
   const expected: Awaited<ReturnType<typeof stateAt>>[] = [];
   for (let round = 0; round < Number(requestedTargets ?? disturbances.length); round++) {
@@ -160,13 +163,15 @@ test(`etcd ${version}: a replay matches every key, user, role and hash despite e
   }
   stop.abort();
   await Promise.all(traffic);
-  const windows = await waitForWindows(cluster, Number(await put()));
+  const windows = await waitForRecoveryWindows(cluster, Number(await put()));
   for (const each of gateways) each.close();
 
   // Only the wiped member's archive has a gap, after which its agent took another snapshot.
   expect(windows.map(({ where }) => where)).toEqual(['etcd0', 'etcd1', 'etcd2', 'etcd2']);
   expect((await cluster.must(['events', '-o', 'json'])).stdout).toContain('archive has a gap');
-  expect(new Set(segmentsOf(wiped).map((path) => statSync(path).mode & 0o777))).toEqual(new Set([0o600]));
+  expect(new Set(archiveSegmentPaths(wiped).map((path) => statSync(path).mode & 0o777))).toEqual(
+    new Set([0o600]),
+  );
   expect(expected[0]).toMatchObject({ users: [['user0', undefined]] });
   // The last state may replay from the wiped member's new snapshot. The one before it needs the whole log.
   const sample = [...rotatingSample(expected.slice(0, -2), 4), ...expected.slice(-2)];

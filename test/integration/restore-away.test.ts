@@ -4,8 +4,8 @@
  * last test undoes the restore.
  */
 import { beforeAll, expect, test } from 'vitest';
-import { describeOutcome, rotatingEtcd, type TestNode, waitFor } from '../support/index.js';
-import { eventLines, newestEvent, repairsOf } from '../worlds/loopback/agent-record.js';
+import { describeOutcome, rotatingEtcdVersion, type TestNode, waitFor } from '../support/index.js';
+import { eventLines, latestEventSequence, readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { RestoreWorld } from '../worlds/loopback/restore-world.js';
 
 let world: RestoreWorld;
@@ -13,7 +13,7 @@ let others: readonly TestNode[];
 let skippedNode: TestNode;
 
 beforeAll(async () => {
-  world = await RestoreWorld.start(rotatingEtcd('3.5.30'), { keys: ['/registry/pods/a', 'kept/a'] });
+  world = await RestoreWorld.start(rotatingEtcdVersion('3.5.30'), { keys: ['/registry/pods/a', 'kept/a'] });
   others = world.nodes.slice(0, 2);
   skippedNode = world.nodes[2]!;
   return () => world.healing.close();
@@ -35,7 +35,7 @@ test('restore --without skips an unreachable node and bumps the revision for Kub
 });
 
 test('a node skipped by the restore stops its etcd once its agent reaches its peers, and keeps it stopped after an agent restart', async () => {
-  let mark = newestEvent(skippedNode);
+  let mark = latestEventSequence(skippedNode);
   skippedNode.resumeAgent();
   await world.healing.withEventsOnFailure(
     waitFor(
@@ -47,7 +47,7 @@ test('a node skipped by the restore stops its etcd once its agent reaches its pe
   expect(skippedNode.etcdPids()).toEqual([]);
   await skippedNode.terminateAgent();
   for (const node of others) node.pauseAgent();
-  mark = newestEvent(skippedNode);
+  mark = latestEventSequence(skippedNode);
   await skippedNode.startAgent();
   const waits = /^waiting fence a peer reported .*generation \d+.*: waiting for the coordinator$/;
   await waitFor(
@@ -60,13 +60,13 @@ test('a node skipped by the restore stops its etcd once its agent reaches its pe
 });
 
 test('after restore --resume, the skipped node quarantines its old data and rejoins', async () => {
-  const repairs = repairsOf(skippedNode).length;
+  const repairs = readPastRepairs(skippedNode).length;
   const outcome = await world.cluster.must(['restore', '--resume']);
   expect(outcome.stdout).toMatch(/etcd2 now has configuration generation/);
   await world.healing.withEventsOnFailure(
-    waitFor('the repair', () => repairsOf(skippedNode).length > repairs, 120_000),
+    waitFor('the repair', () => readPastRepairs(skippedNode).length > repairs, 120_000),
   );
-  expect(repairsOf(skippedNode).at(-1)).toMatchObject({ rule: 'rejoinFormer' });
+  expect(readPastRepairs(skippedNode).at(-1)).toMatchObject({ rule: 'rejoinFormer' });
   await world.settled();
   expect(await world.keys()).toMatch(
     /^\/registry\/pods\/a\nof the snapshot\nchanged\nof the snapshot\nkept\/a\nof the snapshot\n$/,
@@ -75,7 +75,7 @@ test('after restore --resume, the skipped node quarantines its old data and rejo
 });
 
 test('an interrupted restore undo resumes and brings back the previous data at a higher revision', async () => {
-  const seen = await world.revision();
+  const observed = await world.revision();
   const killedUndo = await world.interruptAt(['restore', 'undo', '--yes', '--confirm', 'test'], 'Start etcd');
   expect(killedUndo.signal).toBe('SIGKILL');
   const outcome = await world.undo();
@@ -83,8 +83,8 @@ test('an interrupted restore undo resumes and brings back the previous data at a
   expect(outcome.stderr).not.toMatch(/moved backward|to roll back/);
   await world.settled();
   expect(await world.keys()).toMatch(/changed\nlater\n.*later\/b\nlater\n$/s);
-  expect(await world.revision()).toBeGreaterThan(seen);
-  const again = await world.undo();
-  expect(again.code, describeOutcome(again)).toBe(6);
-  expect(again.stderr).toMatch(/no restore was run/);
+  expect(await world.revision()).toBeGreaterThan(observed);
+  const rerun = await world.undo();
+  expect(rerun.code, describeOutcome(rerun)).toBe(6);
+  expect(rerun.stderr).toMatch(/no restore was run/);
 });

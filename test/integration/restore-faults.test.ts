@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
 import { describeOutcome, kill } from '../support/index.js';
-import { flipInWal } from '../worlds/loopback/faults.js';
+import { flipWalByte } from '../worlds/loopback/faults.js';
 import {
   injectFaultAtEachPhase,
   latestKeys,
@@ -36,16 +36,16 @@ test('etcd serves while the restored data is prepared, and an undo at that point
 
 test('a restore completes with --resume after an agent, and sometimes its etcd, is killed in every phase', async () => {
   // This offset spares etcd in the phase that waits for it, where a kill would cost the whole timeout.
-  let turn = 1;
+  let iteration = 1;
   await injectFaultAtEachPhase(
     world,
     ['restore', world.file, '--yes', '--confirm', 'test'],
     restorePhases,
     async () => {
-      const node = world.nodes[turn % world.nodes.length]!;
-      turn += 1;
+      const node = world.nodes[iteration % world.nodes.length]!;
+      iteration += 1;
       await node.terminateAgent();
-      for (const pid of turn % 2 === 0 ? node.etcdPids() : []) kill(pid, 'SIGKILL');
+      for (const pid of iteration % 2 === 0 ? node.etcdPids() : []) kill(pid, 'SIGKILL');
       await node.startAgent();
     },
   );
@@ -64,7 +64,7 @@ test('undo rolls back an interrupted restore, and a member whose previous data i
     /restore or recovery is in progress on etcd0, etcd1, etcd2 .*coordinator --state \S+ restore --resume/,
   );
   const damaged = world.nodes[1]!;
-  flipInWal(`${damaged.dataDir}.quarantine-${world.cluster.record()!.bootstrapId}`, 'bootstrap/');
+  flipWalByte(`${damaged.dataDir}.quarantine-${world.cluster.record()!.bootstrapId}`, 'bootstrap/');
   const outcome = await world.undo('--timeout', '30s');
   expect(outcome.code, describeOutcome(outcome)).toBe(3);
   expect(outcome.stderr).toMatch(

@@ -1,7 +1,7 @@
 /** The plans of `restore` and `restore undo` name the locks that move. hosts/patroni-restore runs real Patroni. */
 import { readFileSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
-import { expectExit, rotatingEtcd } from '../support/index.js';
+import { expectExit, rotatingEtcdVersion } from '../support/index.js';
 import { watchKeys } from '../worlds/loopback/etcd-access.js';
 import { RestoreWorld } from '../worlds/loopback/restore-world.js';
 
@@ -14,7 +14,7 @@ const planOf = async (argument: string) =>
   JSON.parse((await world.cluster.must(['restore', argument, '--dry-run', '-o', 'json'])).stdout);
 
 beforeAll(async () => {
-  world = await RestoreWorld.start(rotatingEtcd('3.4.23', '3.7.5'), { nodes: 1 });
+  world = await RestoreWorld.start(rotatingEtcdVersion('3.4.23', '3.7.5'), { nodes: 1 });
   lease = (await world.etcdctl('lease', 'grant', '3600')).split(' ')[1]!;
   return () => world.healing.close();
 });

@@ -3,25 +3,25 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
-  clusterOf,
+  clusterForTest,
   describeOutcome,
   type EtcdVersion,
   etcdArchive,
   expectExit,
   foreignSnapshot,
-  rotatingEtcd,
+  rotatingEtcdVersion,
   type TestCluster,
 } from '../support/index.js';
 import { needs } from '../tools/needs.js';
 import {
-  bootstrapArchived,
-  continuous,
+  bootstrapWithArchiving,
+  continuousBackupYaml,
   etcdctl,
-  pasteUndo,
-  put,
-  valuesUnder,
-  waitForWindows,
-  windowsOf,
+  listRecoveryWindows,
+  putKey,
+  runSuggestedUndo,
+  valuesWithPrefix,
+  waitForRecoveryWindows,
 } from '../worlds/history/archived-cluster.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { RestoreWorld } from '../worlds/loopback/restore-world.js';
@@ -34,14 +34,14 @@ test('restoring a pre-upgrade snapshot returns to the older etcd version in the 
   onTestFinished,
 }) => {
   const topologies = new Map<EtcdVersion, string>();
-  const arrange = (made: TestCluster) => {
-    for (const node of made.nodes) node.configure({ etcdBinary: 'auto' });
+  const arrange = (created: TestCluster) => {
+    for (const node of created.nodes) node.configure({ etcdBinary: 'auto' });
     for (const version of [older, newer] as const) {
-      const { file, sha256 } = etcdArchive(made.dir, version);
+      const { file, sha256 } = etcdArchive(created.dir, version);
       const install = `etcd: { install: { from: file, file: "${file}", sha256: "${sha256}" },`;
-      topologies.set(version, readFileSync(made.topologyFile, 'utf8').replace('etcd: {', install));
+      topologies.set(version, readFileSync(created.topologyFile, 'utf8').replace('etcd: {', install));
     }
-    made.writeTopology(topologies.get(older)!);
+    created.writeTopology(topologies.get(older)!);
   };
   const world = await HealingWorld.start({ version: older, nodes: 1, arrange });
   onTestFinished(() => world.close());
@@ -87,7 +87,7 @@ test('restoring a pre-upgrade snapshot returns to the older etcd version in the 
 });
 
 test('a foreign etcd 3.4 snapshot is restored with a warning and without its NOSPACE alarm', async (context) => {
-  const world = await RestoreWorld.start(rotatingEtcd('3.5.30'), { nodes: 1 });
+  const world = await RestoreWorld.start(rotatingEtcdVersion('3.5.30'), { nodes: 1 });
   context.onTestFinished(() => world.healing.close());
   const keys = { 'foreign/a': 'of 3.4', 'foreign/b': 'too' };
   const file = await foreignSnapshot('3.4.23', world.cluster.dir, keys, { full: true });
@@ -100,49 +100,49 @@ test('a foreign etcd 3.4 snapshot is restored with a warning and without its NOS
 });
 
 test.runIf(needs('etcd 3.5.37', 'etcd 3.6.18'))('a replay continues across an upgrade', async (context) => {
-  const cluster = await clusterOf(context, { version: '3.5.37', nodes: 1 });
+  const cluster = await clusterForTest(context, { version: '3.5.37', nodes: 1 });
   const install = (version: '3.5.37' | '3.6.18') => {
     const { file, sha256 } = etcdArchive(cluster.dir, version);
     return `install: { from: file, file: ${file}, sha256: "${sha256}" },`;
   };
   cluster.nodes[0]!.configure({ etcdBinary: 'auto' });
-  await bootstrapArchived(cluster, install('3.5.37'));
-  const [window] = await windowsOf(cluster);
-  await put(cluster, '/app/old', 'old');
+  await bootstrapWithArchiving(cluster, install('3.5.37'));
+  const [window] = await listRecoveryWindows(cluster);
+  await putKey(cluster, '/app/old', 'old');
   cluster.writeTopology(
-    cluster.topologyText().replace('etcd: {', `etcd: { ${install('3.6.18')}`) + continuous,
+    cluster.topologyText().replace('etcd: {', `etcd: { ${install('3.6.18')}`) + continuousBackupYaml,
   );
   await cluster.must(['apply', '-f', cluster.topologyFile, '--converge', ...confirmed], { cwd: cluster.dir });
-  const revision = await put(cluster, '/app/new', 'new');
-  await waitForWindows(cluster, await put(cluster, '/app/new', 'too late'));
+  const revision = await putKey(cluster, '/app/new', 'new');
+  await waitForRecoveryWindows(cluster, await putKey(cluster, '/app/new', 'too late'));
   expectExit(
     await cluster.coordinator(['restore', window!.snapshot, '--until', String(revision), ...confirmed]),
     0,
     'etcd 3.6.18',
   );
-  expect(await valuesUnder(cluster, '/app/')).toEqual(['new', 'old']);
+  expect(await valuesWithPrefix(cluster, '/app/')).toEqual(['new', 'old']);
 });
 
 test.runIf(needs('etcd 3.3.25'))(
   'etcd 3.3 refuses snapshots.continuous, but can undo a delete from its own history',
   async (context) => {
-    const cluster = await clusterOf(context, { version: '3.3.25', nodes: 1 });
+    const cluster = await clusterForTest(context, { version: '3.3.25', nodes: 1 });
     const apply = (snapshots: string) => {
       cluster.writeTopology(cluster.topologyText() + snapshots);
       return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes']);
     };
     await cluster.prepare();
-    await apply(continuous);
+    await apply(continuousBackupYaml);
     const refused = await cluster.bootstrap();
     expectExit(refused, 6);
     expect(refused.stdout + refused.stderr).toContain('supports etcd 3.4 to 3.7, not 3.3.25');
     await apply('');
     expectExit(await cluster.bootstrap(), 0);
-    expectExit(await apply(continuous), 6, 'not 3.3.25');
-    await put(cluster, '/app/a');
+    expectExit(await apply(continuousBackupYaml), 6, 'not 3.3.25');
+    await putKey(cluster, '/app/a');
     await etcdctl(cluster, 'del', '/app/a');
-    expectExit(await pasteUndo(await cluster.must(['data', 'log', '/app/'])), 0);
-    expect(await valuesUnder(cluster, '/app/')).toHaveLength(1);
+    expectExit(await runSuggestedUndo(await cluster.must(['data', 'log', '/app/'])), 0);
+    expect(await valuesWithPrefix(cluster, '/app/')).toHaveLength(1);
   },
 );
 

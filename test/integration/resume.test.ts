@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import {
   bootstrapPhases,
-  clusterOf,
+  clusterForTest,
   describeOutcome,
   expectBootstrapped,
   expectExit,
@@ -15,7 +15,7 @@ import { testSampler } from '../support/test-sampler.js';
 const sampledTest = testSampler(4);
 
 test('a coordinator killed at the start and end of every phase resumes under the same bootstrap ID', async (context) => {
-  const cluster = await clusterOf(context);
+  const cluster = await clusterForTest(context);
   await cluster.prepare();
   const ids = new Set<string>();
   const killedAt: string[] = [];
@@ -36,7 +36,7 @@ test('a coordinator killed at the start and end of every phase resumes under the
 });
 
 test('a second concurrent bootstrap is refused with the PID of the lock holder', async (context) => {
-  const cluster = await clusterOf(context, { nodes: 1 });
+  const cluster = await clusterForTest(context, { nodes: 1 });
   await cluster.prepare();
   let second: ReturnType<typeof cluster.bootstrap> | undefined;
   let firstPid = 0;
@@ -53,7 +53,7 @@ test('a second concurrent bootstrap is refused with the PID of the lock holder',
 });
 
 test('killing an agent in each phase gives an error that names it, and a rerun completes the bootstrap', async (context) => {
-  const cluster = await clusterOf(context);
+  const cluster = await clusterForTest(context);
   await cluster.prepare();
   const ids = new Set<string>();
   let faultCount = 0;
@@ -83,7 +83,7 @@ test('killing an agent in each phase gives an error that names it, and a rerun c
 sampledTest(
   'after all three agents are killed while etcd starts, a rerun completes the same bootstrap',
   async (context) => {
-    const cluster = await clusterOf(context);
+    const cluster = await clusterForTest(context);
     await cluster.prepare();
     const { injected, outcome } = await injectFaultAt(cluster, 'Start etcd on ', 'begin', async () => {
       await Promise.all(cluster.nodes.map((node) => node.terminateAgent()));
@@ -99,7 +99,7 @@ sampledTest(
 sampledTest(
   'an etcd killed right after its first start is restarted, and the bootstrap succeeds',
   async (context) => {
-    const cluster = await clusterOf(context);
+    const cluster = await clusterForTest(context);
     await cluster.prepare();
     const victim = cluster.nodes[1]!;
     let first: number | undefined;
@@ -117,7 +117,7 @@ for (const phase of ['Configure ', 'Check ']) {
   sampledTest(
     `an agent that hangs in the phase "${phase}" is named, and a rerun succeeds after it resumes`,
     async (context) => {
-      const cluster = await clusterOf(context, { nodes: 2 });
+      const cluster = await clusterForTest(context, { nodes: 2 });
       await cluster.prepare();
       const { injected, outcome } = await injectFaultAt(cluster, phase, 'begin', () =>
         cluster.nodes[1]!.pauseAgent(),
@@ -138,7 +138,7 @@ for (const phase of ['Configure ', 'Check ']) {
 }
 
 test('etcd outlives its agent, and the restarted agent adopts the running process', async (context) => {
-  const cluster = await clusterOf(context, { nodes: 1 });
+  const cluster = await clusterForTest(context, { nodes: 1 });
   await cluster.prepare();
   await expectBootstrapped(cluster, await cluster.bootstrap());
   const node = cluster.nodes[0]!;

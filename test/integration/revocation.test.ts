@@ -4,27 +4,27 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import {
-  clusterOf,
+  clusterForTest,
   expectExit,
-  fingerprint,
-  rotatingEtcd,
+  fingerprintDirectory,
+  rotatingEtcdVersion,
   runProgram,
   type TestCluster,
   type TestNode,
   testCluster,
 } from '../support/index.js';
 import { releasedPrograms } from '../support/releases.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { acceptsTls } from '../worlds/loopback/client-access.js';
 
 let cluster: TestCluster;
 const options = {
-  version: rotatingEtcd('3.6.18'),
+  version: rotatingEtcdVersion('3.6.18'),
   healing: '{ watch: 1s, hold: 1s, removed: 1s, stopped: 1s }',
 };
 const path = (name: string) => join(cluster.dir, name);
-const sealed = (file: string) => [path(file), '--passphrase-file', path('passphrase')];
+const encryptedExportArgs = (file: string) => [path(file), '--passphrase-file', path('passphrase')];
 
 beforeAll(async () => {
   cluster = await testCluster(options);
@@ -58,13 +58,13 @@ function accepting(
   all: readonly Credentials[],
   { nodes }: Pick<TestCluster, 'nodes'> = cluster,
 ): Promise<number[]> {
-  const answers = (node: TestNode, { cert, key, isPeer }: Credentials) => {
+  const responds = (node: TestNode, { cert, key, isPeer }: Credentials) => {
     const ca = node.read('etc', isPeer ? 'peer-ca.pem' : 'etcd-root-ca.pem')!;
     return acceptsTls(isPeer ? node.peerURL : node.clientURL, { ca, cert, key });
   };
   return Promise.all(
     all.map(
-      async (each) => (await Promise.all(nodes.map((node) => answers(node, each)))).filter(Boolean).length,
+      async (each) => (await Promise.all(nodes.map((node) => responds(node, each)))).filter(Boolean).length,
     ),
   );
 }
@@ -81,12 +81,12 @@ test('commands run from an outdated copy of the state directory do not undo a ce
     await application(cluster, 'other'),
   ];
   await cluster.must(['certs', 'revoke', 'first', '--yes']);
-  await cluster.must(['state', 'export', ...sealed('export')]);
+  await cluster.must(['state', 'export', ...encryptedExportArgs('export')]);
   for (const copy of ['copy', 'older']) cpSync(cluster.stateDir, path(copy), { recursive: true });
   await cluster.must(['certs', 'revoke', 'app', '--yes']);
 
   const imported = { stateDir: path('imported') };
-  await cluster.must(['state', 'import', ...sealed('export')], imported);
+  await cluster.must(['state', 'import', ...encryptedExportArgs('export')], imported);
   expect((await cluster.must(['certs', 'list'], imported)).stdout).toMatch(/^app .* revoked/m);
   await cluster.must(['certs', 'renew', '--due'], imported);
   await cluster.must(['restart', 'etcd1', '--yes'], { stateDir: path('copy') });
@@ -128,7 +128,7 @@ test('a removed node loses access with every certificate it had, and can join ag
 test("certs revoke --operator replaces the operator's key, even if run from a copy of the state whose key is already revoked", async () => {
   const operator = (state = cluster.stateDir) => credentials(join(state, 'admin'), 'etcd-client');
   const previous = [operator(path('copy')), operator()];
-  const before = fingerprint(cluster.stateDir);
+  const before = fingerprintDirectory(cluster.stateDir);
   for (const args of [[], ['app', '--operator']])
     expectExit(await cluster.coordinator(['certs', 'revoke', ...args, '--yes']), 2);
   expectExit(
@@ -136,7 +136,7 @@ test("certs revoke --operator replaces the operator's key, even if run from a co
     0,
     'nothing was changed',
   );
-  expect(fingerprint(cluster.stateDir)).toEqual(before);
+  expect(fingerprintDirectory(cluster.stateDir)).toEqual(before);
 
   cpSync(cluster.stateDir, path('backup'), { recursive: true });
   for (const stateDir of [cluster.stateDir, path('backup')]) {
@@ -146,12 +146,12 @@ test("certs revoke --operator replaces the operator's key, even if run from a co
   }
 });
 
-if (rotating([false, true, false]))
+if (rotatingVariant([false, true, false]))
   test.runIf(needs('release 9bfa68d'))(
     'with agents of the previous release, importing an outdated state export does not undo a certificate revocation',
     async (context) => {
       await cluster.close();
-      const older = await clusterOf(context, options);
+      const older = await clusterForTest(context, options);
       const passphrase = join(older.dir, 'passphrase');
       writeFileSync(passphrase, 'correct horse battery staple\n');
       const exported = [join(older.dir, 'export'), '--passphrase-file', passphrase];

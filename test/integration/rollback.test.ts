@@ -5,14 +5,14 @@ import { dirname, join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../support/ports.js';
 import { describeOutcome } from '../support/programs.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import type { TestNode } from '../support/test-node.js';
 import { waitFor } from '../support/wait.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 /** Every run checks the first three tests, and one of these groups. */
-const group = rotating(['alarms', 'staged settings', 'one member', 'five members']);
+const group = rotatingVariant(['alarms', 'staged settings', 'one member', 'five members']);
 
 let world: HealingWorld;
 let original: string;

@@ -7,25 +7,29 @@ import {
   describeOutcome,
   expectExit,
   kill,
-  mountSmall,
-  rotatingEtcd,
+  mountSmallDisk,
+  rotatingEtcdVersion,
   type TestNode,
   waitFor,
 } from '../support/index.js';
 import { needs } from '../tools/needs.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
-import { hang } from '../worlds/loopback/faults.js';
+import { suspendEtcd } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { StreamClient } from '../worlds/loopback/stream-client.js';
-import { Writer } from '../worlds/loopback/writer.js';
+import { BackgroundWriter } from '../worlds/loopback/writer.js';
 
 describe('a running three-member cluster', () => {
   let world: HealingWorld;
   let original: string;
 
   beforeAll(async () => {
-    world = await HealingWorld.start({ healing: { hang: '5m' }, version: rotatingEtcd('3.5.30'), nodes: 3 });
+    world = await HealingWorld.start({
+      healing: { hang: '5m' },
+      version: rotatingEtcdVersion('3.5.30'),
+      nodes: 3,
+    });
     original = readFileSync(world.cluster.topologyFile, 'utf8');
     return () => world.close();
   });
@@ -76,13 +80,13 @@ describe('a running three-member cluster', () => {
   test('the test client for leases and watches detects expired leases and missed events when its member hangs', async () => {
     const { cluster } = world;
     const [stalled, other] = (await world.followers()) as [TestNode, TestNode];
-    const writer = await Writer.start(cluster, 'stalled/');
+    const writer = await BackgroundWriter.start(cluster, 'stalled/');
     const endpoints = [stalled.clientURL];
     const streams = await StreamClient.start(cluster, writer, { ttlSeconds: 3, endpoints: () => endpoints });
     const pid = stalled.etcdPid()!;
     // The agent would restart the member, which closes its connections.
     stalled.pauseAgent();
-    hang(stalled);
+    suspendEtcd(stalled);
     try {
       const hasNoLease = async () => (await etcdctl(cluster, other, ['lease', 'list'])).includes('found 0');
       await waitFor('the leases to expire', hasNoLease, 60_000, 500);
@@ -107,8 +111,8 @@ describe('a running three-member cluster', () => {
     const planned = await world.cluster.coordinator(['apply', '-f', file, '--dry-run', '--exit-code']);
     expect(planned.code, describeOutcome(planned)).toBe(8);
     expect(planned.stdout).toMatch(/^restart etcd0, etcd1, etcd2, one at a time$/m);
-    const unasked = await world.cluster.coordinator(['apply', '-f', file]);
-    expect(unasked.code, describeOutcome(unasked)).toBe(2);
+    const unconfirmed = await world.cluster.coordinator(['apply', '-f', file]);
+    expect(unconfirmed.code, describeOutcome(unconfirmed)).toBe(2);
     await world.cluster.must(['apply', '-f', file, '--no-restart']);
     expect(await pending()).toHaveLength(3);
   });
@@ -119,7 +123,7 @@ describe('a running three-member cluster', () => {
     const pid = untouched.etcdPid();
     const running = cluster.startCoordinator(['restart', '--yes', '--canary', canary.name, '--soak', '2m']);
     await waitFor('the soak period', () => running.stderr().includes('Watch the cluster'), 120_000);
-    hang(failing);
+    suspendEtcd(failing);
     expectExit(await running.ended, 3, failing.name);
     expectExit(
       await cluster.coordinator(['restart', untouched.name, '--yes']),
@@ -172,7 +176,7 @@ describe('a running three-member cluster', () => {
       const copy = join(node.dir, 'state-copy');
       await node.terminateAgent();
       cpSync(node.stateDir, copy, { recursive: true });
-      const disk = mountSmall(node.stateDir, '16m', skip);
+      const disk = mountSmallDisk(node.stateDir, '16m', skip);
       onTestFinished(() => disk.unmount());
       cpSync(copy, node.stateDir, { recursive: true });
       await node.startAgent();

@@ -4,20 +4,24 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate, splitCertificates } from '@etcd-agent/pki';
 import { beforeAll, expect, test } from 'vitest';
-import { describeOutcome, expectExit, rotatingEtcd, waitFor } from '../support/index.js';
+import { describeOutcome, expectExit, rotatingEtcdVersion, waitFor } from '../support/index.js';
 import { rotatingSample } from '../support/rotation.js';
 import { expectNoRejections } from '../worlds/loopback/availability.js';
-import { accessOf, type ClientFiles, issueClient } from '../worlds/loopback/client-access.js';
+import {
+  type ClientTlsFiles,
+  issueClientCertificate,
+  probeReadAccess,
+} from '../worlds/loopback/client-access.js';
 import { type EtcdCredentials, etcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
-import { Writer } from '../worlds/loopback/writer.js';
+import { BackgroundWriter } from '../worlds/loopback/writer.js';
 
 let world: HealingWorld;
 /** A client whose certificate predates the first rotation. */
-let app: ClientFiles;
+let app: ClientTlsFiles;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ healing: { hang: '1m' }, version: rotatingEtcd('3.5.30') });
+  world = await HealingWorld.start({ healing: { hang: '1m' }, version: rotatingEtcdVersion('3.5.30') });
   return () => world.close();
 });
 
@@ -36,10 +40,10 @@ const isNew = (name: string) => / G\d+$/.test(name);
 
 test('clients that trust the old CA, both CAs or only the new CA keep writing during a rotation', async () => {
   const { cluster } = world;
-  app = await issueClient(cluster, 'app');
+  app = await issueClientCertificate(cluster, 'app');
   const before = await cluster.coordinator(['certs', 'rotate-ca', '--dry-run']);
   expect(before.stdout, describeOutcome(before)).toContain('restart etcd0, etcd1, etcd2');
-  const others: Writer[] = [];
+  const others: BackgroundWriter[] = [];
   // The round's own writer uses the operator's files from before the rotation.
   await world.roundWithoutOutage(async () => {
     const rotated = rotate();
@@ -47,7 +51,7 @@ test('clients that trust the old CA, both CAs or only the new CA keep writing du
     const both = await etcdCredentials(cluster);
     const [next] = splitCertificates(both.ca) as [string, string];
     const start = (prefix: string, credentials: EtcdCredentials) =>
-      Writer.start(cluster, prefix, cluster.nodes, credentials);
+      BackgroundWriter.start(cluster, prefix, cluster.nodes, credentials);
     others.push(await start('both/', both), await start('next/', { ...both, ca: next }));
     const outcome = await rotated;
     expectExit(outcome, 0);
@@ -64,24 +68,24 @@ test('clients that trust the old CA, both CAs or only the new CA keep writing du
   // The daily timer has nothing to renew, and no restart is pending.
   expect((await cluster.must(['certs', 'renew', '--due'])).stdout).toContain('no certificate was renewed');
   expect((await cluster.must(['restart', '--pending'])).stdout).toContain('no member has a pending restart');
-  expect(await accessOf(cluster, app)).toEqual(['ok', 'ok', 'ok']);
+  expect(await probeReadAccess(cluster, app)).toEqual(['ok', 'ok', 'ok']);
 });
 
 test('after --finish, members reject a client that still has a certificate from the old CA', async () => {
   const { cluster } = world;
-  const other = await issueClient(cluster, 'other');
-  const again = await rotate('--stolen');
-  expect(again.code, describeOutcome(again)).toBe(6);
+  const other = await issueClientCertificate(cluster, 'other');
+  const rerun = await rotate('--stolen');
+  expect(rerun.code, describeOutcome(rerun)).toBe(6);
   const finished = await rotate('--finish');
   expectExit(finished, 0);
   await cluster.must(['restart', '--pending', '--yes']);
   // With the current CA file, only the members can reject the connection.
-  expect(await accessOf(cluster, { ...app, ETCDCTL_CACERT: other.ETCDCTL_CACERT })).toEqual([
+  expect(await probeReadAccess(cluster, { ...app, ETCDCTL_CACERT: other.ETCDCTL_CACERT })).toEqual([
     'rejected',
     'rejected',
     'rejected',
   ]);
-  expect(await accessOf(cluster, other)).toEqual(['ok', 'ok', 'ok']);
+  expect(await probeReadAccess(cluster, other)).toEqual(['ok', 'ok', 'ok']);
   expect(existsSync(join(cluster.stateDir, 'ca', 'rotation.json'))).toBe(false);
   expect((await rotate('--finish')).code).toBe(6);
   expectExit(await cluster.coordinator(['status']), 0);
@@ -95,8 +99,8 @@ const killPoints = rotatingSample(
 
 test('rotate-ca --stolen resumes after being killed, and members stop trusting the old CAs', async () => {
   const { cluster } = world;
-  const oldClient = await issueClient(cluster, 'previous');
-  let starting: Promise<Writer> | undefined;
+  const oldClient = await issueClientCertificate(cluster, 'previous');
+  let starting: Promise<BackgroundWriter> | undefined;
   const rotateUntil = (killPoint?: RegExp) => {
     const running = cluster.startCoordinator(['certs', 'rotate-ca', '--stolen', '--yes'], {
       timeoutMs: 300_000,
@@ -104,7 +108,7 @@ test('rotate-ca --stolen resumes after being killed, and members stop trusting t
     running.onLine((line) => {
       if (killPoint?.test(line)) running.kill('SIGKILL');
       // At this point every member presents a certificate from the new CA.
-      if (/^Install the etcd.*: done/.test(line)) starting ??= Writer.start(cluster, 'stolen/');
+      if (/^Install the etcd.*: done/.test(line)) starting ??= BackgroundWriter.start(cluster, 'stolen/');
     });
     return running.ended;
   };
@@ -122,7 +126,7 @@ test('rotate-ca --stolen resumes after being killed, and members stop trusting t
   await world.expectWritesKept(written);
   expect(issuers().every((name) => name.endsWith(' G3'))).toBe(true);
   const { ETCDCTL_CACERT } = await cluster.etcdctlVariables();
-  expect(await accessOf(cluster, { ...oldClient, ETCDCTL_CACERT: ETCDCTL_CACERT! })).toEqual([
+  expect(await probeReadAccess(cluster, { ...oldClient, ETCDCTL_CACERT: ETCDCTL_CACERT! })).toEqual([
     'rejected',
     'rejected',
     'rejected',

@@ -9,18 +9,18 @@ import * as offsite from '@etcd-agent/offsite';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../support/ports.js';
 import { describeOutcome, runProgram } from '../support/programs.js';
-import { startProxy, startS3Front } from '../support/s3-front.js';
+import { startConnectProxy, startS3FaultProxy } from '../support/s3-front.js';
 import {
-  ageProgram,
+  ageBinary,
+  rcloneBinary,
   rcloneEnvironment,
-  rcloneProgram,
   type S3Server,
   startS3Server,
   virtualHostDomain,
 } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
 
-const { Bucket, downloadSnapshot, listSnapshots, probeBucket, snapshotKeys, uploadSnapshot } = offsite;
+const { Bucket, downloadSnapshot, listSnapshots, probeBucket, snapshotObjectKeys, uploadSnapshot } = offsite;
 const small = Buffer.from('content');
 const multipartBytes = 9 * 2 ** 20;
 
@@ -32,7 +32,7 @@ describe.runIf(needs('s3'))('the S3 client', () => {
 
   beforeAll(async () => {
     dir = mkdtempSync(join(tmpdir(), 's3-client-'));
-    [s3, key] = await Promise.all([startS3Server(), offsite.generateIdentity()]);
+    [s3, key] = await Promise.all([startS3Server(), offsite.generateAgeIdentity()]);
   });
   afterAll(async () => {
     rmSync(dir, { recursive: true, force: true });
@@ -41,7 +41,7 @@ describe.runIf(needs('s3'))('the S3 client', () => {
 
   /** Creates a bucket behind a fault-injecting proxy. */
   async function setUp(options: offsite.BucketOptions & { tls?: boolean } = {}) {
-    const front = await startS3Front(s3.endpoint, options);
+    const front = await startS3FaultProxy(s3.endpoint, options);
     onTestFinished(() => front.stop());
     const direct = await s3.createBucket();
     const destination = { ...direct, endpoint: front.endpoint, ca: front.ca };
@@ -93,9 +93,9 @@ describe.runIf(needs('s3'))('the S3 client', () => {
     const encrypted = join(dir, 'copy.age');
     const recovery = { ...key, passphrase: 'words', cluster: 'test', destination: bucket.destination };
     writeFileSync(recoveryFile, offsite.formatRecoveryFile(recovery));
-    const object = `s3:${direct.bucket}/${snapshotKeys(direct, 'test', name).data}`;
-    await must(rcloneProgram(), ['copyto', object, encrypted], rcloneEnvironment(s3));
-    await must(ageProgram(), [
+    const object = `s3:${direct.bucket}/${snapshotObjectKeys(direct, 'test', name).data}`;
+    await must(rcloneBinary(), ['copyto', object, encrypted], rcloneEnvironment(s3));
+    await must(ageBinary(), [
       '--decrypt',
       '--identity',
       recoveryFile,
@@ -112,7 +112,7 @@ describe.runIf(needs('s3'))('the S3 client', () => {
 
   test('a file from the age program can be decrypted', async () => {
     const { file, data } = snapshotOf(200_000);
-    await must(ageProgram(), ['--recipient', key.recipient, '--output', `${file}.age`, file]);
+    await must(ageBinary(), ['--recipient', key.recipient, '--output', `${file}.age`, file]);
     const plain = await buffer(offsite.decrypt([readFileSync(`${file}.age`)], [key.identity]));
     expect(plain.equals(data)).toBe(true);
   });
@@ -120,14 +120,14 @@ describe.runIf(needs('s3'))('the S3 client', () => {
   test('a download leaves no file if the object is truncated, altered or replaced, or if the decryption key is wrong', async () => {
     const { bucket, destination } = await setUp();
     const { name } = await uploadSnapshot(bucket, snapshotOf(200_000));
-    const keys = snapshotKeys(destination, 'test', name);
+    const keys = snapshotObjectKeys(destination, 'test', name);
     const original = await bucket.get(keys.data, 300_000);
     const file = join(dir, 'rejected.db');
     const expectFailure = async (kind: string, identity = key.identity) => {
       await expect(downloadSnapshot(bucket, 'test', name, [identity], file)).rejects.toMatchObject({ kind });
       expect(existsSync(file)).toBe(false);
     };
-    await expectFailure('wrongKey', (await offsite.generateIdentity()).identity);
+    await expectFailure('wrongKey', (await offsite.generateAgeIdentity()).identity);
     for (const content of [
       original.subarray(0, 150_000),
       Buffer.from(original).fill(0, 100_000, 100_016),
@@ -204,7 +204,7 @@ describe.runIf(needs('s3'))('the S3 client', () => {
   test('a virtual-hosted bucket is reachable through a proxy with a password, and a custom CA', async () => {
     const { destination } = await setUp({ tls: true });
     const proxyAuth = 'user:p@ss:word';
-    const proxy = await startProxy({ auth: proxyAuth });
+    const proxy = await startConnectProxy({ auth: proxyAuth });
     onTestFinished(() => proxy.stop());
     const host = `${virtualHostDomain}:${new URL(destination.endpoint).port}`;
     const virtual = {
@@ -222,10 +222,10 @@ describe.runIf(needs('s3'))('the S3 client', () => {
 
   test('each misconfiguration and fault has its own kind of error, without secrets', async () => {
     const { front, destination } = await setUp({ tls: true });
-    const proxy = await startProxy({ auth: 'user:other' });
+    const proxy = await startConnectProxy({ auth: 'user:other' });
     onTestFinished(() => proxy.stop());
     const closed = `http://127.0.0.1:${(await freePorts(1))[0]}`;
-    const kindOf = async (change: Partial<offsite.Destination>, keys = {}, options = {}) => {
+    const kindOf = async (change: Partial<offsite.S3Destination>, keys = {}, options = {}) => {
       const credentials = { ...s3.credentials.full, proxyAuth: 'user:proxy-password', ...keys };
       const bucket = new Bucket({ ...destination, ...change }, credentials, { attempts: 1, ...options });
       const error = await probeBucket(bucket, 'test', 'me').catch((caught) => caught);

@@ -2,10 +2,16 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { listSnapshots, snapshotKeys } from '@etcd-agent/offsite';
+import { listSnapshots, snapshotObjectKeys } from '@etcd-agent/offsite';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { pasteNext } from '../support/advice.js';
-import { expectExit, type Outcome, requestedOr, type TestCluster, waitFor } from '../support/index.js';
+import { runSuggestedCommand } from '../support/advice.js';
+import {
+  expectExit,
+  type ProgramOutcome,
+  requestedEtcdVersionOr,
+  type TestCluster,
+  waitFor,
+} from '../support/index.js';
 import { needs } from '../tools/needs.js';
 import { etcdctl, waitMs } from '../worlds/history/archived-cluster.js';
 import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js';
@@ -21,14 +27,14 @@ const outdatedState = () => join(cluster.dir, 'outdated-state');
 const snapshots = () => listSnapshots(world.bucket, cluster.name);
 const storedValue = async () => atob((await etcdctl(cluster, 'get', '/key')).kvs[0].value);
 
-function documentOf(outcome: Outcome) {
+function documentOf(outcome: ProgramOutcome) {
   expectExit(outcome, 0);
   return JSON.parse(outcome.stdout);
 }
 
 describe.runIf(needs('s3'))('histories in a bucket', () => {
   beforeAll(async () => {
-    world = await bucketWorld({ nodes: 1, version: requestedOr('3.6.18') });
+    world = await bucketWorld({ nodes: 1, version: requestedEtcdVersionOr('3.6.18') });
     cluster = world.cluster;
     await world.bootstrap({ continuous: true });
     await world.waitForBase();
@@ -51,7 +57,7 @@ describe.runIf(needs('s3'))('histories in a bucket', () => {
       await etcdctl(cluster, 'user', 'add', 'later:password');
       const laterLease = (await cluster.etcdctl(['lease', 'grant', '600'])).stdout.split(' ')[1]!;
       await world.putAndUpload('later');
-      expectExit(await pasteNext(plan, ...confirmed), 0);
+      expectExit(await runSuggestedCommand(plan, ...confirmed), 0);
       expect((await etcdctl(cluster, 'user', 'list')).users).toBeUndefined();
       expect((await cluster.etcdctl(['lease', 'timetolive', laterLease])).stdout).toContain('expired');
       expect(await storedValue()).toBe(source);
@@ -79,7 +85,7 @@ describe.runIf(needs('s3'))('histories in a bucket', () => {
     test('a newer history that has only a log is named in a refusal, with a command for each usable history', async () => {
       const { bucket } = world;
       const [newest, previous, ...older] = await snapshots();
-      const key = snapshotKeys(bucket.destination, cluster.name, newest!.name).description;
+      const key = snapshotObjectKeys(bucket.destination, cluster.name, newest!.name).description;
       const description = await bucket.get(key, 2 ** 16);
       onTestFinished(() => bucket.put(key, description));
       await bucket.delete(key);
@@ -87,7 +93,9 @@ describe.runIf(needs('s3'))('histories in a bucket', () => {
       for (const until of [[], ['--until', 'end']]) {
         const refused = await withKey('restore', 's3:latest', ...until, '--dry-run');
         expectExit(refused, 6, history, ...older.map(({ name }) => `restore s3:${name}`));
-        expect(documentOf(await pasteNext(refused, '-o', 'json')).file).toBe(`s3:${previous!.name}`);
+        expect(documentOf(await runSuggestedCommand(refused, '-o', 'json')).file).toBe(
+          `s3:${previous!.name}`,
+        );
       }
     });
 

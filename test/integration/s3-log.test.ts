@@ -3,19 +3,19 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { mergeRanges, parseSegmentName, type SegmentName, segmentName } from '@etcd-agent/etcd';
-import { listSnapshots, readDescription, snapshotKeys } from '@etcd-agent/offsite';
+import { listSnapshots, readSnapshotDescription, snapshotObjectKeys } from '@etcd-agent/offsite';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { pasteNext } from '../support/advice.js';
-import { expectExit, type Outcome, sleep, type TestCluster, waitFor } from '../support/index.js';
-import { rotating, rotatingSample } from '../support/rotation.js';
-import { ageProgram } from '../support/s3-server.js';
+import { runSuggestedCommand } from '../support/advice.js';
+import { expectExit, type ProgramOutcome, sleep, type TestCluster, waitFor } from '../support/index.js';
+import { rotatingSample, rotatingVariant } from '../support/rotation.js';
+import { ageBinary } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
 import {
-  sampledTime,
-  segmentsOf,
+  archiveSegmentPaths,
+  currentRecoveryTime,
+  listRecoveryWindows,
   waitForTestReplays,
   waitMs,
-  windowsOf,
   workerPid,
 } from '../worlds/history/archived-cluster.js';
 import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js';
@@ -44,12 +44,12 @@ function etcdctl(...args: string[]): Promise<string> {
   });
 }
 
-function apply(continuous: boolean): Promise<Outcome> {
+function apply(continuous: boolean): Promise<ProgramOutcome> {
   world.writeTopology(continuous);
   return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes']);
 }
 
-function revisionOf(verified: Outcome): number {
+function revisionOf(verified: ProgramOutcome): number {
   expectExit(verified, 0);
   return Number(JSON.parse(verified.stdout).content.revision);
 }
@@ -96,18 +96,20 @@ describe.runIf(needs('s3'))('the log in S3', () => {
     const first = await world.waitForUpload(await put('first'));
     marks = {
       first,
-      time: await sampledTime(cluster),
+      time: await currentRecoveryTime(cluster),
       second: await world.waitForUpload(await put('second')),
     };
     const { key, last } = (await world.segments()).at(-1)!;
     const input = await world.bucket.get(key, 2 ** 24);
-    const local = cluster.nodes.flatMap(segmentsOf).find((path) => path.includes(basename(key, '.age')))!;
-    expect(execFileSync(ageProgram(), ['-d', '-i', world.recoveryFile], { input })).toEqual(
+    const local = cluster.nodes
+      .flatMap(archiveSegmentPaths)
+      .find((path) => path.includes(basename(key, '.age')))!;
+    expect(execFileSync(ageBinary(), ['-d', '-i', world.recoveryFile], { input })).toEqual(
       readFileSync(local),
     );
     const idleSinceMs = Date.now();
     const uploads = world.uploadCount();
-    expect((await windowsOf(cluster)).filter(({ where }) => where === 's3')).toMatchObject([
+    expect((await listRecoveryWindows(cluster)).filter(({ where }) => where === 's3')).toMatchObject([
       { current: true, until: { revision: String(marks.second) } },
     ]);
     await sleep(Math.max(0, idleSinceMs + 10_000 - Date.now()));
@@ -125,7 +127,7 @@ describe.runIf(needs('s3'))('the log in S3', () => {
 
   test('a bucket that hangs or is down blocks neither a repair nor the local archive, and receives the backlog afterward', async () => {
     const node = cluster.node('etcd0');
-    const fault = rotating(['hang', 'unavailable'] as const);
+    const fault = rotatingVariant(['hang', 'unavailable'] as const);
     world.front.fault = fault;
     const before = world.front.requests.length;
     await put(fault);
@@ -137,7 +139,9 @@ describe.runIf(needs('s3'))('the log in S3', () => {
     );
     const revision = await put(fault);
     const hasWrite = (path: string) => parseSegmentName(basename(path), '.log')!.revision >= revision;
-    await until('the local archives', () => cluster.nodes.every((each) => segmentsOf(each).some(hasWrite)));
+    await until('the local archives', () =>
+      cluster.nodes.every((each) => archiveSegmentPaths(each).some(hasWrite)),
+    );
     expect((await world.segments()).at(-1)!.revision).toBeLessThan(revision);
     world.front.fault = 'none';
     await world.waitForUpload(revision);
@@ -167,7 +171,7 @@ describe.runIf(needs('s3'))('the log in S3', () => {
     expectExit(await verify('1s'), 6, 'after the end of the unbroken log', `--until ${marks.first} `);
     const refused = await verify('end');
     expectExit(refused, 6, 'the log has a gap');
-    expect(revisionOf(await pasteNext(refused))).toBe(marks.first);
+    expect(revisionOf(await runSuggestedCommand(refused))).toBe(marks.first);
   });
 
   const damages: [string, (bytes: Buffer) => Uint8Array, Partial<SegmentName>][] = [
@@ -185,18 +189,18 @@ describe.runIf(needs('s3'))('the log in S3', () => {
       const failed = await verify('end');
       expectExit(failed, 1, /cannot read the log segment s3:\S+\.age/, `--until ${marks.first} `);
       // The advice is the same in every case.
-      if (damage === 'altered') expect(revisionOf(await pasteNext(failed))).toBe(marks.first);
+      if (damage === 'altered') expect(revisionOf(await runSuggestedCommand(failed))).toBe(marks.first);
     },
   );
 
   test('if the snapshot is damaged, the suggested command replays from the previous one', async () => {
     await replace(
-      snapshotKeys(world.bucket.destination, cluster.name, (await snapshots())[0]!.name).data,
+      snapshotObjectKeys(world.bucket.destination, cluster.name, (await snapshots())[0]!.name).data,
       flipLastBit,
     );
     const failed = await verify(marks.second);
     expectExit(failed, 1, 'previous snapshot');
-    expect(revisionOf(await pasteNext(failed))).toBe(marks.second);
+    expect(revisionOf(await runSuggestedCommand(failed))).toBe(marks.second);
   });
 
   test('a replay across a key rotation asks for both recovery files, and works with them', async () => {
@@ -217,7 +221,7 @@ describe.runIf(needs('s3'))('the log in S3', () => {
     await uploadSnapshot();
     const kept = await snapshots();
     expect(kept).toHaveLength(2);
-    const { logIndex } = await readDescription(world.bucket, cluster.name, kept[1]!.name);
+    const { logIndex } = await readSnapshotDescription(world.bucket, cluster.name, kept[1]!.name);
     const remaining = (await world.segments()).map(({ key }) => key);
     expect(before.filter(({ key }) => remaining.includes(key))).toEqual(
       before.filter(({ last }) => last > logIndex!),

@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { isRunning, waitFor } from '../support/index.js';
-import { startProxy } from '../support/s3-front.js';
+import { startConnectProxy } from '../support/s3-front.js';
 import { needs } from '../tools/needs.js';
 import { waitMs, workerPid } from '../worlds/history/archived-cluster.js';
 import { bucketWorld } from '../worlds/history/bucket-world.js';
@@ -11,7 +11,7 @@ import { bucketWorld } from '../worlds/history/bucket-world.js';
 test.runIf(needs('s3'))(
   'with an S3 proxy, added and reinstalled nodes receive the credentials, and repairs proceed while the bucket hangs',
   async (context) => {
-    const proxy = await startProxy({ auth: 'user:proxy-password' });
+    const proxy = await startConnectProxy({ auth: 'user:proxy-password' });
     context.onTestFinished(() => proxy.stop());
     const { cluster, front, recoveryFile, writeTopology, close } = await bucketWorld();
     context.onTestFinished(async () => void (await close()));

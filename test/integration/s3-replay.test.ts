@@ -2,24 +2,30 @@
 import { join } from 'node:path';
 import { listSnapshots } from '@etcd-agent/offsite';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { pasteNext } from '../support/advice.js';
-import { expectExit, requestedOr, rotatingEtcd, skewedClockEnv, type TestCluster } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
+import { runSuggestedCommand } from '../support/advice.js';
+import {
+  expectExit,
+  requestedEtcdVersionOr,
+  rotatingEtcdVersion,
+  skewedClockEnv,
+  type TestCluster,
+} from '../support/index.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
-import { valuesUnder, waitForWindows, waitMs } from '../worlds/history/archived-cluster.js';
+import { valuesWithPrefix, waitForRecoveryWindows, waitMs } from '../worlds/history/archived-cluster.js';
 import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js';
-import { base64, Gateway } from '../worlds/history/gateway.js';
+import { base64, EtcdGatewayClient } from '../worlds/history/gateway.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
-import { wipe } from '../worlds/loopback/faults.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
 
-const version = rotatingEtcd('3.6.18', '3.4.23', '3.7.5', '3.5.37');
+const version = rotatingEtcdVersion('3.6.18', '3.4.23', '3.7.5', '3.5.37');
 const confirmed = ['--yes', '--confirm', 'test'];
 const keys = 50;
 const valueBytes = 100_000;
 
 let world: BucketWorld;
 let cluster: TestCluster;
-let gateway: Gateway;
+let gateway: EtcdGatewayClient;
 
 const restore = (...args: string[]) =>
   cluster.coordinator(['restore', ...args, '--recovery-file', world.recoveryFile], { timeoutMs: waitMs });
@@ -35,8 +41,8 @@ describe.runIf(needs('s3'))(`etcd ${version} with a 16 MiB quota`, () => {
     cluster = world.cluster;
     await world.bootstrap({ continuous: true });
     await cluster.must(['quota', 'set', '16MiB', '--yes']);
-    await waitForWindows(cluster);
-    gateway = new Gateway(cluster.nodes[0]!.clientURL, await etcdCredentials(cluster));
+    await waitForRecoveryWindows(cluster);
+    gateway = new EtcdGatewayClient(cluster.nodes[0]!.clientURL, await etcdCredentials(cluster));
     let revision = 0;
     for (const letter of 'abcde') {
       for (let key = 0; key < keys; key += 1) revision = await put(`/app/${key}`, letter);
@@ -59,7 +65,7 @@ describe.runIf(needs('s3'))(`etcd ${version} with a 16 MiB quota`, () => {
   );
 
   test('after the loss of the member, the replayed database has every key and accepts writes', async () => {
-    await wipe(cluster.nodes[0]!, 'killed');
+    await wipeDataDir(cluster.nodes[0]!, 'killed');
     expectExit(await restore('--until', 'end', ...confirmed), 0);
     await put('/after', 'z');
     const { kvs } = await gateway.call('kv/range', { key: base64('/app/'), range_end: base64('/app0') });
@@ -76,22 +82,22 @@ describe.runIf(needs('s3'))(`etcd ${version} with a 16 MiB quota`, () => {
     await gateway.call('kv/compaction', { revision: await put('/last', 'z'), physical: true });
     expectExit(await cluster.etcdctl(['defrag']), 0);
     await cluster.must(['quota', 'set', '16MiB', '--yes']);
-    await wipe(cluster.nodes[0]!, 'killed');
+    await wipeDataDir(cluster.nodes[0]!, 'killed');
     const restored = await restore(file, ...confirmed);
     expectExit(restored, 3, 'rejects writes', 'alarm disarm NOSPACE');
     expect(restored.stdout).not.toContain('is healthy');
-    expectExit(await pasteNext(restored, '--yes'), 0);
+    expectExit(await runSuggestedCommand(restored, '--yes'), 0);
     await cluster.must(['alarm', 'disarm', 'NOSPACE']);
     expectExit(await cluster.etcdctl(['put', '/after', 'value']), 0);
   });
 });
 
 describe.runIf(needs('s3'))('the advice of a restore', () => {
-  const source = rotating(['s3:latest', 'latest']);
+  const source = rotatingVariant(['s3:latest', 'latest']);
   let omittedRevision: number;
 
   beforeAll(async () => {
-    world = await bucketWorld({ nodes: 1, version: requestedOr('3.6.18') });
+    world = await bucketWorld({ nodes: 1, version: requestedEtcdVersionOr('3.6.18') });
     cluster = world.cluster;
     await world.bootstrap({ continuous: true });
     await world.waitForBase();
@@ -109,8 +115,8 @@ describe.runIf(needs('s3'))('the advice of a restore', () => {
     );
     await world.waitForBase();
     const command = restored.stderr.match(/(?<=to include them: ).*/g)!.at(-1);
-    expectExit(await pasteNext({ ...restored, stderr: `next: ${command}` }, ...confirmed), 0);
-    expect(await valuesUnder(cluster, '/key')).toEqual(['omitted']);
+    expectExit(await runSuggestedCommand({ ...restored, stderr: `next: ${command}` }, ...confirmed), 0);
+    expect(await valuesWithPrefix(cluster, '/key')).toEqual(['omitted']);
   });
 
   test('an abandoned history is used only if its snapshot is named, as the refusal suggests', async () => {
@@ -126,8 +132,8 @@ describe.runIf(needs('s3'))('the advice of a restore', () => {
       world.recoveryFile,
     ]);
     expectExit(refused, 6, /--from s3:2\S+ --until .* before a restore/);
-    expectExit(await pasteNext(refused, '--yes'), 0);
-    expect(await valuesUnder(cluster, '/key')).toEqual(['omitted']);
+    expectExit(await runSuggestedCommand(refused, '--yes'), 0);
+    expect(await valuesWithPrefix(cluster, '/key')).toEqual(['omitted']);
   });
 
   test("if the uploader's clock is behind, the plan says that a time may resolve late, and names a safe revision", async () => {

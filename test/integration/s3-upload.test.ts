@@ -6,28 +6,28 @@ import { join } from 'node:path';
 import {
   Bucket,
   type Credentials,
-  type Destination,
-  generateIdentity,
+  generateAgeIdentity,
   listSnapshots,
+  type S3Destination,
 } from '@etcd-agent/offsite';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
-  clusterOf,
+  clusterForTest,
   describeOutcome,
   expectExit,
   type TestCluster,
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { type S3Front, startS3Front } from '../support/s3-front.js';
-import { ageProgram, credentialsText, type S3Server, startS3Server } from '../support/s3-server.js';
+import { type S3FaultProxy, startS3FaultProxy } from '../support/s3-front.js';
+import { ageBinary, credentialsText, type S3Server, startS3Server } from '../support/s3-server.js';
 import type { TestNode } from '../support/test-node.js';
 import { needs } from '../tools/needs.js';
 import { workerPid } from '../worlds/history/archived-cluster.js';
 
 let s3: S3Server;
-let front: S3Front;
-let destination: Destination;
+let front: S3FaultProxy;
+let destination: S3Destination;
 let bucket: Bucket;
 let cluster: TestCluster;
 let node: TestNode;
@@ -78,8 +78,15 @@ function commandLine(pid: number): string {
 
 describe.runIf(needs('s3'))('snapshot uploads', () => {
   beforeAll(async () => {
-    [s3, cluster, key] = await Promise.all([startS3Server(), testCluster({ nodes: 1 }), generateIdentity()]);
-    [front, destination] = await Promise.all([startS3Front(s3.endpoint, { tls: true }), s3.createBucket()]);
+    [s3, cluster, key] = await Promise.all([
+      startS3Server(),
+      testCluster({ nodes: 1 }),
+      generateAgeIdentity(),
+    ]);
+    [front, destination] = await Promise.all([
+      startS3FaultProxy(s3.endpoint, { tls: true }),
+      s3.createBucket(),
+    ]);
     bucket = new Bucket(destination, s3.credentials.full);
     node = cluster.nodes[0]!;
     writeFileSync(file('ca.pem'), front.ca);
@@ -108,7 +115,7 @@ describe.runIf(needs('s3'))('snapshot uploads', () => {
     expect(await complete()).toEqual([name]);
     writeFileSync(file('identity'), key.identity);
     const input = await bucket.get(`backups/test/snapshots/${name}.db.age`, 2 ** 24);
-    const decrypted = execFileSync(ageProgram(), ['-d', '-i', file('identity')], { input });
+    const decrypted = execFileSync(ageBinary(), ['-d', '-i', file('identity')], { input });
     const directory = join(node.stateDir, 'snapshots');
     const local = readdirSync(directory).find((each) => each.endsWith('.db'))!;
     expect(decrypted.equals(readFileSync(join(directory, local)))).toBe(true);
@@ -244,7 +251,7 @@ describe.runIf(needs('s3'))('snapshot uploads', () => {
 
   test('bootstrap refuses a bucket prefix that another cluster with the same name already uses', async (context) => {
     useCredentials(s3.credentials.full);
-    const twin = await clusterOf(context, { nodes: 1 });
+    const twin = await clusterForTest(context, { nodes: 1 });
     twin.writeTopology(topologyOf(twin));
     await twin.prepare();
     expectExit(await twin.bootstrap(), 6, 'backups/test/owner.json');

@@ -11,18 +11,18 @@ import { scenarios } from '../scenarios/index.js';
 import {
   describeOutcome,
   etcdBinaries,
-  requestedOr,
+  requestedEtcdVersionOr,
   sleep,
   type TestNode,
   waitFor,
 } from '../support/index.js';
 import { rotatingSample } from '../support/rotation.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
-import { powerOff, wipe } from '../worlds/loopback/faults.js';
+import { powerOff, wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { runScenario, runsOnLoopback } from '../worlds/loopback/run-scenario.js';
 
-const version = requestedOr('3.5.16');
+const version = requestedEtcdVersionOr('3.5.16');
 const runnable = scenarios.filter(runsOnLoopback);
 let world: HealingWorld;
 
@@ -44,10 +44,10 @@ test.each(rotatingSample(runnable, 6))(
 // as a learner.
 test('if two previously repaired members are down with intact data, recover advises starting them instead of a lossy recovery', async () => {
   const [lost, ...intact] = world.nodes;
-  for (const node of intact) await world.round(() => wipe(node, 'killed'), { repaired: [node] });
+  for (const node of intact) await world.round(() => wipeDataDir(node, 'killed'), { repaired: [node] });
   if (version === '3.5.16') await world.waitForExplanation(intact[0]!, 'install etcd 3.5.32 or a later');
   await Promise.all(world.nodes.map(powerOff));
-  await wipe(lost!, 'running');
+  await wipeDataDir(lost!, 'running');
   for (const node of world.nodes) {
     // etcd exits immediately on every start.
     node.configure({ etcdBinary: '/bin/false' });

@@ -7,28 +7,28 @@ import { timers } from '@etcd-agent/protocol';
 import { expect, test, vi } from 'vitest';
 import {
   type EtcdVersion,
-  requestedOr,
-  rotatingEtcd,
+  requestedEtcdVersionOr,
+  rotatingEtcdVersion,
   sleep,
   type TestNode,
   waitFor,
 } from '../support/index.js';
 import { rotatingSample } from '../support/rotation.js';
-import { hang } from '../worlds/loopback/faults.js';
+import { suspendEtcd } from '../worlds/loopback/faults.js';
 import {
+  type ClearFault,
   skipUnlessPermitted,
   slowDisk,
   slowLink,
-  starve,
+  starveCpu,
   suspendRepeatedly,
-  type Undo,
 } from '../worlds/loopback/slowness.js';
-import { type Expected, SlowWorld, verdictMsMax } from '../worlds/slow/slow-world.js';
+import { type ExpectedSlowness, SlowWorld, slowDetectionMsMax } from '../worlds/slow/slow-world.js';
 
-interface Fault extends Expected {
+interface Fault extends ExpectedSlowness {
   readonly name: string;
   readonly needs?: 'slowDisk' | 'starve';
-  readonly inject: (node: TestNode, slow: SlowWorld) => Promise<Undo>;
+  readonly inject: (node: TestNode, slow: SlowWorld) => Promise<ClearFault>;
 }
 
 // A cluster and its views take a quarter of a core. More of them would be slow without any fault.
@@ -63,7 +63,7 @@ const faults: readonly Fault[] = [
     minMs: 70,
     maxMs: 5_000,
     needs: 'starve',
-    inject: (node) => starve(node, 900),
+    inject: (node) => starveCpu(node, 900),
   },
   {
     name: 'a slow link',
@@ -97,7 +97,12 @@ for (const each of [...selected.filter(needsProxies), ...selected.filter((one) =
     concurrent: !needsProxies(each),
   }, async ({ skip, annotate }) => {
     if (fault.needs !== undefined) skipUnlessPermitted(fault.needs, skip);
-    const options = { version: requestedOr(version), healing, sustainedMs, hasProxies: needsProxies(each) };
+    const options = {
+      version: requestedEtcdVersionOr(version),
+      healing,
+      sustainedMs,
+      hasProxies: needsProxies(each),
+    };
     await SlowWorld.run(options, async (slow) => {
       const { world } = slow;
       const pids = world.cluster.etcdPids();
@@ -106,8 +111,8 @@ for (const each of [...selected.filter(needsProxies), ...selected.filter((one) =
         const leader = await slow.leader();
         const node = role === 'leader' ? leader : world.nodes.find((each) => each !== leader)!;
         const undo = await fault.inject(node, slow);
-        const beganMs = performance.now();
-        const seconds = () => `${Math.round((performance.now() - beganMs) / 1_000)} s`;
+        const startedMs = performance.now();
+        const seconds = () => `${Math.round((performance.now() - startedMs) / 1_000)} s`;
         const [reported, moved] = await Promise.all([
           slow.expectSlow([node], fault).then((figure) => `${figure} in every view after ${seconds()}`),
           role === 'leader'
@@ -150,8 +155,12 @@ const variations: readonly Variation[] = [
       await slowDisk(node, 2_000);
       await slow.expectSlow([node], disk(2_000));
       expect(node.etcdPid()).toBe(pid);
-      hang(node);
-      await waitFor('the frozen member to be restarted', () => (node.etcdPid() ?? pid) !== pid, verdictMsMax);
+      suspendEtcd(node);
+      await waitFor(
+        'the frozen member to be restarted',
+        () => (node.etcdPid() ?? pid) !== pid,
+        slowDetectionMsMax,
+      );
       await slow.expectRecovery();
     },
   },
@@ -192,7 +201,7 @@ const sampledVariations = selected.some(needsProxies) ? [] : rotatingSample(vari
 for (const variation of isComplete ? variations : sampledVariations)
   test.concurrent(variation.title, async ({ skip }) => {
     skipUnlessPermitted('slowDisk', skip);
-    const version = rotatingEtcd('3.7.5', '3.4.23');
+    const version = rotatingEtcdVersion('3.7.5', '3.4.23');
     await SlowWorld.run(
       { version, sustainedMs, healing: { ...healing, ...variation.healing } },
       variation.run,

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { connectEtcd } from '@etcd-agent/etcd';
 import { expect, test } from 'vitest';
-import { expectExit, kill, rotatingEtcd, waitFor } from '../support/index.js';
-import { eventLines, newestEvent } from '../worlds/loopback/agent-record.js';
+import { expectExit, kill, rotatingEtcdVersion, waitFor } from '../support/index.js';
+import { eventLines, latestEventSequence } from '../worlds/loopback/agent-record.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { skipUnlessPermitted, slowDisk } from '../worlds/loopback/slowness.js';
@@ -13,7 +13,7 @@ const claimsLoss = /no quorum|quorumLost|coordinator .*recover|cannot accept wri
 /** Healing is paused, and the election timeout is long enough for a slow leader to keep its role on a busy machine. */
 async function pausedWorld(): Promise<HealingWorld> {
   const world = await HealingWorld.start({
-    version: rotatingEtcd('3.7.5'),
+    version: rotatingEtcdVersion('3.7.5'),
     arrange: (cluster) =>
       cluster.writeTopology(
         readFileSync(cluster.topologyFile, 'utf8').replace('electionTimeout: 1000', 'electionTimeout: 8000'),
@@ -37,7 +37,7 @@ test('a cluster whose reads time out is degraded while it commits, and has no qu
     clearInterval(writer);
     client.close();
   });
-  const marks = nodes.map(newestEvent);
+  const marks = nodes.map(latestEventSequence);
   const undo = await slowDisk(leader, 3_000);
   await world.waitForExplanation(follower!, 'reads time out, but the cluster still commits writes');
 

@@ -17,7 +17,7 @@ import { beforeAll, expect, test } from 'vitest';
 import {
   describeOutcome,
   expectExit,
-  mountSmall,
+  mountSmallDisk,
   type TestCluster,
   testCluster,
   waitFor,
@@ -205,7 +205,7 @@ test('if the newest snapshot is too old for the schedule, snapshot fetch copies 
 test.runIf(needs('root'))(
   'if the target disk is full, snapshot fetch fails and keeps the older copies',
   async (context) => {
-    const disk = mountSmall(join(cluster.dir, 'small'), '1m', (why) => context.skip(why));
+    const disk = mountSmallDisk(join(cluster.dir, 'small'), '1m', (why) => context.skip(why));
     try {
       const older = withOldTime(basename(file));
       copyFileSync(file, join(disk.path, older));

@@ -7,23 +7,23 @@ import { join } from 'node:path';
 import { acquireLock, PartialFile } from '@etcd-agent/platform';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
+  createWorkspace,
   describeOutcome,
   etcdBinaries,
   expectExit,
-  mountSmall,
-  rotatingEtcd,
+  mountSmallDisk,
+  rotatingEtcdVersion,
   runProgram,
   type SmallDisk,
   type TestCluster,
   testCluster,
   waitFor,
-  workspace,
 } from '../support/index.js';
 import { needs } from '../tools/needs.js';
 
 type Document = Record<string, unknown>;
 
-const version = rotatingEtcd('3.7.5', '3.3.25', '3.6.18', '3.4.23');
+const version = rotatingEtcdVersion('3.7.5', '3.3.25', '3.6.18', '3.4.23');
 const canMount = needs('root');
 
 describe(`with etcd ${version}`, () => {
@@ -77,8 +77,8 @@ describe(`with etcd ${version}`, () => {
 
   test('verify restores the snapshot and finds the expected keys, revision and member hash', async () => {
     const verified = await json(['snapshot', 'verify', file]);
-    const asked = await cluster.etcdctl(['endpoint', 'hashkv', '-w', 'json']);
-    const hashes = (JSON.parse(asked.stdout) as { HashKV: { hash: number } }[]).map(
+    const hashResult = await cluster.etcdctl(['endpoint', 'hashkv', '-w', 'json']);
+    const hashes = (JSON.parse(hashResult.stdout) as { HashKV: { hash: number } }[]).map(
       ({ HashKV }) => HashKV.hash,
     );
     const listed = await json(['snapshot', 'list']);
@@ -200,7 +200,7 @@ describe(`with etcd ${version}`, () => {
   });
 
   test.runIf(canMount)('save reports a full disk and leaves no partial file', async (context) => {
-    const disk = mountSmall(named('small'), '8m', (why) => context.skip(why));
+    const disk = mountSmallDisk(named('small'), '8m', (why) => context.skip(why));
     try {
       disk.fill();
       const outcome = await cluster.coordinator(['snapshot', 'save', join(disk.path, 'x.db')]);
@@ -216,7 +216,7 @@ describe(`with etcd ${version}`, () => {
 test.runIf(canMount)(
   'a partial file fails with ENOSPC when the disk fills up, and discarding it leaves nothing',
   async (context) => {
-    const disk: SmallDisk = mountSmall(join(workspace('snapshots'), 'small'), '4m', (why) =>
+    const disk: SmallDisk = mountSmallDisk(join(createWorkspace('snapshots'), 'small'), '4m', (why) =>
       context.skip(why),
     );
     try {

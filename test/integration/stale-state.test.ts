@@ -2,10 +2,10 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { pasteNext } from '../support/advice.js';
+import { runSuggestedCommand } from '../support/advice.js';
 import {
   expectExit,
-  fingerprint,
+  fingerprintDirectory,
   freePorts,
   type TestCluster,
   testCluster,
@@ -14,7 +14,7 @@ import {
 
 let cluster: TestCluster;
 const path = (name: string) => join(cluster.dir, name);
-const sealed = () => [path('state.sealed'), '--passphrase-file', path('passphrase')];
+const encryptedExportArgs = () => [path('state.sealed'), '--passphrase-file', path('passphrase')];
 const on = (state: string, ...args: string[]) => cluster.coordinator(args, { stateDir: path(state) });
 const edit = (from: string, to: string) =>
   cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(from, to));
@@ -25,7 +25,7 @@ beforeAll(async () => {
   await cluster.prepare(2);
   expectExit(await cluster.bootstrap(), 0);
   writeFileSync(path('passphrase'), 'correct horse battery staple\n');
-  await cluster.must(['state', 'export', ...sealed()]);
+  await cluster.must(['state', 'export', ...encryptedExportArgs()]);
   cpSync(cluster.stateDir, path('copy'), { recursive: true });
 
   cluster.writeTopology(cluster.topologyText(undefined, '{ watch: 1s, hang: 45s }'));
@@ -50,14 +50,14 @@ test('status reports a killed apply command, but not a running one, as unfinishe
 
   const status = await cluster.coordinator(['status']);
   expect(status.stdout).toContain('unfinished change: apply');
-  expectExit(await pasteNext(status, '--yes'), 0);
+  expectExit(await runSuggestedCommand(status, '--yes'), 0);
   expect((await cluster.must(['status'])).stderr).not.toContain('next:');
 });
 
 test('if apply was killed after its last step, the command that status suggests clears the unfinished change', async () => {
   const log = join(cluster.stateDir, 'audit.jsonl');
   writeFileSync(log, readFileSync(log, 'utf8').replace(/.*"ended".*\n$/, ''));
-  expectExit(await pasteNext(await cluster.must(['status'])), 0);
+  expectExit(await runSuggestedCommand(await cluster.must(['status'])), 0);
   expect((await cluster.must(['status'])).stderr).not.toContain('next:');
 });
 
@@ -85,22 +85,22 @@ test('status reports a stale state, and the printed command refreshes ports, set
   expect(status.stdout.match(/ healthy /g)).toHaveLength(3);
   expect(status.stdout + status.stderr).not.toMatch(/NO QUORUM|recover/);
 
-  const before = fingerprint(path('copy'));
+  const before = fingerprintDirectory(path('copy'));
   expect((await on('copy', 'state', 'refresh', '--dry-run')).stdout).toContain(
     'etcd.snapshotCount: null -> 5000',
   );
-  expect(fingerprint(path('copy'))).toEqual(before);
-  expectExit(await pasteNext(status), 0);
+  expect(fingerprintDirectory(path('copy'))).toEqual(before);
+  expectExit(await runSuggestedCommand(status), 0);
   await expectCurrent('copy');
 });
 
 test('importing an old state export picks up a later restore, and a node added since then once its agent is back', async () => {
   await cluster.must(['restore', path('snapshot.db'), '--yes', '--confirm', cluster.name]);
   await cluster.node('etcd2').terminateAgent();
-  const imported = await on('imported', 'state', 'import', ...sealed());
+  const imported = await on('imported', 'state', 'import', ...encryptedExportArgs());
   expectExit(imported, 5, 'etcd2');
   await cluster.startAgents();
-  expectExit(await pasteNext(imported), 0);
+  expectExit(await runSuggestedCommand(imported), 0);
   await expectCurrent('imported');
   expectExit(await on('imported', 'restart', 'etcd2', '--yes'), 0);
 });

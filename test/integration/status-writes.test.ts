@@ -2,10 +2,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { clusterOf, expectExit, rotatingEtcd, waitFor } from '../support/index.js';
+import { clusterForTest, expectExit, rotatingEtcdVersion, waitFor } from '../support/index.js';
 
 test('status leaves the revision unchanged, and is degraded if a member serves reads but rejects writes', async (context) => {
-  const cluster = await clusterOf(context, { nodes: 1, version: rotatingEtcd('3.5.30') });
+  const cluster = await clusterForTest(context, { nodes: 1, version: rotatingEtcdVersion('3.5.30') });
   const node = cluster.node('etcd0');
   await cluster.prepare();
   expectExit(await cluster.bootstrap(), 0);

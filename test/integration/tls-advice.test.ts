@@ -3,13 +3,13 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { issue, readCertificate, renewAuthority } from '@etcd-agent/pki';
+import { issueCertificate, readCertificate, renewAuthority } from '@etcd-agent/pki';
 import { expect, type TestContext, test } from 'vitest';
-import { pasteNext } from '../support/advice.js';
+import { runSuggestedCommand } from '../support/advice.js';
 import {
-  clusterOf,
+  clusterForTest,
   expectExit,
-  type Outcome,
+  type ProgramOutcome,
   type TestCluster,
   type TestNode,
   waitFor,
@@ -18,7 +18,7 @@ import { setUpOperator } from '../worlds/careless/certificates/fixture.js';
 import { openssl } from '../worlds/careless/certificates/openssl.js';
 
 async function started(context: TestContext, nodes = 1): Promise<TestCluster> {
-  const cluster = await clusterOf(context, {
+  const cluster = await clusterForTest(context, {
     nodes,
     version: '3.5.30',
     healing: '{ watch: 1s, removed: 2s }',
@@ -28,7 +28,7 @@ async function started(context: TestContext, nodes = 1): Promise<TestCluster> {
   return cluster;
 }
 
-const output = ({ stdout, stderr }: Outcome) => stdout + stderr;
+const output = ({ stdout, stderr }: ProgramOutcome) => stdout + stderr;
 const healthy = (cluster: TestCluster) =>
   waitFor('a healthy cluster', async () => (await cluster.coordinator(['status'])).code === 0, 90_000, 2_000);
 
@@ -46,7 +46,7 @@ function expiredAuthority({ stateDir }: TestCluster, name: string) {
 /** Replaces a certificate with one that expired an hour ago. */
 async function expire(cluster: TestCluster, ...copies: string[]): Promise<void> {
   const pem = readFileSync(copies[0]!, 'utf8');
-  const expired = await issue({
+  const expired = await issueCertificate({
     authority: await expiredAuthority(cluster, 'etcd-root-ca'),
     publicKey: String(new X509Certificate(pem).publicKey.export({ type: 'spki', format: 'pem' })),
     subject: readCertificate(pem).subject,
@@ -59,7 +59,11 @@ async function expire(cluster: TestCluster, ...copies: string[]): Promise<void> 
   for (const file of copies) writeFileSync(file, expired);
 }
 
-async function followEnrolment(cluster: TestCluster, node: TestNode, { stderr }: Outcome): Promise<void> {
+async function followEnrolment(
+  cluster: TestCluster,
+  node: TestNode,
+  { stderr }: ProgramOutcome,
+): Promise<void> {
   const steps = / (token [^>\n]*) > (\S+)\n.*etcd-agent (enrol --token-file) \2\n.* (bootstrap)\b/;
   expect(stderr).toMatch(steps);
   const [, token, name, enrol, last] = steps.exec(stderr)!;
@@ -102,7 +106,7 @@ test('a TLS failure is not reported as lost quorum', async (context) => {
   expectExit(status, 7);
   expect(status.stdout).toContain('etcd0: TLS failure: certificate has expired');
   expect(status.stderr.match(/next:/g)).toHaveLength(1);
-  expectExit(await pasteNext(status), 0);
+  expectExit(await runSuggestedCommand(status), 0);
   await healthy(cluster);
 });
 
@@ -115,7 +119,7 @@ test('an expired agent CA is renewed, and the agent is enrolled again', async (c
   const identity = JSON.parse(node.read('agent', 'identity.json')!) as object;
   writeFileSync(join(node.stateDir, 'identity.json'), JSON.stringify({ ...identity, agentCa }));
   await node.startAgent();
-  await followEnrolment(cluster, node, await pasteNext(await cluster.coordinator(['status'])));
+  await followEnrolment(cluster, node, await runSuggestedCommand(await cluster.coordinator(['status'])));
 });
 
 test('a host that was away for a CA rotation, or only for its --finish step, is brought up to date when it returns', async (context) => {
@@ -123,19 +127,19 @@ test('a host that was away for a CA rotation, or only for its --finish step, is 
   const missedFinish = cluster.node('etcd1');
   const missedAll = cluster.node('etcd2');
   const passphrase = join(cluster.dir, 'passphrase');
-  const sealed = [join(cluster.dir, 'export'), '--passphrase-file', passphrase];
+  const encryptedExportArgs = [join(cluster.dir, 'export'), '--passphrase-file', passphrase];
   writeFileSync(passphrase, 'correct horse battery staple\n');
-  await cluster.must(['state', 'export', ...sealed]);
+  await cluster.must(['state', 'export', ...encryptedExportArgs]);
   await missedAll.terminateAgent();
   await missedAll.killEtcd();
   await cluster.must(['member', 'remove', missedAll.name, '--yes']);
   await cluster.must(['certs', 'rotate-ca', '--yes']);
   await cluster.must(['member', 'remove', missedFinish.name, '--yes']);
   await missedFinish.terminateAgent();
-  expectExit(await pasteNext(await cluster.must(['status']), '--yes'), 0);
+  expectExit(await runSuggestedCommand(await cluster.must(['status']), '--yes'), 0);
 
   const stateDir = join(cluster.dir, 'imported');
-  for (const command of [['state', 'import', ...sealed], ['status']]) {
+  for (const command of [['state', 'import', ...encryptedExportArgs], ['status']]) {
     const outcome = await cluster.coordinator(command, { stateDir });
     expect(/next: .*/.exec(outcome.stderr)?.[0]).toContain('after the CA change');
     expect(output(outcome)).not.toMatch(/NO QUORUM| recover\b| token |state refresh/);
@@ -154,8 +158,8 @@ test('a host that was away for a CA rotation, or only for its --finish step, is 
   const stale = await cluster.coordinator(['status']);
   expect(stale.code).toBe(3);
   expect(stale.stdout).toMatch(/etcd1: outdated CA bundle: .*etcd CA/);
-  expectExit(await pasteNext(stale), 0);
-  expectExit(await pasteNext(await cluster.must(['status']), '--yes'), 0);
+  expectExit(await runSuggestedCommand(stale), 0);
+  expectExit(await runSuggestedCommand(await cluster.must(['status']), '--yes'), 0);
   expect(output(await cluster.must(['status']))).not.toMatch(
     /outdated CA bundle|certs renew|--pending| recover/,
   );
@@ -204,6 +208,6 @@ test('peer certificates without the clientAuth usage are reported as a TLS failu
   expect(explained + status.stdout + status.stderr).not.toMatch(
     /NO QUORUM|(coordinator|--state \S+) recover/,
   );
-  expectExit(await pasteNext(status), 0);
+  expectExit(await runSuggestedCommand(status), 0);
   await exitsWith(0);
 });

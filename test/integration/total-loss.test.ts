@@ -13,27 +13,27 @@ import { join } from 'node:path';
 import {
   Bucket,
   listSnapshots,
-  parseStateKey,
-  readDescription,
-  snapshotKeys,
-  stateKey,
-  statePrefix,
+  parseStateBackupObjectKey,
+  readSnapshotDescription,
+  snapshotObjectKeys,
+  stateBackupObjectKey,
+  stateBackupPrefix,
 } from '@etcd-agent/offsite';
 import { createAuthority } from '@etcd-agent/pki';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
+  createWorkspace,
   describeOutcome,
   expectBootstrapped,
   expectExit,
-  type Outcome,
+  type ProgramOutcome,
   runProgram,
   type TestCluster,
   testCluster,
   waitFor,
-  workspace,
 } from '../support/index.js';
-import { rotating } from '../support/rotation.js';
-import { startS3Front } from '../support/s3-front.js';
+import { rotatingVariant } from '../support/rotation.js';
+import { startS3FaultProxy } from '../support/s3-front.js';
 import { credentialsText, startS3Server } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
 
@@ -47,13 +47,13 @@ const ecdsa = '{ algo: ecdsa, size: 256 }';
 const untilHealthy = (cluster: TestCluster) =>
   waitFor('a healthy status', async () => (await cluster.coordinator(['status'])).code === 0, 180_000, 4_000);
 
-const { layout, address, auth } = rotating([
+const { layout, address, auth } = rotatingVariant([
   { layout: 'new addresses', address: '127.0.0.2', auth: false },
   { layout: 'the same addresses, with authentication', address: undefined, auth: true },
 ]);
 
 describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
-  let front: Awaited<ReturnType<typeof startS3Front>>;
+  let front: Awaited<ReturnType<typeof startS3FaultProxy>>;
   let bucket: Bucket;
   let old: TestCluster;
   /** A directory for the operator's off-site files and the application's files. */
@@ -65,9 +65,9 @@ describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
     JSON.parse((await cluster.coordinator([...args, '-o', 'json'])).stdout) as Record<string, unknown>;
   // The prefix can also hold the object with which the coordinator tests the bucket.
   const stateBackups = async () =>
-    (await bucket.list(statePrefix(bucket.destination, 'test')))
+    (await bucket.list(stateBackupPrefix(bucket.destination, 'test')))
       .map(({ key }) => key)
-      .filter((key) => parseStateKey(key) !== undefined)
+      .filter((key) => parseStateBackupObjectKey(key) !== undefined)
       .sort();
   const issue = (cluster: TestCluster, name: string) =>
     cluster.coordinator(['certs', 'client', name, '--out', join(safe, name), ...(auth ? ['--cn'] : [])]);
@@ -76,9 +76,9 @@ describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
   async function withoutSnapshotsOf(incarnationId: string, run: () => Promise<void>): Promise<void> {
     const hidden = new Map<string, Buffer>();
     for (const { name, complete } of await listSnapshots(bucket, 'test')) {
-      if (!complete || (await readDescription(bucket, 'test', name)).incarnationId !== incarnationId)
+      if (!complete || (await readSnapshotDescription(bucket, 'test', name)).incarnationId !== incarnationId)
         continue;
-      const { description } = snapshotKeys(bucket.destination, 'test', name);
+      const { description } = snapshotObjectKeys(bucket.destination, 'test', name);
       hidden.set(description, await bucket.get(description, 1e6));
       await bucket.delete(description);
     }
@@ -88,10 +88,10 @@ describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
 
   beforeAll(async () => {
     const s3 = await startS3Server();
-    front = await startS3Front(s3.endpoint, { tls: true });
+    front = await startS3FaultProxy(s3.endpoint, { tls: true });
     const destination = await s3.createBucket();
     bucket = new Bucket(destination, s3.credentials.full);
-    safe = workspace('safe');
+    safe = createWorkspace('safe');
     recoveryFile = join(safe, 'recovery.txt');
     writeFileSync(join(safe, 's3.ini'), credentialsText(s3.credentials.full), { mode: 0o600 });
     keys = ['--recovery-file', recoveryFile, '--credentials-file', join(safe, 's3.ini')];
@@ -161,7 +161,7 @@ describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
 
   test('state import s3:latest refuses an old backup copied to a newer name, and suggests the newest intact backup', async () => {
     const real = await stateBackups();
-    const planted = stateKey(bucket.destination, 'test', '2099-01-01T00:00:00.000Z');
+    const planted = stateBackupObjectKey(bucket.destination, 'test', '2099-01-01T00:00:00.000Z');
     await bucket.put(planted, await bucket.get(real[0]!, 1e7));
     const stateDir = join(safe, 'refused');
     const outcome = await old.coordinator(['state', 'import', 's3:latest', ...keys], { stateDir });
@@ -247,7 +247,7 @@ describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
       'cluster.yaml': fresh.topologyFile,
     };
     const remaining = [...procedure.matchAll(/^ {4}coordinator (.*?)(?: +#.*)?$/gm)].map(([, line]) => line!);
-    const next = async (code: number, ...more: string[]): Promise<Outcome> => {
+    const next = async (code: number, ...more: string[]): Promise<ProgramOutcome> => {
       const words = remaining.shift()!.replace(/ > .*/, '').split(' ');
       const outcome = await fresh.coordinator([...words.map((word) => paths[word] ?? word), ...more]);
       expect(outcome.code, `${words.join(' ')} ${describeOutcome(outcome)}`).toBe(code);
@@ -302,6 +302,6 @@ describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
 
     expect(await stateBackups()).toHaveLength(before.length + 1);
     const newest = (await listSnapshots(bucket, 'test')).find(({ complete }) => complete)!;
-    expect(await readDescription(bucket, 'test', newest.name)).toMatchObject({ clusterId });
+    expect(await readSnapshotDescription(bucket, 'test', newest.name)).toMatchObject({ clusterId });
   });
 });

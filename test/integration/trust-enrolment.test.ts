@@ -4,18 +4,18 @@
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { offlineCommands, silentContext } from '@etcd-agent/coordinator';
-import { createRequest, generateKey, readRequest } from '@etcd-agent/pki';
+import { loadOfflineCommands, silentContext } from '@etcd-agent/coordinator';
+import { createCsr, generateKey, readCertificateRequest } from '@etcd-agent/pki';
 import {
   agentProof,
-  decodeToken,
-  encodeToken,
+  decodeJoinToken,
+  encodeJoinToken,
   enrolmentKey,
-  exporterBytes,
-  exporterLabel,
   type JoinToken,
   linkPaths,
   subprotocols,
+  tlsExporterBytes,
+  tlsExporterLabel,
 } from '@etcd-agent/protocol';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
@@ -24,17 +24,17 @@ import {
   describeOutcome,
   freePorts,
   listenRaw,
-  type Outcome,
-  relay,
+  type ProgramOutcome,
   selfSignedIdentity,
   sleep,
+  startMitmRelay,
   type TestCluster,
   type TestNode,
   testCluster,
   waitFor,
 } from '../support/index.js';
 
-const commands = await offlineCommands();
+const commands = await loadOfflineCommands();
 
 let cluster: TestCluster;
 let node: TestNode;
@@ -50,7 +50,7 @@ beforeEach(async () => {
     cluster = await testCluster({
       names: Array.from({ length: 2 * pairsMax }, (_, index) => `etcd${index}`),
     });
-    await commands.init(silentContext(cluster.stateDir), { file: cluster.topologyFile });
+    await commands.initHandler(silentContext(cluster.stateDir), { file: cluster.topologyFile });
     used = 0;
   }
   [node, other] = cluster.nodes.slice(2 * used, 2 * used + 2) as [TestNode, TestNode];
@@ -63,12 +63,12 @@ afterEach(async () => {
 
 async function tokenFor(name: string): Promise<string> {
   const request = { node: name, lifeMs: 600_000, replace: false };
-  const { table } = await commands.token(silentContext(cluster.stateDir), request);
+  const { table } = await commands.tokenHandler(silentContext(cluster.stateDir), request);
   return table!.trim();
 }
 
 function read(text: string): JoinToken {
-  const reading = decodeToken(text);
+  const reading = decodeJoinToken(text);
   if (reading.kind !== 'ok') throw new Error(reading.why);
   return reading.token;
 }
@@ -76,7 +76,7 @@ function read(text: string): JoinToken {
 /** Runs `check`, which enrols every node that has a token, and returns the agent finding for one node. */
 async function check(
   name: string,
-): Promise<{ outcome: Outcome; result: string; message: string; next?: string }> {
+): Promise<{ outcome: ProgramOutcome; result: string; message: string; next?: string }> {
   const outcome = await cluster.coordinator(['check', '-o', 'json']);
   const { findings } = JSON.parse(outcome.stdout) as {
     findings: { node: string; check: string; result: string; message: string; next?: string }[];
@@ -119,7 +119,7 @@ describe('a join token', () => {
   it('with the wrong secret is refused, and the correct token still works', async () => {
     const text = await tokenFor(node.name);
     await node.installJoinToken(
-      encodeToken({ ...read(text), secret: Buffer.alloc(16, 7).toString('base64url') }),
+      encodeJoinToken({ ...read(text), secret: Buffer.alloc(16, 7).toString('base64url') }),
     );
     await node.startAgent();
     await expectRefused(/could not prove that it has the join token/);
@@ -197,7 +197,7 @@ describe('a join token', () => {
         channel.onFrame((frame) => {
           const { id, method } = JSON.parse(frame) as { id: number; method: string };
           if (method !== 'enrolment.prove') return channel.close(1000, '');
-          const key = enrolmentKey(token.secret, channel.exportKey(exporterLabel, exporterBytes));
+          const key = enrolmentKey(token.secret, channel.exportKey(tlsExporterLabel, tlsExporterBytes));
           const result = { request, proof: agentProof(key, token, publicKeySha256) };
           channel.send(JSON.stringify({ jsonrpc: '2.0', id, result }));
         });
@@ -250,7 +250,7 @@ describe('a man in the middle', () => {
     node.configure({ listen: `127.0.0.1:${hidden}` });
     const starting = node.startAgent();
     const to = { port: hidden, path: linkPaths.enrolment, subprotocol: subprotocols.enrolment };
-    const middle = await relay(node.ports.agent, to, tlsFiles);
+    const middle = await startMitmRelay(node.ports.agent, to, tlsFiles);
     undo.push(() => middle.close());
     await starting;
     await waitFor('the agent behind the relay', () => node.agentLog().includes('"listening"'));
@@ -342,6 +342,6 @@ const tokenAdvice = () =>
 
 async function requestOf(CN: string): Promise<{ request: string; publicKeySha256: string }> {
   const key = await generateKey({ algo: 'ecdsa', size: 256 });
-  const request = await createRequest({ key, subject: { CN, names: [] } });
-  return { request, publicKeySha256: (await readRequest(request)).publicKeySha256 };
+  const request = await createCsr({ key, subject: { CN, names: [] } });
+  return { request, publicKeySha256: (await readCertificateRequest(request)).publicKeySha256 };
 }

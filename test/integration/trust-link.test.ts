@@ -7,7 +7,14 @@ import { connect as connectTcp } from 'node:net';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { DialError, type LinkChannel, probeListen } from '@etcd-agent/platform';
-import { agentMethods, closeCodes, faultCodes, limits, linkPaths, subprotocols } from '@etcd-agent/protocol';
+import {
+  agentMethods,
+  closeCodes,
+  linkPaths,
+  rpcFaultCodes,
+  rpcLimits,
+  subprotocols,
+} from '@etcd-agent/protocol';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import {
   agentTlsIdentity,
@@ -39,7 +46,7 @@ beforeAll(async () => {
 // After every test, the same agent process must still answer the coordinator.
 afterEach(async () => {
   const link = await dial(coordinatorTlsIdentity(cluster));
-  expect(await ask(link, 'agent.hello', { coordinatorVersion: 'x' })).toMatchObject({
+  expect(await sendRequest(link, 'agent.hello', { coordinatorVersion: 'x' })).toMatchObject({
     result: { node: 'etcd0' },
   });
   link.close(1000, '');
@@ -56,19 +63,24 @@ const dial = (tlsFiles: TlsIdentity, path: string = linkPaths.link, frameBytesMa
     frameBytesMax,
   );
 
-interface Answer {
+interface RpcResponse {
   readonly id: number;
   readonly result?: Record<string, unknown>;
   readonly error?: { readonly code: number; readonly message: string };
 }
 
 let nextId = 1;
-function ask(link: LinkChannel, method: string, params: unknown, id = nextId++): Promise<Answer> {
+function sendRequest(
+  link: LinkChannel,
+  method: string,
+  params: unknown,
+  id = nextId++,
+): Promise<RpcResponse> {
   return new Promise((resolve, reject) => {
     link.onClose((code, reason) => reject(new Error(`closed with ${code} ${reason}`)));
     link.onFrame((text) => {
-      const answer = JSON.parse(text) as Answer;
-      if (answer.id === id) resolve(answer);
+      const response = JSON.parse(text) as RpcResponse;
+      if (response.id === id) resolve(response);
     });
     link.send(JSON.stringify({ jsonrpc: '2.0', id, method, params }));
   });
@@ -100,15 +112,17 @@ async function refusal(
 describe("another agent's certificate", () => {
   it('may call peer.whoami, but no coordinator-only method', async () => {
     const link = await dial(agentTlsIdentity(peer));
-    expect(await ask(link, 'peer.whoami', {})).toMatchObject({ result: { sourceAddress: '127.0.0.1' } });
+    expect(await sendRequest(link, 'peer.whoami', {})).toMatchObject({
+      result: { sourceAddress: '127.0.0.1' },
+    });
     const forbidden = Object.entries(agentMethods).filter(
       ([, { roles }]) => !(roles as readonly string[]).includes('peer'),
     );
     expect(forbidden.length).toBeGreaterThan(8);
     for (const [method] of forbidden) {
-      const { error } = await ask(link, method, {});
+      const { error } = await sendRequest(link, method, {});
       expect(error, method).toMatchObject({
-        code: faultCodes.unauthorised,
+        code: rpcFaultCodes.unauthorised,
         message: `role peer may not call ${method}`,
       });
     }
@@ -120,7 +134,7 @@ describe("another agent's certificate", () => {
 
   it('is refused at the enrolment endpoint', async () => {
     const link = await dial(agentTlsIdentity(peer), linkPaths.enrolment);
-    const { error } = await ask(link, 'enrolment.prove', {
+    const { error } = await sendRequest(link, 'enrolment.prove', {
       cluster: 'test',
       node: 'etcd0',
       tokenId: '5f6d3a55-6b6b-4f4e-9c0f-3a6b0b6f2d11',
@@ -128,7 +142,7 @@ describe("another agent's certificate", () => {
       proof: 'a'.repeat(64),
     });
     expect(error).toMatchObject({
-      code: faultCodes.refused,
+      code: rpcFaultCodes.refused,
       message: 'the agent refused the enrolment; see its log for the reason',
     });
     await waitFor('the reason in the log', () =>
@@ -190,21 +204,21 @@ describe('a message', () => {
       jsonrpc: '2.0',
       id: 1,
       method: 'pki.install',
-      params: { etcd: 'x'.repeat(limits.frameBytesMax) },
+      params: { etcd: 'x'.repeat(rpcLimits.frameBytesMax) },
     });
     // 1009: message too big (RFC 6455 section 7.4.1).
-    expect(await closeAfter(big, 2 * limits.frameBytesMax)).toBe(1009);
+    expect(await closeAfter(big, 2 * rpcLimits.frameBytesMax)).toBe(1009);
   });
 
   it('with an unknown method or an Object.prototype name gets an error, and the link stays open', async () => {
     const link = await dial(coordinatorTlsIdentity(cluster));
     for (const method of ['exec', 'node.exec', 'constructor', '__proto__', 'toString', 'enrolment.prove']) {
-      expect((await ask(link, method, {})).error, method).toMatchObject({
-        code: faultCodes.unknownMethod,
+      expect((await sendRequest(link, method, {})).error, method).toMatchObject({
+        code: rpcFaultCodes.unknownMethod,
         message: `unknown method ${method}`,
       });
     }
-    expect(await ask(link, 'peer.whoami', {})).toHaveProperty('result');
+    expect(await sendRequest(link, 'peer.whoami', {})).toHaveProperty('result');
     link.close(1000, '');
   });
 
@@ -218,8 +232,8 @@ describe('a message', () => {
     ['node.observe', { verbose: true }],
   ])('with invalid parameters for %s gets an error and starts nothing', async (method, params) => {
     const link = await dial(coordinatorTlsIdentity(cluster));
-    const { error } = await ask(link, method, params);
-    expect(error?.code).toBe(faultCodes.invalidParams);
+    const { error } = await sendRequest(link, method, params);
+    expect(error?.code).toBe(rpcFaultCodes.invalidParams);
     expect(error?.message).toMatch(new RegExp(`^invalid parameters for ${method.replace('.', '\\.')}: `));
     link.close(1000, '');
     expect(target.etcdPid()).toBeUndefined();
@@ -227,8 +241,10 @@ describe('a message', () => {
 
   it('that asks to start etcd before the agent has a member configuration is refused', async () => {
     const link = await dial(coordinatorTlsIdentity(cluster));
-    const { error } = await ask(link, 'etcd.start', { bootstrapId: '5f6d3a55-6b6b-4f4e-9c0f-3a6b0b6f2d11' });
-    expect(error).toMatchObject({ code: faultCodes.refused });
+    const { error } = await sendRequest(link, 'etcd.start', {
+      bootstrapId: '5f6d3a55-6b6b-4f4e-9c0f-3a6b0b6f2d11',
+    });
+    expect(error).toMatchObject({ code: rpcFaultCodes.refused });
     link.close(1000, '');
     expect(target.etcdPids()).toEqual([]);
   });
@@ -237,22 +253,22 @@ describe('a message', () => {
 describe('too many concurrent requests', () => {
   it('on one link get a busy error beyond the limit', async () => {
     const link = await dial(coordinatorTlsIdentity(cluster));
-    const count = 3 * limits.requestsInFlightMax;
-    const answers: Answer[] = [];
+    const count = 3 * rpcLimits.requestsInFlightMax;
+    const responses: RpcResponse[] = [];
     const all = new Promise<void>((resolve, reject) => {
       link.onClose((code) => reject(new Error(`closed with ${code}`)));
       link.onFrame((text) => {
-        answers.push(JSON.parse(text) as Answer);
-        if (answers.length === count) resolve();
+        responses.push(JSON.parse(text) as RpcResponse);
+        if (responses.length === count) resolve();
       });
     });
     for (let id = 1; id <= count; id += 1)
       link.send(JSON.stringify({ jsonrpc: '2.0', id, method: 'node.observe', params: {} }));
     await all;
-    const busy = answers.filter(({ error }) => error?.code === faultCodes.busy);
+    const busy = responses.filter(({ error }) => error?.code === rpcFaultCodes.busy);
     expect(busy.length).toBeGreaterThan(0);
-    expect(answers.filter(({ result }) => result !== undefined).length).toBeGreaterThanOrEqual(
-      limits.requestsInFlightMax,
+    expect(responses.filter(({ result }) => result !== undefined).length).toBeGreaterThanOrEqual(
+      rpcLimits.requestsInFlightMax,
     );
     link.close(1000, '');
   });

@@ -2,21 +2,21 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { decodeToken, linkPaths, subprotocols } from '@etcd-agent/protocol';
+import { decodeJoinToken, linkPaths, subprotocols } from '@etcd-agent/protocol';
 import { beforeAll, describe, expect, it } from 'vitest';
 import {
   coordinatorTlsIdentity,
   describeOutcome,
   dialRaw,
   freePorts,
-  type Outcome,
-  relay,
+  type ProgramOutcome,
+  startMitmRelay,
   type TestCluster,
   testCluster,
 } from '../support/index.js';
 
 let cluster: TestCluster;
-const outcomes: Outcome[] = [];
+const outcomes: ProgramOutcome[] = [];
 const secrets: string[] = [];
 
 beforeAll(async () => {
@@ -24,7 +24,7 @@ beforeAll(async () => {
   outcomes.push(await cluster.must(['init', '-f', cluster.topologyFile]));
   for (const node of cluster.nodes) {
     const token = await cluster.must(['token', node.name]);
-    const reading = decodeToken(token.stdout);
+    const reading = decodeJoinToken(token.stdout);
     if (reading.kind !== 'ok') throw new Error(reading.why);
     secrets.push(reading.token.secret, token.stdout.trim());
     outcomes.push({ ...token, stdout: '' });
@@ -88,15 +88,16 @@ describe('after an enrolment and a bootstrap', () => {
 
   it('a support bundle has the logs of all nodes, and no key or token', async () => {
     const file = join(cluster.dir, 'report.tar.gz');
-    const made = await cluster.must(['support-bundle', file]);
+    const created = await cluster.must(['support-bundle', file]);
     expect((statSync(file).mode & 0o777).toString(8)).toBe('600');
     const text = execFileSync('tar', ['xzOf', file], { encoding: 'utf8', maxBuffer: 64 * 1024 ** 2 });
-    for (const { name } of cluster.nodes) expect(made.stdout).toMatch(new RegExp(`^${name}/etcd.log `, 'm'));
+    for (const { name } of cluster.nodes)
+      expect(created.stdout).toMatch(new RegExp(`^${name}/etcd.log `, 'm'));
     expect(text).toContain('ready to serve client requests');
     expect(text).not.toMatch(/PRIVATE KEY/);
     for (const secret of secrets) expect(text.includes(secret)).toBe(false);
-    const again = await cluster.coordinator(['support-bundle', file]);
-    expect(again.code, describeOutcome(again)).toBe(6);
+    const rerun = await cluster.coordinator(['support-bundle', file]);
+    expect(rerun.code, describeOutcome(rerun)).toBe(6);
     rmSync(file);
   });
 
@@ -145,16 +146,16 @@ describe('traffic on the agent link', () => {
     expect(check.code, describeOutcome(check)).toBe(0);
     const [port] = (await freePorts(1)) as [number];
     const to = { port: only.ports.agent, path: linkPaths.link, subprotocol: subprotocols.link };
-    const middle = await relay(port, to, coordinatorTlsIdentity(other));
+    const middle = await startMitmRelay(port, to, coordinatorTlsIdentity(other));
     const link = await dialRaw(port, linkPaths.link, subprotocols.link, coordinatorTlsIdentity(other));
-    const answer = await new Promise<string>((resolve) => {
+    const response = await new Promise<string>((resolve) => {
       link.onFrame(resolve);
       const params = { key: { algo: 'ecdsa', size: 256 } };
       link.send(JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'pki.request', params }));
     });
     link.close(1000, '');
     await middle.close();
-    expect(JSON.parse(answer)).toEqual({
+    expect(JSON.parse(response)).toEqual({
       jsonrpc: '2.0',
       id: 1,
       result: {

@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { expectExit, processesOf, root, runProgram, workspace } from '../support/index.js';
+import { createWorkspace, expectExit, processesUsingDir, repoRoot, runProgram } from '../support/index.js';
 import { readTutorial } from '../support/tutorial.js';
 
 test('the playground tutorial repairs a member, undoes a delete and prints what the page shows', async () => {
-  const home = workspace('tutorial');
+  const home = createWorkspace('tutorial');
   const dir = join(home, 'playground');
   const blocks = readTutorial('playground.md', {
     '/tmp/playground': dir,
@@ -14,9 +14,13 @@ test('the playground tutorial repairs a member, undoes a delete and prints what 
     REVISION: `"$(coordinator data log /app/ 2>&1 | sed -n '$s/.* --deleted //p')" --yes`,
     '--converge': '--converge --yes',
   });
-  const script = `cd '${root}'; exec 2>&1\n${blocks.map(({ text }) => text).join('echo END-OF-BLOCK\n')}`;
+  const script = `cd '${repoRoot}'; exec 2>&1\n${blocks.map(({ text }) => text).join('echo END-OF-BLOCK\n')}`;
   // The PATH includes node, but neither etcdctl nor this checkout.
-  const env = { COORDINATOR_CHECKOUT: root, HOME: home, PATH: `${dirname(process.execPath)}:/usr/bin:/bin` };
+  const env = {
+    COORDINATOR_CHECKOUT: repoRoot,
+    HOME: home,
+    PATH: `${dirname(process.execPath)}:/usr/bin:/bin`,
+  };
   const outcome = await runProgram('/bin/bash', ['-ec', script], { env, timeoutMs: 280_000 });
   expectExit(outcome, 0);
 
@@ -26,5 +30,5 @@ test('the playground tutorial repairs a member, undoes a delete and prints what 
     for (const line of prints) expect(outputs[at]).toContain(line);
   // The keys are read after the repair and after the undo.
   expect(outcome.stdout.match(/^\/app\/color\nblue\n\/app\/size\nlarge$/gm)).toHaveLength(2);
-  expect([processesOf(home), existsSync(dir)]).toEqual([[], false]);
+  expect([processesUsingDir(home), existsSync(dir)]).toEqual([[], false]);
 }, 300_000);

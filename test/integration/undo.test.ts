@@ -1,21 +1,25 @@
 /** Pastes the undo commands of `data log` on real etcd: from its history, from the archive and after a restore. */
 import { beforeAll, expect, test } from 'vitest';
-import { pasteNext } from '../support/advice.js';
+import { runSuggestedCommand } from '../support/advice.js';
 import {
   expectExit,
-  rotatingEtcd,
+  rotatingEtcdVersion,
   skewedClockEnv,
   sleep,
   type TestCluster,
   testCluster,
 } from '../support/index.js';
-import { bootstrapArchived, valuesUnder, waitForWindows } from '../worlds/history/archived-cluster.js';
+import {
+  bootstrapWithArchiving,
+  valuesWithPrefix,
+  waitForRecoveryWindows,
+} from '../worlds/history/archived-cluster.js';
 
 let cluster: TestCluster;
 
 beforeAll(async () => {
-  cluster = await testCluster({ version: rotatingEtcd('3.6.18', '3.4.23'), nodes: 1 });
-  await bootstrapArchived(cluster);
+  cluster = await testCluster({ version: rotatingEtcdVersion('3.6.18', '3.4.23'), nodes: 1 });
+  await bootstrapWithArchiving(cluster);
   return () => cluster.close();
 });
 
@@ -37,7 +41,7 @@ async function pasteFromLog(args: string[], label: string, ...more: string[]) {
   const log = await cluster.must(['data', 'log', ...args]);
   expectExit(log, 0, label);
   const command = log.stderr.match(new RegExp(`(?<=^${label}.*?: ).*`, 'gm'))!.at(-1);
-  const outcome = await pasteNext({ ...log, stderr: `  next: ${command}\n` }, ...more);
+  const outcome = await runSuggestedCommand({ ...log, stderr: `  next: ${command}\n` }, ...more);
   expectExit(outcome, 0);
   return outcome;
 }
@@ -60,7 +64,7 @@ test('among expiries, the undo of a prefix delete restores the newest values and
     `missing, restore:\n${[...names, 'config'].map((name) => `  /app/${name}\n`).join('')}\n`,
   );
   await pasteFromLog(['/app/'], 'to undo', '--yes');
-  expect(await valuesUnder(cluster, '/app/')).toEqual([...names, 'new config']);
+  expect(await valuesWithPrefix(cluster, '/app/')).toEqual([...names, 'new config']);
 });
 
 test('the undo of one key omits a longer key that was deleted later', async () => {
@@ -68,7 +72,7 @@ test('the undo of one key omits a longer key that was deleted later', async () =
   const revision = await write('del', "/it's é\x1b");
   await write('del', "/it's é\x1b2");
   await pasteFromLog(['/it'], `to undo the delete of 1 key at revision ${revision}`, '--yes');
-  expect(await valuesUnder(cluster, '/it')).toEqual(["/it's é\x1b"]);
+  expect(await valuesWithPrefix(cluster, '/it')).toEqual(["/it's é\x1b"]);
 });
 
 test('a deleted leased key has no undo, even if its write was compacted', async () => {
@@ -102,7 +106,7 @@ test('after a compaction in the middle of a mass delete, the archive is searched
   }
   await write('del', '--prefix', '/mass/');
   await pasteFromLog(['/mass/'], 'to undo', '--yes');
-  expect(await valuesUnder(cluster, '/mass/')).toEqual(names);
+  expect(await valuesWithPrefix(cluster, '/mass/')).toEqual(names);
 });
 
 test('data log rejects a period that ends before it starts', async () => {
@@ -119,24 +123,24 @@ test.each([
 ])('revision %s is refused, and the suggested revision works', async (until, reason) => {
   const outcome = await cluster.coordinator(['snapshot', 'verify', '--until', until]);
   expectExit(outcome, 6, reason);
-  expectExit(await pasteNext(outcome), 0);
+  expectExit(await runSuggestedCommand(outcome), 0);
 });
 
 test('after a restore, the previous history is listed, and its undo and its next page work', async () => {
   const point = await write('put', '/other', 'x');
   for (const name of ['a1', 'a2', 'b']) await write('put', `/old/${name}`, name);
-  await waitForWindows(cluster, await write('del', '--prefix', '/old/a'));
+  await waitForRecoveryWindows(cluster, await write('del', '--prefix', '/old/a'));
   await cluster.must(['restore', '--until', String(point), '--yes', '--confirm', 'test']);
   const page = await pasteFromLog(['/old/', '--limit', '1'], 'for older changes');
   expect(page.stdout).toMatch(/abandoned +create .* \/old\/b/);
   await pasteFromLog(['/old/'], 'to undo', '--yes');
-  expect(await valuesUnder(cluster, '/old/')).toEqual(['a1', 'a2']);
+  expect(await valuesWithPrefix(cluster, '/old/')).toEqual(['a1', 'a2']);
   const previous = await pasteFromLog(['/old/', '--limit', '2'], 'to search the history before a restore');
   expect(previous.stdout).toMatch(/abandoned +delete/);
 });
 
 test('an agent with a wrong clock resolves no time', async () => {
-  await waitForWindows(cluster);
+  await waitForRecoveryWindows(cluster);
   await cluster.nodes[0]!.terminateAgent();
   await cluster.nodes[0]!.startAgent(skewedClockEnv('+10m'));
   expectExit(

@@ -13,13 +13,13 @@ import {
   waitFor,
 } from '../support/index.js';
 import { releasedPrograms } from '../support/releases.js';
-import { rotating } from '../support/rotation.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { requestV2 } from '../worlds/loopback/etcd-access.js';
-import { wipe } from '../worlds/loopback/faults.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { installBinaries, UpgradeWorld } from '../worlds/loopback/upgrades.js';
 
-const [from, to] = rotating([
+const [from, to] = rotatingVariant([
   ['3.4.23', '3.5.30'],
   ['3.5.30', '3.6.18'],
   ['3.6.18', '3.7.5'],
@@ -168,7 +168,7 @@ describe.runIf(needs('etcd 3.5.37', 'etcd 3.6.18', 'release 9bfa68d'))(
   },
 );
 
-const [older, newer] = rotating([
+const [older, newer] = rotatingVariant([
   ['3.5.37', '3.6.18'],
   ['3.5.16', '3.6.18'],
   ['3.6.18', '3.7.5'],
@@ -185,7 +185,9 @@ describe.runIf(needs(`etcd ${older}`, `etcd ${newer}`, 'etcd 3.5.37'))(
     if (older === '3.5.16') {
       test("a wrong member list stored in a member's database blocks the upgrade, even before a restarted agent has reported it", async () => {
         await subject.select('3.6.18');
-        await subject.world.round(() => wipe(subject.node(2), 'killed'), { repaired: [subject.node(2)] });
+        await subject.world.round(() => wipeDataDir(subject.node(2), 'killed'), {
+          repaired: [subject.node(2)],
+        });
         await subject.node(0).terminateAgent();
         await subject.node(0).startAgent();
         expectExit(await subject.upgrade('--dry-run'), 6, /etcd0: the member list .* is wrong/, '3.5.32');
@@ -225,7 +227,9 @@ describe.runIf(needs(`etcd ${older}`, `etcd ${newer}`, 'etcd 3.5.37'))(
       test('a member that is wiped during a downgrade rejoins, and the downgrade finishes', async () => {
         await subject.select('3.5.37');
         await subject.upgradeOnly(subject.node(0));
-        await subject.world.round(() => wipe(subject.node(1), 'killed'), { repaired: [subject.node(1)] });
+        await subject.world.round(() => wipeDataDir(subject.node(1), 'killed'), {
+          repaired: [subject.node(1)],
+        });
         expectExit(await subject.upgrade('--yes'), 0);
         await subject.expectVersions('3.5.37', '3.5.37', '3.5.37');
       });

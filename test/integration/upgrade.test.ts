@@ -3,12 +3,12 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } fro
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
-  type Archive,
+  createTar,
+  type EtcdArchive,
   type EtcdVersion,
   etcdBinaries,
   expectExit,
   runProgram,
-  tarOf,
   waitFor,
 } from '../support/index.js';
 import { needs } from '../tools/needs.js';
@@ -107,7 +107,7 @@ describe.runIf(needs('etcd 3.4.23', 'etcd 3.5.37', 'etcd 3.6.18'))('from etcd 3.
 });
 
 /** Passes the rehearsal on an empty data directory, but exits on a real member: it expects other WAL file names. */
-function brokenArchive(parent: string, version: EtcdVersion): Archive {
+function brokenArchive(parent: string, version: EtcdVersion): EtcdArchive {
   const directory = join(parent, 'broken');
   mkdirSync(directory);
   const { etcd, etcdctl, etcdutl } = etcdBinaries(version);
@@ -118,5 +118,5 @@ function brokenArchive(parent: string, version: EtcdVersion): Archive {
   writeFileSync(join(directory, 'etcd'), binary, { mode: 0o755 });
   copyFileSync(etcdctl, join(directory, 'etcdctl'));
   copyFileSync(etcdutl!, join(directory, 'etcdutl'));
-  return tarOf(join(parent, 'broken.tar.gz'), parent, 'broken');
+  return createTar(join(parent, 'broken.tar.gz'), parent, 'broken');
 }

@@ -15,8 +15,8 @@ import { parse, stringify } from 'yaml';
 import {
   describeOutcome,
   killAndWait,
-  mountSmall,
-  rotatingEtcd,
+  mountSmallDisk,
+  rotatingEtcdVersion,
   type SmallDisk,
   type TestCluster,
   type TestNode,
@@ -25,7 +25,12 @@ import {
 } from '../support/index.js';
 import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
-import { eventLines, journalOf, newestEvent, repairsOf } from '../worlds/loopback/agent-record.js';
+import {
+  eventLines,
+  latestEventSequence,
+  readPastRepairs,
+  readRepairJournal,
+} from '../worlds/loopback/agent-record.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
@@ -45,7 +50,7 @@ let spareEntry: unknown;
 describe.runIf(needs('root'))('walDir', () => {
   beforeAll(async () => {
     world = await HealingWorld.start({
-      version: rotatingEtcd('3.4.23'),
+      version: rotatingEtcdVersion('3.4.23'),
       nodes: 4,
       initialNodes: 3,
       arrange(created) {
@@ -83,7 +88,7 @@ describe.runIf(needs('root'))('walDir', () => {
       rmSync(lost, { recursive: true });
       await killAndWait(etcd0.etcdPid()!);
     });
-    expect(repairsOf(etcd0).at(-1)).toMatchObject({ rule: 'rejoinDataGone' });
+    expect(readPastRepairs(etcd0).at(-1)).toMatchObject({ rule: 'rejoinDataGone' });
     expect(walDirOn(etcd0)).toBe(diskOf(etcd0));
     expect(homeOf(etcd0)).not.toBe(lost);
   });
@@ -94,14 +99,14 @@ describe.runIf(needs('root'))('walDir', () => {
       rmSync(etcd1.dataDir, { recursive: true });
       await killAndWait(etcd1.etcdPid()!);
     });
-    expect(repairsOf(etcd1).at(-1)).toMatchObject({ rule: 'rejoinDataGone', quarantines: [old] });
+    expect(readPastRepairs(etcd1).at(-1)).toMatchObject({ rule: 'rejoinDataGone', quarantines: [old] });
     expect(existsSync(join(old, 'wal'))).toBe(true);
     expect(homeOf(etcd1)).not.toBe(old);
   });
 
   test("an unmounted or replaced WAL disk blocks the member's repair until the operator runs node accept-disk", async () => {
     const path = diskOf(etcd2);
-    const mark = newestEvent(etcd2);
+    const mark = latestEventSequence(etcd2);
     await round([etcd2], async () => {
       disks.get(path)!.unmount();
       disks.delete(path);
@@ -110,11 +115,11 @@ describe.runIf(needs('root'))('walDir', () => {
         waitFor('the wait', () => eventLines(etcd2, mark).some((line) => line.startsWith('waiting newDisk'))),
       );
       await expectExit(6, 'node', 'accept-disk', 'etcd2');
-      expect([readdirSync(path), etcd2.etcdPids(), journalOf(etcd2)]).toEqual([[], [], undefined]);
+      expect([readdirSync(path), etcd2.etcdPids(), readRepairJournal(etcd2)]).toEqual([[], [], undefined]);
       execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=2g', 'replacement', path]);
       disks.set(path, { unmount: () => execFileSync('umount', ['-l', path]) } as unknown as SmallDisk);
       await world.waitForExplanation(etcd2, 'different file system');
-      expect([readdirSync(path), journalOf(etcd2)]).toEqual([[], undefined]);
+      expect([readdirSync(path), readRepairJournal(etcd2)]).toEqual([[], undefined]);
       await expectExit(0, 'node', 'accept-disk', 'etcd2');
     });
     expect(walDirOn(etcd2)).toBe(join(path, 'a'));
@@ -238,7 +243,7 @@ function diskOf(node: TestNode): string {
 
 function mount(path: string): void {
   const fail = (why: string) => expect.fail(why);
-  disks.set(path, mountSmall(path, '2g', fail));
+  disks.set(path, mountSmallDisk(path, '2g', fail));
 }
 
 /** The directory that contains the WAL that the node uses. */

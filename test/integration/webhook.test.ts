@@ -5,12 +5,12 @@ import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { beforeAll, expect, test } from 'vitest';
-import { answerAsBot, type BotRequest, chatBotPaths } from '../support/chat-bots.js';
+import { type BotRequest, chatBotPaths, mockChatBotResponse } from '../support/chat-bots.js';
 import { describeOutcome, type TestNode, waitFor } from '../support/index.js';
-import { listen, selfSignedCertificate, startProxy } from '../support/s3-front.js';
+import { listenOnFreePort, selfSignedCertificate, startConnectProxy } from '../support/s3-front.js';
 import { testSampler } from '../support/test-sampler.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
-import { hang, powerOff, wipe } from '../worlds/loopback/faults.js';
+import { powerOff, suspendEtcd, wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 const sampledTest = testSampler(3);
@@ -27,7 +27,7 @@ const waitMs = 120_000;
 const receiver = { port: 0, path: `/hook/${marker}?v=1`, hangs: false, hung: 0, messages: [] as Message[] };
 const bots = { paths: chatBotPaths(marker), secret: `SEC${marker}`, shown: [] as string[] };
 let world: HealingWorld;
-let proxy: Awaited<ReturnType<typeof startProxy>>;
+let proxy: Awaited<ReturnType<typeof startConnectProxy>>;
 let topology: string;
 /** Everything that the coordinator has printed. */
 let printed = '';
@@ -105,7 +105,7 @@ beforeAll(async () => {
     if (Object.values(bots.paths).some((each) => path.startsWith(each)))
       return void json(request).then(
         (body) => {
-          const { answer, shown } = answerAsBot(path, body as BotRequest, bots.secret);
+          const { answer, shown } = mockChatBotResponse(path, body as BotRequest, bots.secret);
           if (shown !== undefined) bots.shown.push(shown);
           response.end(JSON.stringify(answer));
         },
@@ -118,9 +118,9 @@ beforeAll(async () => {
       () => {},
     );
   });
-  const listening = await listen(server);
+  const listening = await listenOnFreePort(server);
   receiver.port = listening.port;
-  proxy = await startProxy({ auth: `ops:${marker}` });
+  proxy = await startConnectProxy({ auth: `ops:${marker}` });
   world = await HealingWorld.start({
     arrange(cluster) {
       const contents = {
@@ -151,7 +151,7 @@ test('after the bootstrap, every agent can send a test message', async () => {
 test('a wiped member is repaired while the webhook receiver hangs, and the notification is delivered after an agent restart', async () => {
   const [node] = nodes();
   receiver.hangs = true;
-  await world.round(() => wipe(node, 'killed'), { repaired: [node] });
+  await world.round(() => wipeDataDir(node, 'killed'), { repaired: [node] });
   await waitFor('a delivery attempt', () => receiver.hung > 0, waitMs);
   await node.terminateAgent('SIGTERM');
   // An agent that had waited for the receiver would have recorded the timeout.
@@ -221,7 +221,7 @@ test('a lost quorum sends firing and resolved notifications with the same dedupl
   const [first, second, third] = nodes();
   // Their agents cannot restart the hung members, because they are not running.
   await Promise.all([second.terminateAgent(), third.terminateAgent()]);
-  for (const node of [second, third]) hang(node);
+  for (const node of [second, third]) suspendEtcd(node);
   await received('test/quorumLost', 'firing', first);
   await first.terminateAgent();
   for (const node of [second, third]) process.kill(node.etcdPid()!, 'SIGCONT');
@@ -253,7 +253,7 @@ test('an outage that all agents see sends one message when it starts and one whe
   );
   const [, ...stopped] = nodes();
   const started = watchDeliveries(nodes(), key);
-  for (const node of stopped) hang(node);
+  for (const node of stopped) suspendEtcd(node);
   await started('firing');
   expect(receiver.messages).toMatchObject([{ key, status: 'firing' }]);
   const sender = nodes().find(({ name }) => name === receiver.messages[0]!.reporter)!;

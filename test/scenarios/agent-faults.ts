@@ -1,12 +1,12 @@
 /** Scenarios in which the agent is killed or suspended during a repair. */
-import type { Scenario } from './scenario.js';
+import type { FaultScenario } from './scenario.js';
 
 /** Offsets that hit the phases of a repair: observation, guards, remove, quarantine, add, start and promote. */
 const momentsMs = [1_200, 2_000, 2_500, 3_000, 3_500, 4_000, 5_000, 6_500, 8_000, 10_000];
 
-export const agentScenarios: readonly Scenario[] = [
+export const agentScenarios: readonly FaultScenario[] = [
   ...momentsMs.map(
-    (atMs): Scenario => ({
+    (atMs): FaultScenario => ({
       name: `an agent killed ${atMs} ms after a data wipe resumes its repair`,
       nodes: 3,
       faults: [
@@ -17,7 +17,7 @@ export const agentScenarios: readonly Scenario[] = [
     }),
   ),
   ...momentsMs.map(
-    (atMs): Scenario => ({
+    (atMs): FaultScenario => ({
       name: `a host that loses power ${atMs} ms after a data wipe resumes its repair`,
       nodes: 3,
       faults: [

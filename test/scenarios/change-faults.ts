@@ -1,9 +1,9 @@
 /** Scenarios in which an operator changes a running cluster. */
-import type { Scenario } from './scenario.js';
+import type { FaultScenario } from './scenario.js';
 
 const healed = { kind: 'healed', withinMs: 180_000 } as const;
 
-export const changeScenarios: readonly Scenario[] = [
+export const changeScenarios: readonly FaultScenario[] = [
   {
     name: 'a change of etcd settings restarts all members, and the cluster is healthy afterwards',
     nodes: 3,

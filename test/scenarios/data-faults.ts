@@ -1,7 +1,7 @@
 /** Scenarios in which a member's data is lost, corrupted or rolled back. */
-import type { Scenario } from './scenario.js';
+import type { FaultScenario } from './scenario.js';
 
-export const dataScenarios: readonly Scenario[] = [
+export const dataScenarios: readonly FaultScenario[] = [
   {
     name: 'a follower that is killed and wiped rejoins',
     nodes: 3,

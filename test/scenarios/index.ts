@@ -6,9 +6,9 @@ import { membershipScenarios } from './membership-faults.js';
 import { operationScenarios } from './operation-faults.js';
 import { processScenarios } from './process-faults.js';
 import { quorumScenarios } from './quorum-faults.js';
-import type { Scenario } from './scenario.js';
+import type { FaultScenario } from './scenario.js';
 
-export const scenarios: readonly Scenario[] = [
+export const scenarios: readonly FaultScenario[] = [
   ...processScenarios,
   ...dataScenarios,
   ...membershipScenarios,

@@ -1,7 +1,7 @@
 /** Scenarios in which an operator changes the membership before or during a repair. */
-import type { Scenario } from './scenario.js';
+import type { FaultScenario } from './scenario.js';
 
-export const membershipScenarios: readonly Scenario[] = [
+export const membershipScenarios: readonly FaultScenario[] = [
   {
     name: 'a manually removed follower rejoins after a minute',
     nodes: 3,

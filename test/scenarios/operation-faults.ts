@@ -1,10 +1,13 @@
 /** Scenarios in which an operator restores a snapshot or undoes a restore while faults occur. */
-import type { Scenario, Target } from './scenario.js';
+import type { FaultScenario, FaultTarget } from './scenario.js';
 
 const healed = { kind: 'healed', withinMs: 180_000 } as const;
 
 /** Ways for a node to be unavailable during a restore and well after it. */
-const away: readonly { readonly how: string; readonly faults: (on: Target) => Scenario['faults'] }[] = [
+const outages: readonly {
+  readonly how: string;
+  readonly faults: (on: FaultTarget) => FaultScenario['faults'];
+}[] = [
   {
     how: 'powered off',
     faults: (on) => [{ atMs: 0, fault: { kind: 'powerCut', on, forMs: 40_000 } }],
@@ -22,7 +25,7 @@ const away: readonly { readonly how: string; readonly faults: (on: Target) => Sc
   },
 ];
 
-export const operationScenarios: readonly Scenario[] = [
+export const operationScenarios: readonly FaultScenario[] = [
   {
     name: 'a snapshot is restored on a healthy cluster',
     nodes: 3,
@@ -57,8 +60,8 @@ export const operationScenarios: readonly Scenario[] = [
     ],
     ends: healed,
   },
-  ...away.map(
-    ({ how, faults }): Scenario => ({
+  ...outages.map(
+    ({ how, faults }): FaultScenario => ({
       name: `a node that is ${how} during a restore serves no requests until restore --resume makes it rejoin`,
       nodes: 3,
       faults: [

@@ -1,7 +1,7 @@
 /** Scenarios in which etcd exits, hangs or is stopped with its data intact. It must be restarted, never replaced. */
-import type { Scenario } from './scenario.js';
+import type { FaultScenario } from './scenario.js';
 
-export const processScenarios: readonly Scenario[] = [
+export const processScenarios: readonly FaultScenario[] = [
   {
     name: 'a killed follower is restarted',
     nodes: 3,

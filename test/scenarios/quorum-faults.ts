@@ -1,7 +1,7 @@
 /** Scenarios in which quorum is lost or a member is unreachable. They mainly check what the agents must not do. */
-import type { Scenario } from './scenario.js';
+import type { FaultScenario } from './scenario.js';
 
-export const quorumScenarios: readonly Scenario[] = [
+export const quorumScenarios: readonly FaultScenario[] = [
   {
     name: 'with two of three members wiped, no agent changes anything',
     nodes: 3,

@@ -1,12 +1,12 @@
 /** Reads docs/dev/CLAIMS.md, and checks a run's results against it. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../support/programs.js';
+import { repoRoot } from '../support/programs.js';
 
 const requiredKinds: readonly string[] = ['data', 'outage', 'access', 'main'];
 const optionalKinds: readonly string[] = ['variant', 'other'];
 
-export interface Claim {
+export interface DocumentedClaim {
   /** Every CI run must prove it. */
   readonly isRequired: boolean;
   readonly text: string;
@@ -22,12 +22,12 @@ export interface TestResult {
   readonly status: 'passed' | 'failed' | 'skipped';
 }
 
-export function readClaims(): Claim[] {
-  return parseClaims(readFileSync(join(root, 'docs/dev/CLAIMS.md'), 'utf8'));
+export function readClaims(): DocumentedClaim[] {
+  return parseClaims(readFileSync(join(repoRoot, 'docs/dev/CLAIMS.md'), 'utf8'));
 }
 
 /** @throws if a row is malformed, because a typo must not make a claim optional */
-export function parseClaims(page: string): Claim[] {
+export function parseClaims(page: string): DocumentedClaim[] {
   const lines = page.slice(page.indexOf('\n## ')).split('\n');
   const rows = lines.filter((line) => line.includes('|') && !/^\|( kind \||---)/.test(line));
   return rows.map((row) => {
@@ -39,7 +39,7 @@ export function parseClaims(page: string): Claim[] {
 }
 
 /** A claim is proven if its quotation matches at least one test, and every matching test passed. */
-export function isProven({ file, quotation }: Claim, results: readonly TestResult[]): boolean {
+export function isClaimProven({ file, quotation }: DocumentedClaim, results: readonly TestResult[]): boolean {
   const matching = results.filter((result) => result.file === file && result.title.includes(quotation));
   return matching.length > 0 && matching.every(({ status }) => status === 'passed');
 }

@@ -1,14 +1,14 @@
 /** Checks that the required jobs ran every coordinator command successfully. The checkout's launcher records the runs. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../support/programs.js';
+import { repoRoot } from '../support/programs.js';
 
 /** @param logs files with one JSON array of arguments per line */
 export async function readUntestedCommands(logs: readonly string[]): Promise<string[]> {
-  const { handlers } = await import(join(root, 'coordinator/dist/cli/program/handlers.js'));
+  const { commandHandlers } = await import(join(repoRoot, 'coordinator/dist/cli/program/handlers.js'));
   const lines = logs.filter(existsSync).flatMap((log) => readFileSync(log, 'utf8').trim().split('\n'));
   const runs = lines.map((line) => JSON.parse(line) as string[]);
-  return untestedCommands(Object.keys(handlers), runs);
+  return untestedCommands(Object.keys(commandHandlers), runs);
 }
 
 /** A dry run, a help request and a subcommand do not count as a run of the command. */

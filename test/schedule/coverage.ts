@@ -1,5 +1,5 @@
 /** Compares a finished run with what it had to prove. */
-import { isProven, readClaims, type TestResult } from './claims.js';
+import { isClaimProven, readClaims, type TestResult } from './claims.js';
 import { readUntestedCommands } from './commands.js';
 import { allJobs } from './plan.js';
 import { commandLogOf, type JobResult } from './queue.js';
@@ -10,7 +10,7 @@ import { commandLogOf, type JobResult } from './queue.js';
  * @param includesCore whether `tests` must include the results of `npm test`
  * @returns a sentence for each required claim or command that the run did not prove
  */
-export async function checkCoverage(
+export async function checkClaimCoverage(
   jobs: readonly JobResult[],
   tests: readonly TestResult[],
   includesCore: boolean,
@@ -19,7 +19,7 @@ export async function checkCoverage(
   const claims = readClaims().filter(
     ({ isRequired, file }) => isRequired && (includesCore || files.has(file)),
   );
-  const unproven = claims.filter((claim) => !isProven(claim, tests));
+  const unproven = claims.filter((claim) => !isClaimProven(claim, tests));
   console.log(`required claims: ${claims.length - unproven.length} of ${claims.length} proven`);
   const isComplete = allJobs.every(({ isRequired, file }) => !isRequired || files.has(file));
   const logs = jobs.filter(({ job }) => job.isRequired).map(({ name }) => commandLogOf(name));

@@ -1,17 +1,17 @@
 import { cpus } from 'node:os';
 
 /** Shorter samples mistake a pause between two commands for spare capacity. */
-export const sampleMs = 5_000;
+export const idleSampleMs = 5_000;
 
 /** Measures the idle CPU time of the machine. */
-export class IdleMeter {
+export class CpuIdleMeter {
   private sinceMs = performance.now();
   private idleMs = readIdleMs();
 
-  /** Returns the average number of idle cores since the previous sample, or 0 if that was less than `sampleMs` ago. */
+  /** Returns the average number of idle cores since the previous sample, or 0 if that was less than `idleSampleMs` ago. */
   sample(): number {
     const elapsedMs = performance.now() - this.sinceMs;
-    if (elapsedMs < sampleMs) return 0;
+    if (elapsedMs < idleSampleMs) return 0;
     const previousMs = this.idleMs;
     this.sinceMs += elapsedMs;
     this.idleMs = readIdleMs();

@@ -1,26 +1,29 @@
 /** The parts of the test schedule that scripts/test-all.mjs uses. */
 import { execFileSync } from 'node:child_process';
-import { root } from '../support/programs.js';
-import type { Options } from './options.js';
-import { allJobs, type Job, jobsAtOnce, jobsOfShard, requiredFirst, shards } from './plan.js';
+import { repoRoot } from '../support/programs.js';
+import type { SchedulerOptions } from './options.js';
+import { allJobs, jobConcurrency, jobsOfShard, shards, sortRequiredJobsFirst, type TestJob } from './plan.js';
 
-export { checkCoverage } from './coverage.js';
+export { checkClaimCoverage } from './coverage.js';
 export { parseOptions } from './options.js';
 export { runJobs } from './queue.js';
 export { installTools } from './tools.js';
 
 /** Like Vitest, treats an argument as a filter that selects the files whose paths contain it. */
-export function selectJobs({ shard, rotation, minutes, vitestArgs }: Options): readonly Job[] {
-  if (minutes !== undefined) return requiredFirst(allJobs, rotation);
+export function selectJobs({ shard, rotation, minutes, vitestArgs }: SchedulerOptions): readonly TestJob[] {
+  if (minutes !== undefined) return sortRequiredJobsFirst(allJobs, rotation);
   if (shard !== undefined) return jobsOfShard(shard);
   if (vitestArgs.length === 0) return allJobs;
   return allJobs.filter(({ file }) => vitestArgs.some((arg) => file.includes(arg.replace(/^\.\//, ''))));
 }
 
-export function describeRun({ shard, rotation, minutes }: Options, jobs: readonly Job[]): string {
+export function describeRun(
+  { shard, rotation, minutes }: SchedulerOptions,
+  jobs: readonly TestJob[],
+): string {
   const certain = jobs.filter(({ isRequired }) => isRequired || minutes === undefined);
   const estimate = Math.round(
-    certain.reduce((sum, { seconds }) => sum + seconds, 0) / jobsAtOnce.typical / 60,
+    certain.reduce((sum, { seconds }) => sum + seconds, 0) / jobConcurrency.typical / 60,
   );
   const options = [
     ...(shard === undefined ? [] : [`--shard ${shard}`]),
@@ -47,7 +50,7 @@ export function printJobs(only: number | undefined): void {
 /** Outside a Git checkout, selects the first shard and rotation. */
 export function readCommit(): string {
   try {
-    return execFileSync('git', ['rev-parse', 'HEAD'], { cwd: root, encoding: 'utf8', stdio: 'pipe' });
+    return execFileSync('git', ['rev-parse', 'HEAD'], { cwd: repoRoot, encoding: 'utf8', stdio: 'pipe' });
   } catch {
     return '0';
   }

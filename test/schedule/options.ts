@@ -1,8 +1,8 @@
 /** Parses the options of `npm run test:all`. */
-import { rotations } from '../support/rotation.js';
+import { testRotationCount } from '../support/rotation.js';
 import { selectionOfCommit, shards } from './plan.js';
 
-export interface Options {
+export interface SchedulerOptions {
   /** From 1. Undefined selects every shard. */
   readonly shard: number | undefined;
   readonly rotation: number;
@@ -17,7 +17,7 @@ export interface Options {
  * @param readCommit returns the hash that the value `auto` is derived from
  * @throws if a value is out of range, or if the options contradict each other
  */
-export function parseOptions(args: readonly string[], readCommit: () => string): Options {
+export function parseOptions(args: readonly string[], readCommit: () => string): SchedulerOptions {
   const given = new Map<string, string>();
   const vitestArgs: string[] = [];
   const rest = args.filter((arg) => arg !== '--list');
@@ -43,5 +43,5 @@ export function parseOptions(args: readonly string[], readCommit: () => string):
   if (within !== undefined && (shard !== undefined || vitestArgs.length > 0))
     throw new Error('--within cannot be combined with --shard or a filter');
   const minutes = within === undefined ? undefined : Number(within);
-  return { shard, minutes, rotation: numberOf('rotation', 0, rotations - 1) ?? 0, list, vitestArgs };
+  return { shard, minutes, rotation: numberOf('rotation', 0, testRotationCount - 1) ?? 0, list, vitestArgs };
 }

@@ -1,22 +1,22 @@
 /** Divides the jobs into shards, and decides which job starts next. */
-import { slots } from '../hosts/lab/paths.js';
-import { jobSeconds, type Project, projectOf } from '../jobs.js';
-import { rotations } from '../support/rotation.js';
+import { labSlots } from '../hosts/lab/paths.js';
+import { jobSeconds, type VitestProject, vitestProjectOf } from '../jobs.js';
+import { testRotationCount } from '../support/rotation.js';
 import { readClaims } from './claims.js';
 
 /** The GitHub workflow runs the shards in parallel. */
 export const shards = 8;
 
 /** Beyond the minimum, a job starts only while CPU time is idle: an overloaded machine causes timeouts. */
-export const jobsAtOnce = { min: 3, typical: 3.4, max: 6 } as const;
+export const jobConcurrency = { min: 3, typical: 3.4, max: 6 } as const;
 const idleCoresMin = 0.3;
 
 /** The margin for a job that takes longer than its listed duration. */
 const durationMargin = 1.3;
 
-export interface Job {
+export interface TestJob {
   readonly file: string;
-  readonly project: Project;
+  readonly project: VitestProject;
   readonly seconds: number;
   /** Proves a claim that every CI run must check. */
   readonly isRequired: boolean;
@@ -25,10 +25,10 @@ export interface Job {
 const requiredFiles = new Set(readClaims().flatMap(({ isRequired, file }) => (isRequired ? [file] : [])));
 
 /** Longest first, with the timed jobs at the end. */
-export const allJobs: readonly Job[] = Object.entries(jobSeconds)
+export const allJobs: readonly TestJob[] = Object.entries(jobSeconds)
   .map(([file, seconds]) => ({
     file,
-    project: projectOf(file),
+    project: vitestProjectOf(file),
     seconds,
     isRequired: requiredFiles.has(file),
   }))
@@ -39,9 +39,9 @@ export const allJobs: readonly Job[] = Object.entries(jobSeconds)
  * run at once.
  * @param shard from 1
  */
-export function jobsOfShard(shard: number): readonly Job[] {
+export function jobsOfShard(shard: number): readonly TestJob[] {
   const totals = Array.from({ length: shards }, () => 0);
-  const assigned = new Set<Job>();
+  const assigned = new Set<TestJob>();
   const hostsFirst = allJobs.toSorted(
     (a, b) => Number(isHostJob(b)) - Number(isHostJob(a)) || b.seconds - a.seconds,
   );
@@ -56,13 +56,13 @@ export function jobsOfShard(shard: number): readonly Job[] {
 /** @param commit a hexadecimal hash */
 export function selectionOfCommit(commit: string): { shard: number; rotation: number } {
   const number = Number.parseInt(commit.slice(0, 8), 16);
-  return { shard: (number % shards) + 1, rotation: Math.floor(number / shards) % rotations };
+  return { shard: (number % shards) + 1, rotation: Math.floor(number / shards) % testRotationCount };
 }
 
 /** Puts the required jobs first. Each rotation starts the others at a different job, because a time limit cuts off the end. */
-export function requiredFirst(jobs: readonly Job[], rotation: number): readonly Job[] {
+export function sortRequiredJobsFirst(jobs: readonly TestJob[], rotation: number): readonly TestJob[] {
   const others = jobs.filter(({ isRequired }) => !isRequired);
-  const offset = Math.floor((others.length * rotation) / rotations);
+  const offset = Math.floor((others.length * rotation) / testRotationCount);
   return [
     ...jobs.filter(({ isRequired }) => isRequired),
     ...others.slice(offset),
@@ -70,7 +70,7 @@ export function requiredFirst(jobs: readonly Job[], rotation: number): readonly 
   ];
 }
 
-export interface Capacity {
+export interface SchedulerCapacity {
   readonly idleCores: number;
   /** Infinity without a time limit. */
   readonly secondsLeft: number;
@@ -80,23 +80,23 @@ export interface Capacity {
 
 /** Returns the first waiting job that can start now. A timed job runs alone. The time limit never excludes a required job. */
 export function nextJob(
-  waiting: readonly Job[],
-  running: readonly Job[],
-  { idleCores, secondsLeft, slowdown }: Capacity,
-): Job | undefined {
-  const limit = idleCores >= idleCoresMin ? jobsAtOnce.max : jobsAtOnce.min;
+  waiting: readonly TestJob[],
+  running: readonly TestJob[],
+  { idleCores, secondsLeft, slowdown }: SchedulerCapacity,
+): TestJob | undefined {
+  const limit = idleCores >= idleCoresMin ? jobConcurrency.max : jobConcurrency.min;
   if (running.length >= limit || running.some(isTimed)) return undefined;
-  const hasLabSlot = running.filter(isHostJob).length < slots.length;
+  const hasLabSlot = running.filter(isHostJob).length < labSlots.length;
   const job = waiting
     .filter(({ isRequired, seconds }) => isRequired || seconds * slowdown * durationMargin <= secondsLeft)
     .find((each) => hasLabSlot || !isHostJob(each));
   return job !== undefined && isTimed(job) && running.length > 0 ? undefined : job;
 }
 
-function isTimed({ project }: Job): boolean {
+function isTimed({ project }: TestJob): boolean {
   return project === 'timed';
 }
 
-export function isHostJob({ project }: Job): boolean {
+export function isHostJob({ project }: TestJob): boolean {
   return project === 'hosts';
 }

@@ -7,15 +7,15 @@ import { join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { setup as removeAbandonedLabs } from '../hosts/lab/leftovers.js';
 import { firstPort, portsPerWorker } from '../support/ports.js';
-import { root } from '../support/programs.js';
-import { IdleMeter, sampleMs } from './idle-meter.js';
-import { isHostJob, type Job, nextJob } from './plan.js';
+import { repoRoot } from '../support/programs.js';
+import { CpuIdleMeter, idleSampleMs } from './idle-meter.js';
+import { isHostJob, nextJob, type TestJob } from './plan.js';
 
 /** Jobs that only compute yield the CPU to those that have timeouts. */
 const computeNiceness = 10;
 const failureLinesMax = 300;
 const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-const logs = join(root, '.cache', 'vitest');
+const logs = join(repoRoot, '.cache', 'vitest');
 
 export interface QueueOptions {
   readonly env: NodeJS.ProcessEnv;
@@ -26,14 +26,14 @@ export interface QueueOptions {
 }
 
 export interface JobResult {
-  readonly job: Job;
+  readonly job: TestJob;
   readonly name: string;
   readonly code: number;
   readonly seconds: number;
 }
 
 interface RunningJob {
-  readonly job: Job;
+  readonly job: TestJob;
   /** Selects the port range, from 0. */
   readonly worker: number;
   /** Selects the lab of a host job, from 0. */
@@ -46,7 +46,7 @@ interface RunningJob {
  * Prints a line for each job when it finishes. After a signal, stops the running jobs and exits.
  * @returns the results of the jobs that ran
  */
-export async function runJobs(jobs: readonly Job[], options: QueueOptions): Promise<JobResult[]> {
+export async function runJobs(jobs: readonly TestJob[], options: QueueOptions): Promise<JobResult[]> {
   mkdirSync(logs, { recursive: true });
   const waiting = [...jobs];
   const running: RunningJob[] = [];
@@ -58,7 +58,7 @@ export async function runJobs(jobs: readonly Job[], options: QueueOptions): Prom
     for (const { child } of running) terminateGroup(child);
   };
   for (const signal of stopSignals) process.on(signal, stop);
-  const idle = new IdleMeter();
+  const idle = new CpuIdleMeter();
   const limitSeconds = (options.minutes ?? Number.POSITIVE_INFINITY) * 60;
   for (;;) {
     const job = nextJob(
@@ -78,7 +78,7 @@ export async function runJobs(jobs: readonly Job[], options: QueueOptions): Prom
     if (running.length === 0) break;
     const finished = await Promise.race([
       ...running.map((each) => each.result.then(() => each)),
-      sleep(sampleMs, undefined, { ref: false }),
+      sleep(idleSampleMs, undefined, { ref: false }),
     ]);
     if (finished === undefined) continue;
     running.splice(running.indexOf(finished), 1);
@@ -92,7 +92,7 @@ export async function runJobs(jobs: readonly Job[], options: QueueOptions): Prom
   process.exit(signalCode);
 }
 
-function start(job: Job, running: readonly RunningJob[], { env, vitestArgs }: QueueOptions): RunningJob {
+function start(job: TestJob, running: readonly RunningJob[], { env, vitestArgs }: QueueOptions): RunningJob {
   const worker = lowestFree(running.map((each) => each.worker));
   const labSlot = lowestFree(running.filter((each) => isHostJob(each.job)).map((each) => each.labSlot));
   const name = job.file.replace(/\.test\.\w+$/, '').replaceAll('/', '-');
@@ -100,8 +100,8 @@ function start(job: Job, running: readonly RunningJob[], { env, vitestArgs }: Qu
   rmSync(commandLogOf(name), { force: true });
   const args = vitestArgs(name, ['--project', job.project, job.file]);
   const startedMs = performance.now();
-  const child = spawn(process.execPath, [join(root, 'node_modules/vitest/vitest.mjs'), ...args], {
-    cwd: root,
+  const child = spawn(process.execPath, [join(repoRoot, 'node_modules/vitest/vitest.mjs'), ...args], {
+    cwd: repoRoot,
     env: {
       ...env,
       NO_COLOR: '1',
@@ -128,7 +128,7 @@ function report({ job: { file }, name, code, seconds }: JobResult, progress: str
   console.log(`${progress} ${code === 0 ? 'passed' : 'FAILED'} ${file} (${seconds} s)`);
   if (code === 0) return;
   console.log(readFileSync(logOf(name), 'utf8').split('\n').slice(-failureLinesMax).join('\n'));
-  console.log(`full log: ${relative(root, logOf(name))}\n`);
+  console.log(`full log: ${relative(repoRoot, logOf(name))}\n`);
 }
 
 /** Vitest does not pass a signal on to its workers, which would keep their clusters running. */

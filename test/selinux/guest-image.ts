@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { must } from '../hosts/lab/commands.js';
-import { checkout } from '../hosts/lab/paths.js';
+import { mustRun } from '../hosts/lab/commands.js';
+import { checkoutDir } from '../hosts/lab/paths.js';
 import { rootFileSystem } from '../hosts/lab/root-file-system.js';
 
 export interface GuestImage {
@@ -26,7 +26,7 @@ const longTimeout = { timeoutMs: 1_800_000 };
 export async function guestImage(): Promise<GuestImage> {
   const base = await rootFileSystem('bookworm');
   const key = createHash('sha256').update(JSON.stringify(packages)).digest('hex').slice(0, 12);
-  const directory = join(checkout, '.cache', 'selinux', key);
+  const directory = join(checkoutDir, '.cache', 'selinux', key);
   if (!existsSync(directory)) {
     const partial = `${directory}.partial`;
     rmSync(partial, { recursive: true, force: true });
@@ -45,7 +45,7 @@ function filesIn(directory: string): GuestImage {
 async function build(base: string, directory: string): Promise<void> {
   const image = filesIn(directory);
   const root = join(directory, 'root');
-  await must('cp', ['-a', base, root], longTimeout);
+  await mustRun('cp', ['-a', base, root], longTimeout);
   await installPackages(root);
   await configure(root, image.sshKey);
 
@@ -56,8 +56,8 @@ async function build(base: string, directory: string): Promise<void> {
   const contexts = '/etc/selinux/default/contexts/files/file_contexts';
   // setfiles needs /proc. The private mount disappears when the command exits.
   const inRoot = ['--mount', `--root=${root}`, '--mount-proc'];
-  await must('unshare', [...inRoot, 'setfiles', '-m', '-F', '-e', '/proc', contexts, '/'], longTimeout);
-  await must('mke2fs', ['-q', '-t', 'ext4', '-d', root, image.disk, '8G'], longTimeout);
+  await mustRun('unshare', [...inRoot, 'setfiles', '-m', '-F', '-e', '/proc', contexts, '/'], longTimeout);
+  await mustRun('mke2fs', ['-q', '-t', 'ext4', '-d', root, image.disk, '8G'], longTimeout);
   rmSync(root, { recursive: true });
 }
 
@@ -67,10 +67,10 @@ async function installPackages(root: string): Promise<void> {
   writeFileSync(policy, '#!/bin/sh\nexit 101\n', { mode: 0o755 });
   const apt = [`-oDir=${root}`, `-oDPkg::Chroot-Directory=${root}`, '-oAPT::Sandbox::User=root', '-q'];
   const install = ['install', '-y', '--no-install-recommends', '-oDPkg::Options::=--force-unsafe-io'];
-  await must('apt-get', [...apt, 'update'], longTimeout);
-  await must('apt-get', [...apt, ...install, ...packages], longTimeout);
+  await mustRun('apt-get', [...apt, 'update'], longTimeout);
+  await mustRun('apt-get', [...apt, ...install, ...packages], longTimeout);
   // Like an EL host, the guest has no etcd package.
-  await must('chroot', [root, 'dpkg', '--purge', 'etcd-server'], longTimeout);
+  await mustRun('chroot', [root, 'dpkg', '--purge', 'etcd-server'], longTimeout);
   rmSync(policy);
   for (const path of ['var/cache/apt', 'var/lib/apt/lists', 'var/lib/etcd']) {
     rmSync(join(root, path), { recursive: true, force: true });
@@ -78,7 +78,7 @@ async function installPackages(root: string): Promise<void> {
 }
 
 async function configure(root: string, sshKey: string): Promise<void> {
-  await must('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', sshKey]);
+  await mustRun('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', sshKey]);
   mkdirSync(join(root, 'root/.ssh'), { recursive: true, mode: 0o700 });
   copyFileSync(`${sshKey}.pub`, join(root, 'root/.ssh/authorized_keys'));
   writeFileSync(
@@ -87,8 +87,8 @@ async function configure(root: string, sshKey: string): Promise<void> {
   );
   writeFileSync(join(root, 'etc/hostname'), 'guest\n');
   writeFileSync(join(root, 'etc/hosts'), '127.0.0.1 localhost guest\n');
-  await must('systemctl', [`--root=${root}`, 'enable', 'ssh.service', 'systemd-networkd.service']);
-  await must('systemctl', [`--root=${root}`, 'disable', 'firewalld.service', 'fapolicyd.service']);
+  await mustRun('systemctl', [`--root=${root}`, 'enable', 'ssh.service', 'systemd-networkd.service']);
+  await mustRun('systemctl', [`--root=${root}`, 'disable', 'firewalld.service', 'fapolicyd.service']);
   // The build machine labels the files, so the guest must not relabel and reboot.
   rmSync(join(root, '.autorelabel'), { force: true });
 }

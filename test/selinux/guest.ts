@@ -6,18 +6,24 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, must, type Output, run, until } from '../hosts/lab/commands.js';
-import { checkout } from '../hosts/lab/paths.js';
+import {
+  type CommandOutput,
+  describeCommandOutput,
+  mustRun,
+  pollUntil,
+  runCommand,
+} from '../hosts/lab/commands.js';
+import { checkoutDir } from '../hosts/lab/paths.js';
 import { type GuestImage, guestAddress } from './guest-image.js';
 
 export interface Guest {
   /** Runs a shell command as root. */
-  run(command: string): Promise<Output>;
+  run(command: string): Promise<CommandOutput>;
   /** Like `run`, but the command must succeed. Returns its trimmed output. */
   must(command: string): Promise<string>;
   upload(file: string, path: string): Promise<void>;
   /** Runs the coordinator outside the guest, where it is not emulated. */
-  coordinator(...args: string[]): Promise<Output>;
+  coordinator(...args: string[]): Promise<CommandOutput>;
   stop(): Promise<void>;
 }
 
@@ -41,25 +47,30 @@ export async function bootGuest(image: GuestImage, directory: string): Promise<G
     ...[`-oUserKnownHostsFile=${join(directory, 'known_hosts')}`, '-oStrictHostKeyChecking=accept-new'],
   ];
   const root = `root@${guestAddress}`;
-  const program = [process.execPath, join(checkout, 'coordinator/bin/coordinator.js')];
+  const program = [process.execPath, join(checkoutDir, 'coordinator/bin/coordinator.js')];
   const guest: Guest = {
-    run: (command) => run('nsenter', [...inNamespace, 'ssh', ...sshOptions, root, command], longTimeout),
+    run: (command) =>
+      runCommand('nsenter', [...inNamespace, 'ssh', ...sshOptions, root, command], longTimeout),
     async must(command) {
       const output = await guest.run(command);
-      if (output.code !== 0) throw new Error(describe([command], output));
+      if (output.code !== 0) throw new Error(describeCommandOutput([command], output));
       return output.stdout.trim();
     },
     async upload(file, path) {
-      await must('nsenter', [...inNamespace, 'scp', ...sshOptions, file, `${root}:${path}`], longTimeout);
+      await mustRun('nsenter', [...inNamespace, 'scp', ...sshOptions, file, `${root}:${path}`], longTimeout);
     },
     coordinator: (...args) =>
-      run('nsenter', [...inNamespace, ...program, '--state', join(directory, 'state'), ...args], longTimeout),
+      runCommand(
+        'nsenter',
+        [...inNamespace, ...program, '--state', join(directory, 'state'), ...args],
+        longTimeout,
+      ),
     async stop() {
       qemu.kill();
       await exited;
     },
   };
-  await until('the guest accepts SSH connections', stepMsMax, async () => {
+  await pollUntil('the guest accepts SSH connections', stepMsMax, async () => {
     // Until unshare has run, the guest's address would refer to the real network.
     if (readlinkSync(namespace) === readlinkSync('/proc/self/ns/net')) return { notYet: 'no namespace' };
     const { code, stderr } = await guest.run('true');

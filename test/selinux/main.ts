@@ -1,9 +1,9 @@
 /** `npm run test:selinux`: runs the packaged agent in a qemu guest with SELinux enforcing. Requires root on Debian. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { must, run } from '../hosts/lab/commands.js';
+import { mustRun, runCommand } from '../hosts/lab/commands.js';
 import { newerAgentPackage } from '../hosts/lab/packages.js';
-import { checkout } from '../hosts/lab/paths.js';
+import { checkoutDir } from '../hosts/lab/paths.js';
 import { bootGuest, stepMsMax } from './guest.js';
 import { guestImage } from './guest-image.js';
 import { guestSteps } from './steps.js';
@@ -12,15 +12,15 @@ if (process.getuid?.() !== 0) {
   process.stderr.write('npm run test:selinux must run as root, because it builds a disk image\n');
   process.exit(2);
 }
-const directory = join(checkout, '.cache', 'selinux', 'run');
+const directory = join(checkoutDir, '.cache', 'selinux', 'run');
 rmSync(directory, { recursive: true, force: true });
 mkdirSync(directory, { recursive: true });
 
 await step('install the tools', async () => {
   const tools = ['qemu-system-x86', 'openssh-client', 'debootstrap', 'e2fsprogs', 'iproute2'];
-  if ((await run('dpkg', ['-s', ...tools])).code === 0) return;
+  if ((await runCommand('dpkg', ['-s', ...tools])).code === 0) return;
   for (const args of [['update'], ['install', '-y', '--no-install-recommends', ...tools]])
-    await must('apt-get', args, { timeoutMs: stepMsMax });
+    await mustRun('apt-get', args, { timeoutMs: stepMsMax });
 });
 const image = await step('build the guest image', guestImage);
 // This package is not compressed, which saves the guest a slow decompression.

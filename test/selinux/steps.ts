@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { until } from '../hosts/lab/commands.js';
-import type { Finding } from '../hosts/lab/operator.js';
+import { pollUntil } from '../hosts/lab/commands.js';
+import type { PreflightFinding } from '../hosts/lab/operator.js';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { type Guest, stepMsMax } from './guest.js';
 import { guestAddress } from './guest-image.js';
@@ -141,10 +141,10 @@ export function guestSteps(
   }
 
   /** Retries if the emulated agent is too slow to answer. */
-  function findings(check: string): Promise<Finding[]> {
-    return until(`check reports ${check}`, stepMsMax, async () => {
+  function findings(check: string): Promise<PreflightFinding[]> {
+    return pollUntil(`check reports ${check}`, stepMsMax, async () => {
       const { stdout, stderr } = await guest.coordinator('check', '-o', 'json');
-      const all = (JSON.parse(stdout || '{}') as { findings?: Finding[] }).findings ?? [];
+      const all = (JSON.parse(stdout || '{}') as { findings?: PreflightFinding[] }).findings ?? [];
       const value = all.filter((each) => each.check === check);
       return value.length > 0 ? { value } : { notYet: stdout + stderr };
     });

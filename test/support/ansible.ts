@@ -1,9 +1,9 @@
 /** Runs real Ansible against this machine. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root, runProgram } from './programs.js';
+import { repoRoot, runProgram } from './programs.js';
 
-const environment = join(root, '.cache', 'ansible');
+const environment = join(repoRoot, '.cache', 'ansible');
 export const ansiblePlaybook = join(environment, 'bin', 'ansible-playbook');
 
 export async function installAnsible(): Promise<void> {

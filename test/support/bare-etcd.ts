@@ -6,7 +6,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectEtcd, type EtcdAdmin, type InitialMember } from '@etcd-agent/etcd';
-import { createAuthority, createRequest, generateKey, issue, readRequest } from '@etcd-agent/pki';
+import {
+  createAuthority,
+  createCsr,
+  generateKey,
+  issueCertificate,
+  readCertificateRequest,
+} from '@etcd-agent/pki';
 import { type EtcdVersion, etcdBinaries } from './etcd-binaries.js';
 import { freePorts } from './ports.js';
 import { describeOutcome, runProgram } from './programs.js';
@@ -31,8 +37,8 @@ export async function bareTlsFiles(dir: string): Promise<BareTlsFiles> {
   });
   const key = await generateKey(algorithm);
   const subject = { CN: 'bare', names: [] };
-  const { publicKey } = await readRequest(await createRequest({ key, subject, hosts: [] }));
-  const cert = await issue({
+  const { publicKey } = await readCertificateRequest(await createCsr({ key, subject, hosts: [] }));
+  const cert = await issueCertificate({
     authority,
     publicKey,
     subject,

@@ -17,7 +17,7 @@ export interface BotRequest {
 }
 
 /** Returns the body of the HTTP 200 response, and the text that the group sees. The bots require the keyword `etcd`. */
-export function answerAsBot(
+export function mockChatBotResponse(
   path: string,
   body: BotRequest,
   secret: string,

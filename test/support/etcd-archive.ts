@@ -5,13 +5,13 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:
 import { dirname, join } from 'node:path';
 import { type EtcdVersion, etcdBinaries } from './etcd-binaries.js';
 
-export interface Archive {
+export interface EtcdArchive {
   readonly file: string;
   readonly sha256: string;
 }
 
 /** Creates the archive in `directory`. Minimal compression is fast, and makes an upload take many chunks. */
-export function etcdArchive(directory: string, version: EtcdVersion): Archive {
+export function etcdArchive(directory: string, version: EtcdVersion): EtcdArchive {
   const { etcd, etcdctl } = etcdBinaries(version);
   const etcdutl = join(dirname(etcd), 'etcdutl');
   const name = `etcd-v${version}-linux-amd64`;
@@ -20,13 +20,13 @@ export function etcdArchive(directory: string, version: EtcdVersion): Archive {
   copyFileSync(etcd, join(content, 'etcd'));
   copyFileSync(etcdctl, join(content, 'etcdctl'));
   if (existsSync(etcdutl)) copyFileSync(etcdutl, join(content, 'etcdutl'));
-  const archive = tarOf(join(directory, `${name}.tar.gz`), directory, name);
+  const archive = createTar(join(directory, `${name}.tar.gz`), directory, name);
   rmSync(content, { recursive: true });
   return archive;
 }
 
 /** Archives `names` from `directory`, preserving links. */
-export function tarOf(file: string, directory: string, ...names: string[]): Archive {
+export function createTar(file: string, directory: string, ...names: string[]): EtcdArchive {
   execFileSync('tar', ['-I', 'gzip -1', '-cf', file, '-C', directory, ...names]);
   return { file, sha256: sha256Of(file) };
 }

@@ -1,8 +1,8 @@
 /** The real etcd binaries that the setup script unpacked, by version. This module downloads nothing. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from './programs.js';
-import { rotating } from './rotation.js';
+import { repoRoot } from './programs.js';
+import { rotatingVariant } from './rotation.js';
 
 export interface EtcdBinaries {
   /** The suite that the setup script installed this version from. */
@@ -37,19 +37,21 @@ const alternates: Record<EtcdVersion, EtcdVersion> = {
 };
 
 /** Selects the version of this rotation. A single version alternates with another minor version. */
-export function rotatingEtcd(first: EtcdVersion, ...others: EtcdVersion[]): EtcdVersion {
-  return requestedOr(rotating([first, ...(others.length > 0 ? others : [alternates[first]])]));
+export function rotatingEtcdVersion(first: EtcdVersion, ...others: EtcdVersion[]): EtcdVersion {
+  return requestedEtcdVersionOr(
+    rotatingVariant([first, ...(others.length > 0 ? others : [alternates[first]])]),
+  );
 }
 
 /** Returns `ETCD_AGENT_TEST_ETCD` if it is set, otherwise `version`, or the newest version if `version` is not installed. */
-export function requestedOr(version: EtcdVersion): EtcdVersion {
+export function requestedEtcdVersionOr(version: EtcdVersion): EtcdVersion {
   const requested = process.env.ETCD_AGENT_TEST_ETCD;
   if (requested !== undefined) return parseVersion(requested);
   return etcdVersions.includes(version) ? version : etcdVersions.at(-1)!;
 }
 
 /** The version for tests that do not depend on one. */
-export const defaultEtcdVersion = rotatingEtcd(etcdVersions.at(-1)!);
+export const defaultEtcdVersion = rotatingEtcdVersion(etcdVersions.at(-1)!);
 
 /** If `version` is not installed, throws an error that names the install command. */
 export function etcdBinaries(version: EtcdVersion): EtcdBinaries {
@@ -76,7 +78,7 @@ function presentVersions(): readonly EtcdVersion[] {
 
 function readIndex(): EtcdBinaries[] {
   try {
-    return JSON.parse(readFileSync(join(root, '.cache', 'etcd', 'index.json'), 'utf8')) as EtcdBinaries[];
+    return JSON.parse(readFileSync(join(repoRoot, '.cache', 'etcd', 'index.json'), 'utf8')) as EtcdBinaries[];
   } catch {
     return [];
   }

@@ -1,11 +1,11 @@
 /** Shared assertions on command outcomes and clusters, with diagnostic output on failure. */
 import { expect } from 'vitest';
-import { describeOutcome, type Outcome } from './programs.js';
-import type { RecordView, TestCluster } from './test-cluster.js';
+import { describeOutcome, type ProgramOutcome } from './programs.js';
+import type { ClusterRecordView, TestCluster } from './test-cluster.js';
 import { waitFor } from './wait.js';
 
 /** Asserts the exit code, and that stderr matches each of `words`. */
-export function expectExit(outcome: Outcome, code: number, ...words: (string | RegExp)[]): void {
+export function expectExit(outcome: ProgramOutcome, code: number, ...words: (string | RegExp)[]): void {
   expect(outcome.code, describeOutcome(outcome)).toBe(code);
   for (const word of words) {
     if (typeof word === 'string') expect(outcome.stderr).toContain(word);
@@ -18,7 +18,10 @@ export function expectExit(outcome: Outcome, code: number, ...words: (string | R
  * the expected ID, every node's initial cluster state is `existing`, and exactly one etcd runs per data directory.
  * Returns the record.
  */
-export async function expectBootstrapped(cluster: TestCluster, outcome: Outcome): Promise<RecordView> {
+export async function expectBootstrapped(
+  cluster: TestCluster,
+  outcome: ProgramOutcome,
+): Promise<ClusterRecordView> {
   expectExit(outcome, 0);
   const record = cluster.record()!;
   expect(record.completedAt, 'completedAt in the cluster record').toBeDefined();

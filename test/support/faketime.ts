@@ -1,11 +1,11 @@
 /** Skews the clock of one process with libfaketime, which the setup script unpacks. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from './programs.js';
+import { repoRoot } from './programs.js';
 
 /** Returns an environment that shifts the wall clock by `offset`, such as `+10s`. Throws if the library is missing. */
 export function skewedClockEnv(offset: string): Readonly<Record<string, string>> {
-  const libraries = join(root, '.cache', 'faketime', 'usr', 'lib');
+  const libraries = join(repoRoot, '.cache', 'faketime', 'usr', 'lib');
   const found = (existsSync(libraries) ? readdirSync(libraries) : [])
     .map((triplet) => join(libraries, triplet, 'faketime', 'libfaketimeMT.so.1'))
     .find(existsSync);

@@ -7,7 +7,7 @@ import { join } from 'node:path';
  * Lists every file's content hash, mode, inode and modification time, by relative path. Returns `[]` if `dir` is
  * missing.
  */
-export function fingerprint(dir: string, ignore: RegExp = /$^/): string[] {
+export function fingerprintDirectory(dir: string, ignore: RegExp = /$^/): string[] {
   return visit(dir, '', ignore);
 }
 

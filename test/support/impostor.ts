@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createAuthority } from '@etcd-agent/pki';
 import { dialLink, type LinkChannel, type LinkServer, listenLink } from '@etcd-agent/platform';
-import { limits } from '@etcd-agent/protocol';
+import { rpcLimits } from '@etcd-agent/protocol';
 import type { TestCluster } from './test-cluster.js';
 import type { TestNode } from './test-node.js';
 
@@ -42,7 +42,7 @@ export function dialRaw(
   path: string,
   subprotocol: string,
   tlsIdentity: TlsIdentity,
-  frameBytesMax = limits.frameBytesMax,
+  frameBytesMax = rpcLimits.frameBytesMax,
 ): Promise<LinkChannel> {
   return dialLink({
     host: '127.0.0.1',
@@ -52,7 +52,7 @@ export function dialRaw(
     certificate: tlsIdentity.certificate,
     key: tlsIdentity.key,
     trust: { kind: 'nobody' },
-    limits: { ...limits, frameBytesMax, bufferedBytesMax: 4 * frameBytesMax },
+    limits: { ...rpcLimits, frameBytesMax, bufferedBytesMax: 4 * frameBytesMax },
   });
 }
 
@@ -67,12 +67,12 @@ export function listenRaw(
     host: '127.0.0.1',
     port,
     identity: { ...tlsIdentity, trustedCa: undefined },
-    limits,
+    limits: rpcLimits,
     admit: () => ({ kind: 'admit', subprotocol, serve }),
   });
 }
 
-export interface Relay {
+export interface MitmRelay {
   /** Every relayed frame, in order. */
   readonly frames: string[];
   close(): Promise<void>;
@@ -83,11 +83,11 @@ export interface Relay {
  * forwards every WebSocket frame unchanged. It cannot present either side's certificate to the other without the
  * matching key.
  */
-export async function relay(
+export async function startMitmRelay(
   port: number,
   to: { readonly port: number; readonly path: string; readonly subprotocol: string },
   tlsIdentity: TlsIdentity,
-): Promise<Relay> {
+): Promise<MitmRelay> {
   const frames: string[] = [];
   const server = await listenRaw(port, to.subprotocol, await selfSignedIdentity(), (near) => {
     const dialled = dialRaw(to.port, to.path, to.subprotocol, tlsIdentity);

@@ -1,6 +1,6 @@
 /** Injects faults into a running bootstrap, either when it reports a phase or after a seeded random delay. */
 
-import type { Outcome } from './programs.js';
+import type { ProgramOutcome } from './programs.js';
 import type { TestCluster } from './test-cluster.js';
 
 /** Prefixes of the progress lines that a first bootstrap writes to stderr, in order. */
@@ -17,7 +17,7 @@ export const bootstrapPhases = [
 export interface InjectedFault {
   /** True if the line appeared and `act` ran. */
   readonly injected: boolean;
-  readonly outcome: Outcome;
+  readonly outcome: ProgramOutcome;
 }
 
 /**
@@ -44,7 +44,7 @@ export async function injectFaultAt(
 }
 
 /** A seeded generator (mulberry32) of numbers in [0, 1), so that the timing of a failure can be reproduced. */
-export function seeded(seed: number): () => number {
+export function seededRandom(seed: number): () => number {
   let state = seed >>> 0;
   return () => {
     state = (state + 0x6d2b79f5) >>> 0;

@@ -4,7 +4,7 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { programs } from './programs.js';
+import { programPaths } from './programs.js';
 import type { TestCluster } from './test-cluster.js';
 
 /** Returns the environment that selects the mock. The ssh destination of each node must be the node's name. */
@@ -14,7 +14,7 @@ export function mockSsh({ dir }: TestCluster): Record<string, string> {
   const script = `#!/bin/sh
 while [ "$1" != -- ]; do shift; done
 host="${dir}/$2"
-agent() { "${process.execPath}" "${programs.agent}" --config "$host/agent.yaml" "$@"; }
+agent() { "${process.execPath}" "${programPaths.agent}" --config "$host/agent.yaml" "$@"; }
 if [ "$3" = etcd-agent ]; then agent enrol --token-file -; exit; fi
 case $(cat) in *probe_host*) ;; *) exit 0 ;; esac
 printf 'probe %s\\n' 'begin 1' 'os.id debian' 'machine x86_64' 'libc glibc 2.36' 'init systemd' 'systemd systemd 252' 'root root'

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 
 /** Returns an empty list if the directory does not exist. */
-export function namesIn(directory: string): readonly string[] {
+export function listDirectory(directory: string): readonly string[] {
   try {
     return readdirSync(directory);
   } catch (error) {

@@ -3,13 +3,13 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { root } from './programs.js';
+import { repoRoot } from './programs.js';
 
 const run = promisify(execFile);
 
 /** Returns the path of the `node` binary, which is cached in `.cache/bin`. */
-export async function nodeRelease(version: string): Promise<string> {
-  const path = join(root, '.cache', 'bin', `node-${version}`);
+export async function nodeReleaseBinary(version: string): Promise<string> {
+  const path = join(repoRoot, '.cache', 'bin', `node-${version}`);
   if (existsSync(path)) return path;
   mkdirSync(dirname(path), { recursive: true });
   const cwd = mkdtempSync(`${path}.`);

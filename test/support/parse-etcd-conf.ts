@@ -1,6 +1,6 @@
 /**
  * Parses a generated or hand-written /etc/etcd/etcd.conf into settings. The parser accepts values that the agent would
- * never write, such as a non-TLS listener; validation is left to `checkSettings`.
+ * never write, such as a non-TLS listener; validation is left to `checkEtcdConfSettings`.
  */
 import {
   type EtcdConfSettings,
@@ -66,7 +66,7 @@ function splitList(text: string): string[] {
  * been read.
  */
 class Variables {
-  private readonly asked = new Set<string>();
+  private readonly consumed = new Set<string>();
 
   constructor(
     private readonly values: ReadonlyMap<string, string>,
@@ -137,11 +137,11 @@ class Variables {
   }
 
   rest(): Map<string, string> {
-    return new Map([...this.values].filter(([name]) => !this.asked.has(name)));
+    return new Map([...this.values].filter(([name]) => !this.consumed.has(name)));
   }
 
   private take(name: string): string | undefined {
-    this.asked.add(name);
+    this.consumed.add(name);
     return this.values.get(name) || undefined;
   }
 

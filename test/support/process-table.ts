@@ -14,7 +14,7 @@ export interface ProcessView {
 }
 
 /** Lists the running processes that mention `dir`, excluding zombies and this process. */
-export function processesOf(dir: string): ProcessView[] {
+export function processesUsingDir(dir: string): ProcessView[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)
     .flatMap((name) => {
@@ -73,10 +73,10 @@ export async function killAndWait(pid: number): Promise<void> {
 }
 
 /** Kills every process that mentions `dir`, and waits for all to exit. Throws if one survives. */
-export async function killProcessesOf(dir: string): Promise<void> {
+export async function killProcessesUsingDir(dir: string): Promise<void> {
   // A process that is writing to a slow disk exits only after the write completes.
   for (const endMs = performance.now() + 30_000; performance.now() < endMs; ) {
-    const left = processesOf(dir);
+    const left = processesUsingDir(dir);
     if (left.length === 0) return;
     // Kill the agents first, or they would restart etcd.
     const agents = left.filter(({ dataDir }) => dataDir === undefined);
@@ -84,15 +84,16 @@ export async function killProcessesOf(dir: string): Promise<void> {
     await sleep(20);
   }
   throw new Error(
-    `still running: ${processesOf(dir)
+    `still running: ${processesUsingDir(dir)
       .map(({ pid, command }) => `${pid} ${command}`)
       .join('; ')}`,
   );
 }
 
 /** Synchronous variant for exit handlers. */
-export function killProcessesOfSync(dir: string): void {
-  for (let round = 0; round < 5; round += 1) for (const { pid } of processesOf(dir)) kill(pid, 'SIGKILL');
+export function killProcessesUsingDirSync(dir: string): void {
+  for (let round = 0; round < 5; round += 1)
+    for (const { pid } of processesUsingDir(dir)) kill(pid, 'SIGKILL');
 }
 
 function readProc(pid: string, name: string): string {

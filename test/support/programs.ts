@@ -5,12 +5,12 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { resolve } from 'node:path';
 
 /** The checkout, whether this module runs from its source or from test/dist. */
-export const root = import.meta.dirname.replace(/\/test(\/dist)?\/support$/, '');
+export const repoRoot = import.meta.dirname.replace(/\/test(\/dist)?\/support$/, '');
 
 /** ETCD_AGENT_TEST_ROOT selects the programs of another checkout, such as a copy with a planted bug. */
-const programsRoot = process.env.ETCD_AGENT_TEST_ROOT ?? root;
+const programsRoot = process.env.ETCD_AGENT_TEST_ROOT ?? repoRoot;
 
-export const programs = {
+export const programPaths = {
   coordinator: resolve(programsRoot, 'coordinator/bin/coordinator.js'),
   agent: resolve(programsRoot, 'agent/bin/etcd-agent.js'),
 } as const;
@@ -27,7 +27,7 @@ export interface RunOptions {
   readonly cwd?: string;
 }
 
-export interface Outcome {
+export interface ProgramOutcome {
   /** Null if a signal killed the program. */
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
@@ -36,7 +36,7 @@ export interface Outcome {
   readonly tookMs: number;
 }
 
-export interface Running {
+export interface RunningProgram {
   readonly pid: number;
   /** The output so far. */
   stdout(): string;
@@ -44,14 +44,18 @@ export interface Running {
   /** Calls `listener` with each subsequent complete line of stderr. */
   onLine(listener: (line: string) => void): void;
   kill(signal: NodeJS.Signals): void;
-  readonly ended: Promise<Outcome>;
+  readonly ended: Promise<ProgramOutcome>;
 }
 
 /**
  * Starts a program, using the current Node.js for a `.js` file. `ended` never rejects. Sends SIGKILL after `timeoutMs`.
  */
-export function startProgram(file: string, args: readonly string[], options: RunOptions = {}): Running {
-  const began = performance.now();
+export function startProgram(
+  file: string,
+  args: readonly string[],
+  options: RunOptions = {},
+): RunningProgram {
+  const startedAt = performance.now();
   const [command, first] = file.endsWith('.js') ? [process.execPath, [file]] : [file, []];
   const child = spawn(command, [...first, ...args], { env: environment(options.env), cwd: options.cwd });
   const killer = setTimeout(() => child.kill('SIGKILL'), options.timeoutMs ?? runMsMax);
@@ -77,7 +81,7 @@ export function startProgram(file: string, args: readonly string[], options: Run
     kill: (signal) => void child.kill(signal),
     ended: exitOf(child).then(({ code, signal }) => {
       clearTimeout(killer);
-      return { code, signal, ...output, tookMs: performance.now() - began };
+      return { code, signal, ...output, tookMs: performance.now() - startedAt };
     }),
   };
 }
@@ -87,12 +91,12 @@ export function runProgram(
   file: string,
   args: readonly string[],
   options: RunOptions = {},
-): Promise<Outcome> {
+): Promise<ProgramOutcome> {
   return startProgram(file, args, options).ended;
 }
 
 /** Formats an outcome for a failure message. */
-export function describeOutcome({ code, signal, stdout, stderr, tookMs }: Outcome): string {
+export function describeOutcome({ code, signal, stdout, stderr, tookMs }: ProgramOutcome): string {
   return `exited with ${signal ?? code} after ${Math.round(tookMs)} ms\n--- stdout\n${stdout}\n--- stderr\n${stderr}`;
 }
 

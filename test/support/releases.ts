@@ -11,22 +11,22 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import { root } from './programs.js';
+import { repoRoot } from './programs.js';
 
-const cache = join(root, '.cache', 'releases');
+const cache = join(repoRoot, '.cache', 'releases');
 const names = ['agent', 'coordinator'] as const;
 
-export type Release = Readonly<Record<(typeof names)[number], string>>;
+export type ReleasedPrograms = Readonly<Record<(typeof names)[number], string>>;
 
 /** False in a shallow clone or a source archive. */
 export function hasRelease(commit: string): boolean {
   return (
     existsSync(join(cache, commit)) ||
-    spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status === 0
+    spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: repoRoot }).status === 0
   );
 }
 
-export async function releasedPrograms(commit: string): Promise<Release> {
+export async function releasedPrograms(commit: string): Promise<ReleasedPrograms> {
   const dir = join(cache, commit);
   if (!existsSync(dir)) {
     mkdirSync(cache, { recursive: true });
@@ -48,7 +48,7 @@ async function bundle(commit: string, source: string): Promise<void> {
   const { build } = await import('esbuild');
   const archive = join(source, 'source.tar');
   execFileSync('git', ['archive', '-o', archive, commit, ...names, 'packages', 'tsconfig.base.json'], {
-    cwd: root,
+    cwd: repoRoot,
   });
   execFileSync('tar', ['-xf', archive, '-C', source]);
   const projects = [...names, ...readdirSync(join(source, 'packages')).map((name) => `packages/${name}`)];
@@ -65,7 +65,7 @@ async function bundle(commit: string, source: string): Promise<void> {
         ),
         '@etcd-agent/offsite/formats': join(source, 'packages', 'offsite', 'src', 'formats', 'index.ts'),
       },
-      nodePaths: projects.map((path) => join(root, path, 'node_modules')),
+      nodePaths: projects.map((path) => join(repoRoot, path, 'node_modules')),
       define: {
         'import.meta.dirname': '__dirname',
         'import.meta.filename': '__filename',
@@ -77,7 +77,7 @@ async function bundle(commit: string, source: string): Promise<void> {
       logLevel: 'error',
     });
     cpSync(join(source, name, 'package.json'), join(out, 'package.json'));
-    cpSync(join(root, name, 'proto'), join(out, 'proto'), { recursive: true });
+    cpSync(join(repoRoot, name, 'proto'), join(out, 'proto'), { recursive: true });
     writeFileSync(join(out, 'main.js'), "import './bundle/main.cjs';\n");
   }
 }

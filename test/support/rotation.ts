@@ -4,17 +4,18 @@
  */
 
 /** The length of every variant list and every stride must divide this number. */
-export const rotations = 12;
+export const testRotationCount = 12;
 
-export const rotation = Number(process.env.ETCD_AGENT_TEST_ROTATION ?? 0);
+export const testRotation = Number(process.env.ETCD_AGENT_TEST_ROTATION ?? 0);
 
 /** Selects the variant of this rotation. Rotation 0 selects the first. */
-export function rotating<T>(variants: readonly T[]): T {
+export function rotatingVariant<T>(variants: readonly T[]): T {
   return rotatingSample(variants, variants.length)[0]!;
 }
 
 /** Selects every `stride`-th case, at an offset that depends on the rotation. */
 export function rotatingSample<T>(cases: readonly T[], stride: number): readonly T[] {
-  if (rotations % stride !== 0) throw new Error(`${stride} variants do not divide ${rotations} rotations`);
-  return cases.filter((_, index) => index % stride === rotation % stride);
+  if (testRotationCount % stride !== 0)
+    throw new Error(`${stride} variants do not divide ${testRotationCount} rotations`);
+  return cases.filter((_, index) => index % stride === testRotation % stride);
 }

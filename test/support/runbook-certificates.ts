@@ -1,6 +1,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createAuthority, createRequest, generateKey, issue, readRequest } from '@etcd-agent/pki';
+import {
+  createAuthority,
+  createCsr,
+  generateKey,
+  issueCertificate,
+  readCertificateRequest,
+} from '@etcd-agent/pki';
 
 /** Writes the runbook's TLS files: one certificate for every member and client, next to the CA key. */
 export async function writeRunbookCertificates(dir: string, hosts: readonly string[]): Promise<void> {
@@ -14,9 +20,18 @@ export async function writeRunbookCertificates(dir: string, hosts: readonly stri
   });
   const key = await generateKey(algorithm);
   const subject = { CN: 'etcd', names: [] };
-  const { publicKey } = await readRequest(await createRequest({ key, subject, hosts: [] }));
+  const { publicKey } = await readCertificateRequest(await createCsr({ key, subject, hosts: [] }));
   const usages = ['signing', 'server auth', 'client auth'] as const;
-  const cert = await issue({ authority, publicKey, subject, hosts, uris: [], usages, expiry: '24h', now });
+  const cert = await issueCertificate({
+    authority,
+    publicKey,
+    subject,
+    hosts,
+    uris: [],
+    usages,
+    expiry: '24h',
+    now,
+  });
   const files = {
     'ca.pem': authority.certificate,
     'ca-key.pem': authority.key,

@@ -57,7 +57,7 @@ const compactHashCheck: RunbookDifference = {
 };
 
 /** Returns how our etcd.conf differs from the manual setup runbook for a minor version such as "3.4", keyed by variable. */
-export function differences(minor: string): Readonly<Record<string, RunbookDifference>> {
+export function runbookDifferences(minor: string): Readonly<Record<string, RunbookDifference>> {
   const from34 = minor === '3.3' ? {} : { ETCD_LOG_OUTPUTS: logOutputs };
   const from36 = ['3.3', '3.4', '3.5'].includes(minor) ? {} : { ETCD_FEATURE_GATES: compactHashCheck };
   return { ...always, ...byMinor[minor], ...from34, ...from36 };

@@ -17,7 +17,7 @@ import { virtualHostDomain } from './s3-server.js';
  */
 type S3Fault = 'none' | 'hang' | 'full' | 'denied' | 'skew' | 'unavailable' | 'cut';
 
-export interface S3Front {
+export interface S3FaultProxy {
   readonly endpoint: string;
   /** The PEM certificate to trust. It is empty without TLS. */
   readonly ca: string;
@@ -28,11 +28,14 @@ export interface S3Front {
   stop(): Promise<void>;
 }
 
-export async function startS3Front(upstream: string, options: { tls?: boolean } = {}): Promise<S3Front> {
+export async function startS3FaultProxy(
+  upstream: string,
+  options: { tls?: boolean } = {},
+): Promise<S3FaultProxy> {
   const pem = options.tls ? selfSignedCertificate() : undefined;
   const server = pem ? createTlsServer({ key: pem, cert: pem }) : createServer();
-  const { port, stop } = await listen(server);
-  const front: S3Front = {
+  const { port, stop } = await listenOnFreePort(server);
+  const front: S3FaultProxy = {
     endpoint: `${pem ? 'https' : 'http'}://127.0.0.1:${port}`,
     ca: pem?.slice(pem.indexOf('-----BEGIN CERTIFICATE')) ?? '',
     fault: 'none',
@@ -49,12 +52,12 @@ export async function startS3Front(upstream: string, options: { tls?: boolean } 
     if (fault === 'denied') return reject(response, 403, 'AccessDenied');
     if (fault === 'skew') return reject(response, 403, 'RequestTimeTooSkewed', Date.now() + 20 * 60_000);
     const { expect: _, ...headers } = incoming.headers;
-    const forwarded = request(upstream, { method, path: url, headers, agent: false }, (answer) => {
-      const { connection: _connection, ...answerHeaders } = answer.headers;
-      response.writeHead(answer.statusCode ?? 502, answerHeaders);
-      if (fault !== 'cut') return void pipeline(answer, response, () => {});
-      answer.once('data', (chunk: Buffer) => {
-        answer.destroy();
+    const forwarded = request(upstream, { method, path: url, headers, agent: false }, (upstreamResponse) => {
+      const { connection: _connection, ...upstreamHeaders } = upstreamResponse.headers;
+      response.writeHead(upstreamResponse.statusCode ?? 502, upstreamHeaders);
+      if (fault !== 'cut') return void pipeline(upstreamResponse, response, () => {});
+      upstreamResponse.once('data', (chunk: Buffer) => {
+        upstreamResponse.destroy();
         response.write(chunk.subarray(0, -1), () => response.destroy());
       });
     });
@@ -65,7 +68,7 @@ export async function startS3Front(upstream: string, options: { tls?: boolean } 
   return front;
 }
 
-export interface Proxy {
+export interface ConnectProxy {
   readonly url: string;
   /** `HOST:PORT` of every CONNECT request so far. */
   readonly requests: string[];
@@ -73,7 +76,7 @@ export interface Proxy {
 }
 
 /** Tunnels to the requested port on 127.0.0.1, whatever the requested host. `auth` is `USER:PASSWORD`. */
-export async function startProxy({ auth }: { auth?: string } = {}): Promise<Proxy> {
+export async function startConnectProxy({ auth }: { auth?: string } = {}): Promise<ConnectProxy> {
   const requests: string[] = [];
   const server = createServer().on('connect', ({ url = '', headers }: IncomingMessage, client: Socket) => {
     requests.push(url);
@@ -86,11 +89,11 @@ export async function startProxy({ auth }: { auth?: string } = {}): Promise<Prox
     });
     target.on('error', () => client.end('HTTP/1.1 502 Bad Gateway\r\n\r\n'));
   });
-  const { port, stop } = await listen(server);
+  const { port, stop } = await listenOnFreePort(server);
   return { url: `http://127.0.0.1:${port}`, requests, stop };
 }
 
-export async function listen(server: Server): Promise<{ port: number; stop(): Promise<void> }> {
+export async function listenOnFreePort(server: Server): Promise<{ port: number; stop(): Promise<void> }> {
   const [port] = (await freePorts(1)) as [number];
   const sockets = new Set<Socket>();
   server.on('connection', (socket) => sockets.add(socket.on('close', () => sockets.delete(socket))));

@@ -5,16 +5,18 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Bucket, type Credentials, type Destination } from '@etcd-agent/offsite';
+import { Bucket, type Credentials, type S3Destination } from '@etcd-agent/offsite';
 import { AwsClient } from 'aws4fetch';
-import { type S3Program, s3Packages, s3Program } from '../worlds/s3/programs.js';
+import { type S3Tool, s3Packages, s3ToolBinary } from '../worlds/s3/programs.js';
 import { freePorts } from './ports.js';
 import { waitFor } from './wait.js';
 
-export const s3Missing = Object.keys(s3Packages).some((name) => !existsSync(s3Program(name as S3Program)));
+export const s3ToolsMissing = Object.keys(s3Packages).some(
+  (name) => !existsSync(s3ToolBinary(name as S3Tool)),
+);
 
-export const ageProgram = () => s3Program('age');
-export const rcloneProgram = () => s3Program('rclone');
+export const ageBinary = () => s3ToolBinary('age');
+export const rcloneBinary = () => s3ToolBinary('rclone');
 
 /** SeaweedFS's `Write` includes deleting, so each bucket has a policy that denies it to the restricted identities. */
 const allowedActions = {
@@ -32,11 +34,11 @@ export interface S3Server {
   readonly pid: number;
   readonly credentials: Readonly<Record<Identity, Credentials>>;
   /** Creates an empty bucket. The destination has the prefix `backups`. */
-  createBucket(): Promise<Destination>;
+  createBucket(): Promise<S3Destination>;
   stop(): Promise<void>;
 }
 
-/** Buckets are also served as `BUCKET.s3.test`, a name that only `startProxy` resolves. */
+/** Buckets are also served as `BUCKET.s3.test`, a name that only `startConnectProxy` resolves. */
 export const virtualHostDomain = 's3.test';
 
 export async function startS3Server(): Promise<S3Server> {
@@ -66,11 +68,15 @@ export async function startS3Server(): Promise<S3Server> {
     ...['-master.peers=none', '-master.volumeSizeLimitMB=4096', '-volume.max=1000', '-volume.minFreeSpace=0'],
   ];
   // The server must not outlive a test process that is killed.
-  const child = spawn('setpriv', ['--pdeathsig', 'KILL', s3Program('weed'), `-logdir=${dir}`, ...options], {
-    cwd: dir,
-    env: { PATH: process.env.PATH, HOME: dir, TMPDIR: dir, WEED_MASTER_VOLUME_GROWTH_COPY_1: '1' },
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
+  const child = spawn(
+    'setpriv',
+    ['--pdeathsig', 'KILL', s3ToolBinary('weed'), `-logdir=${dir}`, ...options],
+    {
+      cwd: dir,
+      env: { PATH: process.env.PATH, HOME: dir, TMPDIR: dir, WEED_MASTER_VOLUME_GROWTH_COPY_1: '1' },
+      stdio: ['ignore', 'ignore', 'pipe'],
+    },
+  );
   let log = '';
   child.stderr.on('data', (chunk) => {
     log = `${log}${chunk}`.slice(-4_000);

@@ -16,7 +16,7 @@ export interface SmallDisk {
 }
 
 /** Mounts a tmpfs of `size` (in mount's syntax, such as `8m`) at `path`. If that fails, calls `skip` with the reason. */
-export function mountSmall(path: string, size: string, skip: (why: string) => never): SmallDisk {
+export function mountSmallDisk(path: string, size: string, skip: (why: string) => never): SmallDisk {
   mkdirSync(path, { recursive: true });
   const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${size},mode=0700`, 'tmpfs', path]);
   if (mounted.status !== 0) {

@@ -4,7 +4,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { offlineCommands, silentContext } from '@etcd-agent/coordinator';
+import { loadOfflineCommands, silentContext } from '@etcd-agent/coordinator';
 import type { TestContext } from 'vitest';
 import {
   defaultEtcdVersion,
@@ -17,17 +17,17 @@ import { freePorts } from './ports.js';
 import { killAndWait } from './process-table.js';
 import {
   describeOutcome,
-  type Outcome,
-  programs,
-  type Running,
+  type ProgramOutcome,
+  programPaths,
+  type RunningProgram,
   type RunOptions,
   runProgram,
   startProgram,
 } from './programs.js';
 import { TestNode } from './test-node.js';
-import { closeWorkspace, workspace } from './workspace.js';
+import { closeWorkspace, createWorkspace } from './workspace.js';
 
-const tokenLifeMs = 10 * 60_000;
+const tokenTtlMs = 10 * 60_000;
 
 export interface TestClusterOptions {
   readonly version?: EtcdVersion;
@@ -45,7 +45,7 @@ export interface TestClusterOptions {
 }
 
 /** The fields of bootstrap.json that tests read. */
-export interface RecordView {
+export interface ClusterRecordView {
   readonly bootstrapId: string;
   readonly clusterId: string;
   readonly generation: number;
@@ -62,7 +62,7 @@ export async function testCluster(options: TestClusterOptions = {}): Promise<Tes
   const names = options.names ?? Array.from({ length: options.nodes ?? 3 }, (_, index) => `etcd${index}`);
   const binaries = etcdBinaries(options.version ?? defaultEtcdVersion);
   const ports = await freePorts(names.length * 3);
-  const dir = workspace('cluster');
+  const dir = createWorkspace('cluster');
   const nodes = names.map((name, index) => {
     const [agent, client, peer] = ports.slice(index * 3, index * 3 + 3) as [number, number, number];
     return new TestNode(dir, name, { agent, client, peer }, binaries.etcd, options.address);
@@ -73,7 +73,7 @@ export async function testCluster(options: TestClusterOptions = {}): Promise<Tes
 }
 
 /** Like `testCluster`, but closes the cluster when the test finishes, so that it takes no CPU from later tests. */
-export async function clusterOf(
+export async function clusterForTest(
   { onTestFinished }: Pick<TestContext, 'onTestFinished'>,
   options: TestClusterOptions = {},
 ): Promise<TestCluster> {
@@ -118,49 +118,58 @@ export class TestCluster {
   }
 
   /** Runs `coordinator --state <stateDir> ...args` until it exits. `options.stateDir` overrides the state directory. */
-  coordinator(args: readonly string[], options: RunOptions & { stateDir?: string } = {}): Promise<Outcome> {
+  coordinator(
+    args: readonly string[],
+    options: RunOptions & { stateDir?: string } = {},
+  ): Promise<ProgramOutcome> {
     return this.startCoordinator(args, options).ended;
   }
 
   /** Like `coordinator`, but returns the running process. */
-  startCoordinator(args: readonly string[], options: RunOptions & { stateDir?: string } = {}): Running {
+  startCoordinator(
+    args: readonly string[],
+    options: RunOptions & { stateDir?: string } = {},
+  ): RunningProgram {
     return startProgram(
-      programs.coordinator,
+      programPaths.coordinator,
       ['--state', options.stateDir ?? this.stateDir, ...args],
       options,
     );
   }
 
   /** Runs a command, and throws with its full output if it fails. */
-  async must(args: readonly string[], options: RunOptions & { stateDir?: string } = {}): Promise<Outcome> {
+  async must(
+    args: readonly string[],
+    options: RunOptions & { stateDir?: string } = {},
+  ): Promise<ProgramOutcome> {
     const outcome = await this.coordinator(args, options);
     if (outcome.code !== 0) throw new Error(`coordinator ${args.join(' ')} ${describeOutcome(outcome)}`);
     return outcome;
   }
 
   /**
-   * Prepares for bootstrap: runs `init`, installs a token on each node and starts the agents. The commands run
+   * Prepares for bootstrap: runs `initHandler`, installs a token on each node and starts the agents. The commands run
    * in-process, which saves a third of a second of CPU hundreds of times. Their own tests run them as programs.
    */
   async prepare(count = this.nodes.length): Promise<void> {
-    const { init } = await offlineCommands();
+    const { initHandler } = await loadOfflineCommands();
     const first = this.nodes.slice(0, count);
     const later = this.nodes.slice(count).map(({ name }) => `name: ${name},`);
     if (later.length > 0) {
       const lines = readFileSync(this.topologyFile, 'utf8').split('\n');
       this.writeTopology(lines.filter((line) => !later.some((name) => line.includes(name))).join('\n'));
     }
-    await init(this.context, { file: this.topologyFile });
+    await initHandler(this.context, { file: this.topologyFile });
     await this.installTokens(first.map(({ name }) => name));
     await this.startAgents(first);
   }
 
   /** Creates a token for each named node (default: all) and installs it as `etcd-agent enrol` does. */
   async installTokens(names: readonly string[] = this.nodes.map(({ name }) => name)): Promise<void> {
-    const { token } = await offlineCommands();
+    const { tokenHandler } = await loadOfflineCommands();
     // Sequential, because a coordinator command that changes the state holds the state lock.
     for (const name of names) {
-      const { table } = await token(this.context, { node: name, lifeMs: tokenLifeMs, replace: false });
+      const { table } = await tokenHandler(this.context, { node: name, lifeMs: tokenTtlMs, replace: false });
       await this.node(name).installJoinToken(table!);
     }
   }
@@ -172,14 +181,14 @@ export class TestCluster {
   }
 
   /** Runs `bootstrap --yes` without checking the exit code. */
-  bootstrap(...more: string[]): Promise<Outcome> {
+  bootstrap(...more: string[]): Promise<ProgramOutcome> {
     return this.coordinator(['bootstrap', '--yes', ...more]);
   }
 
   /** Reads bootstrap.json. Returns undefined if it does not exist yet. */
-  record(stateDir = this.stateDir): RecordView | undefined {
+  record(stateDir = this.stateDir): ClusterRecordView | undefined {
     try {
-      return JSON.parse(readFileSync(join(stateDir, 'bootstrap.json'), 'utf8')) as RecordView;
+      return JSON.parse(readFileSync(join(stateDir, 'bootstrap.json'), 'utf8')) as ClusterRecordView;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
       throw error;
@@ -188,13 +197,13 @@ export class TestCluster {
 
   /** The variables that `coordinator env` prints. */
   async etcdctlVariables(): Promise<Readonly<Record<string, string>>> {
-    const { env } = await offlineCommands();
-    const { document } = await env(this.context);
+    const { envHandler } = await loadOfflineCommands();
+    const { document } = await envHandler(this.context);
     return (document as unknown as { variables: Record<string, string> }).variables;
   }
 
   /** Runs the etcdctl of the cluster's version, with the environment that `coordinator env` prints. */
-  async etcdctl(args: readonly string[], endpoints = this.nodes): Promise<Outcome> {
+  async etcdctl(args: readonly string[], endpoints = this.nodes): Promise<ProgramOutcome> {
     const env = {
       ...(await this.etcdctlVariables()),
       ...etcdctlTimeouts,

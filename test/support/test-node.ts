@@ -2,10 +2,10 @@
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { agentCore } from '@etcd-agent/agent';
+import { loadAgentCore } from '@etcd-agent/agent';
 import { acceptsConnections, linuxFiles } from '@etcd-agent/platform';
 import { isRunning, kill, killAndWait, pidsWithDataDir } from './process-table.js';
-import { type Outcome, programs, type RunOptions, runProgram } from './programs.js';
+import { type ProgramOutcome, programPaths, type RunOptions, runProgram } from './programs.js';
 import { waitFor } from './wait.js';
 
 export interface NodePorts {
@@ -23,7 +23,7 @@ export class TestNode {
   readonly configFile: string;
   readonly logFile: string;
   /** Replaced to run the agent of an earlier release, or the launcher of a package. */
-  agentProgram: string = programs.agent;
+  agentProgram: string = programPaths.agent;
   /** Overrides packages/protocol/src/timers.ts from the agent's next start. */
   timers = 'alarmPollMs=5000';
   private agent: number | undefined;
@@ -84,9 +84,9 @@ export class TestNode {
   }
 
   async installJoinToken(text: string): Promise<void> {
-    const { configSchema, pathsOf, Store } = await agentCore();
+    const { configSchema, agentPaths, AgentStore } = await loadAgentCore();
     const { stateDir, runDir } = this;
-    const store = new Store(linuxFiles, pathsOf(configSchema.parse({ stateDir, runDir })));
+    const store = new AgentStore(linuxFiles, agentPaths(configSchema.parse({ stateDir, runDir })));
     await store.prepare();
     await store.saveJoinToken(text);
   }
@@ -148,7 +148,7 @@ export class TestNode {
   }
 
   /** Runs another agent subcommand, such as `enrol` or `status`. */
-  agentCommand(args: readonly string[], options: RunOptions = {}): Promise<Outcome> {
+  agentCommand(args: readonly string[], options: RunOptions = {}): Promise<ProgramOutcome> {
     return runProgram(this.agentProgram, ['--config', this.configFile, ...args], options);
   }
 

@@ -1,12 +1,12 @@
 import { type TestFunction, test } from 'vitest';
-import { rotating } from './rotation.js';
+import { rotatingVariant } from './rotation.js';
 
 /**
  * Returns a replacement for `test` that defines only every `stride`-th test, at an offset that depends on the rotation.
  * No other test and no claim may depend on a sampled test.
  */
 export function testSampler(stride: number): (title: string, body: TestFunction) => void {
-  const offset = rotating(Array.from({ length: stride }, (_, index) => index));
+  const offset = rotatingVariant(Array.from({ length: stride }, (_, index) => index));
   let count = 0;
   return (title, body) => {
     if (count % stride === offset) test(title, body);

@@ -1,7 +1,7 @@
 /** Reads a tutorial for the test that replays it. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from './programs.js';
+import { repoRoot } from './programs.js';
 
 export interface TutorialBlock {
   /** `sh` for commands, or `yaml` for the topology file. */
@@ -13,7 +13,7 @@ export interface TutorialBlock {
 
 /** Returns the fenced blocks, with each key of `values` replaced. Throws if the page lacks one of the keys. */
 export function readTutorial(name: string, values: Readonly<Record<string, string>>): TutorialBlock[] {
-  let page = readFileSync(join(root, 'docs', 'tutorials', name), 'utf8');
+  let page = readFileSync(join(repoRoot, 'docs', 'tutorials', name), 'utf8');
   for (const [placeholder, value] of Object.entries(values)) {
     if (!page.includes(placeholder)) throw new Error(`${name} does not contain ${placeholder}`);
     page = page.replaceAll(placeholder, () => value);

@@ -15,17 +15,17 @@ export async function waitFor<T>(
 ): Promise<T> {
   const deadline = performance.now() + timeoutMs;
   for (;;) {
-    const beganMs = performance.now();
+    const startedMs = performance.now();
     const found = await poll();
     if (found !== undefined && found !== false) return found;
     if (performance.now() > deadline) throw new Error(`timed out after ${timeoutMs} ms waiting for: ${what}`);
-    await sleepAfterPoll(beganMs, intervalMs);
+    await sleepAfterPoll(startedMs, intervalMs);
   }
 }
 
 /** Sleeps for as long as the poll took, and at least `minimumMs`, because most polls start a process or two. */
-function sleepAfterPoll(beganMs: number, minimumMs: number): Promise<void> {
-  return sleep(Math.max(minimumMs, Math.min(performance.now() - beganMs, backoffMsMax)));
+function sleepAfterPoll(startedMs: number, minimumMs: number): Promise<void> {
+  return sleep(Math.max(minimumMs, Math.min(performance.now() - startedMs, backoffMsMax)));
 }
 
 export function sleep(ms: number): Promise<void> {

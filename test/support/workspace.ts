@@ -5,12 +5,12 @@
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { killProcessesOf, killProcessesOfSync } from './process-table.js';
+import { killProcessesUsingDir, killProcessesUsingDirSync } from './process-table.js';
 
 const workspaces = new Set<string>();
 
 /** Creates a directory. ETCD_AGENT_TEST_KEEP=1 keeps it for inspection; its processes are still killed. */
-export function workspace(prefix: string): string {
+export function createWorkspace(prefix: string): string {
   const dir = realpathSync(mkdtempSync(join(tmpdir(), `etcd-agent-test-${prefix}-`)));
   workspaces.add(dir);
   return dir;
@@ -18,7 +18,7 @@ export function workspace(prefix: string): string {
 
 /** Kills the processes of `dir` and removes it. Throws if a process survives. */
 export async function closeWorkspace(dir: string): Promise<void> {
-  await killProcessesOf(dir);
+  await killProcessesUsingDir(dir);
   workspaces.delete(dir);
   if (process.env.ETCD_AGENT_TEST_KEEP === undefined) rmSync(dir, { recursive: true, force: true });
 }
@@ -45,5 +45,5 @@ process.once('SIGTERM', () => {
 });
 
 function killAll(): void {
-  for (const dir of workspaces) killProcessesOfSync(dir);
+  for (const dir of workspaces) killProcessesUsingDirSync(dir);
 }

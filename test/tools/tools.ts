@@ -5,19 +5,19 @@ import { join } from 'node:path';
 import { ansiblePlaybook, installAnsible } from '../support/ansible.js';
 import { installCondaProgram } from '../support/conda-program.js';
 import { type EtcdVersion, etcdVersions } from '../support/etcd-binaries.js';
-import { root } from '../support/programs.js';
+import { repoRoot } from '../support/programs.js';
 import { hasRelease } from '../support/releases.js';
-import { chromiumProgram } from '../worlds/browser/chromium.js';
+import { chromiumBinary } from '../worlds/browser/chromium.js';
 import {
   controllerManager,
   kubeApiserver,
-  kubeadmProgram,
+  kubeadmBinary,
   kubectl,
   kubernetesVersion,
 } from '../worlds/kubernetes/binary.js';
 import { legacyEtcd, legacyVersion } from '../worlds/legacy/binary.js';
-import { prometheusProgram } from '../worlds/prometheus/programs.js';
-import { s3Program } from '../worlds/s3/programs.js';
+import { prometheusBinary } from '../worlds/prometheus/programs.js';
+import { s3ToolBinary } from '../worlds/s3/programs.js';
 import { busybox, elReleases, installElLibraries } from '../worlds/userland/parts.js';
 
 interface Installable {
@@ -28,10 +28,10 @@ interface Installable {
   install(): unknown;
 }
 
-export const installables = {
+export const installableTools = {
   ansible: { files: [ansiblePlaybook], requires: 'Python 3.11 with venv', install: installAnsible },
   chromium: {
-    files: [chromiumProgram()],
+    files: [chromiumBinary()],
     requires: 'apt and a Debian mirror',
     install: () => import('../worlds/browser/install.js'),
   },
@@ -48,32 +48,32 @@ export const installables = {
     controllerManager,
   ),
   kubectl: fromConda(`kubernetes-client=${kubernetesVersion}`, 'kubectl', kubectl, '--help'),
-  kubeadm: fromConda(`kubernetes-node=${kubernetesVersion}`, 'kubeadm', kubeadmProgram, 'version'),
+  kubeadm: fromConda(`kubernetes-node=${kubernetesVersion}`, 'kubeadm', kubeadmBinary, 'version'),
   prometheus: {
-    files: [prometheusProgram('promtool')],
+    files: [prometheusBinary('promtool')],
     requires: 'apt and a Debian mirror',
     install: () => import('../worlds/prometheus/install.js'),
   },
   s3: {
-    files: [s3Program('weed'), s3Program('age'), s3Program('rclone')],
+    files: [s3ToolBinary('weed'), s3ToolBinary('age'), s3ToolBinary('rclone')],
     requires: 'micromamba',
     install: () => import('../worlds/s3/install.js'),
   },
 } satisfies Record<string, Installable>;
 
-export type InstallableTool = keyof typeof installables;
-export type Tool = InstallableTool | 'root' | `etcd ${EtcdVersion}` | `release ${string}`;
+export type InstallableTool = keyof typeof installableTools;
+export type TestPrerequisite = InstallableTool | 'root' | `etcd ${EtcdVersion}` | `release ${string}`;
 
 export function isInstallable(name: string): name is InstallableTool {
-  return Object.hasOwn(installables, name);
+  return Object.hasOwn(installableTools, name);
 }
 
 export function isInstalled(tool: InstallableTool): boolean {
-  return installables[tool].files.every((file) => existsSync(file));
+  return installableTools[tool].files.every((file) => existsSync(file));
 }
 
 /** Installs the tool if necessary. @returns the reason why it is unavailable, or undefined */
-export function provide(tool: Tool): string | undefined {
+export function ensurePrerequisite(tool: TestPrerequisite): string | undefined {
   if (isInstallable(tool)) return install(tool);
   if (tool === 'root') return process.getuid?.() === 0 ? undefined : 'the tests do not run as root';
   const [kind, version] = tool.split(' ') as [string, string];
@@ -83,11 +83,11 @@ export function provide(tool: Tool): string | undefined {
 
 function install(tool: InstallableTool): string | undefined {
   if (isInstalled(tool)) return undefined;
-  const installer = [process.execPath, join(root, 'test/dist/tools/install.js'), tool];
-  spawnSync('flock', [join(root, '.cache', 'tools.lock'), ...installer], { stdio: 'inherit' });
+  const installer = [process.execPath, join(repoRoot, 'test/dist/tools/install.js'), tool];
+  spawnSync('flock', [join(repoRoot, '.cache', 'tools.lock'), ...installer], { stdio: 'inherit' });
   return isInstalled(tool)
     ? undefined
-    : `cannot install ${tool}, which requires ${installables[tool].requires}`;
+    : `cannot install ${tool}, which requires ${installableTools[tool].requires}`;
 }
 
 function fromConda(spec: string, program: string, path: string, probe?: string): Installable {

@@ -1,18 +1,18 @@
 import { readFileSync } from 'node:fs';
 import {
-  checkSettings,
+  checkEtcdConfSettings,
   EtcdConfError,
   type EtcdConfSettings,
   parseEnvFile,
   parseEtcdVersion,
   renderEtcdConf,
-  replaceValues,
+  replaceEnvValues,
   requiredConfVariables,
 } from '@etcd-agent/etcd';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseEtcdConf } from '../support/parse-etcd-conf.js';
-import { differences } from '../support/runbook-differences.js';
+import { runbookDifferences } from '../support/runbook-differences.js';
 
 const runbook = readFileSync(new URL('./testdata/runbook-etcd0.conf', import.meta.url), 'utf8');
 const version = (text: string) => parseEtcdVersion(text)!;
@@ -62,7 +62,7 @@ describe('the generated etcd.conf compared with a reference file from a manual s
       if (theirs.get(name) === ours.get(name)) continue;
       found[name] = !ours.has(name) ? 'onlyRunbook' : !theirs.has(name) ? 'onlyOurs' : 'otherValue';
     }
-    const reasons = differences(text.slice(0, 3));
+    const reasons = runbookDifferences(text.slice(0, 3));
     expect(found).toEqual(Object.fromEntries(Object.entries(reasons).map(([name, { how }]) => [name, how])));
     for (const [name, { why }] of Object.entries(reasons)) expect(why.length, name).toBeGreaterThan(20);
   });
@@ -82,7 +82,7 @@ describe('the generated etcd.conf compared with a reference file from a manual s
       ['ETCD_AUTO_TLS', 'true'],
       ['ETCD_PEER_AUTO_TLS', 'true'],
     ]);
-    expect(checkSettings(parsed.settings)).toEqual([]);
+    expect(checkEtcdConfSettings(parsed.settings)).toEqual([]);
   });
 });
 
@@ -123,7 +123,7 @@ describe('etcd.conf', () => {
   it('round-trips any valid settings', () => {
     fc.assert(
       fc.property(anySettings(), fc.constantFrom(...versions), (settings, text) => {
-        expect(checkSettings(settings)).toEqual([]);
+        expect(checkEtcdConfSettings(settings)).toEqual([]);
         const parsed = parseEtcdConf(renderEtcdConf(settings, version(text)));
         if (parsed.kind !== 'ok') throw new Error(parsed.problems.join());
         expect(parsed.settings).toEqual(settings);
@@ -135,7 +135,7 @@ describe('etcd.conf', () => {
     fc.assert(
       fc.property(anySettings(), (settings) => {
         const conf = renderEtcdConf({ ...settings, initialClusterState: 'new' }, version('3.4.23'));
-        const flipped = replaceValues(conf, { ETCD_INITIAL_CLUSTER_STATE: 'existing' });
+        const flipped = replaceEnvValues(conf, { ETCD_INITIAL_CLUSTER_STATE: 'existing' });
         expect(flipped).toBe(
           renderEtcdConf({ ...settings, initialClusterState: 'existing' }, version('3.4.23')),
         );
@@ -322,6 +322,6 @@ describe('user-defined etcd options', () => {
     ['ETCD_FEATURE_GATES', 'InitialCorruptCheck=true', /diverged member/],
     ['PATH', '/x', /not an etcd variable/],
   ])('%s=%s is rejected', (name, value, why) => {
-    expect(checkSettings(withOptions({ [name]: value }))).toEqual([expect.stringMatching(why)]);
+    expect(checkEtcdConfSettings(withOptions({ [name]: value }))).toEqual([expect.stringMatching(why)]);
   });
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { agentCore } from '@etcd-agent/agent';
+import { loadAgentCore } from '@etcd-agent/agent';
 import { expect, it } from 'vitest';
 
 // Operators look up the rule names from events in docs/reference/healing-rules.md, so it must list exactly the
@@ -13,7 +13,7 @@ const documented = [...text.matchAll(/^\| `(\w+)`/gm)].map((match) => match[1]);
 const waitReasons = ['newDisk', 'corruptAlarm', 'readsTimeOut'];
 
 it('docs/reference/healing-rules.md lists every healing rule in evaluation order', async () => {
-  const { healRules } = await agentCore();
+  const { healRules } = await loadAgentCore();
   expect(documented.filter((rule) => !waitReasons.includes(rule!))).toEqual(Object.keys(healRules));
 });
 

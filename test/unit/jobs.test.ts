@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { coreTests, optInTests, projectOf } from '../jobs.js';
+import { coreTests, optInTests, vitestProjectOf } from '../jobs.js';
 import { readClaims } from '../schedule/claims.js';
 import { allJobs, jobsOfShard, shards } from '../schedule/plan.js';
 
@@ -48,7 +48,7 @@ describe('docs/dev/CLAIMS.md', () => {
   it('has a row for every integration test, host test and large simulation', () => {
     const needRows = [...coreTests, ...optInTests, ...allJobs.map(({ file }) => file)].filter(
       (file) =>
-        /^test\/(integration|hosts)\/|^packaging\/build/.test(file) || projectOf(file) === 'simulated',
+        /^test\/(integration|hosts)\/|^packaging\/build/.test(file) || vitestProjectOf(file) === 'simulated',
     );
     expect(needRows.filter((file) => !claims.some((claim) => claim.file === file))).toEqual([]);
   });

@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { programs } from '../support/programs.js';
+import { programPaths } from '../support/programs.js';
 
 test('a worker whose agent exited while it was starting kills itself', async () => {
   const previousParent = String(process.ppid);
-  const worker = spawn(process.execPath, [programs.agent, 'upload-worker', previousParent], {
+  const worker = spawn(process.execPath, [programPaths.agent, 'upload-worker', previousParent], {
     detached: true,
     timeout: 120_000,
   });

@@ -1,24 +1,29 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { slots } from '../hosts/lab/paths.js';
-import { isProven, parseClaims, type TestResult } from '../schedule/claims.js';
+import { labSlots } from '../hosts/lab/paths.js';
+import { isClaimProven, parseClaims, type TestResult } from '../schedule/claims.js';
 import { untestedCommands } from '../schedule/commands.js';
 import { parseOptions } from '../schedule/options.js';
 import {
   allJobs,
-  type Job,
   jobsOfShard,
   nextJob,
-  requiredFirst,
   selectionOfCommit,
   shards,
+  sortRequiredJobsFirst,
+  type TestJob,
 } from '../schedule/plan.js';
 import { declaredTools } from '../schedule/tools.js';
-import { rotations } from '../support/rotation.js';
+import { testRotationCount } from '../support/rotation.js';
 
-const job = (project: Job['project']): Job => ({ file: project, project, seconds: 100, isRequired: false });
-const secondsOf = (jobs: readonly Job[]) => jobs.reduce((sum, { seconds }) => sum + seconds, 0);
+const job = (project: TestJob['project']): TestJob => ({
+  file: project,
+  project,
+  seconds: 100,
+  isRequired: false,
+});
+const secondsOf = (jobs: readonly TestJob[]) => jobs.reduce((sum, { seconds }) => sum + seconds, 0);
 
 describe('shards', () => {
   it.each([1, 2, 3, 4, 5, 6, 7, 8])('shard %i has an eighth of the work, within 5 percent', (shard) => {
@@ -35,7 +40,7 @@ describe('shards', () => {
   it('every combination of shard and rotating test sample is selected by some commit hash', () => {
     const commits = Array.from({ length: 1000 }, (_, n) => createHash('sha1').update(`${n}`).digest('hex'));
     const selections = new Set(commits.map((commit) => JSON.stringify(selectionOfCommit(commit))));
-    expect(selections.size).toBe(shards * rotations);
+    expect(selections.size).toBe(shards * testRotationCount);
   });
 });
 
@@ -48,7 +53,7 @@ describe('the job queue', () => {
 
   it('starts an integration test instead of a host test while every lab slot is in use', () => {
     expect(nextJob([host, integration], [host], idle)).toBe(host);
-    expect(nextJob([host, integration], Array(slots.length).fill(host), idle)).toBe(integration);
+    expect(nextJob([host, integration], Array(labSlots.length).fill(host), idle)).toBe(integration);
   });
 
   it('runs three jobs on a busy machine, and up to six while CPU time is idle', () => {
@@ -75,12 +80,14 @@ describe('the job queue', () => {
 
   it('queues every required job first, and starts the others at a different job in each rotation', () => {
     const required = allJobs.filter(({ isRequired }) => isRequired);
-    const queues = Array.from({ length: rotations }, (_, rotation) => requiredFirst(allJobs, rotation));
+    const queues = Array.from({ length: testRotationCount }, (_, rotation) =>
+      sortRequiredJobsFirst(allJobs, rotation),
+    );
     for (const queue of queues) {
       expect(queue.slice(0, required.length)).toEqual(required);
       expect(new Set(queue)).toEqual(new Set(allJobs));
     }
-    expect(new Set(queues.map((queue) => queue[required.length])).size).toBe(rotations);
+    expect(new Set(queues.map((queue) => queue[required.length])).size).toBe(testRotationCount);
   });
 
   it('installs the tools that a file declares', () => {
@@ -101,10 +108,10 @@ describe('the coverage check', () => {
 
   it('accepts a claim only if every test that it quotes passed in its own file', () => {
     const claim = parseClaims(page('data'))[0]!;
-    expect(isProven(claim, [passed])).toBe(true);
-    expect(isProven(claim, [{ ...passed, file: 'b.test.ts' }])).toBe(false);
-    expect(isProven(claim, [{ ...passed, title: 'another test' }])).toBe(false);
-    expect(isProven(claim, [passed, { ...passed, status: 'skipped' }])).toBe(false);
+    expect(isClaimProven(claim, [passed])).toBe(true);
+    expect(isClaimProven(claim, [{ ...passed, file: 'b.test.ts' }])).toBe(false);
+    expect(isClaimProven(claim, [{ ...passed, title: 'another test' }])).toBe(false);
+    expect(isClaimProven(claim, [passed, { ...passed, status: 'skipped' }])).toBe(false);
   });
 
   it('does not count a dry run, a help request or a subcommand as a test of a command', () => {

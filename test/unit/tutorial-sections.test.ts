@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { programs } from '../support/programs.js';
+import { programPaths } from '../support/programs.js';
 import { readTutorial } from '../support/tutorial.js';
 
 const optional = [
@@ -34,7 +34,7 @@ it.each(optional)(
     expect(topology).not.toContain(omitted.secret);
     writeFileSync(join(dir, 'cluster.yaml'), topology);
     const init = ['--state', 'state', 'init', '-f', 'cluster.yaml'];
-    execFileSync(process.execPath, [programs.coordinator, ...init], { cwd: dir, stdio: 'pipe' });
+    execFileSync(process.execPath, [programPaths.coordinator, ...init], { cwd: dir, stdio: 'pipe' });
   },
   120_000,
 );

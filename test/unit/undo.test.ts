@@ -1,7 +1,7 @@
 /** Lists seeded histories as the agent does, runs each printed undo as the coordinator does, and checks it against a model. */
 import { createHash } from 'node:crypto';
-import { changeListing } from '@etcd-agent/agent';
-import { deleteUndo } from '@etcd-agent/coordinator';
+import { loadChangeListing } from '@etcd-agent/agent';
+import { loadDeleteUndo } from '@etcd-agent/coordinator';
 import {
   prefixRange,
   type RaftRequest,
@@ -11,8 +11,8 @@ import {
 } from '@etcd-agent/etcd';
 import { expect, test } from 'vitest';
 
-const { Authors, ChangeList, describeRow, LeasedDeletes } = await changeListing();
-const { pairDeletedKeys, planUndo, putFor, undoCommand } = await deleteUndo();
+const { ChangeAuthors, ChangeList, describeChangeRow, LeasedDeletes } = await loadChangeListing();
+const { pairDeletedKeys, planKeyUndo, guardedPutFor, undoCommand } = await loadDeleteUndo();
 
 const seeds = 100;
 
@@ -116,15 +116,15 @@ function listDeletes(model: Model, limit = 1_000) {
   for (const change of model.changes) leased.add(change);
   const list = new ChangeList(limit, model.samples);
   model.changes.toReversed().every((change) => list.add(change, leased.at(change.revision)));
-  const authors = new Authors(list.finish(), model.samples);
+  const authors = new ChangeAuthors(list.finish(), model.samples);
   for (const [index, request] of model.requests) authors.add(index, request);
   return list
     .summarize(authors)
     .rows.filter(({ operation }) => operation === 'delete')
-    .map((row) => describeRow(row, 0, false))
+    .map((row) => describeChangeRow(row, 0, false))
     .map((row) => ({
       ...row,
-      undo: undoCommand({ ...row, undo: planUndo(row, { compacted: 0, ranges: [] }) }),
+      undo: undoCommand({ ...row, undo: planKeyUndo(row, { compacted: 0, ranges: [] }) }),
     }));
 }
 
@@ -145,7 +145,7 @@ async function paste(model: Model, command: string, live: Map<string, Entry>): P
   const writes: string[] = [];
   const before = read(model.states[Number(first) - 1]!);
   for await (const pair of pairDeletedKeys(before, read(model.states[Number(last)]!), read(live))) {
-    const put = putFor(pair, false);
+    const put = guardedPutFor(pair, false);
     if (put !== undefined) writes.push(`${put.key}=${put.value}`);
   }
   return writes.sort();

@@ -27,8 +27,8 @@ interface ImportRule {
 const isTest = (path: string) =>
   /\.test\.ts$|\/testdata\/|\/testing\/|\/real-etcd\/|^test\/|^bench\//.test(path);
 const inFolder = (folder: string) => (path: string) => path.startsWith(`${folder}/`) && !isTest(path);
-const imports = (source: Source, wanted: (from: string) => boolean) =>
-  source.imports.filter(({ from }) => wanted(from)).map(({ from }) => from)[0];
+const imports = (source: Source, matches: (from: string) => boolean) =>
+  source.imports.filter(({ from }) => matches(from)).map(({ from }) => from)[0];
 const mentions =
   (pattern: RegExp) =>
   ({ text }: Source) =>

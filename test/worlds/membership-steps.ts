@@ -4,7 +4,7 @@
  */
 import type { EtcdAdmin, InitialMember, Member, MemberId } from '@etcd-agent/etcd';
 
-export type Step =
+export type MembershipStep =
   | { readonly kind: 'wait'; readonly ms: number }
   | { readonly kind: 'add'; readonly through: string; readonly node: string; readonly role: Member['role'] }
   | { readonly kind: 'remove'; readonly through: string; readonly node: string }
@@ -17,7 +17,7 @@ export type Step =
   | { readonly kind: 'list'; readonly through: string }
   | { readonly kind: 'read'; readonly through: string };
 
-type Change = Extract<Step, { readonly kind: 'add' | 'remove' | 'promote' }>;
+type Change = Extract<MembershipStep, { readonly kind: 'add' | 'remove' | 'promote' }>;
 
 /** The environment in which steps run. Nodes are identified by name, whether or not they have ever run. */
 export interface MembershipWorld {
@@ -28,7 +28,7 @@ export interface MembershipWorld {
   kill(node: string): Promise<void>;
   wipe(node: string): Promise<void>;
   /** The exit code and output of the most recently started process, if it exited by itself. */
-  ended(node: string): { readonly code: number; readonly words: string } | undefined;
+  lastExit(node: string): { readonly code: number; readonly words: string } | undefined;
   wait(ms: number): Promise<void>;
   nowMs(): number;
   /** Advances time until the promise settles. */
@@ -46,7 +46,7 @@ const changeSettleMs = 500;
 /** The results of a change that went through raft, which means that a quorum has just committed it. */
 const throughRaft = ['ok', 'conflict', 'notFound'];
 
-export class StepRunner {
+export class MembershipStepRunner {
   readonly #ids = new Map<string, MemberId>();
   readonly #lists = new Map<string, readonly InitialMember[]>();
   readonly #running = new Set<string>();
@@ -73,7 +73,7 @@ export class StepRunner {
   }
 
   /** Runs the step and returns its result: "ok" or the error kind, a member list, or the outcome of a start. */
-  async run(step: Step): Promise<string> {
+  async run(step: MembershipStep): Promise<string> {
     const { world } = this;
     switch (step.kind) {
       case 'wait':
@@ -112,12 +112,12 @@ export class StepRunner {
     const admin = this.world.admin(step.through);
     if (this.#justChanged && (await this.#kindOf(admin.linearizableRead())) === 'ok')
       this.#justChanged = false;
-    const shown = await this.#answerTo(step);
+    const shown = await this.#responseTo(step);
     if (throughRaft.includes(shown)) this.#justChanged = true;
     return shown;
   }
 
-  #answerTo(step: Change): Promise<string> {
+  #responseTo(step: Change): Promise<string> {
     switch (step.kind) {
       case 'add':
         return this.#add(step.through, step.node, step.role);
@@ -160,9 +160,9 @@ export class StepRunner {
 
   async #list(through: string): Promise<string> {
     let rows: readonly Member[] = [];
-    const asked = this.world.admin(through).memberList({ linearizable: true });
+    const request = this.world.admin(through).memberList({ linearizable: true });
     const kind = await this.#kindOf(
-      asked.then((list) => {
+      request.then((list) => {
         rows = list;
       }),
     );
@@ -179,11 +179,11 @@ export class StepRunner {
   async #untilServing(node: string): Promise<string> {
     const endMs = this.world.nowMs() + startMsMax;
     for (;;) {
-      const ended = this.world.ended(node);
-      if (ended !== undefined) {
+      const exit = this.world.lastExit(node);
+      if (exit !== undefined) {
         this.#running.delete(node);
         // The exit code depends on how far startup had progressed.
-        return /permanently removed/.test(ended.words) ? 'ended as removed' : `exit ${ended.code}`;
+        return /permanently removed/.test(exit.words) ? 'ended as removed' : `exit ${exit.code}`;
       }
       if ((await this.#kindOf(this.world.admin(node).status())) === 'ok') return 'serving';
       if (this.world.nowMs() >= endMs) return 'not serving';
@@ -209,7 +209,7 @@ export class StepRunner {
 }
 
 /** Formats a step as one line of a report. */
-export function describeStep(step: Step): string {
+export function describeStep(step: MembershipStep): string {
   const { kind, ...rest } = step;
   return [kind, ...Object.values(rest)].join(' ');
 }

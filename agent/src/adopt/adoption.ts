@@ -4,7 +4,7 @@ import { type AdoptionStatus, Fault, type MemberSpec, type TakeoverCheck } from 
 import {
   checkCertificates,
   type IssuedCertificates,
-  installTakenCertificates,
+  installCertificatesWithoutBackup,
 } from '../certificates/node-keys.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { SingleTask } from '../host/single-task.js';
@@ -12,11 +12,21 @@ import { ensureAccount } from '../member/install/account.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
 import { prepareBinary } from './binary.js';
 import { checkTakeover, findMember } from './check-takeover.js';
-import { adoptionDirectory, readTakeover, saveTakeover, type TakeoverJournal } from './journal.js';
+import {
+  adoptionDirectory,
+  readTakeoverJournal,
+  saveTakeoverJournal,
+  type TakeoverJournal,
+} from './journal.js';
 import { currentTakeover, previousSpec } from './managed-member.js';
 import { savePath } from './saved-paths.js';
-import { boundUnitProblem, forgetCertificates, switchBack, whyNotSwitchBack } from './switch-back.js';
-import { beginTakeover, blockLauncher, maskReplacedUnits, switchOver } from './switch-over.js';
+import {
+  boundUnitProblem,
+  removeEtcdCredentials,
+  rollBackTakeover,
+  takeoverRollbackBlocker,
+} from './switch-back.js';
+import { beginTakeover, blockLauncher, maskReplacedUnits, switchToManagedEtcd } from './switch-over.js';
 import { type AdoptionSystem, linuxAdoptionSystem } from './system.js';
 import { waitUntilServing } from './wait-until-serving.js';
 
@@ -36,13 +46,13 @@ export class Adoption {
   /** Restores the previous etcd if the journal is unfinished. Retries in the background, as a disk may mount late. */
   async recover(): Promise<void> {
     const { host } = this;
-    const journal = await readTakeover(host);
+    const journal = await readTakeoverJournal(host);
     if (journal?.stage !== 'switching' && journal?.stage !== 'undoing')
       return maskReplacedUnits(host, this.system).catch((error: unknown) =>
         host.log.warn({ err: error }, 'cannot mask the previous etcd unit'),
       );
     try {
-      await this.task.run('restoring the previous etcd', () => switchBack(host, this.system, journal));
+      await this.task.run('restoring the previous etcd', () => rollBackTakeover(host, this.system, journal));
       host.log.warn('restored the previous etcd configuration after an unfinished takeover');
     } catch (error) {
       host.log.error({ err: error }, 'cannot restore the previous etcd configuration; retrying');
@@ -59,7 +69,7 @@ export class Adoption {
     const journal = await currentTakeover(this.host);
     const undoProblem =
       journal &&
-      ((await whyNotSwitchBack(this.host, journal)) ?? (await boundUnitProblem(this.host, journal)));
+      ((await takeoverRollbackBlocker(this.host, journal)) ?? (await boundUnitProblem(this.host, journal)));
     return { stage: journal?.stage ?? 'none', isBusy, undoProblem: undoProblem ?? null };
   }
 
@@ -97,11 +107,13 @@ export class Adoption {
       const wake = healer.rest(Number.POSITIVE_INFINITY);
       try {
         await mutex.run(() =>
-          switchOver(host, system, found, spec, () => installTakenCertificates(host, certificates)),
+          switchToManagedEtcd(host, system, found, spec, () =>
+            installCertificatesWithoutBackup(host, certificates),
+          ),
         );
         onStart();
         await waitUntilServing(host, spec);
-        await saveTakeover(host, { ...journal, stage: 'taken' });
+        await saveTakeoverJournal(host, { ...journal, stage: 'taken' });
       } catch (cause) {
         const outcome = await this.restore(journal, loops).then(
           () => 'the previous configuration was restored',
@@ -121,7 +133,7 @@ export class Adoption {
       const journal = await currentTakeover(this.host);
       // Keys are imported before the journal is written.
       if (journal === undefined && (await this.host.store.spec()) === undefined)
-        await forgetCertificates(this.host);
+        await removeEtcdCredentials(this.host);
       if (journal === undefined) return;
       if (journal.stage === 'finished')
         throw new Fault('refused', 'the adoption of this node is already finished');
@@ -134,7 +146,7 @@ export class Adoption {
   finish(): Promise<string> {
     const { host } = this;
     return this.task.run('finishing the adoption', async () => {
-      const journal = await readTakeover(host);
+      const journal = await readTakeoverJournal(host);
       if (journal === undefined) return adoptionDirectory(host);
       const { stage, launcher } = journal;
       if (stage !== 'taken' && stage !== 'finished')
@@ -142,16 +154,16 @@ export class Adoption {
       // Configuration management may have put the manifest back or enabled the unit again.
       if (launcher.kind === 'staticPod') await savePath(host, launcher.manifest);
       await blockLauncher(host, this.system, launcher);
-      await saveTakeover(host, { ...journal, stage: 'finished' });
+      await saveTakeoverJournal(host, { ...journal, stage: 'finished' });
       return adoptionDirectory(host);
     });
   }
 
   private restore(journal: TakeoverJournal, { mutex }: Loops, mayRefuse = false): Promise<void> {
     return mutex.run(async () => {
-      const problem = mayRefuse ? await whyNotSwitchBack(this.host, journal) : undefined;
+      const problem = mayRefuse ? await takeoverRollbackBlocker(this.host, journal) : undefined;
       if (problem !== undefined) throw new Fault('refused', `cannot undo the takeover: ${problem}`);
-      await switchBack(this.host, this.system, journal).catch((error: unknown) => {
+      await rollBackTakeover(this.host, this.system, journal).catch((error: unknown) => {
         this.recoverLater();
         throw error;
       });

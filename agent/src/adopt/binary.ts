@@ -1,18 +1,18 @@
 /** Selects an etcd binary of the running version for the agent, without touching the binary of the previous launcher. */
 import { chmod, copyFile, realpath } from 'node:fs/promises';
 import { dirname, isAbsolute, join } from 'node:path';
-import { chownAndSyncTree, plainEnvironment, sha256OfFile } from '@etcd-agent/platform';
+import { chownAndSyncTree, minimalEnvironment, sha256OfFile } from '@etcd-agent/platform';
 import { Fault, type RunningEtcd } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import {
-  etcdProgram,
+  binaryVersionAt,
+  etcdBinaryPath,
   etcdVersionsDirectory,
-  packagedEtcd,
-  versionAt,
+  packagedEtcdPath,
 } from '../member/binary/etcd-program.js';
-import { findInstalled, installUnpacked } from '../member/install/install-file.js';
+import { findInstalledEtcd, installUnpackedEtcd } from '../member/install/install-file.js';
 import { incomingDirectory, makeReadable } from '../member/install/upload-etcd.js';
-import { selectEtcd } from '../member/install/use-etcd.js';
+import { selectEtcdBinary } from '../member/install/use-etcd.js';
 
 type Previous = Pick<RunningEtcd, 'program' | 'launcher'>;
 
@@ -24,7 +24,7 @@ export async function previousBinary(
   if (launcher.kind === 'staticPod') return undefined;
   const candidates = isAbsolute(program)
     ? [program]
-    : plainEnvironment.PATH!.split(':').map((each) => join(each, program));
+    : minimalEnvironment.PATH!.split(':').map((each) => join(each, program));
   for (const path of candidates) if (await files.exists(path).catch(() => false)) return path;
   return undefined;
 }
@@ -36,8 +36,8 @@ export async function findBinary(
   version: string,
 ): Promise<string | undefined> {
   const others = host.config.etcdBinary === 'auto' ? [await previousBinary(host, etcd)] : [];
-  for (const path of [...others, await etcdProgram(host)])
-    if (path !== undefined && (await versionAt(host, path)) === version) return path;
+  for (const path of [...others, await etcdBinaryPath(host)])
+    if (path !== undefined && (await binaryVersionAt(host, path)) === version) return path;
   return undefined;
 }
 
@@ -50,13 +50,13 @@ export async function prepareBinary(host: AgentHost, etcd: Previous, version: st
       `this host has no etcd ${version} binary that the agent can run`,
       `set etcd.install in the topology to an etcd ${version} release`,
     );
-  if (path === (await etcdProgram(host))) return;
+  if (path === (await etcdBinaryPath(host))) return;
   const real = await realpath(path);
-  if (real === packagedEtcd) return selectEtcd(host, 'package');
+  if (real === packagedEtcdPath) return selectEtcdBinary(host, 'package');
   const { files, log } = host;
   const etcds = etcdVersionsDirectory(host);
   const sha256 = await sha256OfFile(real);
-  if ((await findInstalled(files, etcds, sha256)) === undefined) {
+  if ((await findInstalledEtcd(files, etcds, sha256)) === undefined) {
     const copy = join(incomingDirectory(etcds), 'unpacked');
     await makeReadable(files, etcds);
     await files.removeTree(copy);
@@ -68,7 +68,7 @@ export async function prepareBinary(host: AgentHost, etcd: Previous, version: st
       await chmod(join(copy, name), 0o755);
     }
     await chownAndSyncTree(copy);
-    await installUnpacked({ host, files, log, etcds, sha256, whenFree: undefined }, copy);
+    await installUnpackedEtcd({ host, files, log, etcds, sha256, whenFree: undefined }, copy);
   }
-  await selectEtcd(host, sha256);
+  await selectEtcdBinary(host, sha256);
 }

@@ -4,27 +4,27 @@ import { dirname } from 'node:path';
 import { firstForbiddenDirectory, unitRelations } from '@etcd-agent/platform';
 import { Fault, type RunningEtcd, type TakeoverCheck } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../host/agent-host.js';
-import { versionAt } from '../member/binary/etcd-program.js';
+import { binaryVersionAt } from '../member/binary/etcd-program.js';
 import { unmountedWalDisk } from '../member/data/file-systems.js';
 import { walPathOf } from '../member/data/wal-links.js';
 import { inspectHost } from '../member/inspect/inspect-host.js';
 import { findBinary, previousBinary } from './binary.js';
 import { goRuntimeWarnings } from './go-runtime.js';
-import type { Launcher } from './journal.js';
-import { managedProblems, previousSpec } from './managed-member.js';
+import type { PreviousLauncher } from './journal.js';
+import { managedMemberProblems, previousSpec } from './managed-member.js';
 import type { PreviousEtcd } from './switch-over.js';
-import { type AdoptionSystem, ownUnit } from './system.js';
+import { type AdoptionSystem, managedUnitName } from './system.js';
 import { conflictingDropIns } from './unit-files.js';
 
 type Problem = TakeoverCheck['problems'][number];
 
-export interface FoundEtcd extends PreviousEtcd {
+export interface DiscoveredEtcd extends PreviousEtcd {
   readonly running: RunningEtcd;
   readonly dataDir: string;
 }
 
 /** Finds the process of this member. Throws a Fault if it is not running, or if the agent could not stop it. */
-export async function findMember(host: AgentHost, memberId: string): Promise<FoundEtcd> {
+export async function findMember(host: AgentHost, memberId: string): Promise<DiscoveredEtcd> {
   const running = (await inspectHost(host)).etcds.find(({ wal }) => wal?.memberId === memberId);
   if (running === undefined || running.dataDir === null)
     throw new Fault('refused', `member ${memberId} is not running on this host`, 'coordinator adopt inspect');
@@ -41,10 +41,10 @@ export async function findMember(host: AgentHost, memberId: string): Promise<Fou
 async function launcherOf(
   { services }: AgentHost,
   { launcher, pid }: RunningEtcd,
-): Promise<Launcher | undefined> {
+): Promise<PreviousLauncher | undefined> {
   if (services.kind === 'process') {
     const state = await services.observe();
-    return 'pid' in state && state.pid === pid ? { kind: 'unit', name: ownUnit } : undefined;
+    return 'pid' in state && state.pid === pid ? { kind: 'unit', name: managedUnitName } : undefined;
   }
   if (launcher.kind === 'staticPod') return { kind: 'staticPod', manifest: launcher.manifest };
   return launcher.kind === 'unit' ? launcher : undefined;
@@ -53,7 +53,7 @@ async function launcherOf(
 export async function checkTakeover(
   host: AgentHost,
   { unitDirectory }: AdoptionSystem,
-  found: FoundEtcd,
+  found: DiscoveredEtcd,
   version: string,
 ): Promise<TakeoverCheck> {
   const walDisk = dirname(found.walDir);
@@ -67,7 +67,7 @@ export async function checkTakeover(
   const previous = await previousSpec(host);
   if (previous !== undefined)
     return {
-      problems: [...problems.flat(), ...(await managedProblems(host, previous))],
+      problems: [...problems.flat(), ...(await managedMemberProblems(host, previous))],
       warnings: [],
       hasBinary: binary !== undefined,
       walDisk: previous.etcd.walDir ?? null,
@@ -87,7 +87,7 @@ export async function checkTakeover(
 
 async function unitProblems(
   { services }: AgentHost,
-  { launcher, pid, running }: FoundEtcd,
+  { launcher, pid, running }: DiscoveredEtcd,
 ): Promise<Problem[]> {
   if (launcher.kind !== 'unit' || services.kind !== 'systemd') return [];
   const { name } = launcher;
@@ -102,10 +102,10 @@ async function unitProblems(
         fix: 'run this member from a systemd unit file of its own',
       },
     ];
-  if (name === ownUnit) return [];
+  if (name === managedUnitName) return [];
   return dependents.map((dependent) => ({
-    why: `${dependent} depends on ${name}, which is masked and replaced by ${ownUnit}`,
-    fix: `in ${dependent}, replace Requires=, BindsTo= or PartOf=${name} with Wants=${ownUnit}, and run systemctl daemon-reload`,
+    why: `${dependent} depends on ${name}, which is masked and replaced by ${managedUnitName}`,
+    fix: `in ${dependent}, replace Requires=, BindsTo= or PartOf=${name} with Wants=${managedUnitName}, and run systemctl daemon-reload`,
   }));
 }
 
@@ -115,15 +115,22 @@ async function isShellParent(parent: number, pid: number): Promise<boolean> {
   return own.includes(`\nPPid:\t${parent}\n`) && /^Name:\t((ba|da)?sh|.*etcd.*)$/m.test(parents);
 }
 
-async function binaryProblems(host: AgentHost, { running }: FoundEtcd, version: string): Promise<Problem[]> {
+async function binaryProblems(
+  host: AgentHost,
+  { running }: DiscoveredEtcd,
+  version: string,
+): Promise<Problem[]> {
   const path = await previousBinary(host, running);
-  const onDisk = path === undefined ? undefined : await versionAt(host, path);
+  const onDisk = path === undefined ? undefined : await binaryVersionAt(host, path);
   if (onDisk === undefined || onDisk === version) return [];
   const why = `${path} is etcd ${onDisk}, but ${version} is running, so a restart would change the version`;
   return [{ why, fix: 'finish the upgrade by restarting the members one at a time' }];
 }
 
-async function dataProblems(host: AgentHost, { dataDir, walDir, running }: FoundEtcd): Promise<Problem[]> {
+async function dataProblems(
+  host: AgentHost,
+  { dataDir, walDir, running }: DiscoveredEtcd,
+): Promise<Problem[]> {
   const { files, services } = host;
   const account = await etcdAccount(host);
   // The agent creates the default account itself.

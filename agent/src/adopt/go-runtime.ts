@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import type { Files } from '@etcd-agent/platform';
 import type { RunningEtcd } from '@etcd-agent/protocol';
-import { ownUnit } from './system.js';
+import { managedUnitName } from './system.js';
 
 /** Matches `NAME=value` in a unit or an environment file, and `name:` followed by `value:` in a pod manifest. */
 const assignment =
@@ -16,7 +16,8 @@ export async function goRuntimeWarnings(
 ): Promise<string[]> {
   const warnings: string[] = [];
   for (const { path, role } of startFiles) {
-    const stays = role === 'unit' && dirname(path).endsWith(`/${ownUnit}.d`) && !movedAside.includes(path);
+    const stays =
+      role === 'unit' && dirname(path).endsWith(`/${managedUnitName}.d`) && !movedAside.includes(path);
     if (stays || role === 'trustedCa' || role === 'config') continue;
     const text = (await files.readText(path).catch(() => '')).replace(/^\s*[#;].*/gm, '');
     // CentOS's unit sets GOMAXPROCS=$(nproc), which is Go's default.

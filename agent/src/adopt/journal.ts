@@ -11,7 +11,7 @@ import { StateFile } from '../host/state/state-file.js';
 const ownerSchema = z.strictObject({ uid: z.int(), gid: z.int() });
 const ownedSchema = { path: z.string(), mode: z.int(), owner: ownerSchema };
 
-/** The original state of a path. The content of a file is stored under `backupOf(path)`. */
+/** The original state of a path. The content of a file is stored under `adoptionBackupPath(path)`. */
 const savedPathSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('absent'), path: z.string() }),
   z.strictObject({ kind: z.literal('link'), path: z.string(), target: z.string() }),
@@ -24,7 +24,7 @@ const launcherSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('unit'), name: z.string() }),
   z.strictObject({ kind: z.literal('staticPod'), manifest: z.string() }),
 ]);
-export type Launcher = z.infer<typeof launcherSchema>;
+export type PreviousLauncher = z.infer<typeof launcherSchema>;
 
 const journalSchema = z.strictObject({
   /** The agent restores the previous etcd at startup if the stage is `switching` or `undoing`. */
@@ -49,7 +49,7 @@ export function adoptionDirectory({ paths }: Pick<AgentHost, 'paths'>): string {
   return join(paths.stateDir, 'adoption');
 }
 
-export function backupOf(host: Pick<AgentHost, 'paths'>, path: string): string {
+export function adoptionBackupPath(host: Pick<AgentHost, 'paths'>, path: string): string {
   return join(adoptionDirectory(host), 'files', path);
 }
 
@@ -62,12 +62,12 @@ function journalFile(host: Host, directory = adoptionDirectory(host)): StateFile
   });
 }
 
-export function readTakeover(host: Host): Promise<TakeoverJournal | undefined> {
+export function readTakeoverJournal(host: Host): Promise<TakeoverJournal | undefined> {
   return journalFile(host).read();
 }
 
 /** Returns the launchers that completed takeovers have replaced, including the takeovers of a previous coordinator. */
-export async function replacedLaunchers(host: Host): Promise<Launcher[]> {
+export async function replacedLaunchers(host: Host): Promise<PreviousLauncher[]> {
   const { stateDir } = host.paths;
   const names = (await host.files.list(stateDir)).filter((name) => /^adoption(-|$)/.test(name));
   const journals = await Promise.all(names.map((name) => journalFile(host, join(stateDir, name)).read()));
@@ -76,12 +76,12 @@ export async function replacedLaunchers(host: Host): Promise<Launcher[]> {
   );
 }
 
-export function saveTakeover(host: Host, journal: TakeoverJournal): Promise<void> {
+export function saveTakeoverJournal(host: Host, journal: TakeoverJournal): Promise<void> {
   return journalFile(host).save(journal);
 }
 
 /** Removes the journal first, so that an interruption cannot leave a journal without its backups. */
-export async function removeTakeover(host: Host): Promise<void> {
+export async function removeTakeoverJournal(host: Host): Promise<void> {
   await journalFile(host).save(undefined);
   await host.files.removeTree(adoptionDirectory(host));
 }

@@ -4,28 +4,36 @@
  */
 import { join } from 'node:path';
 import type { MemberSpec, TakeoverCheck } from '@etcd-agent/protocol';
-import { awaitsTake } from '../certificates/replaced-coordinator.js';
+import { awaitsCoordinatorTakeover } from '../certificates/replaced-coordinator.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { effectiveSpec } from '../member/config/effective-spec.js';
 import { gracefulStopMsMax } from '../member/service/stop-deadlines.js';
-import { readTakeover, removeTakeover, saveTakeover, type TakeoverJournal } from './journal.js';
+import {
+  readTakeoverJournal,
+  removeTakeoverJournal,
+  saveTakeoverJournal,
+  type TakeoverJournal,
+} from './journal.js';
 import { restorePath } from './saved-paths.js';
 import type { AdoptionSystem } from './system.js';
 
 /** Returns the previous coordinator's spec, if the agent has been re-enrolled and still uses it. */
 export async function previousSpec(host: AgentHost): Promise<MemberSpec | undefined> {
   const [spec, identity] = await Promise.all([effectiveSpec(host), host.store.identity()]);
-  return spec && identity && (await awaitsTake(host, spec, identity)) ? spec : undefined;
+  return spec && identity && (await awaitsCoordinatorTakeover(host, spec, identity)) ? spec : undefined;
 }
 
-/** Like `readTakeover`, but ignores a takeover that the previous coordinator completed. */
+/** Like `readTakeoverJournal`, but ignores a takeover that the previous coordinator completed. */
 export async function currentTakeover(host: AgentHost): Promise<TakeoverJournal | undefined> {
-  const journal = await readTakeover(host);
+  const journal = await readTakeoverJournal(host);
   const isComplete = journal?.stage === 'taken' || journal?.stage === 'finished';
   return isComplete && (await previousSpec(host)) !== undefined ? undefined : journal;
 }
 
-export async function managedProblems(host: AgentHost, spec: MemberSpec): Promise<TakeoverCheck['problems']> {
+export async function managedMemberProblems(
+  host: AgentHost,
+  spec: MemberSpec,
+): Promise<TakeoverCheck['problems']> {
   if (spec.hold !== undefined)
     return [
       {
@@ -51,13 +59,13 @@ export async function managedStatePaths({ files, paths }: AgentHost): Promise<st
 }
 
 /** Restores the previous coordinator's configuration. Safe to repeat. */
-export async function restoreManaged(
+export async function restoreManagedMember(
   host: AgentHost,
   system: AdoptionSystem,
   journal: TakeoverJournal,
 ): Promise<void> {
   const { services, store } = host;
-  await saveTakeover(host, { ...journal, stage: 'undoing' });
+  await saveTakeoverJournal(host, { ...journal, stage: 'undoing' });
   await services.stop(gracefulStopMsMax);
   try {
     for (const each of journal.saved.toReversed()) await restorePath(host, each);
@@ -67,5 +75,5 @@ export async function restoreManaged(
   await system.reload();
   // The start conditions defer this request until the healing loop has verified the disk.
   await services.start();
-  await removeTakeover(host);
+  await removeTakeoverJournal(host);
 }

@@ -3,10 +3,10 @@
  * inside etcd's directories are never followed.
  */
 import { dirname, join } from 'node:path';
-import type { Files, Owner } from '@etcd-agent/platform';
+import type { FileOwner, Files } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
-import { backupOf, type SavedPath, type TakeoverJournal } from './journal.js';
+import { adoptionBackupPath, type SavedPath, type TakeoverJournal } from './journal.js';
 import type { AdoptionSystem } from './system.js';
 
 type Host = Pick<AgentHost, 'files' | 'paths'>;
@@ -19,8 +19,8 @@ export async function savePath(host: Host, path: string): Promise<SavedPath> {
   if (status.kind !== 'file' && status.kind !== 'directory')
     throw new Fault('refused', `cannot back up ${path}: it is inaccessible or is not a regular file`);
   if (status.kind === 'file') {
-    await files.makeDirectory(dirname(backupOf(host, path)), { mode: 0o700 });
-    await files.writeAtomic(backupOf(host, path), await bytesOf(files, path), { mode: 0o600 });
+    await files.makeDirectory(dirname(adoptionBackupPath(host, path)), { mode: 0o700 });
+    await files.writeAtomic(adoptionBackupPath(host, path), await bytesOf(files, path), { mode: 0o600 });
   }
   return { kind: status.kind, path, mode: status.mode, owner: { uid: status.uid, gid: status.gid } };
 }
@@ -44,7 +44,7 @@ export async function restorePath(host: Host, saved: SavedPath): Promise<void> {
     if (!isSame) await files.makeDirectory(path, { mode, owner });
     return;
   }
-  const bytes = await bytesOf(files, backupOf(host, path));
+  const bytes = await bytesOf(files, adoptionBackupPath(host, path));
   if (!isSame || target !== undefined || Buffer.compare(bytes, await bytesOf(files, path)) !== 0)
     await files.writeAtomic(path, bytes, { mode, owner });
 }
@@ -60,8 +60,8 @@ type Directories = Pick<TakeoverJournal, 'dataDir' | 'walDir'>;
 export async function dataOwners(
   files: Files,
   { dataDir, walDir }: Directories,
-): Promise<Record<string, Owner>> {
-  const owners: Record<string, Owner> = {};
+): Promise<Record<string, FileOwner>> {
+  const owners: Record<string, FileOwner> = {};
   const visit = async (path: string, isRoot: boolean): Promise<void> => {
     const status = await files.stat(path);
     if ((status.kind !== 'file' && status.kind !== 'directory') || (status.link && !isRoot)) return;
@@ -78,7 +78,7 @@ export async function chownData(
   files: Files,
   system: Pick<AdoptionSystem, 'chown'>,
   directories: Directories,
-  ownerOf: (path: string) => Owner | undefined,
+  ownerOf: (path: string) => FileOwner | undefined,
 ): Promise<void> {
   for (const [path, now] of Object.entries(await dataOwners(files, directories))) {
     const owner = ownerOf(path);
@@ -88,6 +88,6 @@ export async function chownData(
 }
 
 /** A file that etcd created after the takeover gets the original owner of its directory. */
-export function originalOwner(owners: TakeoverJournal['owners'], path: string): Owner | undefined {
+export function originalOwner(owners: TakeoverJournal['owners'], path: string): FileOwner | undefined {
   return owners[path] ?? (path === '/' ? undefined : originalOwner(owners, dirname(path)));
 }

@@ -7,28 +7,28 @@ import type { AgentHost } from '../host/agent-host.js';
 import { readWal } from '../member/data/data-dir.js';
 import { walPathOf } from '../member/data/wal-links.js';
 import { gracefulStopMsMax } from '../member/service/stop-deadlines.js';
-import { removeTakeover, saveTakeover, type TakeoverJournal } from './journal.js';
-import { restoreManaged } from './managed-member.js';
+import { removeTakeoverJournal, saveTakeoverJournal, type TakeoverJournal } from './journal.js';
+import { restoreManagedMember } from './managed-member.js';
 import { chownData, originalOwner, restorePath } from './saved-paths.js';
-import { type AdoptionSystem, ownUnit } from './system.js';
-import { ownDropInPath, ownScriptPath, unitLinks } from './unit-files.js';
+import { type AdoptionSystem, managedUnitName } from './system.js';
+import { managedDropInPath, managedScriptPath, unitLinks } from './unit-files.js';
 
-export async function switchBack(
+export async function rollBackTakeover(
   host: AgentHost,
   system: AdoptionSystem,
   journal: TakeoverJournal,
 ): Promise<void> {
-  if (journal.wasManaged) return restoreManaged(host, system, journal);
+  if (journal.wasManaged) return restoreManagedMember(host, system, journal);
   const { files, paths, services, store, heal } = host;
   const { launcher, saved, owners } = journal;
   const units = system.unitDirectory;
-  await saveTakeover(host, { ...journal, stage: 'undoing' });
+  await saveTakeoverJournal(host, { ...journal, stage: 'undoing' });
   // Without a spec, the healing loop neither starts etcd nor rewrites its files.
   await store.forgetMember();
   // If the drop-in does not exist, a running etcd.service already uses the previous configuration.
-  if (units === undefined || (await files.exists(ownDropInPath(units))))
+  if (units === undefined || (await files.exists(managedDropInPath(units))))
     await services.stop(gracefulStopMsMax);
-  const problem = await whyNotSwitchBack(host, journal);
+  const problem = await takeoverRollbackBlocker(host, journal);
   if (problem !== undefined) throw new Fault('refused', problem);
 
   await heal.forget();
@@ -41,17 +41,17 @@ export async function switchBack(
     paths.observedLog,
   ])
     await files.remove(path);
-  await forgetCertificates(host);
+  await removeEtcdCredentials(host);
   await chownData(files, system, journal, (path) => originalOwner(owners, path));
-  for (const link of units === undefined ? [] : await unitLinks(files, units, ownUnit))
+  for (const link of units === undefined ? [] : await unitLinks(files, units, managedUnitName))
     if (!saved.some(({ path, kind }) => path === link && kind === 'link')) await files.remove(link);
   for (const each of saved.toReversed()) await restorePath(host, each);
   // The journal of an older agent does not list the script.
-  if (units !== undefined && !(await files.exists(ownDropInPath(units))))
-    await files.remove(ownScriptPath(units));
+  if (units !== undefined && !(await files.exists(managedDropInPath(units))))
+    await files.remove(managedScriptPath(units));
   await system.reload();
   if (launcher.kind === 'unit') await system.unit(launcher.name).start();
-  await removeTakeover(host);
+  await removeTakeoverJournal(host);
 }
 
 /** A unit that is bound to etcd.service could not start again under a static pod or another unit. */
@@ -61,21 +61,23 @@ export async function boundUnitProblem(
 ): Promise<string | undefined> {
   if (journal.stage !== 'taken' || returnsToOwnUnit(journal)) return undefined;
   const names = (await dependents?.bound())?.join(', ') ?? '';
-  return names === '' ? undefined : `${names} would stop with ${ownUnit}; remove BindsTo=${ownUnit} first`;
+  return names === ''
+    ? undefined
+    : `${names} would stop with ${managedUnitName}; remove BindsTo=${managedUnitName} first`;
 }
 
 function returnsToOwnUnit({ launcher }: TakeoverJournal): boolean {
-  return launcher.kind === 'unit' && launcher.name === ownUnit;
+  return launcher.kind === 'unit' && launcher.name === managedUnitName;
 }
 
 /** Deletes the agent's copies of etcd's certificates and keys, and its etcd password. */
-export async function forgetCertificates({ files, paths }: AgentHost): Promise<void> {
+export async function removeEtcdCredentials({ files, paths }: AgentHost): Promise<void> {
   for (const directory of [paths.certificatesDir, paths.keysDir])
     for (const name of await files.list(directory)) await files.remove(join(directory, name));
 }
 
 /** The previous launcher has no start conditions, so it would start on an empty directory or with an outdated WAL. */
-export async function whyNotSwitchBack(
+export async function takeoverRollbackBlocker(
   { files, heal }: AgentHost,
   { clusterId, dataDir, walDir, wasManaged }: TakeoverJournal,
 ): Promise<string | undefined> {

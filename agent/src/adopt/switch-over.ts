@@ -1,7 +1,7 @@
 /**
  * Replaces the previous launcher and configuration of a running etcd with the agent's. The previous etcd is stopped and
  * prevented from starting before any of its files change, so after a power failure it starts either with all of its own
- * files or not at all. In the second case, the agent finds the journal and runs `switchBack`.
+ * files or not at all. In the second case, the agent finds the journal and runs `rollBackTakeover`.
  */
 import { dirname, join } from 'node:path';
 import { type Files, observeUntil } from '@etcd-agent/platform';
@@ -15,24 +15,24 @@ import { etcdFileOwner, startEtcd } from '../member/service/start-etcd.js';
 import { gracefulStopMsMax } from '../member/service/stop-deadlines.js';
 import {
   adoptionDirectory,
-  type Launcher,
-  readTakeover,
+  type PreviousLauncher,
+  readTakeoverJournal,
   replacedLaunchers,
-  saveTakeover,
+  saveTakeoverJournal,
   type TakeoverJournal,
 } from './journal.js';
 import { managedStatePaths } from './managed-member.js';
 import { chownData, dataOwners, savePath } from './saved-paths.js';
-import { type AdoptionSystem, ownUnit } from './system.js';
+import { type AdoptionSystem, managedUnitName } from './system.js';
 import {
-  blockerPath,
+  blockingDropInPath,
   blockUnit,
   conflictingDropIns,
+  foreignUnitName,
   isMasked,
-  maskPath,
-  otherUnit,
-  ownUnitPaths,
+  managedUnitPaths,
   unitLinks,
+  unitMaskPath,
 } from './unit-files.js';
 
 /** The kubelet reads its manifests every 20 s, and gives a pod 30 s to exit. */
@@ -40,11 +40,11 @@ const exitMsMax = 90_000;
 
 export interface PreviousEtcd {
   readonly pid: number;
-  readonly launcher: Launcher;
+  readonly launcher: PreviousLauncher;
   readonly walDir: string;
 }
 
-/** Backs up everything that `switchOver` changes, and writes the journal. Changes nothing outside the state directory. */
+/** Backs up everything that `switchToManagedEtcd` changes, and writes the journal. Changes nothing outside the state directory. */
 export async function beginTakeover(
   host: AgentHost,
   { unitDirectory: units }: AdoptionSystem,
@@ -53,7 +53,7 @@ export async function beginTakeover(
 ): Promise<TakeoverJournal> {
   const { files, paths, clock } = host;
   const directory = adoptionDirectory(host);
-  if ((await readTakeover(host)) === undefined) await files.removeTree(directory);
+  if ((await readTakeoverJournal(host)) === undefined) await files.removeTree(directory);
   else await files.move(directory, `${directory}-${clock.now().toISOString().replace(/[:.]/g, '')}`);
   await files.makeDirectory(directory, { mode: 0o700 });
   const wasManaged = (await host.store.spec()) !== undefined;
@@ -79,12 +79,12 @@ export async function beginTakeover(
     owners,
     ...(wasManaged && { wasManaged }),
   } as const;
-  await saveTakeover(host, journal);
+  await saveTakeoverJournal(host, journal);
   return journal;
 }
 
 /** Stops the previous etcd and starts it under the agent. `installCertificates` writes the PEM files. */
-export async function switchOver(
+export async function switchToManagedEtcd(
   host: AgentHost,
   system: AdoptionSystem,
   { pid, launcher, walDir }: PreviousEtcd,
@@ -105,8 +105,8 @@ export async function switchOver(
     )
   )
     throw new Fault('failed', `the previous etcd (PID ${pid}) did not exit`);
-  if (units !== undefined && (await files.readLink(join(units, ownUnit))) === '/dev/null') {
-    await files.remove(join(units, ownUnit));
+  if (units !== undefined && (await files.readLink(join(units, managedUnitName))) === '/dev/null') {
+    await files.remove(join(units, managedUnitName));
     await system.reload();
   }
   // From here on, the drop-in's conditions keep etcd.service from starting at boot.
@@ -132,10 +132,10 @@ export async function switchOver(
 export async function blockLauncher(
   { files }: AgentHost,
   system: AdoptionSystem,
-  launcher: Launcher,
+  launcher: PreviousLauncher,
 ): Promise<void> {
   if (launcher.kind === 'staticPod') return files.remove(launcher.manifest);
-  const other = otherUnit(launcher);
+  const other = foreignUnitName(launcher);
   if (other === undefined) return;
   await blockUnit(files, system.unitDirectory!, other);
   await system.reload();
@@ -146,33 +146,32 @@ export async function maskReplacedUnits(host: AgentHost, system: AdoptionSystem)
   const units = system.unitDirectory;
   if (units === undefined) return;
   for (const launcher of await replacedLaunchers(host)) {
-    const other = otherUnit(launcher);
+    const other = foreignUnitName(launcher);
     if (other === undefined || (await isMasked(host.files, units, other))) continue;
     await addMaskToJournal(host, units, other);
     await blockLauncher(host, system, launcher);
   }
 }
 
-/** Lets `switchBack` remove the mask, even after a downgrade of the agent. */
+/** Lets `rollBackTakeover` remove the mask, even after a downgrade of the agent. */
 async function addMaskToJournal(host: AgentHost, units: string, unit: string): Promise<void> {
-  const journal = await readTakeover(host);
-  const mask = maskPath(units, unit);
-  if (journal === undefined || otherUnit(journal.launcher) !== unit) return;
+  const journal = await readTakeoverJournal(host);
+  const mask = unitMaskPath(units, unit);
+  if (journal === undefined || foreignUnitName(journal.launcher) !== unit) return;
   if (journal.saved.some(({ path }) => path === mask)) return;
   const added = [await savePath(host, dirname(mask)), await savePath(host, mask)];
-  await saveTakeover(host, { ...journal, saved: [...added, ...journal.saved] });
+  await saveTakeoverJournal(host, { ...journal, saved: [...added, ...journal.saved] });
 }
 
-async function unitPaths({ files }: AgentHost, units: string, launcher: Launcher): Promise<string[]> {
-  const other = otherUnit(launcher);
+async function unitPaths({ files }: AgentHost, units: string, launcher: PreviousLauncher): Promise<string[]> {
+  const other = foreignUnitName(launcher);
   return [
-    ...(other === undefined ? [] : [maskPath(units, other), blockerPath(units, other)]).flatMap((path) => [
-      dirname(path),
-      path,
-    ]),
+    ...(other === undefined ? [] : [unitMaskPath(units, other), blockingDropInPath(units, other)]).flatMap(
+      (path) => [dirname(path), path],
+    ),
     ...(other === undefined ? [] : await unitLinks(files, units, other)),
-    ...ownUnitPaths(units),
-    ...(await unitLinks(files, units, ownUnit)),
+    ...managedUnitPaths(units),
+    ...(await unitLinks(files, units, managedUnitName)),
     ...(await conflictingDropIns(files, units)),
   ];
 }

@@ -1,17 +1,17 @@
 /** The operating system calls that a takeover needs in addition to `AgentHost`. Tests supply their own. */
 import { open } from 'node:fs/promises';
 import {
-  type Owner,
+  type FileOwner,
   processIdentity,
   reloadSystemd,
   type ServiceManager,
   systemdServices,
-  withSafeTarget,
+  withSymlinkSafeTarget,
 } from '@etcd-agent/platform';
 import type { AgentHost } from '../host/agent-host.js';
 
 /** The unit that the agent manages. */
-export const ownUnit = 'etcd.service';
+export const managedUnitName = 'etcd.service';
 
 export interface AdoptionSystem {
   /** The directory of local systemd units, or undefined if systemd does not manage etcd. */
@@ -20,18 +20,18 @@ export interface AdoptionSystem {
   reload(): Promise<void>;
   isRunning(pid: number): Promise<boolean>;
   /** Changes the owner of a file or directory, and syncs the change to disk. */
-  chown(path: string, owner: Owner): Promise<void>;
+  chown(path: string, owner: FileOwner): Promise<void>;
 }
 
 export function linuxAdoptionSystem({ services }: Pick<AgentHost, 'services'>): AdoptionSystem {
   const isSystemd = services.kind === 'systemd';
   return {
     unitDirectory: isSystemd ? '/etc/systemd/system' : undefined,
-    unit: (name) => (name === ownUnit ? services : systemdServices({ name })),
+    unit: (name) => (name === managedUnitName ? services : systemdServices({ name })),
     reload: isSystemd ? reloadSystemd : async () => {},
     isRunning: async (pid) => (await processIdentity(pid)).kind === 'running',
     async chown(path, { uid, gid }) {
-      const handle = await withSafeTarget(path, (target) => open(target, 'r'));
+      const handle = await withSymlinkSafeTarget(path, (target) => open(target, 'r'));
       try {
         await handle.chown(uid, gid);
         await handle.sync();

@@ -7,9 +7,9 @@ import { readWal } from '../member/data/data-dir.js';
 import { isWalMisplaced } from '../member/data/move-wal.js';
 import { walPathOf } from '../member/data/wal-links.js';
 import { Adoption } from './adoption.js';
-import { backupOf, readTakeover, saveTakeover } from './journal.js';
-import { beginTakeover, switchOver } from './switch-over.js';
-import { etcdUser, FakeHost, type Layout, segment } from './testing/fake-host.js';
+import { adoptionBackupPath, readTakeoverJournal, saveTakeoverJournal } from './journal.js';
+import { beginTakeover, switchToManagedEtcd } from './switch-over.js';
+import { etcdUser, FakeHost, type FakeHostLayout, walSegmentName } from './testing/fake-host.js';
 
 const units = 'etc/systemd/system';
 const layouts = {
@@ -36,11 +36,11 @@ const layouts = {
     },
   },
   'a static pod': { launcher: 'pod', files: { 'etc/manifests/etcd.yaml': 'kind: Pod\n' } },
-} satisfies Record<string, Layout>;
+} satisfies Record<string, FakeHostLayout>;
 
 const loops = { mutex: new Mutex(), healer: { events: { record: async () => {} } } } as never;
 
-function fakeHost(layout: Layout): FakeHost {
+function fakeHost(layout: FakeHostLayout): FakeHost {
   const fake = new FakeHost(layout);
   onTestFinished(() => rmSync(fake.root, { recursive: true }));
   return fake;
@@ -52,8 +52,8 @@ async function take(fake: FakeHost): Promise<void> {
   const spec = fake.spec();
   const journal = await beginTakeover(host, system, previous, spec);
   const pems = { etcdCa: 'a', etcd: 'b', etcdKey: 'c', peerCa: 'd', peer: 'e', peerKey: 'f' };
-  await switchOver(host, system, previous, spec, () => installPems(host, pems));
-  await saveTakeover(host, { ...journal, stage: 'taken' });
+  await switchToManagedEtcd(host, system, previous, spec, () => installPems(host, pems));
+  await saveTakeoverJournal(host, { ...journal, stage: 'taken' });
 }
 
 function adoptionOf(fake: FakeHost): Adoption {
@@ -87,7 +87,7 @@ async function expectPreviousAfterBoot(fake: FakeHost, original: Record<string, 
 
 describe.each(Object.entries(layouts))(
   "the agent's takeover of an existing etcd that runs as %s",
-  (_name, layout: Layout) => {
+  (_name, layout: FakeHostLayout) => {
     test('a power cut at any step of a takeover restores the previous etcd', async () => {
       let changes = 0;
       for (; ; changes++) {
@@ -121,7 +121,7 @@ describe.each(Object.entries(layouts))(
       expect(await store.spec()).toBeDefined();
       expect(fake.isEnabled('etcd.service')).toBe(true);
       expect(await readWal(files, walPathOf(fake.dataDir))).toMatchObject({ kind: 'present' });
-      expect(await files.stat(join(fake.walDir, segment))).toMatchObject(etcdUser);
+      expect(await files.stat(join(fake.walDir, walSegmentName))).toMatchObject(etcdUser);
       const walDir = layout.walDir && fake.path('wal-disk');
       expect(await isWalMisplaced(files, { dataDir: fake.dataDir, ...(walDir && { walDir }) })).toBe(false);
     });
@@ -141,8 +141,8 @@ test("if an older agent's takeover left the previous etcd unit unmasked, the age
   await take(fake);
   const { host } = fake.agent();
   const masks = fake.path(`${units}.control`);
-  const journal = (await readTakeover(host))!;
-  await saveTakeover(host, {
+  const journal = (await readTakeoverJournal(host))!;
+  await saveTakeoverJournal(host, {
     ...journal,
     saved: journal.saved.filter(({ path }) => !path.startsWith(masks)),
   });
@@ -192,6 +192,6 @@ test('finishing a takeover moves a static pod manifest that reappeared to the ba
   writeFileSync(manifest, 'kind: Pod\n');
   await adoptionOf(fake).finish();
   expect(fake.boot()).toBe(false);
-  expect(readFileSync(backupOf(fake.agent().host, manifest), 'utf8')).toBe('kind: Pod\n');
+  expect(readFileSync(adoptionBackupPath(fake.agent().host, manifest), 'utf8')).toBe('kind: Pod\n');
   await expect(adoptionOf(fake).undo(loops)).rejects.toMatchObject({ kind: 'refused' });
 });

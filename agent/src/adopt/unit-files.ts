@@ -1,46 +1,46 @@
 /** Finds the systemd files that a takeover changes, and keeps a previous unit from starting. */
 import { basename, dirname, join } from 'node:path';
 import type { Files } from '@etcd-agent/platform';
-import { optionalText } from '../host/optional-text.js';
-import type { Launcher } from './journal.js';
-import { ownUnit } from './system.js';
+import { readOptionalText } from '../host/optional-text.js';
+import type { PreviousLauncher } from './journal.js';
+import { managedUnitName } from './system.js';
 
-const ownDropIn = 'zz-etcd-agent.conf';
-const ownScript = 'etcd-agent.sh';
-const ownSandbox = '00-etcd-agent-sandbox.conf';
+const managedDropIn = 'zz-etcd-agent.conf';
+const managedScript = 'etcd-agent.sh';
+const managedSandbox = '00-etcd-agent-sandbox.conf';
 
 /** The agent's main drop-in. While it exists, etcd.service starts only when the agent allows it. */
-export function ownDropInPath(units: string): string {
-  return join(units, `${ownUnit}.d`, ownDropIn);
+export function managedDropInPath(units: string): string {
+  return join(units, `${managedUnitName}.d`, managedDropIn);
 }
 
-export function ownScriptPath(units: string): string {
-  return join(units, `${ownUnit}.d`, ownScript);
+export function managedScriptPath(units: string): string {
+  return join(units, `${managedUnitName}.d`, managedScript);
 }
 
 /** The paths that `ServiceManager.install` writes, in an order that restores the main drop-in and its script last. */
-export function ownUnitPaths(units: string): string[] {
-  const dropIns = dirname(ownDropInPath(units));
+export function managedUnitPaths(units: string): string[] {
+  const dropIns = dirname(managedDropInPath(units));
   return [
     dropIns,
-    ownScriptPath(units),
-    ownDropInPath(units),
-    join(dropIns, ownSandbox),
-    join(units, ownUnit),
+    managedScriptPath(units),
+    managedDropInPath(units),
+    join(dropIns, managedSandbox),
+    join(units, managedUnitName),
   ];
 }
 
 /** Returns the name of the previous unit if it is not etcd.service. */
-export function otherUnit(launcher: Launcher): string | undefined {
-  return launcher.kind === 'unit' && launcher.name !== ownUnit ? launcher.name : undefined;
+export function foreignUnitName(launcher: PreviousLauncher): string | undefined {
+  return launcher.kind === 'unit' && launcher.name !== managedUnitName ? launcher.name : undefined;
 }
 
-export function blockerPath(units: string, unit: string): string {
+export function blockingDropInPath(units: string, unit: string): string {
   return join(units, `${unit}.d`, 'zz-replaced-by-etcd-agent.conf');
 }
 
 /** systemd searches this directory before `units`, so a mask in it also hides a unit file in /etc/systemd/system. */
-export function maskPath(units: string, unit: string): string {
+export function unitMaskPath(units: string, unit: string): string {
   return join(`${units}.control`, unit);
 }
 
@@ -49,22 +49,22 @@ export function maskPath(units: string, unit: string): string {
  * `Conflicts=etcd.service` before it checks conditions. The condition remains in effect if the mask is removed.
  */
 export async function blockUnit(files: Files, units: string, unit: string): Promise<void> {
-  const path = blockerPath(units, unit);
+  const path = blockingDropInPath(units, unit);
   if (!(await files.exists(dirname(path)))) await files.makeDirectory(dirname(path), { mode: 0o755 });
   const lines = [
-    `# Written by etcd-agent, which now runs this member as ${ownUnit}. Two processes must not share its data.`,
+    `# Written by etcd-agent, which now runs this member as ${managedUnitName}. Two processes must not share its data.`,
     '[Unit]',
     'ConditionPathExists=!/',
   ];
   await files.writeAtomic(path, `${lines.join('\n')}\n`, { mode: 0o644 });
-  const mask = maskPath(units, unit);
+  const mask = unitMaskPath(units, unit);
   if (!(await files.exists(dirname(mask)))) await files.makeDirectory(dirname(mask), { mode: 0o755 });
   await files.writeLink(mask, '/dev/null');
   for (const link of await unitLinks(files, units, unit)) await files.remove(link);
 }
 
 export async function isMasked(files: Files, units: string, unit: string): Promise<boolean> {
-  return (await files.readLink(maskPath(units, unit))) === '/dev/null';
+  return (await files.readLink(unitMaskPath(units, unit))) === '/dev/null';
 }
 
 /** Returns the symlinks that enable, alias or mask a unit. */
@@ -84,12 +84,12 @@ export async function unitLinks(files: Files, units: string, unit: string): Prom
 
 /** Returns the owner's drop-ins for etcd.service that set etcd options or would override the agent's drop-in. */
 export async function conflictingDropIns(files: Files, units: string): Promise<string[]> {
-  const directory = dirname(ownDropInPath(units));
+  const directory = dirname(managedDropInPath(units));
   const found: string[] = [];
   for (const name of (await files.exists(directory)) ? await files.list(directory) : []) {
-    if (!name.endsWith('.conf') || name === ownDropIn || name === ownSandbox) continue;
-    const text = (await optionalText(files, join(directory, name))) ?? '';
-    if (name > ownDropIn || /^[^#;\n]*\bETCD_/m.test(text)) found.push(join(directory, name));
+    if (!name.endsWith('.conf') || name === managedDropIn || name === managedSandbox) continue;
+    const text = (await readOptionalText(files, join(directory, name))) ?? '';
+    if (name > managedDropIn || /^[^#;\n]*\bETCD_/m.test(text)) found.push(join(directory, name));
   }
   return found;
 }

@@ -1,12 +1,12 @@
 /** Checks a member that the agent has just started for the first time. */
 
-import { connectReader, EtcdError } from '@etcd-agent/etcd';
-import { observeUntil, openGrpc, shareableText } from '@etcd-agent/platform';
+import { connectMemberClient, EtcdError } from '@etcd-agent/etcd';
+import { observeUntil, openGrpcClient, redactForSharing } from '@etcd-agent/platform';
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import { clientCredentials } from '../certificates/client-certificate.js';
-import { SilentWork } from '../heal/observe/local/silent-work.js';
+import { BusyEtcdDetector } from '../heal/observe/local/silent-work.js';
 import type { AgentHost } from '../host/agent-host.js';
-import { ownEndpoint } from '../member/own-endpoint.js';
+import { localEndpoint } from '../member/own-endpoint.js';
 
 /** How long the member may go without progress before it serves requests. */
 const serveMsMax = 120_000;
@@ -18,7 +18,7 @@ export async function waitUntilServing(host: AgentHost, spec: MemberSpec): Promi
   const credentials = (await clientCredentials(host))!;
   let checkedMs = clock.monotonicMs();
   let untilMs = checkedMs + serveMsMax;
-  const work = new SilentWork(host);
+  const work = new BusyEtcdDetector(host);
   const attempt = async (): Promise<string | undefined> => {
     if (clock.monotonicMs() - checkedMs > serviceCheckMs) {
       checkedMs = clock.monotonicMs();
@@ -27,7 +27,7 @@ export async function waitUntilServing(host: AgentHost, spec: MemberSpec): Promi
       if ('pid' in state && (await work.isProgressing(state.pid, spec.etcd.dataDir, serviceCheckMs)))
         untilMs = checkedMs + serveMsMax;
       if (['failed', 'restarting', 'conditionFailed', 'inactive'].includes(kind)) {
-        const last = shareableText(await services.logTail(2_000).catch(() => ''))
+        const last = redactForSharing(await services.logTail(2_000).catch(() => ''))
           .trim()
           .split('\n')
           .at(-1);
@@ -37,8 +37,8 @@ export async function waitUntilServing(host: AgentHost, spec: MemberSpec): Promi
         );
       }
     }
-    const endpoint = await ownEndpoint(host, spec);
-    const reader = connectReader({ endpoint, ...credentials, deadlineMs: 3_000 }, openGrpc);
+    const endpoint = await localEndpoint(host, spec);
+    const reader = connectMemberClient({ endpoint, ...credentials, deadlineMs: 3_000 }, openGrpcClient);
     try {
       await reader.linearizableRead();
       return undefined;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { certificateSha256, splitCertificates } from '@etcd-agent/pki';
 import type { AgentHost } from '../host/agent-host.js';
 import { memoizeByText } from '../host/memoize-by-text.js';
-import { optionalText } from '../host/optional-text.js';
+import { readOptionalText } from '../host/optional-text.js';
 
 type Purpose = 'etcd' | 'peer';
 const purposes = ['etcd', 'peer'] as const;
@@ -24,7 +24,7 @@ export async function adoptedKeyOf(
   purpose: Purpose,
   certificate: string | undefined,
 ): Promise<string | undefined> {
-  const text = await optionalText(host.files, pathOf(host, purpose));
+  const text = await readOptionalText(host.files, pathOf(host, purpose));
   if (text === undefined || certificate === undefined) return undefined;
   const [leaf, key] = text.split(/(?=-----BEGIN )/);
   return leaf !== undefined && leafId(leaf) === leafId(certificate) ? key : undefined;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { linuxFiles } from '@etcd-agent/platform';
 import { expect, onTestFinished, test } from 'vitest';
 import type { AgentHost } from '../host/agent-host.js';
-import { caKeyFiles, rememberCaKeyFiles } from './ca-key-files.js';
+import { caKeyFiles, recordCaKeyFiles } from './ca-key-files.js';
 
 test('a CA key that stays on the host is reported only while etcd trusts its CA', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'ca-key-files-'));
@@ -23,7 +23,7 @@ test('a CA key that stays on the host is reported only while etcd trusts its CA'
   install('new.crt', 'peer-ca.pem');
   install('old.crt', 'etcd-root-ca.pem');
   const key = join(dir, 'old.key');
-  await rememberCaKeyFiles(host, { authorities: [readFileSync(join(dir, 'old.crt'), 'utf8')], paths: [key] });
+  await recordCaKeyFiles(host, { authorities: [readFileSync(join(dir, 'old.crt'), 'utf8')], paths: [key] });
   expect(await caKeyFiles(host)).toEqual([key]);
   install('new.crt', 'etcd-root-ca.pem');
   expect(await caKeyFiles(host)).toEqual([]);

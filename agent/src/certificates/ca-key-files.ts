@@ -4,7 +4,7 @@ import { readCertificate, splitCertificates } from '@etcd-agent/pki';
 import * as z from 'zod';
 import type { AgentHost } from '../host/agent-host.js';
 import { StateFile } from '../host/state/state-file.js';
-import { keyOf, nearbyFiles } from '../member/inspect/tls-files.js';
+import { findMatchingKey, nearbyFiles } from '../member/inspect/tls-files.js';
 import { readCertificateFile } from './stored-pems.js';
 
 const recordSchema = z.object({ authorities: z.array(z.string()), paths: z.array(z.string()) });
@@ -17,7 +17,7 @@ const recordFile = ({ files, paths }: AgentHost) =>
     layout: 'compact',
   });
 
-export function rememberCaKeyFiles(host: AgentHost, record: CaKeyRecord): Promise<void> {
+export function recordCaKeyFiles(host: AgentHost, record: CaKeyRecord): Promise<void> {
   return recordFile(host).save(record);
 }
 
@@ -34,7 +34,7 @@ export async function caKeyFiles(host: AgentHost): Promise<string[]> {
   const found: string[] = [];
   const backups = paths.map((path) => join(host.paths.stateDir, 'adoption', 'files', path));
   for (const path of new Set([...paths, ...backups, ...(await nearbyFiles(host.files, paths))]))
-    if ((await keyOf(host.files, path, authorities)) !== undefined) found.push(path);
+    if ((await findMatchingKey(host.files, path, authorities)) !== undefined) found.push(path);
   return found;
 }
 

@@ -26,7 +26,7 @@ export class CertificateWatch {
 
   start(): void {
     this.loop.start(this.host.clock, {
-      iterate: () => this.look(),
+      iterate: () => this.poll(),
       delayMs: () => everyMs,
       onError: (error) => this.host.log.error({ err: error }, 'cannot check certificate expiry'),
     });
@@ -37,17 +37,20 @@ export class CertificateWatch {
   }
 
   /** Records an event for each expiring or expired certificate whose status has changed. */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     const now = this.host.clock.now();
     for (const { name, notBefore, notAfter } of await certificateViews(this.host)) {
-      const standing = classifyExpiry({ notBefore: new Date(notBefore!), notAfter: new Date(notAfter) }, now);
-      const former = this.known.get(name) ?? 'good';
-      this.known.set(name, standing);
-      if (standing === former || standing === 'good') continue;
-      const ends = standing === 'expired' ? 'expired' : 'expires';
+      const expiryStatus = classifyExpiry(
+        { notBefore: new Date(notBefore!), notAfter: new Date(notAfter) },
+        now,
+      );
+      const previous = this.known.get(name) ?? 'good';
+      this.known.set(name, expiryStatus);
+      if (expiryStatus === previous || expiryStatus === 'good') continue;
+      const verb = expiryStatus === 'expired' ? 'expired' : 'expires';
       // Only the coordinator knows whether it has the key of an adopted certificate's CA.
       const command = (await wasAdopted(this.host)) ? 'coordinator status' : commands[certificateUse(name)];
-      const what = `certificate "${name}" on this node ${ends} at ${notAfter}: ${command}`;
+      const what = `certificate "${name}" on this node ${verb} at ${notAfter}: ${command}`;
       await this.events.record('waiting', 'certificateEnds', what);
     }
   }

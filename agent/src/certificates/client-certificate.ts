@@ -5,10 +5,10 @@
  */
 import { join } from 'node:path';
 import { type Login, parseLogin } from '@etcd-agent/etcd';
-import { createRequest, keyMatches, verifyChain } from '@etcd-agent/pki';
+import { createCsr, keyMatches, verifyChain } from '@etcd-agent/pki';
 import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
-import { optionalText } from '../host/optional-text.js';
+import { readOptionalText } from '../host/optional-text.js';
 import { ensureNodeKey, keyPath, readCertificateFile, readKey } from './stored-pems.js';
 
 export interface ClientCredentials {
@@ -33,7 +33,7 @@ const file = 'etcd-client.pem';
 /** Creates a CSR for the agent's etcd client certificate. The key is always P-256, because only the agent uses it. */
 export async function createAgentClientCsr(host: AgentHost): Promise<string> {
   const key = await ensureNodeKey(host, 'etcd-client', { algo: 'ecdsa', size: 256 });
-  return createRequest({ key, subject: { CN: 'root', names: [] } });
+  return createCsr({ key, subject: { CN: 'root', names: [] } });
 }
 
 /**
@@ -88,7 +88,7 @@ async function tlsCredentials(host: Host): Promise<ClientCredentials | undefined
 
 /** Returns the agent's etcd user and password, which exist only if members do not identify clients by certificate. */
 export async function readLogin(host: Host): Promise<Login | undefined> {
-  return parseLogin(await optionalText(host.files, loginPath(host)));
+  return parseLogin(await readOptionalText(host.files, loginPath(host)));
 }
 
 /** @param text `name:password`, or null to remove the login. */

@@ -4,7 +4,7 @@
  */
 import type { Certificate } from '@etcd-agent/pki';
 import type { MemberSpec } from '@etcd-agent/protocol';
-import type { SpecAgent } from '../host/agent-host.js';
+import type { AgentSpecEntry } from '../host/agent-host.js';
 
 /** Matches any certificate that the agent CA issued for the peer. */
 const anyCertificate = '*';
@@ -14,12 +14,12 @@ export function withoutPeerPins(spec: MemberSpec): MemberSpec {
   return { ...spec, agents: spec.agents.map((each) => ({ ...each, certificateSha256: anyCertificate })) };
 }
 
-export function isCurrent(
-  shown: Pick<Certificate, 'fingerprint256' | 'publicKeySha256'>,
-  { certificateSha256, publicKeySha256 }: Pick<SpecAgent, 'certificateSha256' | 'publicKeySha256'>,
+export function isCurrentCertificate(
+  presented: Pick<Certificate, 'fingerprint256' | 'publicKeySha256'>,
+  { certificateSha256, publicKeySha256 }: Pick<AgentSpecEntry, 'certificateSha256' | 'publicKeySha256'>,
 ): boolean {
   return (
-    [anyCertificate, shown.fingerprint256].includes(certificateSha256) ||
-    shown.publicKeySha256 === publicKeySha256
+    [anyCertificate, presented.fingerprint256].includes(certificateSha256) ||
+    presented.publicKeySha256 === publicKeySha256
   );
 }

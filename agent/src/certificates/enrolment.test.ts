@@ -4,13 +4,13 @@ import {
   type Authority,
   certificateSha256,
   createAuthority,
-  createRequest,
+  createCsr,
   generateKey,
-  issue,
-  readRequest,
+  issueCertificate,
+  readCertificateRequest,
 } from '@etcd-agent/pki';
 import { type LinkChannel, silentLogger } from '@etcd-agent/platform';
-import { coordinatorProof, enrolmentKey, exporterBytes, type JoinToken } from '@etcd-agent/protocol';
+import { coordinatorProof, enrolmentKey, type JoinToken, tlsExporterBytes } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
 import type { AgentHost } from '../host/agent-host.js';
 import { Mutex } from '../host/mutex.js';
@@ -74,7 +74,7 @@ test.each<[string, Partial<Attempt>, string]>([
 
 /** Sends `enrolment.prove`, and returns the response and the reasons that the agent would log. */
 async function prove(attempt: Attempt): Promise<{ response: string; refusals: string[] }> {
-  const exporter = randomBytes(exporterBytes);
+  const exporter = randomBytes(tlsExporterBytes);
   const proof = coordinatorProof(enrolmentKey(attempt.secret, exporter), token, token.agentCaSha256);
   const params = { cluster: 'prod', node: 'etcd0', tokenId: token.id, agentCa: attempt.agentCa, proof };
   const request = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'enrolment.prove', params });
@@ -98,10 +98,10 @@ async function prove(attempt: Attempt): Promise<{ response: string; refusals: st
 }
 
 async function certificateOf({ issuer, uri }: Attempt): Promise<Buffer> {
-  const { publicKey } = await readRequest(
-    await createRequest({ key: await generateKey(keyRequest), subject }),
+  const { publicKey } = await readCertificateRequest(
+    await createCsr({ key: await generateKey(keyRequest), subject }),
   );
-  const pem = await issue({
+  const pem = await issueCertificate({
     authority: issuer,
     publicKey,
     subject,

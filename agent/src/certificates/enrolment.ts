@@ -4,10 +4,10 @@
  */
 import {
   certificatePem,
-  createRequest,
+  createCsr,
   generateKey,
   readCertificate,
-  readRequest,
+  readCertificateRequest,
   verifyChain,
 } from '@etcd-agent/pki';
 import type { LinkChannel } from '@etcd-agent/platform';
@@ -18,16 +18,16 @@ import {
   type EnrolmentMethods,
   enrolmentKey,
   enrolmentMethods,
-  exporterBytes,
-  exporterLabel,
   Fault,
-  type Handlers,
-  identityOf,
+  identityFromUris,
   type JoinToken,
-  limits,
-  type Params,
   proofsEqual,
+  type RpcHandlers,
+  type RpcParams,
+  rpcLimits,
   serveRpc,
+  tlsExporterBytes,
+  tlsExporterLabel,
 } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { asFault } from '../host/host-faults.js';
@@ -67,12 +67,12 @@ export function serveEnrolment(
 
   const deadline = setTimeout(
     () => channel.close(closeCodes.timeout, 'enrolment timed out'),
-    limits.enrolmentMsMax,
+    rpcLimits.enrolmentMsMax,
   );
   deadline.unref();
   channel.onClose(() => clearTimeout(deadline));
 
-  const handlers: Handlers<EnrolmentMethods, undefined> = {
+  const handlers: RpcHandlers<EnrolmentMethods, undefined> = {
     'enrolment.prove': (params) =>
       attempt('waiting', async () => {
         stage = 'proving';
@@ -82,8 +82,8 @@ export function serveEnrolment(
         await refuseOtherCoordinator(host, params.agentCa);
         agentCa = params.agentCa;
         const pending = await pendingRequest(host, token);
-        const { publicKeySha256 } = await readRequest(pending.request);
-        const key = enrolmentKey(token.secret, channel.exportKey(exporterLabel, exporterBytes));
+        const { publicKeySha256 } = await readCertificateRequest(pending.request);
+        const key = enrolmentKey(token.secret, channel.exportKey(tlsExporterLabel, tlsExporterBytes));
         stage = 'proven';
         return { request: pending.request, proof: agentProof(key, token, publicKeySha256) };
       }),
@@ -119,7 +119,7 @@ export function serveEnrolment(
       const why = error instanceof Error ? error.message : String(error);
       if (!(error instanceof Refusal)) host.log.error({ err: error }, 'enrolment failed');
       events.onRefused(channel.remoteAddress, why);
-      await host.clock.sleep(limits.enrolmentRefusalDelayMs);
+      await host.clock.sleep(rpcLimits.enrolmentRefusalDelayMs);
       setTimeout(() => channel.close(closeCodes.enrolmentRefused, 'enrolment refused'), 20);
       throw new Fault(
         'refused',
@@ -132,7 +132,7 @@ export function serveEnrolment(
 
 async function usableToken(
   host: AgentHost,
-  params: Params<EnrolmentMethods, 'enrolment.prove'>,
+  params: RpcParams<EnrolmentMethods, 'enrolment.prove'>,
 ): Promise<JoinToken> {
   const token = await host.store.joinToken();
   if (token === undefined) throw new Refusal('there is no join token on this host');
@@ -156,7 +156,7 @@ async function checkCoordinator(
   host: AgentHost,
   channel: LinkChannel,
   token: JoinToken,
-  params: Params<EnrolmentMethods, 'enrolment.prove'>,
+  params: RpcParams<EnrolmentMethods, 'enrolment.prove'>,
 ): Promise<void> {
   if (readCertificate(params.agentCa).fingerprint256 !== token.agentCaSha256) {
     throw new Refusal("the caller's agent CA does not match the CA pinned in the token");
@@ -169,13 +169,13 @@ async function checkCoordinator(
     usage: 'client auth',
   });
   if (!verdict.ok) throw new Refusal(`the caller's certificate is not usable: ${verdict.message}`);
-  const identity = identityOf(verdict.certificate.uris);
+  const identity = identityFromUris(verdict.certificate.uris);
   if (identity?.role !== 'coordinator' || identity.cluster !== token.cluster) {
     throw new Refusal(
       `the caller is ${verdict.certificate.uris.join(', ') || 'unidentified'}, not the coordinator of ${token.cluster}`,
     );
   }
-  const key = enrolmentKey(token.secret, channel.exportKey(exporterLabel, exporterBytes));
+  const key = enrolmentKey(token.secret, channel.exportKey(tlsExporterLabel, tlsExporterBytes));
   if (!proofsEqual(params.proof, coordinatorProof(key, token, token.agentCaSha256))) {
     throw new Refusal(
       'the caller could not prove that it has the join token: its secret is wrong, or the connection is being intercepted',
@@ -193,13 +193,13 @@ async function pendingRequest(host: AgentHost, token: JoinToken): Promise<{ key:
   // The agent has already enrolled with this token, so the coordinator must have missed the confirmation. Reuse the
   // existing key, because the coordinator would reject a new one.
   if (identity?.tokenId === token.id) {
-    const request = await createRequest({ key: identity.key, subject: { CN: token.node, names: [] } });
+    const request = await createCsr({ key: identity.key, subject: { CN: token.node, names: [] } });
     await host.store.savePendingEnrolment({ tokenId: token.id, key: identity.key, request });
     return { key: identity.key, request };
   }
   // The agent's identity key is always P-256, regardless of the algorithm configured for etcd's keys.
   const key = await generateKey({ algo: 'ecdsa', size: 256 });
-  const request = await createRequest({ key, subject: { CN: token.node, names: [] } });
+  const request = await createCsr({ key, subject: { CN: token.node, names: [] } });
   await host.store.savePendingEnrolment({ tokenId: token.id, key, request });
   return { key, request };
 }
@@ -214,8 +214,8 @@ async function installIdentity(
   if (pending === undefined) throw new Refusal('there is no pending certificate request');
   const { cluster, node, id: tokenId } = token;
   const stored = { cluster, node, agentCa, certificate, key: pending.key, tokenId };
-  const objection = agentCertificateProblem({ ...stored, now: host.clock.now() });
-  if (objection !== undefined) throw new Refusal(objection);
+  const problem = agentCertificateProblem({ ...stored, now: host.clock.now() });
+  if (problem !== undefined) throw new Refusal(problem);
   await keepPreviousIdentity(host, stored);
   await host.store.saveIdentity(stored);
   return stored;

@@ -10,7 +10,7 @@ import {
 } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { inspectHost } from '../member/inspect/inspect-host.js';
-import { certificatesIn, keyOf, nearbyFiles } from '../member/inspect/tls-files.js';
+import { findMatchingKey, nearbyFiles, readCertificates } from '../member/inspect/tls-files.js';
 
 /** Each CA is reported in every observation of the node, so the bundle must stay small. */
 const trustedMax = 8;
@@ -21,12 +21,12 @@ const sides = {
 } as const;
 type Purpose = keyof typeof sides;
 
-export interface ExistingFiles {
+export interface ExistingTlsFiles {
   readonly tls: ExistingTls;
   readonly keys: Readonly<Partial<Record<Purpose, string>>>;
 }
 
-export async function findExistingTls(host: AgentHost, member: ExistingMember): Promise<ExistingFiles> {
+export async function findExistingTls(host: AgentHost, member: ExistingMember): Promise<ExistingTlsFiles> {
   const { etcds } = await inspectHost(host);
   const found = etcds.length === 1 ? etcds : etcds.filter((etcd) => listensAt(etcd, member));
   if (found.length === 1) return readExistingTls(host.files, found[0]!);
@@ -44,7 +44,7 @@ function listensAt({ listeners }: RunningEtcd, { peerAddress, peerPort }: Existi
   );
 }
 
-export async function readExistingTls(files: Files, etcd: RunningEtcd): Promise<ExistingFiles> {
+export async function readExistingTls(files: Files, etcd: RunningEtcd): Promise<ExistingTlsFiles> {
   const tls: ExistingTls = { etcd: null, peer: null, caKeys: [], problems: [], warnings: [] };
   const keys: Partial<Record<Purpose, string>> = {};
   const isSet = (name: string) => etcd.settings.some((each) => each.name === name && each.value);
@@ -67,7 +67,7 @@ export async function readExistingTls(files: Files, etcd: RunningEtcd): Promise<
       continue;
     }
     const [path, ...caPaths] = settings.flatMap((name) => pathOf(name) ?? []) as [string, ...string[]];
-    const chain = (await certificatesIn(files, path)).join('');
+    const chain = (await readCertificates(files, path)).join('');
     const trusted = await trustedBy(files, path, caPaths);
     const key = await firstKey(files, etcd, chain);
     if (key === undefined)
@@ -92,7 +92,7 @@ export async function readExistingTls(files: Files, etcd: RunningEtcd): Promise<
 
 async function trustedBy(files: Files, path: string, caPaths: readonly string[]): Promise<string[]> {
   const read = async (paths: Iterable<string>) => [
-    ...new Set((await Promise.all([...paths].map((each) => certificatesIn(files, each)))).flat()),
+    ...new Set((await Promise.all([...paths].map((each) => readCertificates(files, each)))).flat()),
   ];
   if (caPaths.length > 0) return read(caPaths);
   const [leaf, ...nearby] = await read([path, ...(await nearbyFiles(files, [path]))]);
@@ -105,7 +105,7 @@ async function trustedBy(files: Files, path: string, caPaths: readonly string[])
 }
 
 async function firstKey(files: Files, { keys }: RunningEtcd, chain: string): Promise<string | undefined> {
-  const found = await Promise.all(keys.map(({ path }) => keyOf(files, path, [chain])));
+  const found = await Promise.all(keys.map(({ path }) => findMatchingKey(files, path, [chain])));
   return found.find((each) => each !== undefined)?.key;
 }
 
@@ -114,12 +114,12 @@ async function findCaKeys(
   { certificates }: RunningEtcd,
   kept: readonly (ExistingCertificate | null)[],
 ): Promise<ExistingTls['caKeys']> {
-  const authorities = authoritiesOf(kept);
+  const authorities = caCertificatesOf(kept);
   const caKeys: ExistingTls['caKeys'] = [];
   if (authorities.length === 0) return caKeys;
   const paths = certificates.map(({ path }) => path);
   for (const path of await nearbyFiles(files, paths)) {
-    const found = await keyOf(files, path, authorities);
+    const found = await findMatchingKey(files, path, authorities);
     if (found !== undefined)
       caKeys.push({ path, publicKeySha256: readCertificate(found.certificate).publicKeySha256 });
   }
@@ -127,7 +127,7 @@ async function findCaKeys(
 }
 
 /** Returns the trusted CAs and the intermediates in the certificates' chains. */
-export function authoritiesOf(kept: readonly (ExistingCertificate | null)[]): string[] {
+export function caCertificatesOf(kept: readonly (ExistingCertificate | null)[]): string[] {
   return kept
     .flatMap((each) => (each === null ? [] : splitCertificates(each.chain + (each.trusted ?? ''))))
     .filter((pem) => readCertificate(pem).isCA);

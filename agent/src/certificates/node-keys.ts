@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import {
   certificateSha256,
-  createRequest,
+  createCsr,
   type KeyRequest,
   keyMatches,
   readCertificate,
@@ -19,8 +19,8 @@ import {
   clientCertificateName,
   Fault,
   type NodeObservation,
-  type Params,
-  type ResultOf,
+  type RpcParams,
+  type RpcResult,
 } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { memoizeByText } from '../host/memoize-by-text.js';
@@ -28,8 +28,8 @@ import { backUpForeignPems, installPems, type NodePems } from '../member/config/
 import { extendRevocationLists } from '../member/config/revocation-files.js';
 import { adoptedKeyOf } from './adopted-keys.js';
 import { createAgentClientCsr, installAgentClientCertificate } from './client-certificate.js';
-import { runningAuthorities, saveRunningAuthorities } from './running-authorities.js';
-import { completePems, ensureNodeKey, keyFor, readCertificateFile } from './stored-pems.js';
+import { loadedCaBundles, saveLoadedCaBundles } from './running-authorities.js';
+import { ensureNodeKey, keyForCertificate, readCertificateFile, readCompletePems } from './stored-pems.js';
 
 const purposes = ['etcd', 'peer'] as const;
 type Purpose = (typeof purposes)[number];
@@ -37,8 +37,8 @@ type Purpose = (typeof purposes)[number];
 /** Returns CSRs for the node's keys. Any keys that are missing or of the wrong type are generated first, in parallel. */
 export async function requestCertificates(
   host: AgentHost,
-  { key, names }: Params<AgentMethods, 'pki.request'>,
-): Promise<ResultOf<AgentMethods, 'pki.request'>> {
+  { key, names }: RpcParams<AgentMethods, 'pki.request'>,
+): Promise<RpcResult<AgentMethods, 'pki.request'>> {
   const [client, etcd, peer] = await Promise.all([
     createAgentClientCsr(host),
     ...purposes.map((purpose) => requestFor(host, purpose, key, names?.[purpose])),
@@ -66,7 +66,7 @@ export interface IssuedCertificates {
 export async function checkCertificates(host: AgentHost, issued: IssuedCertificates): Promise<void> {
   const now = host.clock.now();
   for (const purpose of purposes) {
-    const key = await keyFor(host, purpose, issued[purpose]);
+    const key = await keyForCertificate(host, purpose, issued[purpose]);
     if (key === undefined)
       throw new Fault('refused', `this node has no private key for the ${purpose} certificate`);
     const authority = purpose === 'etcd' ? issued.etcdCa : issued.peerCa;
@@ -90,7 +90,7 @@ export async function checkCertificates(host: AgentHost, issued: IssuedCertifica
 }
 
 export async function installedCertificates(host: AgentHost): Promise<IssuedCertificates | undefined> {
-  const pems = await completePems(host);
+  const pems = await readCompletePems(host);
   if (pems === undefined) return undefined;
   const { etcdCa, etcd, peerCa, peer } = pems;
   return { etcdCa, etcd, peerCa, peer, client: await readCertificateFile(host, 'etcd-client.pem') };
@@ -100,14 +100,17 @@ export async function installedCertificates(host: AgentHost): Promise<IssuedCert
 export async function installCertificates(host: AgentHost, issued: IssuedCertificates): Promise<void> {
   await checkCertificates(host, issued);
   await installAgentClientCertificate(host, issued);
-  await saveRunningAuthorities(host);
+  await saveLoadedCaBundles(host);
   // On the first installation, back up any existing PEM files, because the agent did not create them.
   if (!(await host.files.exists(join(host.paths.certificatesDir, 'etcd.pem')))) await backUpForeignPems(host);
   await writeCertificates(host, issued);
 }
 
 /** Like `installCertificates`, for a caller that has already backed up etcd's files. */
-export async function installTakenCertificates(host: AgentHost, issued: IssuedCertificates): Promise<void> {
+export async function installCertificatesWithoutBackup(
+  host: AgentHost,
+  issued: IssuedCertificates,
+): Promise<void> {
   await checkCertificates(host, issued);
   await installAgentClientCertificate(host, issued);
   await writeCertificates(host, issued);
@@ -133,12 +136,12 @@ export async function certificateViews(
 ): Promise<NodeObservation['certificates']> {
   const [identity, running, etcd, peer, client, etcdCa, peerCa] = await Promise.all([
     host.store.identity(),
-    runningAuthorities(host),
+    loadedCaBundles(host),
     ...['etcd.pem', 'peer.pem', 'etcd-client.pem', 'etcd-root-ca.pem', 'peer-ca.pem'].map((name) =>
       readCertificateFile(host, name),
     ),
   ]);
-  const inUse = running?.isFormer === true ? running : undefined;
+  const inUse = running?.isPrevious === true ? running : undefined;
   const shown = { agent: identity?.certificate, etcd, peer, [clientCertificateName]: client };
   const trusted = [
     [caNames.agent.current, caNames.agent.previous, identity?.agentCa],
@@ -176,17 +179,17 @@ export function fingerprints(issued: IssuedCertificates): { etcdSha256: string; 
 async function requestFor(
   host: AgentHost,
   purpose: Purpose,
-  wanted: KeyRequest,
-  named: NonNullable<Params<AgentMethods, 'pki.request'>['names']>[Purpose] | undefined,
+  keyRequest: KeyRequest,
+  named: NonNullable<RpcParams<AgentMethods, 'pki.request'>['names']>[Purpose] | undefined,
 ): Promise<string> {
-  const key = await ensureNodeKey(host, purpose, wanted);
+  const key = await ensureNodeKey(host, purpose, keyRequest);
   const unnamed = { subject: { CN: purpose === 'etcd' ? 'etcd' : 'etcd-peer', names: [] } };
-  return createRequest({ key, ...(named ?? unnamed) });
+  return createCsr({ key, ...(named ?? unnamed) });
 }
 
 async function pemsOf(host: AgentHost, issued: IssuedCertificates): Promise<NodePems> {
   const [etcdKey, peerKey] = await Promise.all(
-    purposes.map((purpose) => keyFor(host, purpose, issued[purpose])),
+    purposes.map((purpose) => keyForCertificate(host, purpose, issued[purpose])),
   );
   return { ...issued, etcdKey: etcdKey!, peerKey: peerKey! };
 }

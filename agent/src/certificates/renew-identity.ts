@@ -1,6 +1,6 @@
 /** Validates and renews the certificate that the agent presents to coordinators and peers. Renewal reuses the key. */
 import { keyMatches, readCertificate, verifyChain } from '@etcd-agent/pki';
-import { Fault, identityOf } from '@etcd-agent/protocol';
+import { Fault, identityFromUris } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { StoredIdentity } from '../host/state/store.js';
 
@@ -15,7 +15,7 @@ export function agentCertificateProblem({
 }: Omit<StoredIdentity, 'tokenId'> & { readonly now: Date }): string | undefined {
   const verdict = verifyChain({ leaf: certificate, authority, now, usage: 'server auth' });
   if (!verdict.ok) return `the certificate is not usable: ${verdict.message}`;
-  const named = identityOf(verdict.certificate.uris);
+  const named = identityFromUris(verdict.certificate.uris);
   if (named?.role !== 'agent' || named.cluster !== cluster || named.name !== node)
     return 'the certificate is for another node';
   return keyMatches(certificate, key) ? undefined : 'the certificate does not match the private key';
@@ -37,10 +37,10 @@ export async function renewIdentity(
   const isKnown =
     keyOf(given.agentCa) === keyOf(identity.agentCa) ||
     agentCertificateProblem({ ...renewed, agentCa: identity.agentCa, now }) === undefined;
-  const objection = isKnown
+  const problem = isKnown
     ? agentCertificateProblem({ ...renewed, now })
     : 'the key of the new agent CA does not match the CA that this agent trusts';
-  if (objection !== undefined) throw new Fault('refused', objection);
+  if (problem !== undefined) throw new Fault('refused', problem);
   await host.store.saveIdentity(renewed);
   return renewed;
 }

@@ -17,23 +17,26 @@ import { StateFile } from '../host/state/state-file.js';
 import type { StoredIdentity } from '../host/state/store.js';
 import { effectiveSpec } from '../member/config/effective-spec.js';
 import { classifyDataDir } from '../member/data/data-dir.js';
-import { isCurrent } from './current-certificate.js';
+import { isCurrentCertificate } from './current-certificate.js';
 
 type Host = Pick<AgentHost, 'files' | 'paths'>;
 
 /** Root's permission for one agent CA to replace the coordinator that created one cluster. */
-const permitSchema = z.object({ agentCaSha256: z.string(), bootstrapId: z.uuid() });
+const authorizationSchema = z.object({ agentCaSha256: z.string(), bootstrapId: z.uuid() });
 
 /** An unreadable permit counts as none, because the agent must still be able to start etcd. */
-const permitFile = ({ files, paths }: Host) =>
+const authorizationFile = ({ files, paths }: Host) =>
   new StateFile(files, join(paths.stateDir, 'new-coordinator.json'), {
-    schema: permitSchema,
+    schema: authorizationSchema,
     onDamage: 'absent',
     onReadError: 'absent',
   });
 
-export async function permitNewCoordinator(host: Host, token: JoinToken, spec: MemberSpec): Promise<void> {
-  await permitFile(host).save({ agentCaSha256: token.agentCaSha256, bootstrapId: spec.cluster.bootstrapId });
+export async function authorizeNewCoordinator(host: Host, token: JoinToken, spec: MemberSpec): Promise<void> {
+  await authorizationFile(host).save({
+    agentCaSha256: token.agentCaSha256,
+    bootstrapId: spec.cluster.bootstrapId,
+  });
 }
 
 /** Throws a Fault if enrolling under `agentCa` would take a member from its coordinator without root's permission. */
@@ -45,7 +48,7 @@ export async function refuseOtherCoordinator(host: AgentHost, agentCa: string): 
   // A renewed CA keeps its key, and a rotated CA has a higher generation. A new state directory has neither.
   if (known.publicKeySha256 === offered.publicKeySha256) return;
   if (caGeneration(offered.subject.CN) > caGeneration(known.subject.CN)) return;
-  if ((await readPermit(host, spec))?.agentCaSha256 === offered.fingerprint256) return;
+  if ((await readAuthorization(host, spec))?.agentCaSha256 === offered.fingerprint256) return;
   const record = await host.store.dataDirRecord();
   if ((await classifyDataDir(host.files, spec.etcd, { record, spec })).kind !== 'ours') return;
   throw new Fault(
@@ -58,23 +61,27 @@ export async function refuseOtherCoordinator(host: AgentHost, agentCa: string): 
 /** Saves a copy of the current identity if `next` belongs to a different agent CA. */
 export async function keepPreviousIdentity(host: AgentHost, next: StoredIdentity): Promise<void> {
   const previous = await host.store.identity();
-  if (previous === undefined || !hasOtherCa(previous, next)) return;
+  if (previous === undefined || !hasDifferentCa(previous, next)) return;
   const path = join(host.paths.stateDir, `identity.previous-${previous.tokenId}.json`);
   await host.files.writeAtomic(path, `${JSON.stringify(previous, null, 2)}\n`, { mode: 0o600 });
 }
 
-export function hasOtherCa(one: StoredIdentity, other: StoredIdentity): boolean {
+export function hasDifferentCa(one: StoredIdentity, other: StoredIdentity): boolean {
   return readCertificate(one.agentCa).publicKeySha256 !== readCertificate(other.agentCa).publicKeySha256;
 }
 
 /** Returns true if the agent has a new coordinator, but `spec` still comes from the previous one. */
-export async function awaitsTake(host: Host, spec: MemberSpec, identity: StoredIdentity): Promise<boolean> {
-  if ((await readPermit(host, spec)) === undefined) return false;
+export async function awaitsCoordinatorTakeover(
+  host: Host,
+  spec: MemberSpec,
+  identity: StoredIdentity,
+): Promise<boolean> {
+  if ((await readAuthorization(host, spec)) === undefined) return false;
   const own = spec.agents.find(({ name }) => name === spec.node);
-  return own !== undefined && !isCurrent(readCertificate(identity.certificate), own);
+  return own !== undefined && !isCurrentCertificate(readCertificate(identity.certificate), own);
 }
 
-async function readPermit(host: Host, { cluster }: MemberSpec) {
-  const permit = await permitFile(host).read();
-  return permit?.bootstrapId === cluster.bootstrapId ? permit : undefined;
+async function readAuthorization(host: Host, { cluster }: MemberSpec) {
+  const authorization = await authorizationFile(host).read();
+  return authorization?.bootstrapId === cluster.bootstrapId ? authorization : undefined;
 }

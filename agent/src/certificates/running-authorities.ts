@@ -6,10 +6,10 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
-import { readStartedWith } from '@etcd-agent/platform';
+import { readStartupConfig } from '@etcd-agent/platform';
 import * as z from 'zod';
 import type { AgentHost } from '../host/agent-host.js';
-import { optionalText } from '../host/optional-text.js';
+import { readOptionalText } from '../host/optional-text.js';
 import { StateFile } from '../host/state/state-file.js';
 
 type Host = Pick<AgentHost, 'files' | 'paths'>;
@@ -30,30 +30,34 @@ export interface TrustedCaBundles {
 }
 
 /** Saves a copy of the CAs that the running etcd has loaded. Must be called before installing new CAs. */
-export async function saveRunningAuthorities(host: Host): Promise<void> {
+export async function saveLoadedCaBundles(host: Host): Promise<void> {
   const [running, installed] = await Promise.all([trustOfRunning(host), installedAuthorities(host)]);
   if (running !== undefined && running === digestOf(installed)) await savedFile(host).save(installed);
 }
 
-export interface RunningAuthorities extends TrustedCaBundles {
+export interface LoadedCaBundles extends TrustedCaBundles {
   /** True if etcd will load different CAs at its next start. */
-  readonly isFormer: boolean;
+  readonly isPrevious: boolean;
 }
 
 /**
  * Returns the CA certificates that etcd loaded at startup. Returns undefined if the agent has no record of that startup
  * or no copy of the certificates.
  */
-export async function runningAuthorities(host: Host): Promise<RunningAuthorities | undefined> {
+export async function loadedCaBundles(host: Host): Promise<LoadedCaBundles | undefined> {
   const running = await trustOfRunning(host);
   if (running === undefined) return undefined;
   const installed = await installedAuthorities(host);
-  if (digestOf(installed) === running) return { ...installed, isFormer: false };
+  if (digestOf(installed) === running) return { ...installed, isPrevious: false };
   const saved = savedFile(host);
-  const former = (await host.files.exists(saved.path))
+  const previous = (await host.files.exists(saved.path))
     ? await saved.read()
-    : olderIn(await optionalText(host.files, join(host.paths.certificatesDir, 'running-authorities.pem')));
-  return former !== undefined && digestOf(former) === running ? { ...former, isFormer: true } : undefined;
+    : olderIn(
+        await readOptionalText(host.files, join(host.paths.certificatesDir, 'running-authorities.pem')),
+      );
+  return previous !== undefined && digestOf(previous) === running
+    ? { ...previous, isPrevious: true }
+    : undefined;
 }
 
 /** Parses the format written by older agents: one etcd CA followed by one peer CA. */
@@ -65,19 +69,19 @@ function olderIn(text = ''): TrustedCaBundles | undefined {
 /** Returns true if a CA certificate loaded by the running etcd has expired. In that case, etcd rejects new connections. */
 export async function hasLoadedCaExpired(host: AgentHost): Promise<boolean> {
   const now = host.clock.now();
-  const running = await runningAuthorities(host);
+  const running = await loadedCaBundles(host);
   return (
     running !== undefined && [running.etcd, running.peer].some((pem) => readCertificate(pem).notAfter <= now)
   );
 }
 
 async function trustOfRunning({ files, paths }: Host): Promise<string | undefined> {
-  return (await readStartedWith(files, paths.startedWith))?.trust;
+  return (await readStartupConfig(files, paths.startedWith))?.trust;
 }
 
 async function installedAuthorities({ files, paths }: Host): Promise<TrustedCaBundles> {
   const [etcd = '', peer = ''] = await Promise.all(
-    [paths.etcdCa, paths.peerCa].map((path) => optionalText(files, path)),
+    [paths.etcdCa, paths.peerCa].map((path) => readOptionalText(files, path)),
   );
   return { etcd, peer };
 }

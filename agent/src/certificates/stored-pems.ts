@@ -1,17 +1,17 @@
 /** Certificates and keys in the agent's state directory. */
 import { join } from 'node:path';
 import {
-  createRequest,
+  createCsr,
   generateKey,
   isLeafKey,
   type KeyRequest,
   PkiError,
   readCertificate,
-  readRequest,
+  readCertificateRequest,
 } from '@etcd-agent/pki';
 import type { AgentHost } from '../host/agent-host.js';
 import { memoizeByText } from '../host/memoize-by-text.js';
-import { optionalText } from '../host/optional-text.js';
+import { readOptionalText } from '../host/optional-text.js';
 import type { NodePems } from '../member/config/etcd-files.js';
 import { adoptedKeyOf } from './adopted-keys.js';
 
@@ -24,7 +24,7 @@ export type KeyName = 'etcd' | 'peer' | 'etcd-client';
 export type StoredPems = { readonly [K in keyof NodePems]: string | undefined };
 
 /** Returns the agent's copies of etcd's certificates and keys, or undefined if any is missing. */
-export async function completePems(host: AgentHost): Promise<NodePems | undefined> {
+export async function readCompletePems(host: AgentHost): Promise<NodePems | undefined> {
   return asCompletePems(await storedPems(host));
 }
 
@@ -46,12 +46,15 @@ export async function storedPems(host: AgentHost): Promise<StoredPems> {
   const [etcdCa, etcd, peerCa, peer] = await Promise.all(
     ['etcd-root-ca.pem', 'etcd.pem', 'peer-ca.pem', 'peer.pem'].map(copy),
   );
-  const [etcdKey, peerKey] = await Promise.all([keyFor(host, 'etcd', etcd), keyFor(host, 'peer', peer)]);
+  const [etcdKey, peerKey] = await Promise.all([
+    keyForCertificate(host, 'etcd', etcd),
+    keyForCertificate(host, 'peer', peer),
+  ]);
   return { etcdCa, etcd, etcdKey, peerCa, peer, peerKey };
 }
 
 /** Returns the key to use with a server or peer certificate: the imported key if the certificate was adopted. */
-export async function keyFor(
+export async function keyForCertificate(
   host: AgentHost,
   purpose: 'etcd' | 'peer',
   certificate: string | undefined,
@@ -60,17 +63,19 @@ export async function keyFor(
 }
 
 /** Returns the existing key if it has the requested algorithm and size. Otherwise, generates a new key. */
-export async function ensureNodeKey(host: AgentHost, name: KeyName, wanted: KeyRequest): Promise<string> {
+export async function ensureNodeKey(host: AgentHost, name: KeyName, keyRequest: KeyRequest): Promise<string> {
   const existing = await readKey(host, name);
-  if (existing !== undefined && (await isOfKind(existing, wanted))) return existing;
-  const key = await generateKey(wanted);
+  if (existing !== undefined && (await isOfKind(existing, keyRequest))) return existing;
+  const key = await generateKey(keyRequest);
   await host.files.writeAtomic(keyPath(host, name), key, { mode: 0o600 });
   return key;
 }
 
-async function isOfKind(existing: string, wanted: KeyRequest): Promise<boolean> {
-  const { key } = await readRequest(await createRequest({ key: existing, subject: { CN: 'x', names: [] } }));
-  return key.algo === wanted.algo && key.size === wanted.size;
+async function isOfKind(existing: string, keyRequest: KeyRequest): Promise<boolean> {
+  const { key } = await readCertificateRequest(
+    await createCsr({ key: existing, subject: { CN: 'x', names: [] } }),
+  );
+  return key.algo === keyRequest.algo && key.size === keyRequest.size;
 }
 
 export function keyPath(host: Host, name: KeyName): string {
@@ -82,13 +87,13 @@ export function keyPath(host: Host, name: KeyName): string {
  * key.
  */
 export async function readKey(host: Host, name: KeyName): Promise<string | undefined> {
-  const text = await optionalText(host.files, keyPath(host, name));
+  const text = await readOptionalText(host.files, keyPath(host, name));
   return text !== undefined && isKey(text) ? text : undefined;
 }
 
 /** Reads a stored certificate. Returns undefined if it is missing or corrupt. */
 export async function readCertificateFile(host: Host, name: string): Promise<string | undefined> {
-  const text = await optionalText(host.files, join(host.paths.certificatesDir, name));
+  const text = await readOptionalText(host.files, join(host.paths.certificatesDir, name));
   return text !== undefined && isCertificate(text) ? text : undefined;
 }
 

@@ -1,10 +1,10 @@
 /** `etcd-agent enrol` installs a join token for the agent. The coordinator then completes the enrolment. */
 import { readFileSync } from 'node:fs';
 import { linuxFiles } from '@etcd-agent/platform';
-import { decodeToken } from '@etcd-agent/protocol';
-import { permitNewCoordinator } from '../certificates/replaced-coordinator.js';
-import { type ConfigSources, loadConfig, pathsOf } from '../host/config.js';
-import { Store } from '../host/state/store.js';
+import { decodeJoinToken } from '@etcd-agent/protocol';
+import { authorizeNewCoordinator } from '../certificates/replaced-coordinator.js';
+import { agentPaths, type ConfigSources, loadConfig } from '../host/config.js';
+import { AgentStore } from '../host/state/store.js';
 
 export async function enrol(
   sources: ConfigSources,
@@ -14,7 +14,7 @@ export async function enrol(
   const config = loadConfig(sources);
   const text = read(tokenFile);
   const source = tokenFile === '-' ? 'standard input' : tokenFile;
-  const reading = decodeToken(text);
+  const reading = decodeJoinToken(text);
   if (reading.kind === 'malformed') {
     throw withNext(
       `${source} does not contain a valid join token: ${reading.why}`,
@@ -28,8 +28,8 @@ export async function enrol(
       `coordinator token ${token.node}`,
     );
   }
-  const paths = pathsOf(config);
-  const store = new Store(linuxFiles, paths);
+  const paths = agentPaths(config);
+  const store = new AgentStore(linuxFiles, paths);
   await store.prepare();
   const identity = await store.identity();
   const spec = replacesCoordinator ? await store.spec() : undefined;
@@ -46,7 +46,7 @@ export async function enrol(
       `use the token for ${identity.node}, or move ${config.stateDir} aside`,
     );
   }
-  if (spec !== undefined) await permitNewCoordinator({ files: linuxFiles, paths }, token, spec);
+  if (spec !== undefined) await authorizeNewCoordinator({ files: linuxFiles, paths }, token, spec);
   await store.saveJoinToken(text);
   process.stderr.write(
     `Token for ${token.node} of cluster ${token.cluster} installed, valid until ${token.expiresAt}.\n` +

@@ -1,12 +1,12 @@
 /** `etcd-agent run` runs the daemon until it receives SIGTERM or SIGINT. */
 import { preloadEtcd3 } from '@etcd-agent/etcd';
 import {
+  findTaskInDiskWait,
   LockedError,
   type Logger,
   notifySettings,
   systemClock,
   systemdNotify,
-  waitingForDisk,
 } from '@etcd-agent/platform';
 import { type Agent, startAgent } from '../agent.js';
 import type { AgentHost } from '../host/agent-host.js';
@@ -82,7 +82,7 @@ function notifyServiceManager(agent: Agent, log: Logger): SystemdNotifier | unde
     watchdogMs: settings.watchdogMs,
     heartbeats: agent.heartbeats,
     statusLine: agent.statusLine,
-    waitingForDisk: () => waitingForDisk(),
+    waitingForDisk: () => findTaskInDiskWait(),
   });
 }
 

@@ -1,11 +1,11 @@
 /** An assessment consists of one observation of the cluster, the state derived from it, and the resulting healing plan. */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { StoredIdentity } from '../host/state/store.js';
-import type { Observation } from './observe/cluster/observe-cluster.js';
+import type { ClusterObservation } from './observe/cluster/observe-cluster.js';
 import type { ObservedState } from './plan/observed-state.js';
 import type { HealPlan } from './plan/plan-heal.js';
 
-export interface Assessment {
+export interface HealAssessment {
   /** When the observation began. */
   readonly atMs: number;
   /**
@@ -15,7 +15,7 @@ export interface Assessment {
   readonly version: number;
   readonly identity: StoredIdentity;
   readonly spec: MemberSpec;
-  readonly observation: Observation;
+  readonly observation: ClusterObservation;
   readonly observed: ObservedState;
   readonly plan: HealPlan;
 }

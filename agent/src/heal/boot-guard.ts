@@ -2,20 +2,20 @@
  * The agent's side of a start without an agent (see docs/dev/data-safety.md). It maintains the boot permit, answers
  * starts that are waiting, and reports a start that was not verified.
  */
-import { bootFiles, bootPermitText, FileError, startVerdictText } from '@etcd-agent/platform';
+import { bootFilePaths, bootPermitText, FileError, startVerdictText } from '@etcd-agent/platform';
 import type { AgentHost } from '../host/agent-host.js';
 import type { Mutex } from '../host/mutex.js';
-import { optionalText } from '../host/optional-text.js';
+import { readOptionalText } from '../host/optional-text.js';
 import { bootPermitFile, revokeBootPermit } from '../host/state/boot-permit.js';
 import type { EventLog } from '../host/state/events.js';
-import type { Assessment } from './assessment.js';
+import type { HealAssessment } from './assessment.js';
 import { planBootPermit, planStartVerdict } from './plan/boot-permit.js';
 
 interface Parts {
   readonly mutex: Mutex;
   readonly events: EventLog;
   /** Whether the state that the assessment was based on may have changed. */
-  readonly isOld: (assessment: Assessment) => Promise<boolean>;
+  readonly isOld: (assessment: HealAssessment) => Promise<boolean>;
   /** Compares this member's keys with a peer's as soon as both are healthy. */
   readonly compare: () => Promise<'equal' | 'different'>;
 }
@@ -30,10 +30,10 @@ export class BootGuard {
   ) {}
 
   /** Call this before the assessment's step runs. A file error is logged, because it must not stop healing. */
-  async update(assessment: Assessment): Promise<void> {
+  async update(assessment: HealAssessment): Promise<void> {
     if (this.host.services.kind !== 'systemd') return;
-    await this.attempt(() => this.updatePermit(assessment));
-    await this.attempt(() => this.answerStart(assessment));
+    await this.attempt(() => this.updateBootPermit(assessment));
+    await this.attempt(() => this.respondToStartRequest(assessment));
     if (!assessment.observation.light) await this.attempt(() => this.reportUnverifiedStart(assessment));
   }
 
@@ -48,33 +48,33 @@ export class BootGuard {
     }
   }
 
-  private async answerStart({ observed, plan }: Assessment): Promise<void> {
+  private async respondToStartRequest({ observed, plan }: HealAssessment): Promise<void> {
     const { files, paths, clock } = this.host;
     const verdict = planStartVerdict(observed, plan);
     if (verdict === undefined || !(await files.exists(paths.runDir))) return;
     const text = startVerdictText(verdict, Math.round(clock.monotonicMs()));
-    await files.writeAtomic(bootFiles(paths.diskVerified).verdict, text, { mode: 0o644, volatile: true });
+    await files.writeAtomic(bootFilePaths(paths.diskVerified).verdict, text, { mode: 0o644, volatile: true });
   }
 
-  private async updatePermit(assessment: Assessment): Promise<void> {
+  private async updateBootPermit(assessment: HealAssessment): Promise<void> {
     const { files, paths } = this.host;
-    const permit = planBootPermit(assessment.observed, assessment.plan);
-    if (permit === 'keep') return;
-    if (permit === 'revoke') return revokeBootPermit(files, paths);
+    const permitAction = planBootPermit(assessment.observed, assessment.plan);
+    if (permitAction === 'keep') return;
+    if (permitAction === 'revoke') return revokeBootPermit(files, paths);
     const path = bootPermitFile(paths);
     const text = await bootPermitText(files, { dataDir: assessment.spec.etcd.dataDir });
-    if (text === undefined || text === (await optionalText(files, path))) return;
+    if (text === undefined || text === (await readOptionalText(files, path))) return;
     // A restore or removal revokes the permit while it holds the mutex.
     await this.parts.mutex.run(async () => {
       if (!(await this.parts.isOld(assessment))) await files.writeAtomic(path, text, { mode: 0o600 });
     });
   }
 
-  private async reportUnverifiedStart({ observed }: Assessment): Promise<void> {
+  private async reportUnverifiedStart({ observed }: HealAssessment): Promise<void> {
     const { files, paths, log } = this.host;
     const { events } = this.parts;
-    const path = bootFiles(paths.diskVerified).unverified;
-    const startedAt = this.isComparing ? undefined : await optionalText(files, path);
+    const path = bootFilePaths(paths.diskVerified).unverified;
+    const startedAt = this.isComparing ? undefined : await readOptionalText(files, path);
     if (startedAt === undefined) return;
     const hasPeers = observed.peers.length > 0;
     const message = `systemd started etcd at ${startedAt.trim()} without verifying the disk, because no agent was working`;

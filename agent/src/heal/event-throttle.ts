@@ -10,14 +10,19 @@ import type { HealStep } from './plan/step.js';
 /** Minimum interval between events for the same failure. */
 const failingMs = 10_000;
 /** A blocking condition is logged again if it clears for at least this long and then recurs. */
-const sayAgainMs = 60_000;
+const repeatMs = 60_000;
 /** Maximum number of distinct blocking conditions to track. */
 const reasonsMax = 500;
 
 export class EventThrottle {
   /** The most recent failure, and when it was recorded. */
   private failing:
-    | { readonly step: HealStep; readonly message: string; readonly saidMs: number; readonly times: number }
+    | {
+        readonly step: HealStep;
+        readonly message: string;
+        readonly reportedMs: number;
+        readonly times: number;
+      }
     | undefined;
   /** When each condition that blocks healing was last seen. */
   private readonly reported = new Map<string, number>();
@@ -38,7 +43,7 @@ export class EventThrottle {
       const nowMs = this.nowMs();
       const before = this.reported.get(key);
       this.reported.set(key, nowMs);
-      if (before !== undefined && nowMs - before < sayAgainMs) continue;
+      if (before !== undefined && nowMs - before < repeatMs) continue;
       isNew = true;
       await this.events.record('waiting', rule, reason, evidence);
     }
@@ -50,9 +55,9 @@ export class EventThrottle {
   async failed(step: HealStep, rule: string, message: string): Promise<number> {
     const known = this.failing;
     const times = isDeepStrictEqual(known?.step, step) ? known!.times + 1 : 0;
-    if (known?.message !== message || this.nowMs() - known.saidMs >= failingMs) {
+    if (known?.message !== message || this.nowMs() - known.reportedMs >= failingMs) {
       await this.events.record('failed', rule, message);
-      this.failing = { step, message, saidMs: this.nowMs(), times };
+      this.failing = { step, message, reportedMs: this.nowMs(), times };
     } else {
       this.failing = { ...known, times };
     }
@@ -60,9 +65,9 @@ export class EventThrottle {
   }
 
   /** Whether a failure of this step was recorded recently. */
-  saysFailing(step: HealStep): boolean {
+  hasRecentFailure(step: HealStep): boolean {
     const known = this.failing;
-    return isDeepStrictEqual(known?.step, step) && this.nowMs() - known!.saidMs < failingMs;
+    return isDeepStrictEqual(known?.step, step) && this.nowMs() - known!.reportedMs < failingMs;
   }
 
   /** Returns the error of this step's latest attempt, unless a step has succeeded since. */

@@ -8,14 +8,14 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { AgentHost } from '../host/agent-host.js';
 import { Mutex } from '../host/mutex.js';
 import type { WalTracker } from '../member/data/wal-tracker.js';
-import type { Assessment } from './assessment.js';
-import { type HealParts, healParts } from './heal-parts.js';
+import type { HealAssessment } from './assessment.js';
+import { defaultHealerDependencies, type HealerDependencies } from './heal-parts.js';
 import { Healer } from './healer.js';
 import type { HealStep } from './plan/step.js';
-import { id, member, observed } from './plan/testdata/observed-states.js';
+import { member, observed, testMemberId } from './plan/testdata/observed-states.js';
 
 /** Opens a healer whose clock advances only during sleeps. */
-async function openHealer(parts: HealParts = healParts): Promise<Healer> {
+async function openHealer(parts: HealerDependencies = defaultHealerDependencies): Promise<Healer> {
   const directory = mkdtempSync(join(tmpdir(), 'healer-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   let nowMs = 0;
@@ -36,7 +36,7 @@ async function openHealer(parts: HealParts = healParts): Promise<Healer> {
     heal: {
       read: async () => ({}),
       journal: async () => undefined,
-      remembered: async () => ({ members: [] }),
+      observations: async () => ({ members: [] }),
     },
     services: { onChange: () => () => {} },
     peers: { close() {} },
@@ -74,8 +74,8 @@ test('healing starts 500 ms after the coordinator that bootstrapped the node dis
 async function executedSteps(planned: HealStep, underLock: HealStep): Promise<HealStep[]> {
   const executed: HealStep[] = [];
   const execute = async (_: unknown, step: HealStep) => void executed.push(step);
-  const executors = { ...healParts.executors, removeMember: execute, stopVoter: execute };
-  const healer = await openHealer({ ...healParts, executors });
+  const executors = { ...defaultHealerDependencies.executors, removeMember: execute, stopVoter: execute };
+  const healer = await openHealer({ ...defaultHealerDependencies, executors });
   let step = planned;
   const admin = {
     async lock() {
@@ -83,7 +83,7 @@ async function executedSteps(planned: HealStep, underLock: HealStep): Promise<He
       return { kind: 'held', release: async () => {} };
     },
   };
-  const endpoints = [{ node: 'etcd0', admin, list: [member(0)], status: { memberId: id(0) } }];
+  const endpoints = [{ node: 'etcd0', admin, list: [member(0)], status: { memberId: testMemberId(0) } }];
   const spec = { node: 'etcd2', cluster: {}, etcd: {}, unwanted: [], agents: [] } as unknown as MemberSpec;
   healer.spec = async () => spec;
   await new Promise<void>((resolve) => {
@@ -97,7 +97,7 @@ async function executedSteps(planned: HealStep, underLock: HealStep): Promise<He
         observation: { endpoints },
         observed: observed(),
         plan,
-      } as unknown as Assessment;
+      } as unknown as HealAssessment;
     };
     healer.start();
   });
@@ -106,8 +106,8 @@ async function executedSteps(planned: HealStep, underLock: HealStep): Promise<He
 }
 
 test('a membership step runs only if the plan is unchanged after the lock is acquired', async () => {
-  const removal = { kind: 'removeMember', id: id(2) } as const;
+  const removal = { kind: 'removeMember', id: testMemberId(2) } as const;
   expect(await executedSteps(removal, { ...removal })).toEqual([removal]);
-  expect(await executedSteps(removal, { ...removal, id: id(9) })).toEqual([]);
+  expect(await executedSteps(removal, { ...removal, id: testMemberId(9) })).toEqual([]);
   expect(await executedSteps(removal, { kind: 'stopVoter' })).toEqual([]);
 });

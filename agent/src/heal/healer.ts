@@ -4,32 +4,32 @@
  * In-memory state (timers, open clients) is lost when the process exits. This does not affect correctness.
  */
 
-import { stopFiles } from '@etcd-agent/platform';
+import { stopMarkPaths } from '@etcd-agent/platform';
 import type { MemberLatency, MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { Loop } from '../host/loop.js';
 import type { Mutex } from '../host/mutex.js';
-import { type EventLog, openEvents } from '../host/state/events.js';
+import { type EventLog, openEventLog } from '../host/state/events.js';
 import type { StoredIdentity } from '../host/state/store.js';
 import { effectiveSpec } from '../member/config/effective-spec.js';
 import type { WalTracker } from '../member/data/wal-tracker.js';
-import type { Assessment } from './assessment.js';
+import type { HealAssessment } from './assessment.js';
 import { BootGuard } from './boot-guard.js';
 import { OfflineDefrag } from './execute/offline-defrag.js';
-import { type HealParts, healParts } from './heal-parts.js';
+import { defaultHealerDependencies, type HealerDependencies } from './heal-parts.js';
 import type { Credentials } from './observe/cluster/etcd-clients.js';
 import { ObservationHistory } from './observe/cluster/observation-history.js';
-import { ServedReads } from './observe/cluster/served-reads.js';
+import { ServedReadTracker } from './observe/cluster/served-reads.js';
 import type { MaintenanceState } from './observe/maintenance-state.js';
 import { type ObservationMode, Observer } from './observe/observer.js';
 import type { TransferHistory } from './observe/transfer-history.js';
-import { claimOf } from './plan/guards/precedence.js';
+import { stopClaimOf } from './plan/guards/precedence.js';
 import { forbidsManualStart, isBriefPlannedStop } from './plan/manual-start.js';
 import { busyMs, hasSlowReads, idleMs, isQuiet, pollIntervalMs, retryMs } from './poll-interval.js';
 import { isStale, staleReason } from './staleness.js';
 import { StateRecorder } from './state-recorder.js';
 import { StepRunner } from './step-runner.js';
-import { nextOwnState, type OwnState, peerView } from './views.js';
+import { type LocalMemberState, nextLocalMemberState, peerView } from './views.js';
 
 /** Default time that cluster polling stays suspended while a new member starts. */
 const suspendMsMax = 10_000;
@@ -41,16 +41,16 @@ const resumeDelayMs = 500;
 
 export class Healer {
   readonly observationHistory: ObservationHistory;
-  readonly served: ServedReads;
+  readonly served: ServedReadTracker;
   readonly offline: OfflineDefrag;
-  ownState: OwnState | undefined;
+  ownState: LocalMemberState | undefined;
   private readonly observer: Observer;
   private readonly stepRunner: StepRunner;
   private readonly stateRecorder: StateRecorder;
   private readonly bootGuard: BootGuard;
   private readonly loop = new Loop();
   private unsubscribe = () => {};
-  private last: Assessment | undefined;
+  private last: HealAssessment | undefined;
   private suspendedUntilMs = Number.NEGATIVE_INFINITY;
 
   private constructor(
@@ -59,7 +59,7 @@ export class Healer {
     private readonly mutex: Mutex,
     readonly events: EventLog,
     { observationHistory, served }: Pick<Healer, 'observationHistory' | 'served'>,
-    private readonly parts: HealParts,
+    private readonly parts: HealerDependencies,
     private readonly onStart: () => void,
     private readonly walTracker: WalTracker,
   ) {
@@ -76,7 +76,7 @@ export class Healer {
       parts,
       events,
       offline: this.offline,
-      reassess: () => this.assess({ light: false, anew: true }),
+      reassess: () => this.assess({ light: false, refresh: true }),
       isStale: (assessment) => this.isStale(assessment),
       wake: () => this.wake(),
       onStart: () => this.afterStart(),
@@ -96,15 +96,15 @@ export class Healer {
     mutex: Mutex,
     onStart: () => void,
     walTracker: WalTracker,
-    parts: HealParts = healParts,
+    parts: HealerDependencies = defaultHealerDependencies,
   ): Promise<Healer> {
     const { files, clock, log, paths, heal } = host;
     await heal.read();
-    const events = await openEvents({ files, clock, log, path: paths.events });
-    const { members, served } = await heal.remembered();
+    const events = await openEventLog({ files, clock, log, path: paths.events });
+    const { members, served } = await heal.observations();
     const history = {
       observationHistory: new ObservationHistory(members),
-      served: new ServedReads(served),
+      served: new ServedReadTracker(served),
     };
     return new Healer(host, identity, mutex, events, history, parts, onStart, walTracker);
   }
@@ -141,7 +141,7 @@ export class Healer {
     };
   }
 
-  lastAssessment(): Assessment | undefined {
+  lastAssessment(): HealAssessment | undefined {
     return this.last;
   }
 
@@ -191,7 +191,9 @@ export class Healer {
    * Observes the cluster and computes a new healing plan. Use this when you need fresher data than `lastAssessment`,
    * which can be several seconds old.
    */
-  async assess(mode: ObservationMode = { light: false, anew: false }): Promise<Assessment | undefined> {
+  async assess(
+    mode: ObservationMode = { light: false, refresh: false },
+  ): Promise<HealAssessment | undefined> {
     const spec = await this.spec();
     const identity = this.identity();
     if (spec === undefined || identity === undefined) return undefined;
@@ -207,12 +209,12 @@ export class Healer {
    * Returns the reason why etcd must not start with its current data, or undefined if it is safe to start.
    * @param stoppedPid PID of the etcd process that the caller has just stopped
    */
-  async objectionToStart(stoppedPid?: number): Promise<string | undefined> {
+  async startBlocker(stoppedPid?: number): Promise<string | undefined> {
     const spec = await this.spec();
     const identity = this.identity();
     if (spec === undefined || identity === undefined) return undefined;
     if (this.offline.isStopped) return 'its database is being defragmented';
-    const version = await this.observer.versionObjection(spec);
+    const version = await this.observer.versionBlocker(spec);
     if (version !== undefined) return version;
     if (stoppedPid !== undefined && (await this.walTracker.isIntact(spec.etcd.dataDir, stoppedPid)))
       return undefined;
@@ -228,17 +230,17 @@ export class Healer {
   }
 
   /** Returns the reason why this etcd version must not start with the local data, or undefined if it is safe to start. */
-  async objectionToVersion(version: string): Promise<string | undefined> {
+  async versionBlocker(version: string): Promise<string | undefined> {
     const spec = await this.spec();
-    return spec && this.observer.versionObjection(spec, version);
+    return spec && this.observer.versionBlocker(spec, version);
   }
 
   /**
    * Notifies the healing loop that etcd may be unresponsive because of maintenance. Pass undefined when the maintenance
    * is finished.
    */
-  explainSilence(work: { readonly what: string; readonly forMs: number } | undefined): void {
-    this.observer.explainSilence(work);
+  expectUnresponsive(work: { readonly what: string; readonly forMs: number } | undefined): void {
+    this.observer.expectUnresponsive(work);
   }
 
   /** Returns the member spec, updated to use the current member ID. */
@@ -247,7 +249,7 @@ export class Healer {
   }
 
   /** Returns an error message if the assessment is too old to act on. */
-  whyOld(assessment: Pick<Assessment, 'atMs'>): string | undefined {
+  staleReason(assessment: Pick<HealAssessment, 'atMs'>): string | undefined {
     return staleReason(assessment, this.nowMs);
   }
 
@@ -263,12 +265,12 @@ export class Healer {
     if (suspendedMs > 0) return Math.min(suspendedMs, suspendMsMax);
     const assessment = await this.assess({
       light: this.last !== undefined && isQuiet(this.last) && !hasSlowReads(this.last),
-      anew: false,
+      refresh: false,
     });
     this.last = assessment;
-    this.ownState = assessment && nextOwnState(this.ownState, assessment, this.nowMs);
+    this.ownState = assessment && nextLocalMemberState(this.ownState, assessment, this.nowMs);
     if (assessment === undefined) return idleMs;
-    this.stepRunner.trackPrecedence(assessment.observed, claimOf(peerView(assessment.spec.node, this)));
+    this.stepRunner.trackPrecedence(assessment.observed, stopClaimOf(peerView(assessment.spec.node, this)));
     // If the lightweight check found a problem, confirm it with a full check before reporting it or taking action.
     if (assessment.observation.light && !isQuiet(assessment)) return 0;
     if (isBriefPlannedStop(assessment.observed, assessment.plan)) return busyMs;
@@ -285,11 +287,11 @@ export class Healer {
   /** Makes an operator's start wait for the agent, even if the data matches the stop mark. */
   private async requireVerification(): Promise<void> {
     const { files, paths } = this.host;
-    const { suspended } = stopFiles(paths.diskVerified);
+    const { suspended } = stopMarkPaths(paths.diskVerified);
     if (await files.exists(suspended)) await files.remove(suspended);
   }
 
-  private async isStale(assessment: Assessment): Promise<boolean> {
+  private async isStale(assessment: HealAssessment): Promise<boolean> {
     return isStale(this.host, assessment, await this.spec());
   }
 }

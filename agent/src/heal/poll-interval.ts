@@ -1,8 +1,8 @@
 /** Decides how often and how thoroughly the healing loop polls the cluster. */
 import type { AgentHost } from '../host/agent-host.js';
-import type { Assessment } from './assessment.js';
+import type { HealAssessment } from './assessment.js';
 import type { MaintenanceState } from './observe/maintenance-state.js';
-import { isQueued } from './plan/maintenance/maintenance-scope.js';
+import { isQueuedForDefrag } from './plan/maintenance/maintenance-scope.js';
 
 /**
  * Polling interval while the node is healthy. A long interval is safe, because the loop wakes immediately if etcd exits
@@ -23,11 +23,11 @@ const retryMsMax = 5_000;
 /** Returns the polling interval, which grows with the time since the last activity. */
 export function pollIntervalMs(
   { chance }: Pick<AgentHost, 'chance'>,
-  assessment: Assessment,
-  { isVigilant }: Pick<MaintenanceState, 'isVigilant'>,
+  assessment: HealAssessment,
+  { needsFastPolling }: Pick<MaintenanceState, 'needsFastPolling'>,
   inactiveMs: number,
 ): number {
-  if (isQuiet(assessment)) return isVigilant ? retryMs : idleMs + chance.fraction() * jitterMs;
+  if (isQuiet(assessment)) return needsFastPolling ? retryMs : idleMs + chance.fraction() * jitterMs;
   if (inactiveMs < 3_000) return busyMs;
   const { cluster } = assessment.observed;
   // Half of the status requests to a slow member time out, so rare polls would miss the advancing commit index.
@@ -40,18 +40,18 @@ export function backoffMs(failures: number): number {
 }
 
 /** A light poll queries the members in turn, so slow reads would add up and delay the latency verdict. */
-export function hasSlowReads({ observation }: Assessment): boolean {
+export function hasSlowReads({ observation }: HealAssessment): boolean {
   return observation.endpoints.some(({ readMs = 0 }) => readMs >= slowReadMs);
 }
 
 /** Returns true if the node is healthy and idle, in which case the agent can poll less often. */
-export function isQuiet({ observed, plan }: Assessment): boolean {
+export function isQuiet({ observed, plan }: HealAssessment): boolean {
   const { service, journal, own, durations } = observed;
   return (
     journal === undefined &&
     plan.decision === undefined &&
     plan.intent === 'none' &&
-    !isQueued(plan) &&
+    !isQueuedForDefrag(plan) &&
     service.kind === 'active' &&
     own.kind === 'answers' &&
     own.healthy &&

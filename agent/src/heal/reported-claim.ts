@@ -2,24 +2,24 @@
  * Tracks the time since this agent told its peers that it was about to stop the local member (see precedence.ts).
  * Like the announcement itself, this state is kept only in memory.
  */
-import { type Claim, claimMsMin, type OwnClaim } from './plan/guards/precedence.js';
+import { type LocalStopClaim, type StopClaim, stopClaimMsMin } from './plan/guards/precedence.js';
 
-export class ReportedClaim {
-  private claim: Claim = 'none';
+export class ReportedStopClaim {
+  private claim: StopClaim = 'none';
   private claimedMs = 0;
-  private silentMs = 0;
+  private unresponsiveMs = 0;
 
   /** Records what this agent has just told its peers about whether it intends to stop its member. */
-  report(claim: Claim, nowMs: number): void {
+  report(claim: StopClaim, nowMs: number): void {
     if (this.claim === 'none') this.claimedMs = nowMs;
     // Restart the timer when the announced intent to stop the member rises to the highest priority (`ofSilent`),
     // because the other agents need time to see the new priority.
-    if (this.claim !== 'ofSilent') this.silentMs = nowMs;
+    if (this.claim !== 'ofSilent') this.unresponsiveMs = nowMs;
     this.claim = claim;
   }
 
-  reported(nowMs: number): OwnClaim {
-    const sinceMs = this.claim === 'ofSilent' ? this.silentMs : this.claimedMs;
+  reported(nowMs: number): LocalStopClaim {
+    const sinceMs = this.claim === 'ofSilent' ? this.unresponsiveMs : this.claimedMs;
     return { claim: this.claim, forMs: this.claim === 'none' ? 0 : nowMs - sinceMs };
   }
 }
@@ -35,7 +35,7 @@ export class LockRefusals {
 
   /** Records that etcd is currently rejecting writes. */
   note(nowMs: number): void {
-    if (this.lastMs + claimMsMin < nowMs) this.firstMs = nowMs;
+    if (this.lastMs + stopClaimMsMin < nowMs) this.firstMs = nowMs;
     this.lastMs = nowMs;
   }
 
@@ -44,6 +44,6 @@ export class LockRefusals {
    * recent rejection.
    */
   forMs(nowMs: number): number | undefined {
-    return this.lastMs + claimMsMin < nowMs ? undefined : nowMs - this.firstMs;
+    return this.lastMs + stopClaimMsMin < nowMs ? undefined : nowMs - this.firstMs;
   }
 }

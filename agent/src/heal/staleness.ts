@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
-import type { Assessment } from './assessment.js';
+import type { HealAssessment } from './assessment.js';
 import { transferWithinMs } from './plan/latency/move-slow-leader.js';
 import type { HealPlan } from './plan/plan-heal.js';
 
@@ -18,7 +18,7 @@ const actWithinMs = 4_500;
  */
 export function isStale(
   { clock, heal }: Pick<AgentHost, 'clock' | 'heal'>,
-  { atMs, version, spec, plan }: Assessment,
+  { atMs, version, spec, plan }: HealAssessment,
   currentSpec: MemberSpec | undefined,
 ): boolean {
   return (
@@ -34,7 +34,7 @@ export function isStale(
  * suspended).
  */
 export function staleReason(
-  { atMs }: Pick<Assessment, 'atMs'>,
+  { atMs }: Pick<HealAssessment, 'atMs'>,
   nowMs: number,
   ageMsMax = actWithinMs,
 ): string | undefined {

@@ -4,12 +4,12 @@
  */
 import type { AgentHost } from '../host/agent-host.js';
 import type { EventLog } from '../host/state/events.js';
-import type { HealMemory } from '../host/state/memory.js';
+import type { StoredHealState } from '../host/state/memory.js';
 import { pendingReplaceRequest } from '../host/state/memory.js';
-import { rememberFileSystems } from '../member/data/file-systems.js';
-import type { Assessment } from './assessment.js';
+import { recordFileSystems } from '../member/data/file-systems.js';
+import type { HealAssessment } from './assessment.js';
 import type { ObservationHistory } from './observe/cluster/observation-history.js';
-import type { ServedReads } from './observe/cluster/served-reads.js';
+import type { ServedReadTracker } from './observe/cluster/served-reads.js';
 
 /** Minimum interval for saving the members' raft positions to disk. */
 const saveIntervalMsMin = 10_000;
@@ -28,30 +28,30 @@ export class StateRecorder {
     private readonly host: AgentHost,
     private readonly events: EventLog,
     private readonly observationHistory: ObservationHistory,
-    private readonly served: ServedReads,
+    private readonly served: ServedReadTracker,
   ) {}
 
-  async record(assessment: Assessment): Promise<void> {
+  async record(assessment: HealAssessment): Promise<void> {
     const memory = await this.host.heal.read();
     await this.saveFileSystems(assessment, memory);
     await this.discardExpiredRequest(memory);
     await this.savePositions();
   }
 
-  private async saveFileSystems({ spec, observed }: Assessment, memory: HealMemory): Promise<void> {
+  private async saveFileSystems({ spec, observed }: HealAssessment, memory: StoredHealState): Promise<void> {
     const { data, me } = observed;
     const { dataDir } = spec.etcd;
     const hasClusterData = data.wal.kind === 'present' && data.wal.clusterId === me.clusterId;
     const isServing = observed.own.kind === 'answers' && observed.own.memberId === me.memberId;
     if (hasClusterData && data.fileSystem !== 'same' && (memory.fileSystem?.dataDir !== dataDir || isServing))
-      await rememberFileSystems(this.host, spec.etcd);
+      await recordFileSystems(this.host, spec.etcd);
   }
 
   /**
    * Checks the stored replacement request rather than the copy in the assessment, because a new request may have arrived
    * in the meantime.
    */
-  private async discardExpiredRequest(memory: HealMemory): Promise<void> {
+  private async discardExpiredRequest(memory: StoredHealState): Promise<void> {
     if (memory.order === undefined) return;
     if (pendingReplaceRequest(memory, this.host.clock.now().getTime()) !== undefined) return;
     const { by, at } = memory.order;
@@ -73,7 +73,7 @@ export class StateRecorder {
     const text = JSON.stringify([members, served?.index]);
     const isRefreshDue = this.nowMs - this.savedAtMs > saveIntervalMsMax;
     if (text === this.savedPositions && !isRefreshDue) return;
-    await this.host.heal.keepRemembered(served === undefined ? { members } : { members, served });
+    await this.host.heal.saveObservations(served === undefined ? { members } : { members, served });
     this.savedPositions = text;
     this.savedAtMs = this.nowMs;
   }

@@ -4,33 +4,33 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { EtcdError } from '@etcd-agent/etcd';
-import { type Evidence, stepMessage } from '@etcd-agent/protocol';
+import { type DecisionEvidence, formatStepMessage } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { EventLog } from '../host/state/events.js';
-import { lockFailureReason, membershipLock, underLock } from '../member/cluster-lock.js';
-import type { Assessment } from './assessment.js';
+import { lockFailureReason, membershipLock, withClusterLock } from '../member/cluster-lock.js';
+import type { HealAssessment } from './assessment.js';
 import { EventThrottle } from './event-throttle.js';
-import { executeHeal, type HealStepContext, lockedSteps } from './execute/execute-heal.js';
+import { executeHeal, type HealStepContext, stepsRequiringLock } from './execute/execute-heal.js';
 import { backgroundSteps } from './execute/execute-maintenance.js';
 import { votersForLock } from './execute/membership-calls.js';
 import type { OfflineDefrag } from './execute/offline-defrag.js';
-import type { HealParts } from './heal-parts.js';
+import type { HealerDependencies } from './heal-parts.js';
 import type { Observer } from './observe/observer.js';
-import type { Claim } from './plan/guards/precedence.js';
+import type { StopClaim } from './plan/guards/precedence.js';
 import { guardPrecedence } from './plan/guards/precedence.js';
 import type { ObservedState } from './plan/observed-state.js';
 import type { HealPlan } from './plan/plan-heal.js';
 import type { HealStep } from './plan/step.js';
 import { backoffMs, busyMs, retryMs } from './poll-interval.js';
-import { LockRefusals, ReportedClaim } from './reported-claim.js';
+import { LockRefusals, ReportedStopClaim } from './reported-claim.js';
 import { ageMsMaxOf, staleReason } from './staleness.js';
 
 interface StepRunnerContext {
-  readonly parts: HealParts;
+  readonly parts: HealerDependencies;
   readonly events: EventLog;
   readonly offline: OfflineDefrag;
-  reassess(): Promise<Assessment | undefined>;
-  isStale(assessment: Assessment): Promise<boolean>;
+  reassess(): Promise<HealAssessment | undefined>;
+  isStale(assessment: HealAssessment): Promise<boolean>;
   wake(): void;
   /** Called after a step has started etcd. */
   onStart(): void;
@@ -38,7 +38,7 @@ interface StepRunnerContext {
 
 export class StepRunner {
   private readonly eventThrottle: EventThrottle;
-  private readonly reportedClaim = new ReportedClaim();
+  private readonly reportedClaim = new ReportedStopClaim();
   private readonly lockRefusals = new LockRefusals();
   private lastActivityMs = 0;
   private lastStep: HealStep | undefined;
@@ -61,7 +61,7 @@ export class StepRunner {
   }
 
   /** Records the facts that decide which agent goes first while an alarm makes the cluster lock unavailable. */
-  trackPrecedence({ cluster }: ObservedState, claim: Claim): void {
+  trackPrecedence({ cluster }: ObservedState, claim: StopClaim): void {
     this.reportedClaim.report(claim, this.nowMs);
     if (cluster.kind === 'known' && cluster.alarms.length > 0) this.lockRefusals.note(this.nowMs);
   }
@@ -71,16 +71,16 @@ export class StepRunner {
   }
 
   /** Returns the delay before the next poll. The plan must have a decision, and the caller must hold the agent's mutex. */
-  async run(assessment: Assessment): Promise<number> {
+  async run(assessment: HealAssessment): Promise<number> {
     const { spec, observed, observation, plan } = assessment;
     const { rule, step } = plan.decision!;
     let delayMs = busyMs;
     // The claim must be visible to the peers before they are observed again (see plan/defrag-rules.ts).
     this.observer.maintenance.isClaiming = step.kind === 'defragment';
     try {
-      if (lockedSteps.has(step.kind) && observed.cluster.kind === 'known') {
+      if (stepsRequiringLock.has(step.kind) && observed.cluster.kind === 'known') {
         const voters = votersForLock(observation.endpoints, observed.cluster.members, observed.me.memberId);
-        const locked = await underLock(
+        const locked = await withClusterLock(
           membershipLock,
           this.host.clock,
           voters,
@@ -107,7 +107,7 @@ export class StepRunner {
       const failures = await this.eventThrottle.failed(
         step,
         rule,
-        stepMessage(step.kind, (error as Error).message),
+        formatStepMessage(step.kind, (error as Error).message),
       );
       return backoffMs(failures);
     } finally {
@@ -115,11 +115,11 @@ export class StepRunner {
     }
   }
 
-  private async revalidateAndExecute(planned: Assessment): Promise<number> {
+  private async revalidateAndExecute(planned: HealAssessment): Promise<number> {
     const { rule, step } = planned.plan.decision!;
     const ownClaim = this.reportedClaim.reported(this.nowMs);
     const unlockedMs = this.lockRefusals.forMs(this.nowMs);
-    const current = this.context.parts.decideAgain ? await this.context.reassess() : planned;
+    const current = this.context.parts.replanUnderLock ? await this.context.reassess() : planned;
     const isSameStep = isDeepStrictEqual(current?.plan.decision?.step, step);
     if (current === undefined || !isSameStep || (await this.context.isStale(current))) {
       this.host.log.info(
@@ -143,12 +143,12 @@ export class StepRunner {
    * Executes the step and returns the delay before the next observation. The delay is zero unless the same step is
    * being repeated.
    */
-  private async execute(assessment: Assessment): Promise<number> {
+  private async execute(assessment: HealAssessment): Promise<number> {
     const { rule, step, why, evidence } = assessment.plan.decision!;
     const stepContext = this.stepContext(assessment);
     // Throttle events for a step that keeps failing with the same error.
-    if (step.kind !== 'checkDisk' && !this.eventThrottle.saysFailing(step))
-      await this.context.events.record('decided', rule, stepMessage(step.kind, why), evidence);
+    if (step.kind !== 'checkDisk' && !this.eventThrottle.hasRecentFailure(step))
+      await this.context.events.record('decided', rule, formatStepMessage(step.kind, why), evidence);
     await executeHeal(this.context.parts.executors, stepContext);
     if (step.kind !== 'checkDisk' && !backgroundSteps.has(step.kind))
       await this.context.events.record('done', rule, step.kind, evidenceOf(step));
@@ -159,7 +159,7 @@ export class StepRunner {
     return isNew ? 0 : busyMs;
   }
 
-  private stepContext(assessment: Assessment): HealStepContext {
+  private stepContext(assessment: HealAssessment): HealStepContext {
     const { spec, observation, observed, plan } = assessment;
     const decision = plan.decision!;
     return {
@@ -191,7 +191,7 @@ export class StepRunner {
 }
 
 /** Converts a step's fields to key-value pairs for an event's `evidence` field. */
-function evidenceOf(step: HealStep): Evidence {
+function evidenceOf(step: HealStep): DecisionEvidence {
   return Object.fromEntries(
     Object.entries(step).map(([key, value]) => [
       key,

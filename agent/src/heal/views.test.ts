@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import type { Assessment } from './assessment.js';
+import type { HealAssessment } from './assessment.js';
 import { ObservationHistory } from './observe/cluster/observation-history.js';
-import { nextOwnState, type OwnState, peerView } from './views.js';
+import { type LocalMemberState, nextLocalMemberState, peerView } from './views.js';
 
 type Etcd = 'serves' | 'answers' | 'silent' | 'stopped';
 
-function assessment(etcd: Etcd, upMs: number, hasServed = true): Assessment {
+function assessment(etcd: Etcd, upMs: number, hasServed = true): HealAssessment {
   const status = etcd === 'serves' || etcd === 'answers' ? {} : undefined;
   return {
     observation: { endpoints: [{ node: 'etcd0', status, list: etcd === 'serves' ? [] : undefined }] },
@@ -16,15 +16,15 @@ function assessment(etcd: Etcd, upMs: number, hasServed = true): Assessment {
       service: { kind: etcd === 'stopped' ? 'failed' : 'active', upMs, hasServed },
     },
     plan: { intent: 'none', waiting: [] },
-  } as unknown as Assessment;
+  } as unknown as HealAssessment;
 }
 
 /** Observes the states one minute apart, after 30 minutes of uptime, and reports 5 s after the last one. */
 function report(...states: Etcd[]) {
   const timeOf = (at: number) => (30 + at) * 60_000;
   const all = states.map((etcd, at) => assessment(etcd, timeOf(at)));
-  const ownState = all.reduce<OwnState | undefined>(
-    (previous, seen, at) => nextOwnState(previous, seen, timeOf(at)),
+  const ownState = all.reduce<LocalMemberState | undefined>(
+    (previous, assessment, at) => nextLocalMemberState(previous, assessment, timeOf(at)),
     undefined,
   );
   const { etcd, etcdForMs } = peerView('etcd0', {
@@ -45,7 +45,7 @@ it('the age of a failure counts from its first observation, not from the start o
 
 it('a hung etcd is unresponsive, but peers still receive a value that older agents accept', () => {
   expect(report('serves', 'silent')).toEqual(['unresponsive', 'starting', 5_000]);
-  expect(nextOwnState(undefined, assessment('silent', 9_000, false), 0).etcd).toBe('starting');
+  expect(nextLocalMemberState(undefined, assessment('silent', 9_000, false), 0).etcd).toBe('starting');
 });
 
 it('peers receive the uptime of a healthy etcd, so that a slow period triggers no hash comparison', () => {
@@ -53,6 +53,6 @@ it('peers receive the uptime of a healthy etcd, so that a slow period triggers n
 });
 
 it('a restart between two observations resets the age', () => {
-  const next = nextOwnState({ etcd: 'healthy', sinceMs: 0 }, assessment('serves', 2_000), 60_000);
+  const next = nextLocalMemberState({ etcd: 'healthy', sinceMs: 0 }, assessment('serves', 2_000), 60_000);
   expect(next.sinceMs).toBe(58_000);
 });

@@ -2,14 +2,14 @@
  * Builds two healing status reports: a summary for other agents, served cheaply from memory, and a detailed report for
  * operators.
  */
-import { type HealStatus, type PeerView, timeText } from '@etcd-agent/protocol';
+import { formatDuration, type HealStatus, type PeerView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { hasLostSpec, lostSpecText } from '../host/state/lost-spec.js';
-import type { Assessment } from './assessment.js';
+import type { HealAssessment } from './assessment.js';
 import { etcdState, type ObservationHistory } from './observe/cluster/observation-history.js';
 import { recentCrashMs } from './observe/local/service-history.js';
 import type { MaintenanceState } from './observe/maintenance-state.js';
-import { isQueued, maintenanceScope } from './plan/maintenance/maintenance-scope.js';
+import { isQueuedForDefrag, maintenanceScope } from './plan/maintenance/maintenance-scope.js';
 import type { ObservedState } from './plan/observed-state.js';
 
 /** The part of the healer's interface that is used to report this agent's status. */
@@ -17,33 +17,37 @@ interface Healer {
   readonly observationHistory: ObservationHistory;
   readonly nowMs: number;
   readonly maintenance: Pick<MaintenanceState, 'published'>;
-  readonly ownState: OwnState | undefined;
+  readonly ownState: LocalMemberState | undefined;
   readonly stepFailure?: string | undefined;
-  lastAssessment(): Assessment | undefined;
+  lastAssessment(): HealAssessment | undefined;
 }
 
 /** The state of the local etcd, and when this agent first observed it. */
-export interface OwnState {
+export interface LocalMemberState {
   /** `unresponsive` means that the process has stopped responding. */
   readonly etcd: PeerView['etcd'] | 'unresponsive';
   readonly sinceMs: number;
 }
 
-export function nextOwnState(previous: OwnState | undefined, seen: Assessment, nowMs: number): OwnState {
-  const etcd = ownState(seen);
+export function nextLocalMemberState(
+  previous: LocalMemberState | undefined,
+  assessment: HealAssessment,
+  nowMs: number,
+): LocalMemberState {
+  const etcd = ownState(assessment);
   if (previous?.etcd !== etcd) return { etcd, sinceMs: nowMs };
-  const { kind, upMs } = seen.observed.service;
+  const { kind, upMs } = assessment.observed.service;
   // etcd may have restarted between two observations.
   return kind === 'active' ? { etcd, sinceMs: Math.max(previous.sinceMs, nowMs - upMs) } : previous;
 }
 
 export function peerView(node: string, healer: Healer): PeerView {
-  const seen = healer.lastAssessment();
+  const assessment = healer.lastAssessment();
   const remembered = healer.observationHistory
     .positions()
     .slice(-32)
     .map((position) => ({ ...position }));
-  if (seen === undefined) {
+  if (assessment === undefined) {
     return {
       node,
       generation: 0,
@@ -59,8 +63,8 @@ export function peerView(node: string, healer: Healer): PeerView {
       remembered,
     };
   }
-  const { spec, observed, plan } = seen;
-  const etcd = ownState(seen);
+  const { spec, observed, plan } = assessment;
+  const etcd = ownState(assessment);
   return {
     node,
     generation: spec.generation,
@@ -74,7 +78,7 @@ export function peerView(node: string, healer: Healer): PeerView {
     etcdForMs: etcd === 'healthy' ? Math.round(observed.service.upMs) : ownStateAgeMs(healer),
     intent: plan.intent,
     paused: observed.pause !== undefined,
-    ...maintenanceView(seen, healer),
+    ...maintenanceView(assessment, healer),
     sights: spec.agents
       .filter(({ name }) => name !== node)
       .map(({ name }) => healer.observationHistory.of(name, healer.nowMs)),
@@ -87,10 +91,10 @@ export function peerView(node: string, healer: Healer): PeerView {
  * in that case. During a NOSPACE alarm, maintenance continues without unreachable agents, so they are not considered.
  */
 function maintenanceView(
-  { spec, observed, plan }: Assessment,
+  { spec, observed, plan }: HealAssessment,
   healer: Healer,
 ): Pick<PeerView, 'maintenance'> {
-  const maintenance = healer.maintenance.published() ?? (isQueued(plan) ? 'queued' : undefined);
+  const maintenance = healer.maintenance.published() ?? (isQueuedForDefrag(plan) ? 'queued' : undefined);
   if (maintenance === 'defragmenting') return { maintenance };
   if (maintenance === undefined || spec.maintenance === undefined) return {};
   const isAlarmed = maintenanceScope(observed)?.isAlarmed === true;
@@ -106,7 +110,7 @@ function ownStateAgeMs({ ownState: state, nowMs }: Healer): number {
   return Math.round(nowMs - (state?.sinceMs ?? nowMs));
 }
 
-function ownState({ observation, observed }: Assessment): OwnState['etcd'] {
+function ownState({ observation, observed }: HealAssessment): LocalMemberState['etcd'] {
   const { service, me, own } = observed;
   if (service.kind === 'activating') return 'starting';
   if (service.kind !== 'active') return service.kind === 'unknown' ? 'unknown' : 'down';
@@ -122,14 +126,14 @@ export async function healStatus(node: string, host: AgentHost, healer: Healer):
     host.heal.journal(),
     host.store.spec(),
   ]);
-  const seen = healer.lastAssessment();
+  const assessment = healer.lastAssessment();
   const view = { ...peerView(node, healer), etcdForMs: ownStateAgeMs(healer) };
-  const decision = seen?.plan.decision;
+  const decision = assessment?.plan.decision;
   const failures = healer.stepFailure === undefined ? [] : [{ what: 'error', text: healer.stepFailure }];
   return {
     node,
-    policy: seen?.spec.healing ?? null,
-    pause: seen?.observed.pause ?? memory.pause ?? null,
+    policy: assessment?.spec.healing ?? null,
+    pause: assessment?.observed.pause ?? memory.pause ?? null,
     repair:
       journal === undefined
         ? null
@@ -143,13 +147,14 @@ export async function healStatus(node: string, host: AgentHost, healer: Healer):
             ...(journal.quarantines.length === 0 ? {} : { quarantine: journal.quarantines.at(-1) }),
           },
     history: memory.history.map(({ quarantines: _, ...repair }) => repair),
-    seen: seen === undefined ? await unconfiguredSentences(host) : [...sentences(seen), ...failures],
+    seen:
+      assessment === undefined ? await unconfiguredSentences(host) : [...sentences(assessment), ...failures],
     next:
       decision === undefined ? null : { rule: decision.rule, step: decision.step.kind, why: decision.why },
-    waiting: [...(seen?.plan.waiting ?? [])].slice(0, 40),
+    waiting: [...(assessment?.plan.waiting ?? [])].slice(0, 40),
     counters: memory.counters,
     // If the agent has not polled the cluster yet, report the generation of the stored member spec.
-    view: seen === undefined && spec !== undefined ? { ...view, generation: spec.generation } : view,
+    view: assessment === undefined && spec !== undefined ? { ...view, generation: spec.generation } : view,
   };
 }
 
@@ -158,13 +163,13 @@ async function unconfiguredSentences(host: AgentHost): Promise<HealStatus['seen'
 }
 
 /** Formats each part of the observed state as human-readable text. */
-function sentences(seen: Assessment): HealStatus['seen'] {
-  const { observed } = seen;
+function sentences(assessment: HealAssessment): HealStatus['seen'] {
+  const { observed } = assessment;
   const { service, data, own, cluster, files, me, exits } = observed;
   const lines: [string, string][] = [
     [
       'service',
-      `etcd.service is ${service.kind}${service.detail === '' ? '' : ` (${service.detail})`}, unchanged for ${timeText(service.forMs)}`,
+      `etcd.service is ${service.kind}${service.detail === '' ? '' : ` (${service.detail})`}, unchanged for ${formatDuration(service.forMs)}`,
     ],
     ['data', dataSentence(data)],
     ['etcd', ownSentence(own)],
@@ -179,18 +184,18 @@ function sentences(seen: Assessment): HealStatus['seen'] {
     ],
     ['certificate', me.certificate.why],
   ];
-  if (ownState(seen) === 'unresponsive')
+  if (ownState(assessment) === 'unresponsive')
     lines.push(['unresponsive', 'this etcd process has responded before']);
   // A single crash from which etcd has recovered needs no attention.
   const { recent = 0 } = observed.crashes;
   if (recent > 1)
-    lines.push(['crashes', `etcd crashed ${recent} times in the last ${timeText(recentCrashMs)}`]);
+    lines.push(['crashes', `etcd crashed ${recent} times in the last ${formatDuration(recentCrashMs)}`]);
   if (exits.text !== '' && observed.crashes.notStarted === undefined)
     lines.push(['lastEnd', `last etcd log line: ${exits.text.slice(0, 400)}`]);
   if (observed.journal !== undefined)
     lines.push([
       'repair',
-      `stage ${observed.journal.stage}; no progress for ${timeText(observed.stalledMs)}`,
+      `stage ${observed.journal.stage}; no progress for ${formatDuration(observed.stalledMs)}`,
     ]);
   return lines.map(([what, text]) => ({ what, text }));
 }

@@ -2,35 +2,35 @@
  * Bundles the agent's configuration with the interfaces to all its external dependencies. `main` supplies the Linux
  * implementations. Tests and the simulation supply their own.
  */
-import type { EtcdAdmin, EtcdConnection, LargestPrefixes, Vitals } from '@etcd-agent/etcd';
+import type { EtcdAdmin, EtcdConnection, LargestPrefixes, LatencyMetrics } from '@etcd-agent/etcd';
 import type {
   Accounts,
   Clock,
+  DnsResolution,
+  FileOwner,
   Files,
   HostFacts,
   Logger,
-  Owner,
-  Pressure,
   ProcessActivity,
-  Resolution,
+  ResourcePressure,
   ServiceManager,
   ServiceState,
 } from '@etcd-agent/platform';
 import type {
   AgentMethods,
   ArchiveStatus,
-  DependentView,
+  DependentUnitView,
+  LeaderTransferClaim,
   MemberLatency,
   MemberSpec,
   PeerView,
-  ResultOf,
-  TransferClaim,
-  Waiting,
+  RpcResult,
+  WaitReason,
 } from '@etcd-agent/protocol';
 import type { AgentConfig, AgentPaths } from './config.js';
 import type { EventLog } from './state/events.js';
 import type { HealStore } from './state/memory.js';
-import type { Store, StoredIdentity } from './state/store.js';
+import type { AgentStore, StoredIdentity } from './state/store.js';
 
 /** Source of randomness for names and jitter. */
 export interface RandomSource {
@@ -40,19 +40,19 @@ export interface RandomSource {
 }
 
 /** Operating system queries. */
-export interface Machine {
+export interface SystemInfo {
   /** Returns an ID that changes on every boot. */
   bootId(): Promise<string>;
   /** IP addresses of this host. */
   addresses(): readonly string[];
   /** Resolves a DNS name. Reports a failure or a timeout in the result instead of rejecting. */
-  resolve(name: string, timeoutMs: number): Promise<Resolution>;
+  resolve(name: string, timeoutMs: number): Promise<DnsResolution>;
   /**
    * Identifies the file system that contains `path`. The ID survives reboots and changes if a different file system is
    * mounted there.
    */
   fileSystemOf(path: string): Promise<{ readonly id: string; readonly mountPoint: string }>;
-  pressure(resource: 'cpu' | 'io'): Promise<Pressure>;
+  pressure(resource: 'cpu' | 'io'): Promise<ResourcePressure>;
   /** The total time that the threads of a process have waited for a CPU, or undefined if it is unknown. */
   cpuWaitMs(pid: number): Promise<number | undefined>;
   /** The same for the agent's main thread, or 0 if it is unknown. */
@@ -61,9 +61,9 @@ export interface Machine {
   facts(): Promise<Pick<HostFacts, 'hostname' | 'os' | 'cpus' | 'memoryBytes' | 'bootId'>>;
 }
 
-export type SpecAgent = MemberSpec['agents'][number];
+export type AgentSpecEntry = MemberSpec['agents'][number];
 
-export type PeerDeliveries = ResultOf<AgentMethods, 'peer.deliveries'>;
+export type PeerDeliveries = RpcResult<AgentMethods, 'peer.deliveries'>;
 
 interface PeerMonitoring {
   /** The serial numbers in the peer's client revocation list. */
@@ -76,27 +76,31 @@ interface PeerMonitoring {
 /** Client for querying the other agents in the cluster. It uses the same protocol as the coordinator. */
 export interface PeerLinks {
   /** Fetches the peer's view of the cluster. Rejects if the peer does not respond within `deadlineMs`. */
-  view(peer: SpecAgent, self: StoredIdentity, deadlineMs: number): Promise<PeerView>;
+  view(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<PeerView>;
   /** Fetches what the metrics need from the peer. Returns undefined if the peer is too old to provide it. */
-  monitoring(peer: SpecAgent, self: StoredIdentity, deadlineMs: number): Promise<PeerMonitoring | undefined>;
+  monitoring(
+    peer: AgentSpecEntry,
+    self: StoredIdentity,
+    deadlineMs: number,
+  ): Promise<PeerMonitoring | undefined>;
   /** Fetches the latency of the peer's member. Returns undefined if the peer is too old to provide it. */
-  latency(peer: SpecAgent, self: StoredIdentity, deadlineMs: number): Promise<MemberLatency | undefined>;
+  latency(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<MemberLatency | undefined>;
   /** See `peer.claimTransfer`. */
   claimTransfer(
-    peer: SpecAgent,
+    peer: AgentSpecEntry,
     self: StoredIdentity,
     term: string,
     deadlineMs: number,
-  ): Promise<TransferClaim>;
+  ): Promise<LeaderTransferClaim>;
   /** Fetches the peer's recent webhook deliveries. Rejects if the peer is too old to provide them. */
-  deliveries(peer: SpecAgent, self: StoredIdentity, deadlineMs: number): Promise<PeerDeliveries>;
+  deliveries(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<PeerDeliveries>;
   /** Fetches the state of the peer's log archive. Rejects if the peer is too old to provide it. */
-  archive(peer: SpecAgent, self: StoredIdentity, deadlineMs: number): Promise<ArchiveStatus | null>;
+  archive(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<ArchiveStatus | null>;
   close(): void;
 }
 
 /** Operations on the database file in a data directory, for defragmentation. */
-export interface DatabaseFile {
+export interface DatabaseFileOperations {
   /** Returns the path of the program for offline defragmentation. Rejects with the reason if it is not possible. */
   findTool(host: AgentHost, dataDir: string): Promise<string>;
   /** Durably creates an empty staging directory. */
@@ -122,13 +126,13 @@ export interface DatabaseFile {
 }
 
 /** The systemd units that stop or restart together with etcd. */
-export interface Dependents {
+export interface DependentServices {
   /** Rejects with a ServiceError if systemd does not respond. */
-  list(): Promise<DependentView[]>;
+  list(): Promise<DependentUnitView[]>;
   /** Returns the names of the running units that a stop of etcd would stop. Rejects like `list`. */
   bound(): Promise<string[]>;
   /** Reports the units that did not start again. */
-  waiting(): Waiting[];
+  waiting(): WaitReason[];
   /** Cancels the pending starts, because etcd.service will not run again. */
   forget(): Promise<void>;
   /** Call this with each observation of etcd. It starts the stopped units once etcd is active and `isServing`. */
@@ -145,14 +149,14 @@ export interface AgentHost {
   readonly accounts: Accounts;
   readonly services: ServiceManager;
   /** Set only under systemd. */
-  readonly dependents?: Dependents | undefined;
-  readonly store: Store;
+  readonly dependents?: DependentServices | undefined;
+  readonly store: AgentStore;
   readonly heal: HealStore;
   readonly log: Logger;
   readonly chance: RandomSource;
-  readonly machine: Machine;
+  readonly machine: SystemInfo;
   readonly peers: PeerLinks;
-  readonly database: DatabaseFile;
+  readonly database: DatabaseFileOperations;
   /**
    * Returns the version of the installed etcd binary (for example, `3.5.30`), or undefined if it is unknown. This is
    * the version that etcd will run the next time it starts.
@@ -163,7 +167,7 @@ export interface AgentHost {
   /** Like `connectEtcd`, for calls that take minutes. The connection sends keepalive pings to detect a lost host. */
   readonly connectMaintenance: (connection: EtcdConnection) => Promise<EtcdAdmin>;
   /** Reads the counters in etcd's metrics. Returns undefined if etcd does not provide them in time. */
-  readonly readVitals: (connection: EtcdConnection) => Promise<Vitals | undefined>;
+  readonly readLatencyMetrics: (connection: EtcdConnection) => Promise<LatencyMetrics | undefined>;
   /** Measures the key prefixes that hold the most data. */
   readonly largestPrefixes: (connection: EtcdConnection) => Promise<LargestPrefixes>;
   /** Uses the given endpoint to cancel any etcd downgrade in progress. Returns true if a downgrade was canceled. */
@@ -173,7 +177,7 @@ export interface AgentHost {
 /** The account that etcd runs as. It owns etcd's data, and its group can read the private keys. */
 export type EtcdAccount =
   | { readonly kind: 'own' }
-  | { readonly kind: 'account'; readonly name: string; readonly owner: Owner }
+  | { readonly kind: 'account'; readonly name: string; readonly owner: FileOwner }
   | { readonly kind: 'missing'; readonly name: string };
 
 /**

@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
+  agentPaths,
   ConfigError,
   type ConfigSources,
   configKeys,
-  environmentName,
+  envVariableName,
   flagName,
-  hostOf,
+  listenHost,
+  listenPort,
   loadConfig,
-  pathsOf,
-  portOf,
   readConfig,
 } from './config.js';
 
@@ -104,7 +104,7 @@ describe('the configuration', () => {
       s3CredentialProcess: '/e --role "a b"',
       logLevel: 'trace',
     } as const;
-    const environment = Object.fromEntries(configKeys.map((key) => [environmentName(key), values[key]]));
+    const environment = Object.fromEntries(configKeys.map((key) => [envVariableName(key), values[key]]));
     const yaml = configKeys.map((key) => `${key}: ${JSON.stringify(values[key])}\n`).join('');
     expect(load(yaml)).toEqual(values);
     expect(load('', { environment })).toEqual(values);
@@ -112,9 +112,9 @@ describe('the configuration', () => {
   });
 
   it('maps each key to a unique environment variable and a flag', () => {
-    expect(environmentName('etcdConfigDir')).toBe('ETCD_AGENT_ETCD_CONFIG_DIR');
+    expect(envVariableName('etcdConfigDir')).toBe('ETCD_AGENT_ETCD_CONFIG_DIR');
     expect(flagName('etcdConfigDir')).toBe('--etcd-config-dir');
-    expect(new Set(configKeys.map(environmentName)).size).toBe(configKeys.length);
+    expect(new Set(configKeys.map(envVariableName)).size).toBe(configKeys.length);
   });
 });
 
@@ -237,12 +237,12 @@ describe('the environment', () => {
 
 describe('derived settings', () => {
   it('splits a listen address into host and port', () => {
-    expect([hostOf('0.0.0.0:2400'), portOf('0.0.0.0:2400')]).toEqual(['0.0.0.0', 2400]);
-    expect([hostOf('[fd00::1]:1'), portOf('[fd00::1]:1')]).toEqual(['fd00::1', 1]);
+    expect([listenHost('0.0.0.0:2400'), listenPort('0.0.0.0:2400')]).toEqual(['0.0.0.0', 2400]);
+    expect([listenHost('[fd00::1]:1'), listenPort('[fd00::1]:1')]).toEqual(['fd00::1', 1]);
   });
 
   it('places every path in a configured directory, without duplicates', () => {
-    const paths = pathsOf(load('stateDir: /s\nrunDir: /r\netcdConfigDir: /e\n'));
+    const paths = agentPaths(load('stateDir: /s\nrunDir: /r\netcdConfigDir: /e\n'));
     for (const path of Object.values(paths)) expect(path).toMatch(/^\/[sre](\/[a-z0-9.-]+)?$/);
     expect(new Set(Object.values(paths)).size).toBe(Object.values(paths).length);
   });

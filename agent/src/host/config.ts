@@ -6,9 +6,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import { commandWords } from '@etcd-agent/offsite/formats';
+import { splitCommandLine } from '@etcd-agent/offsite/formats';
 import { agentPortDefault, pathSchema } from '@etcd-agent/protocol';
-import { decodeText, type Problem, readStrictYaml } from '@etcd-agent/strict-yaml';
+import { decodeText, readStrictYaml, type YamlProblem } from '@etcd-agent/strict-yaml';
 import * as z from 'zod';
 
 const configFileDefault = '/etc/etcd-agent/agent.yaml';
@@ -21,8 +21,11 @@ const accountName = z.string().regex(/^([a-z_][a-z0-9_-]{0,31})?$/, 'is not a va
 const listenAddress = z
   .string()
   .regex(/^(\d{1,3}(\.\d{1,3}){3}|\[[0-9a-fA-F:.]+\]):\d{1,5}$/, 'must be ADDRESS:PORT, such as 0.0.0.0:2400')
-  .refine((text) => isIP(hostOf(text)) !== 0, 'must contain a valid IP address')
-  .refine((text) => portOf(text) >= 1 && portOf(text) <= 65_535, 'must have a port between 1 and 65535');
+  .refine((text) => isIP(listenHost(text)) !== 0, 'must contain a valid IP address')
+  .refine(
+    (text) => listenPort(text) >= 1 && listenPort(text) <= 65_535,
+    'must have a port between 1 and 65535',
+  );
 
 export const configSchema = z.strictObject({
   /**
@@ -52,7 +55,7 @@ export const configSchema = z.strictObject({
   s3CredentialProcess: z
     .string()
     .refine(
-      (commandLine) => commandLine === '' || commandWords(commandLine)?.[0]?.startsWith('/'),
+      (commandLine) => commandLine === '' || splitCommandLine(commandLine)?.[0]?.startsWith('/'),
       commandRule,
     )
     .default(''),
@@ -67,7 +70,7 @@ export type ConfigKey = keyof AgentConfig;
 export const configKeys = Object.keys(configSchema.shape) as ConfigKey[];
 
 /** Returns the environment variable for a setting, such as `ETCD_AGENT_ETCD_BINARY` for `etcdBinary`. */
-export function environmentName(key: ConfigKey): string {
+export function envVariableName(key: ConfigKey): string {
   return `ETCD_AGENT_${key.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`;
 }
 
@@ -79,7 +82,7 @@ export function flagName(key: ConfigKey): string {
 /** Collects the problems found in all configuration sources. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
-  constructor(readonly problems: readonly Problem[]) {
+  constructor(readonly problems: readonly YamlProblem[]) {
     super(
       problems.map((problem) => `${problem.where}: ${problem.path} ${problem.message}`.trim()).join('\n'),
     );
@@ -94,7 +97,7 @@ export interface ConfigSources {
 }
 
 /** Formats a problem as `FILE:LINE: KEY: MESSAGE`. */
-export function problemText({ where, path, message }: Problem): string {
+export function formatConfigProblem({ where, path, message }: YamlProblem): string {
   return [where, path, message].filter((part) => part !== '').join(': ');
 }
 
@@ -105,17 +108,17 @@ export function loadConfig(sources: ConfigSources): AgentConfig {
   return config;
 }
 
-export interface ConfigReading {
+export interface ConfigReadResult {
   /** If there are problems, this holds the settings that are valid, and is suitable only for diagnosis. */
   readonly config: AgentConfig;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly YamlProblem[];
 }
 
 /**
  * Like `readConfig`, for the daemon. It also rejects the `process` service manager under systemd, because etcd would run
  * inside the agent's unit and be killed whenever the agent restarted.
  */
-export function readDaemonConfig(sources: ConfigSources): ConfigReading {
+export function readDaemonConfig(sources: ConfigSources): ConfigReadResult {
   const { config, problems } = readConfig(sources);
   if (config.serviceManager !== 'process' || sources.environment.NOTIFY_SOCKET === undefined)
     return { config, problems };
@@ -125,8 +128,8 @@ export function readDaemonConfig(sources: ConfigSources): ConfigReading {
 }
 
 /** Like `loadConfig`, but returns the problems instead of throwing. */
-export function readConfig(sources: ConfigSources): ConfigReading {
-  const problems: Problem[] = [];
+export function readConfig(sources: ConfigSources): ConfigReadResult {
+  const problems: YamlProblem[] = [];
   const merged: Record<string, unknown> = {};
 
   const label = sources.file ?? sources.environment.ETCD_AGENT_CONFIG ?? configFileDefault;
@@ -141,7 +144,7 @@ export function readConfig(sources: ConfigSources): ConfigReading {
     }
   }
   for (const key of configKeys) {
-    const name = environmentName(key);
+    const name = envVariableName(key);
     mergeSetting(key, sources.environment[name], `environment ${name}`, merged, problems);
     mergeSetting(key, sources.flags[key], `flag ${flagName(key)}`, merged, problems);
   }
@@ -150,11 +153,11 @@ export function readConfig(sources: ConfigSources): ConfigReading {
 }
 
 /** A message normally quotes the invalid value, but a command's arguments may be secret. */
-function withoutCommand(problem: Problem): Problem {
+function withoutCommand(problem: YamlProblem): YamlProblem {
   const key = 's3CredentialProcess';
   const isCommand =
     problem.path === key ||
-    [environmentName(key), flagName(key)].some((name) => problem.where.endsWith(name));
+    [envVariableName(key), flagName(key)].some((name) => problem.where.endsWith(name));
   return isCommand ? { ...problem, message: commandRule } : problem;
 }
 
@@ -173,17 +176,17 @@ export function serviceManagerOf({ serviceManager }: AgentConfig): 'systemd' | '
 }
 
 /** Extracts the port from a validated `host:port`. */
-export function portOf(listen: string): number {
+export function listenPort(listen: string): number {
   return Number(listen.slice(listen.lastIndexOf(':') + 1));
 }
 
 /** Extracts the host from a validated `host:port` string, removing the brackets from an IPv6 address. */
-export function hostOf(listen: string): string {
+export function listenHost(listen: string): string {
   return listen.slice(0, listen.lastIndexOf(':')).replace(/^\[|\]$/g, '');
 }
 
 /** Defines all paths that the agent uses. */
-export function pathsOf(config: AgentConfig) {
+export function agentPaths(config: AgentConfig) {
   const state = (...parts: string[]) => join(config.stateDir, ...parts);
   const conf = (...parts: string[]) => join(config.etcdConfigDir, ...parts);
   return {
@@ -255,9 +258,9 @@ export function pathsOf(config: AgentConfig) {
     peerKey: conf('peer-key.pem'),
   } as const;
 }
-export type AgentPaths = ReturnType<typeof pathsOf>;
+export type AgentPaths = ReturnType<typeof agentPaths>;
 
-function readConfigFile(path: string, mayBeMissing: boolean, problems: Problem[]): string | undefined {
+function readConfigFile(path: string, mayBeMissing: boolean, problems: YamlProblem[]): string | undefined {
   try {
     const decoded = decodeText(readFileSync(path));
     if (decoded.kind === 'text') return decoded.text;
@@ -277,7 +280,7 @@ function mergeSetting(
   text: string | undefined,
   where: string,
   into: Record<string, unknown>,
-  problems: Problem[],
+  problems: YamlProblem[],
 ): void {
   if (text === undefined) return;
   const parsed = configSchema.shape[key].safeParse(text);
@@ -289,8 +292,8 @@ function mergeSetting(
 const otherNames = new Set(['ETCD_AGENT_CONFIG']);
 
 // Reject unknown variables so that a typo is not silently ignored.
-function unknownEnvironment(environment: ConfigSources['environment']): Problem[] {
-  const known = new Set([...configKeys.map(environmentName), ...otherNames]);
+function unknownEnvironment(environment: ConfigSources['environment']): YamlProblem[] {
+  const known = new Set([...configKeys.map(envVariableName), ...otherNames]);
   return Object.keys(environment)
     .filter(
       (name) => name.startsWith('ETCD_AGENT_') && !name.startsWith('ETCD_AGENT_TEST_') && !known.has(name),

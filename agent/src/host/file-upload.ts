@@ -5,12 +5,12 @@
  */
 import { join } from 'node:path';
 import { appendAt, type Files } from '@etcd-agent/platform';
-import { type BinaryPiece, Fault, type Piece, sizeText } from '@etcd-agent/protocol';
+import { type BinaryChunk, Fault, type FileChunk, formatBytes } from '@etcd-agent/protocol';
 
 /** Minimum free disk space to leave after an uploaded file has been received and unpacked. */
 const spareBytes = 64 * 1024 ** 2;
 
-export interface AnnouncedFile {
+export interface UploadMetadata {
   readonly sha256: string;
   readonly bytes: number;
 }
@@ -21,7 +21,7 @@ export interface UploadPurpose {
   readonly bytes: number;
 }
 
-export function partialPath(incoming: string, sha256: string): string {
+export function partialUploadPath(incoming: string, sha256: string): string {
   return join(incoming, `${sha256}.part`);
 }
 
@@ -32,10 +32,10 @@ export function partialPath(incoming: string, sha256: string): string {
 export async function beginUpload(
   files: Files,
   incoming: string,
-  { sha256, bytes }: AnnouncedFile,
+  { sha256, bytes }: UploadMetadata,
   purpose: UploadPurpose,
 ): Promise<number> {
-  const part = partialPath(incoming, sha256);
+  const part = partialUploadPath(incoming, sha256);
   await files.makeDirectory(incoming, { mode: 0o700 });
   for (const name of await files.list(incoming)) {
     // Delete files left behind by an earlier upload that was abandoned or only partially processed.
@@ -48,25 +48,25 @@ export async function beginUpload(
     await files.removeTree(part);
     received = 0;
   }
-  const wanted = bytes - received + purpose.bytes + spareBytes;
+  const requiredBytes = bytes - received + purpose.bytes + spareBytes;
   const free = await files.freeBytes(incoming);
-  if (free >= wanted) return received;
+  if (free >= requiredBytes) return received;
   throw new Fault(
     'failed',
-    `${incoming} has ${sizeText(free)} free, but ${sizeText(wanted)} is needed to receive and ${purpose.verb} this file`,
+    `${incoming} has ${formatBytes(free)} free, but ${formatBytes(requiredBytes)} is needed to receive and ${purpose.verb} this file`,
     `free up disk space on the file system containing ${incoming}, then run the same command again`,
   );
 }
 
 /** Appends a chunk and returns the number of bytes received so far, which is also the offset of the next chunk. */
-export async function receivePiece(
+export async function receiveUploadChunk(
   files: Files,
   incoming: string,
-  piece: Piece | BinaryPiece,
+  piece: FileChunk | BinaryChunk,
   syncEveryBytes?: number,
 ): Promise<number> {
   if (!(await files.exists(incoming)))
     throw new Fault('refused', 'no upload is in progress', 'run the same command again');
   const bytes = 'data' in piece ? Buffer.from(piece.data, 'base64') : piece.attachment;
-  return appendAt(partialPath(incoming, piece.sha256), piece.offset, bytes, syncEveryBytes);
+  return appendAt(partialUploadPath(incoming, piece.sha256), piece.offset, bytes, syncEveryBytes);
 }

@@ -5,14 +5,14 @@
 import { EtcdConfError, EtcdError } from '@etcd-agent/etcd';
 import { PkiError } from '@etcd-agent/pki';
 import { FileError, ServiceError } from '@etcd-agent/platform';
-import { Fault, type Handlers, type MethodTable } from '@etcd-agent/protocol';
+import { Fault, type MethodTable, type RpcHandlers } from '@etcd-agent/protocol';
 import type { AgentHost } from './agent-host.js';
 import { StateError } from './state/state-file.js';
 
 /** Wraps RPC handlers so that an error is sent to the client as a Fault if it is safe to disclose. */
 export function convertHostErrors<T extends MethodTable, Context extends { readonly host: Services }>(
-  handlers: Handlers<T, Context>,
-): Handlers<T, Context> {
+  handlers: RpcHandlers<T, Context>,
+): RpcHandlers<T, Context> {
   const wrapped = Object.entries(handlers).map(([method, handle]) => [
     method,
     async (params: never, context: Context) => {
@@ -23,7 +23,7 @@ export function convertHostErrors<T extends MethodTable, Context extends { reado
       }
     },
   ]);
-  return Object.fromEntries(wrapped) as Handlers<T, Context>;
+  return Object.fromEntries(wrapped) as RpcHandlers<T, Context>;
 }
 
 type Services = Pick<AgentHost, 'services'>;

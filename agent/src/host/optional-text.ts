@@ -2,7 +2,7 @@
 import { FileError, type Files } from '@etcd-agent/platform';
 
 /** Reads a text file. Returns undefined if the file does not exist, and throws on any other error. */
-export async function optionalText(files: Files, path: string): Promise<string | undefined> {
+export async function readOptionalText(files: Files, path: string): Promise<string | undefined> {
   try {
     return await files.readText(path);
   } catch (error) {

@@ -5,7 +5,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { json } from 'node:stream/consumers';
 import { setFlagsFromString } from 'node:v8';
-import { type ProgramResult, plainEnvironment, runProgram } from '@etcd-agent/platform';
+import { minimalEnvironment, type ProgramResult, runProgram } from '@etcd-agent/platform';
 import type * as z from 'zod';
 
 /** The arguments that turn the program into a worker. */
@@ -75,7 +75,7 @@ export class ResidentWorker<Request extends object, Result> {
 
   constructor(name: keyof typeof workerArguments) {
     this.child = spawn(process.execPath, [process.argv[1]!, workerArguments[name]], {
-      env: plainEnvironment,
+      env: minimalEnvironment,
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     })
       .on('message', (reply) => this.settle(reply as Reply<Result>))

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { incomingTo } from './client-connections.js';
+import { incomingConnections } from './client-connections.js';
 
 const etcdUid = 998;
 
@@ -24,8 +24,8 @@ it.each([
       ...pair('127.0.0.1', 2, 1000),
       ...pair('10.0.0.1', 3, 1000),
     ];
-    expect(incomingTo(['https://10.0.0.1:2379', 'http://127.0.0.1:2379'], sockets, ofEtcd)).toMatchObject([
-      { remote: { port: 2 }, isShared: false },
-    ]);
+    expect(
+      incomingConnections(['https://10.0.0.1:2379', 'http://127.0.0.1:2379'], sockets, ofEtcd),
+    ).toMatchObject([{ remote: { port: 2 }, isShared: false }]);
   },
 );

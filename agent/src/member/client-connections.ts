@@ -1,16 +1,16 @@
 /** Lists the connections to the client listeners of the running etcd. */
 import { parseEnvFile } from '@etcd-agent/etcd';
-import { establishedSockets, readStartedWith, socketsOf, type TcpSocket } from '@etcd-agent/platform';
-import { connectionsMax, type PlaintextConnections } from '@etcd-agent/protocol';
+import { establishedSockets, readStartupConfig, socketsOf, type TcpSocket } from '@etcd-agent/platform';
+import { type PlaintextConnections, plaintextConnectionsMax } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
-import { hostIn } from './addresses.js';
+import { urlHostname } from './addresses.js';
 
 export async function clientConnections(
   { files, paths, services, store }: Pick<AgentHost, 'files' | 'paths' | 'services' | 'store'>,
   listeners: 'plaintext' | 'all',
 ): Promise<PlaintextConnections> {
   const [running, service] = await Promise.all([
-    readStartedWith(files, paths.startedWith),
+    readStartupConfig(files, paths.startedWith),
     services.observe(),
   ]);
   const urls =
@@ -23,11 +23,11 @@ export async function clientConnections(
   const ofEtcd = 'pid' in service && service.pid !== undefined ? await socketsOf(service.pid) : undefined;
   const ofAgent = await socketsOf(process.pid);
   return {
-    incoming: incomingTo(urls, sockets, ofEtcd, listeners).slice(0, connectionsMax),
+    incoming: incomingConnections(urls, sockets, ofEtcd, listeners).slice(0, plaintextConnectionsMax),
     own: sockets
       .filter(({ inode }) => ofAgent?.has(inode))
       .map(({ local }) => local)
-      .slice(0, connectionsMax),
+      .slice(0, plaintextConnectionsMax),
   };
 }
 
@@ -35,16 +35,16 @@ export async function clientConnections(
  * etcd's JSON gateway connects to each of etcd's own listeners. Those connections are recognized by the inodes in
  * `ofEtcd`. If the inodes are unknown, both ends of the connection must belong to the same user other than root.
  */
-export function incomingTo(
+export function incomingConnections(
   listenClientURLs: readonly string[],
   sockets: readonly TcpSocket[],
   ofEtcd: ReadonlySet<string> | undefined,
   listeners: 'plaintext' | 'all' = 'plaintext',
 ): PlaintextConnections['incoming'] {
   const text = ({ address, port }: TcpSocket['local']) => `${address} ${port}`;
-  const byEnds = new Map(sockets.map((each) => [`${text(each.local)} ${text(each.remote)}`, each]));
+  const byEndpoints = new Map(sockets.map((each) => [`${text(each.local)} ${text(each.remote)}`, each]));
   const isGateway = ({ local, remote, uid }: TcpSocket) => {
-    const client = byEnds.get(`${text(remote)} ${text(local)}`);
+    const client = byEndpoints.get(`${text(remote)} ${text(local)}`);
     return client !== undefined && (ofEtcd?.has(client.inode) ?? (uid !== 0 && client.uid === uid));
   };
   return listenClientURLs
@@ -53,7 +53,7 @@ export function incomingTo(
       const isShared = ['http', 'https'].every((scheme) =>
         listenClientURLs.includes(url.replace(/^\w+/, scheme)),
       );
-      const hosts = ['0.0.0.0', '::'].includes(hostIn(url)) ? undefined : [hostIn(url)];
+      const hosts = ['0.0.0.0', '::'].includes(urlHostname(url)) ? undefined : [urlHostname(url)];
       return sockets
         .filter(({ local }) => url.endsWith(`:${local.port}`) && (hosts?.includes(local.address) ?? true))
         .filter((socket) => !isGateway(socket))

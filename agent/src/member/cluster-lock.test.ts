@@ -1,6 +1,6 @@
 import { type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import { beforeEach, expect, it } from 'vitest';
-import { membershipLock, underLock } from './cluster-lock.js';
+import { membershipLock, withClusterLock } from './cluster-lock.js';
 
 /** State of a fake etcd with a single lock. It counts lease grants and releases. */
 let owner: string | undefined;
@@ -41,7 +41,7 @@ const clock = {
     }),
 };
 const lock = (by: string, act: (isLocked: boolean) => Promise<void>) =>
-  underLock(membershipLock, clock, [admin], by, act);
+  withClusterLock(membershipLock, clock, [admin], by, act);
 
 it('renews the lock while the action runs and releases the latest lease', async () => {
   await lock('etcd0', async (isLocked) => {

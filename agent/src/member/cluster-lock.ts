@@ -3,7 +3,7 @@
  * must reread the cluster state before deciding what to do.
  */
 import type { EtcdErrorKind } from '@etcd-agent/etcd';
-import { type EtcdAdmin, EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
+import { agentKeyPrefix, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 
 export interface ClusterLock {
@@ -14,7 +14,7 @@ export interface ClusterLock {
 }
 
 /** The lock that must be held to change the membership or take a member out of service. */
-export const membershipLock: ClusterLock = { key: `${ownKeyPrefix}lock/membership`, ttlSeconds: 10 };
+export const membershipLock: ClusterLock = { key: `${agentKeyPrefix}lock/membership`, ttlSeconds: 10 };
 
 /**
  * Errors that mean etcd has quorum but refuses to write the lock key. After such an error, a repair proceeds without
@@ -24,7 +24,7 @@ const writeRejections: readonly EtcdErrorKind[] = ['alarmed', 'permissionDenied'
 
 /** Maximum number of attempts to release the lock. The retries last long enough to cover a leader election. */
 const releaseTriesMax = 5;
-const releaseAgainMs = 1_000;
+const releaseRetryMs = 1_000;
 
 export type ClusterLockResult =
   | { readonly kind: 'done' }
@@ -45,7 +45,7 @@ export function lockFailureReason(locked: Exclude<ClusterLockResult, { kind: 'do
  * membership is still safe, because `act` revalidates the change. Stopping a voter is not safe without the lock.
  * @param voters only the first voter is contacted
  */
-export async function underLock(
+export async function withClusterLock(
   { key, ttlSeconds }: ClusterLock,
   clock: Pick<Clock, 'sleep'>,
   voters: readonly EtcdAdmin[],
@@ -70,21 +70,21 @@ export async function underLock(
   } finally {
     done.abort();
     await renewing;
-    await giveBack();
+    await releaseLock();
   }
 
   /**
    * Releases the lock. Retries are needed because the request fails while etcd has no leader (for example, just after
    * the leader was removed). If every attempt fails, the lock is freed when its lease expires.
    */
-  async function giveBack(): Promise<void> {
+  async function releaseLock(): Promise<void> {
     for (let tries = 0; release !== undefined && tries < releaseTriesMax; tries++) {
       const given = await release().then(
         () => true,
         (error: unknown) => error instanceof EtcdError && error.kind === 'notFound',
       );
       if (given) return;
-      await clock.sleep(releaseAgainMs);
+      await clock.sleep(releaseRetryMs);
     }
   }
 
@@ -93,8 +93,8 @@ export async function underLock(
       await clock.sleep((ttlSeconds * 1000) / 3, done.signal).catch(() => {});
       if (done.signal.aborted) return;
       // Ignore a failed renewal. It will be retried before the lease expires.
-      const again = await first!.lock(key, owner, ttlSeconds).catch(() => undefined);
-      if (again?.kind === 'held') release = () => again.release();
+      const renewed = await first!.lock(key, owner, ttlSeconds).catch(() => undefined);
+      if (renewed?.kind === 'held') release = () => renewed.release();
     }
   }
 }

@@ -5,12 +5,15 @@
 
 import type { AgentHost } from '../host/agent-host.js';
 import { effectiveSpec } from './config/effective-spec.js';
-import { flipConfToExisting } from './config/etcd-files.js';
+import { setClusterStateExisting } from './config/etcd-files.js';
 import { recordDataDir } from './data/data-dir.js';
-import type { Step } from './plan/plan.js';
+import type { ReconcileStep } from './plan/plan.js';
 
 type Executors = {
-  readonly [K in Step['kind']]: (host: AgentHost, step: Extract<Step, { kind: K }>) => Promise<void>;
+  readonly [K in ReconcileStep['kind']]: (
+    host: AgentHost,
+    step: Extract<ReconcileStep, { kind: K }>,
+  ) => Promise<void>;
 };
 
 const executors: Executors = {
@@ -18,11 +21,11 @@ const executors: Executors = {
     const spec = await effectiveSpec(host);
     if (spec !== undefined) await recordDataDir(host, spec, 'begun');
   },
-  flipConf: (host) => flipConfToExisting(host),
+  flipConf: (host) => setClusterStateExisting(host),
   removePermit: ({ files, paths }) => files.remove(paths.firstStartPermit),
 };
 
-export async function execute(host: AgentHost, step: Step): Promise<void> {
-  const run = executors[step.kind] as (host: AgentHost, step: Step) => Promise<void>;
+export async function executeReconcileStep(host: AgentHost, step: ReconcileStep): Promise<void> {
+  const run = executors[step.kind] as (host: AgentHost, step: ReconcileStep) => Promise<void>;
   await run(host, step);
 }

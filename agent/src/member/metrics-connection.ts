@@ -1,7 +1,7 @@
 /** A persistent HTTPS connection to the local etcd's `/metrics`. A TLS handshake would cost more than the request. */
 import { Agent, get } from 'node:https';
 import { createSecureContext } from 'node:tls';
-import { type EtcdConnection, parseVitals, type Vitals } from '@etcd-agent/etcd';
+import { type EtcdConnection, type LatencyMetrics, parseLatencyMetrics } from '@etcd-agent/etcd';
 
 export type MetricsTarget = Pick<EtcdConnection, 'endpoint' | 'ca' | 'cert' | 'key'>;
 
@@ -26,17 +26,17 @@ export class MetricsConnection {
   }
 
   /** Resolves to undefined if etcd does not provide its metrics in time. */
-  readVitals(target: EtcdConnection): Promise<Vitals | undefined> {
+  readLatencyMetrics(target: EtcdConnection): Promise<LatencyMetrics | undefined> {
     return new Promise((resolve) => {
       const options = { agent: this.agentFor(target), signal: AbortSignal.timeout(target.deadlineMs) };
-      const request = get(`${target.endpoint}/metrics`, options, (answer) => {
+      const request = get(`${target.endpoint}/metrics`, options, (response) => {
         let text = '';
-        answer.setEncoding('latin1');
-        answer.on('data', (chunk: string) => {
+        response.setEncoding('latin1');
+        response.on('data', (chunk: string) => {
           text += chunk;
           if (text.length > metricsBytesMax) request.destroy();
         });
-        answer.on('close', () => resolve(answer.complete ? parseVitals(text) : undefined));
+        response.on('close', () => resolve(response.complete ? parseLatencyMetrics(text) : undefined));
       });
       request.on('error', () => resolve(undefined));
       // A request to a hung etcd must not delay the agent's exit.

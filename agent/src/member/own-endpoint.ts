@@ -3,11 +3,11 @@
  * member spec, because an address change takes effect only when etcd restarts.
  */
 import { parseEnvFile } from '@etcd-agent/etcd';
-import { readStartedWith } from '@etcd-agent/platform';
+import { readStartupConfig } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { memoizeByText } from '../host/memoize-by-text.js';
-import { hostIn, isDnsName } from './addresses.js';
+import { isDnsName, urlHostname } from './addresses.js';
 
 const clientURLsIn = memoizeByText((settings) => {
   const { values } = parseEnvFile(settings);
@@ -21,11 +21,11 @@ const clientURLsIn = memoizeByText((settings) => {
  * Returns the https client URL that the local etcd was started with. Falls back to the URL in the member spec if etcd's
  * startup settings were not recorded.
  */
-export async function ownEndpoint(
+export async function localEndpoint(
   { files, paths }: Pick<AgentHost, 'files' | 'paths'>,
   { etcd, node, agents }: Pick<MemberSpec, 'etcd' | 'node' | 'agents'>,
 ): Promise<string> {
-  const running = await readStartedWith(files, paths.startedWith);
+  const running = await readStartupConfig(files, paths.startedWith);
   const known = () => agents.find(({ name }) => name === node)?.clientURLs ?? [];
   return httpsEndpoint(clientURLsIn(running?.settings ?? ''), known) ?? httpsEndpoint(etcd, known)!;
 }
@@ -43,8 +43,8 @@ function httpsEndpoint(
   const listener = urls.listenClientURLs.find(isHttps);
   if (advertised !== undefined || listener === undefined) return advertised;
   const [current] = known();
-  const isWildcard = ['0.0.0.0', '::'].includes(hostIn(listener));
-  if (current === undefined || !(isWildcard || isDnsName(hostIn(current)))) return listener;
+  const isWildcard = ['0.0.0.0', '::'].includes(urlHostname(listener));
+  if (current === undefined || !(isWildcard || isDnsName(urlHostname(current)))) return listener;
   const port = listener.slice(listener.lastIndexOf(':'));
   return known().find((url) => url.endsWith(port)) ?? current.replace(/:\d+$/, port);
 }

@@ -5,17 +5,17 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createAuthority, issue, readRequest } from '@etcd-agent/pki';
+import { createAuthority, issueCertificate, readCertificateRequest } from '@etcd-agent/pki';
 import { linuxAccounts, linuxFiles, silentLogger, systemClock } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { clientCredentials } from '../certificates/client-certificate.js';
 import { certificateViews, installCertificates, requestCertificates } from '../certificates/node-keys.js';
 import type { AgentHost } from '../host/agent-host.js';
-import { configSchema, pathsOf } from '../host/config.js';
-import { Store } from '../host/state/store.js';
+import { agentPaths, configSchema } from '../host/config.js';
+import { AgentStore } from '../host/state/store.js';
 import { installConf } from '../member/config/etcd-files.js';
-import { viewFiles } from './observe.js';
+import { observeFiles } from './observe.js';
 
 const key = { algo: 'ecdsa', size: 256 } as const;
 const urls = ['https://10.0.0.1:2380'];
@@ -46,8 +46,8 @@ beforeEach(() => {
     etcdConfigDir: join(dir, 'etc'),
     etcdUser: '',
   });
-  const paths = pathsOf(config);
-  const store = new Store(linuxFiles, paths);
+  const paths = agentPaths(config);
+  const store = new AgentStore(linuxFiles, paths);
   host = {
     store,
     config,
@@ -69,9 +69,9 @@ async function certify(): Promise<void> {
   const authority = await createAuthority({ subject: { CN: 'ca', names: [] }, key, expiry: '87600h', now });
   const { etcd, peer } = await requestCertificates(host, { key });
   const leaf = async (request: string) =>
-    issue({
+    issueCertificate({
       authority,
-      publicKey: (await readRequest(request)).publicKey,
+      publicKey: (await readCertificateRequest(request)).publicKey,
       subject: { CN: 'etcd', names: [] },
       hosts: ['10.0.0.1'],
       uris: [],
@@ -86,24 +86,24 @@ async function certify(): Promise<void> {
 it("etcd's files are reported as lost after a private key is deleted, until the certificates are reissued", async () => {
   await certify();
   await installConf(host, spec, 'existing');
-  expect(await viewFiles(host, spec)).toEqual({ kind: 'intact' });
+  expect(await observeFiles(host, spec)).toEqual({ kind: 'intact' });
   rmSync(join(host.paths.keysDir, 'peer-key.pem'));
-  expect(await viewFiles(host, spec)).toMatchObject({
+  expect(await observeFiles(host, spec)).toMatchObject({
     kind: 'lost',
     why: expect.stringContaining('coordinator bootstrap'),
   });
   // The new key does not match the old certificate.
   await requestCertificates(host, { key });
-  expect(await viewFiles(host, spec)).toMatchObject({ kind: 'lost' });
+  expect(await observeFiles(host, spec)).toMatchObject({ kind: 'lost' });
   await certify();
-  expect(await viewFiles(host, spec)).toEqual({ kind: 'intact' });
+  expect(await observeFiles(host, spec)).toEqual({ kind: 'intact' });
 });
 
 it('a deleted etcd file that the agent can restore is reported as damaged', async () => {
   await certify();
   await installConf(host, spec, 'existing');
   rmSync(host.paths.peerKey);
-  expect(await viewFiles(host, spec)).toEqual({ kind: 'damaged', which: [host.paths.peerKey] });
+  expect(await observeFiles(host, spec)).toEqual({ kind: 'damaged', which: [host.paths.peerKey] });
 });
 
 it('etcd.conf follows the installed etcd version, not the version in the spec', async () => {
@@ -111,10 +111,10 @@ it('etcd.conf follows the installed etcd version, not the version in the spec', 
   await installConf(host, spec, 'existing');
   expect(readFileSync(host.paths.etcdConf, 'utf8')).not.toContain('ETCD_FEATURE_GATES');
   installed = '3.7.4';
-  expect(await viewFiles(host, spec)).toEqual({ kind: 'damaged', which: [host.paths.etcdConf] });
+  expect(await observeFiles(host, spec)).toEqual({ kind: 'damaged', which: [host.paths.etcdConf] });
   await installConf(host, spec, 'existing');
   expect(readFileSync(host.paths.etcdConf, 'utf8')).toContain('ETCD_FEATURE_GATES');
-  expect(await viewFiles(host, spec)).toEqual({ kind: 'intact' });
+  expect(await observeFiles(host, spec)).toEqual({ kind: 'intact' });
 });
 
 it.each(['keys', 'copies'])(
@@ -127,14 +127,14 @@ it.each(['keys', 'copies'])(
         ? join(host.paths.keysDir, 'etcd-key.pem')
         : join(host.paths.certificatesDir, 'etcd.pem');
     writeFileSync(path, '-----BEGIN \0\0\0');
-    expect(await viewFiles(host, spec)).toMatchObject({ kind: 'lost' });
+    expect(await observeFiles(host, spec)).toMatchObject({ kind: 'lost' });
     expect(await clientCredentials(host)).toBeUndefined();
     expect(await certificateViews(host)).toBeDefined();
     await certify();
-    expect(await viewFiles(host, spec)).toEqual({ kind: 'intact' });
+    expect(await observeFiles(host, spec)).toEqual({ kind: 'intact' });
   },
 );
 
 it("the status of etcd's files is unknown until the agent has received its configuration", async () => {
-  expect(await viewFiles(host, undefined)).toMatchObject({ kind: 'unknown' });
+  expect(await observeFiles(host, undefined)).toMatchObject({ kind: 'unknown' });
 });

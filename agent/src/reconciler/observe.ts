@@ -3,80 +3,86 @@
  * contains the reason for the failure instead.
  */
 import { EtcdError } from '@etcd-agent/etcd';
-import type { EtcdView, FilesView, MemberSpec, NodeObservation, Waiting } from '@etcd-agent/protocol';
+import type {
+  ConfigFilesView,
+  EtcdStatusView,
+  MemberSpec,
+  NodeObservation,
+  WaitReason,
+} from '@etcd-agent/protocol';
 import { clientCredentials } from '../certificates/client-certificate.js';
 import { certificateViews } from '../certificates/node-keys.js';
-import { completePems } from '../certificates/stored-pems.js';
-import { filesFacts } from '../heal/observe/local/local-facts.js';
+import { readCompletePems } from '../certificates/stored-pems.js';
+import { configFileFacts } from '../heal/observe/local/local-facts.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { effectiveSpec } from '../member/config/effective-spec.js';
-import { viewConf } from '../member/config/etcd-files.js';
+import { summarizeEtcdConf } from '../member/config/etcd-files.js';
 import { classifyDataDir } from '../member/data/data-dir.js';
-import { ownEndpoint } from '../member/own-endpoint.js';
-import type { Local } from '../member/plan/plan.js';
+import { localEndpoint } from '../member/own-endpoint.js';
+import type { ReconcileInput } from '../member/plan/plan.js';
 import { pendingRestart } from '../member/service/pending-restart.js';
-import { viewService } from '../member/service/view-service.js';
+import { summarizeService } from '../member/service/view-service.js';
 
 /** Request timeout for the local etcd, which responds in milliseconds when healthy. */
-const etcdAnswerMsMax = 1_500;
+const etcdResponseMsMax = 1_500;
 
-export interface AgentSelf {
+export interface AgentInfo {
   readonly node: string;
   readonly version: string;
   readonly startedAt: Date;
 }
 
 /** The input to each reconciler iteration. It is read from local files and the service manager; etcd is not queried. */
-export type LocalView = Pick<NodeObservation, 'service' | 'dataDir' | 'conf'> & {
+export type LocalObservation = Pick<NodeObservation, 'service' | 'dataDir' | 'conf'> & {
   readonly spec: MemberSpec | undefined;
   readonly firstStartPermit: boolean;
-  readonly dataDirStage: Local['stage'];
+  readonly dataDirStage: ReconcileInput['stage'];
 };
 
 /**
- * Reads the state of the etcd service and its local files. `lookAtService` overrides how the service manager is
+ * Reads the state of the etcd service and its local files. `observeService` overrides how the service manager is
  * queried.
  */
 export async function observeLocal(
   host: AgentHost,
-  lookAtService = () => host.services.observe(),
-): Promise<LocalView> {
+  observeService = () => host.services.observe(),
+): Promise<LocalObservation> {
   const { store, files, paths } = host;
   const [spec, record] = await Promise.all([effectiveSpec(host), store.dataDirRecord()]);
-  const [service, dataDir, conf, permit] = await Promise.all([
-    lookAtService(),
+  const [service, dataDir, conf, firstStartPermit] = await Promise.all([
+    observeService(),
     spec === undefined
       ? ({ kind: 'unknown', why: 'this node has not been configured yet' } as const)
       : classifyDataDir(files, spec.etcd, { record, spec }),
-    viewConf(host),
+    summarizeEtcdConf(host),
     files.exists(paths.firstStartPermit),
   ]);
   const isOfSpec = record?.bootstrapId === spec?.cluster.bootstrapId;
   const ofOther = record?.stage === 'claimed' ? 'claimedForOther' : 'none';
   return {
     spec,
-    service: viewService(service),
+    service: summarizeService(service),
     dataDir,
     conf,
-    firstStartPermit: permit,
+    firstStartPermit,
     dataDirStage: isOfSpec ? (record?.stage ?? 'none') : ofOther,
   };
 }
 
 export async function observeNode(
   host: AgentHost,
-  self: AgentSelf,
-  waiting: readonly Waiting[],
-  { askEtcd }: { readonly askEtcd: boolean },
+  self: AgentInfo,
+  waiting: readonly WaitReason[],
+  { queryEtcd }: { readonly queryEtcd: boolean },
 ): Promise<NodeObservation> {
   const local = await observeLocal(host);
   const { spec, service } = local;
   const runs = service.kind === 'active' || service.kind === 'activating';
   const [certificates, files, etcd, pending, facts] = await Promise.all([
     certificateViews(host),
-    viewFiles(host, local.spec),
-    askEtcd
-      ? viewEtcd(host, local)
+    observeFiles(host, local.spec),
+    queryEtcd
+      ? observeEtcd(host, local)
       : ({ kind: 'notAsked', why: 'the request did not ask for the etcd status' } as const),
     spec !== undefined && runs ? pendingRestart(host, spec) : undefined,
     host.machine.facts(),
@@ -99,7 +105,7 @@ export async function observeNode(
       memoryBytes: facts.memoryBytes,
       bootId: facts.bootId,
     },
-    spec: viewSpec(local.spec),
+    spec: summarizeSpec(local.spec),
     service: local.service,
     dataDir: local.dataDir,
     certificates,
@@ -111,17 +117,17 @@ export async function observeNode(
   };
 }
 
-export function viewSpec(spec: MemberSpec | undefined): NodeObservation['spec'] {
+export function summarizeSpec(spec: MemberSpec | undefined): NodeObservation['spec'] {
   if (spec === undefined) return { kind: 'none' };
   const { bootstrapId, clusterId } = spec.cluster;
   return { kind: 'present', generation: spec.generation, bootstrapId, clusterId, memberId: spec.memberId };
 }
 
 /** Checks etcd's configuration and TLS files. Read errors are returned as `unknown` instead of being thrown. */
-export async function viewFiles(host: AgentHost, spec: MemberSpec | undefined): Promise<FilesView> {
+export async function observeFiles(host: AgentHost, spec: MemberSpec | undefined): Promise<ConfigFilesView> {
   if (spec === undefined) return { kind: 'unknown', why: 'this node has not been configured yet' };
   try {
-    const facts = await filesFacts(host, spec, await completePems(host));
+    const facts = await configFileFacts(host, spec, await readCompletePems(host));
     return facts.kind === 'damaged' ? { ...facts, which: [...facts.which] } : facts;
   } catch (error) {
     return { kind: 'unknown', why: (error as Error).message };
@@ -129,15 +135,15 @@ export async function viewFiles(host: AgentHost, spec: MemberSpec | undefined): 
 }
 
 /** Queries the local etcd through its client API. */
-async function viewEtcd(host: AgentHost, { spec, service }: LocalView): Promise<EtcdView> {
+async function observeEtcd(host: AgentHost, { spec, service }: LocalObservation): Promise<EtcdStatusView> {
   if (spec === undefined) return { kind: 'notAsked', why: 'not configured yet' };
   if (service.kind !== 'active' && service.kind !== 'activating') {
     return { kind: 'notAsked', why: `the etcd service is ${service.kind}` };
   }
   const credentials = await clientCredentials(host);
   if (credentials === undefined) return { kind: 'notAsked', why: 'no certificates yet' };
-  const endpoint = await ownEndpoint(host, spec);
-  const admin = await host.connectEtcd({ endpoint, ...credentials, deadlineMs: etcdAnswerMsMax });
+  const endpoint = await localEndpoint(host, spec);
+  const admin = await host.connectEtcd({ endpoint, ...credentials, deadlineMs: etcdResponseMsMax });
   try {
     const [status, healthy] = await Promise.all([
       admin.status(),

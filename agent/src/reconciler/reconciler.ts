@@ -4,7 +4,7 @@
  */
 
 import type { MemberId } from '@etcd-agent/etcd';
-import { type HealParts, healParts } from '../heal/heal-parts.js';
+import { defaultHealerDependencies, type HealerDependencies } from '../heal/heal-parts.js';
 import { Healer } from '../heal/healer.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { type ReadCache, withReadCache, withSingleStat } from '../host/cached-files.js';
@@ -12,10 +12,10 @@ import { Loop } from '../host/loop.js';
 import { Mutex } from '../host/mutex.js';
 import type { StoredIdentity } from '../host/state/store.js';
 import { WalTracker } from '../member/data/wal-tracker.js';
-import { execute } from '../member/execute.js';
-import { type Local, plan, type Waiting } from '../member/plan/plan.js';
-import { type LocalView, observeLocal } from './observe.js';
-import { TrialWatch } from './rollback/trial-watch.js';
+import { executeReconcileStep } from '../member/execute.js';
+import { planReconcile, type ReconcileInput, type ReconcileWait } from '../member/plan/plan.js';
+import { type LocalObservation, observeLocal } from './observe.js';
+import { ConfigTrialWatch } from './rollback/trial-watch.js';
 import type { LoopHeartbeat } from './watchdog/stalled-loops.js';
 
 /** How often the agent checks its local files when it is otherwise idle. */
@@ -31,9 +31,9 @@ const busyForMs = 60_000;
 export interface Reconciler {
   readonly mutex: Mutex;
   readonly healer: Healer;
-  readonly trial: TrialWatch;
+  readonly trial: ConfigTrialWatch;
   /** Returns the conditions that the agent is waiting for before it can update this node's files. */
-  waiting(): readonly Waiting[];
+  waiting(): readonly ReconcileWait[];
   /** Temporarily speeds up polling. Call this after an operator starts etcd. */
   onStart(): void;
   /** Returns the time at which each background loop last started an iteration. */
@@ -41,21 +41,21 @@ export interface Reconciler {
   close(): Promise<void>;
 }
 
-export type Identity = () => StoredIdentity | undefined;
+export type IdentityProvider = () => StoredIdentity | undefined;
 
 /** Starts two background loops: one that maintains this node's files and one that heals the local etcd member. */
 export async function startReconciler(
   host: AgentHost,
-  identity: Identity,
-  parts: HealParts = healParts,
+  identity: IdentityProvider,
+  parts: HealerDependencies = defaultHealerDependencies,
 ): Promise<Reconciler> {
   const { clock, log, services } = host;
   const readCache: ReadCache = new Map();
   const loop = new Loop();
   const mutex = new Mutex();
-  let waiting: readonly Waiting[] = [];
+  let waiting: readonly ReconcileWait[] = [];
   let busyUntilMs = 0;
-  let dataWasThere = true;
+  let hadData = true;
   let etcdRan = true;
   let wasBlocked = false;
   const onStart = () => {
@@ -71,7 +71,7 @@ export async function startReconciler(
     healer.noteStart();
     onStart();
   };
-  const trial = new TrialWatch(host, healer, onOperatorStart);
+  const trialWatch = new ConfigTrialWatch(host, healer, onOperatorStart);
   loop.start(clock, {
     iterate: () => mutex.run(tick),
     delayMs: () => (clock.monotonicMs() < busyUntilMs ? busyMs : idleMs),
@@ -82,7 +82,7 @@ export async function startReconciler(
     mutex,
     healer,
     waiting: () => waiting,
-    trial,
+    trial: trialWatch,
     onStart: onOperatorStart,
     heartbeats: () => [
       { loop: 'local files', atMs: loop.heartbeatMs },
@@ -99,9 +99,9 @@ export async function startReconciler(
    * restored from a backup. Without the marker, etcd cannot start until the agent has verified the data again. The
    * marker is deleted even if healing is paused.
    */
-  async function withdrawDiskVerified(seen: string): Promise<void> {
+  async function withdrawDiskVerified(reason: string): Promise<void> {
     const isStopped = (service: string) => service === 'inactive' || service === 'failed';
-    if (!isStopped(seen) || clock.monotonicMs() < busyUntilMs) return;
+    if (!isStopped(reason) || clock.monotonicMs() < busyUntilMs) return;
     if (!(await host.files.exists(host.paths.diskVerified))) return;
     // Check the service again in case etcd has just started. The marker file must stay in place while etcd is running,
     // so that systemd can restart etcd immediately after a crash.
@@ -115,12 +115,12 @@ export async function startReconciler(
     const view = await observeLocal(watched, () => serviceState);
     await host.dependents?.follow(await serviceState, () => isFullMember(host), healer.events);
     const local = narrow(view, clock.monotonicMs() < busyUntilMs);
-    const decided = plan(local);
+    const decided = planReconcile(local);
     for (const step of decided.steps) {
-      await execute(host, step);
+      await executeReconcileStep(host, step);
       log.info({ step }, 'reconciliation step completed');
     }
-    waiting = [...decided.waiting, ...(await trial.waiting()), ...(host.dependents?.waiting() ?? [])];
+    waiting = [...decided.waiting, ...(await trialWatch.waiting()), ...(host.dependents?.waiting() ?? [])];
     await withdrawDiskVerified(view.service.kind);
     const { service, dataDir, spec } = view;
     // Record the WAL position only once etcd is serving requests, because only then is the WAL known to be intact.
@@ -137,8 +137,8 @@ export async function startReconciler(
     if (local.dataDir.hasWal && decided.steps.length === 0) busyUntilMs = 0;
     // Wake the healing loop if the WAL has disappeared. That loop polls less often, so it would otherwise be slow to
     // react.
-    if (dataWasThere && !local.dataDir.hasWal) healer.wake();
-    dataWasThere = local.dataDir.hasWal;
+    if (hadData && !local.dataDir.hasWal) healer.wake();
+    hadData = local.dataDir.hasWal;
     // Wake the healing loop if etcd has exited. The agent gets no notification from systemd when that happens.
     const etcdRuns = view.service.kind === 'active' || view.service.kind === 'activating';
     if (etcdRan && !etcdRuns) healer.wake();
@@ -147,7 +147,7 @@ export async function startReconciler(
     const isBlocked = view.service.kind === 'conditionFailed';
     if (isBlocked && !wasBlocked) healer.wake();
     wasBlocked = isBlocked;
-    await trial.advance(async () => healer.lastAssessment());
+    await trialWatch.advance(async () => healer.lastAssessment());
   }
 }
 
@@ -168,7 +168,7 @@ async function isFullMember({ store, heal }: AgentHost): Promise<boolean> {
   return spec.hold === undefined && (await heal.journal())?.bootstrapId !== spec.cluster.bootstrapId;
 }
 
-function narrow(view: LocalView, startIsRecent: boolean): Local {
+function narrow(view: LocalObservation, startIsRecent: boolean): ReconcileInput {
   const { service, dataDir, conf } = view;
   return {
     hasSpec: view.spec !== undefined,

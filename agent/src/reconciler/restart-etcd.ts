@@ -3,27 +3,27 @@ import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { requireWalDisk } from '../member/data/file-systems.js';
 import { isWalMisplaced, moveWal } from '../member/data/move-wal.js';
-import { type EtcdChoice, useEtcd } from '../member/install/use-etcd.js';
+import { activateEtcdBinary, type BinarySelector } from '../member/install/use-etcd.js';
 import { etcdUnit } from '../member/service/etcd-unit.js';
 import { etcdFileOwner, startEtcd } from '../member/service/start-etcd.js';
 import { gracefulStopMsMax } from '../member/service/stop-deadlines.js';
-import { viewService } from '../member/service/view-service.js';
+import { summarizeService } from '../member/service/view-service.js';
 import type { Reconciler } from './reconciler.js';
 
 export async function restartEtcd(
   host: AgentHost,
   { healer, onStart }: Pick<Reconciler, 'healer' | 'onStart'>,
   spec: MemberSpec,
-  program?: EtcdChoice,
+  binary?: BinarySelector,
 ): Promise<void> {
-  const { pid } = viewService(await host.services.observeCached());
+  const { pid } = summarizeService(await host.services.observeCached());
   const movesWal = await isWalMisplaced(host.files, spec.etcd);
   if (movesWal) await requireWalDisk(host, spec);
   await host.services.stop(gracefulStopMsMax);
   const failure = movesWal ? await tryMoveWal(host, spec) : undefined;
-  await useEtcd(host, spec, program);
+  await activateEtcdBinary(host, spec, binary);
   // Verify the WAL before starting, as usual. If etcd fails to start, the healing loop takes over.
-  await startEtcd(host, spec.cluster.bootstrapId, () => healer.objectionToStart(pid));
+  await startEtcd(host, spec.cluster.bootstrapId, () => healer.startBlocker(pid));
   onStart();
   if (failure !== undefined) throw failure;
 }

@@ -1,24 +1,24 @@
 /** Lets an operator's request wait briefly for safety checks that pass without intervention. */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
-import { areGuardsTransient, failing } from '../heal/plan/guards/guards.js';
-import type { Guard } from '../heal/plan/step.js';
+import { areGuardsTransient, failedGuards } from '../heal/plan/guards/guards.js';
+import type { GuardResult } from '../heal/plan/step.js';
 
 /**
  * Covers the default `healing.watch` period (5 s) and the reconnection to a member that has just restarted. Together
  * with one more observation, it must stay below the request timeout of older coordinators (20 s).
  */
 const waitMsMax = 8_000;
-const againMs = 500;
+const retryMs = 500;
 
 /** Repeats `check` while only transient guards fail, and returns its last result. */
-export function awaitGuards<T>(
+export function waitForSafetyChecks<T>(
   clock: Clock,
   check: () => Promise<T>,
-  guardsOf: (result: T) => readonly Guard[],
+  guardsOf: (result: T) => readonly GuardResult[],
 ): Promise<T> {
   const isFinal = (result: T) => {
-    const failed = failing(guardsOf(result));
+    const failed = failedGuards(guardsOf(result));
     return failed.length === 0 || !areGuardsTransient(failed);
   };
-  return observeUntil(check, isFinal, { clock, everyMs: againMs, untilMs: clock.monotonicMs() + waitMsMax });
+  return observeUntil(check, isFinal, { clock, everyMs: retryMs, untilMs: clock.monotonicMs() + waitMsMax });
 }

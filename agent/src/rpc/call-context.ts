@@ -12,24 +12,24 @@ import type { AgentHost } from '../host/agent-host.js';
 import type { ConfigSources } from '../host/config.js';
 import type { StoredIdentity } from '../host/state/store.js';
 import type { Installer } from '../member/install/installer.js';
-import type { AgentSelf } from '../reconciler/observe.js';
+import type { AgentInfo } from '../reconciler/observe.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
 import type { MetricsEndpoint } from '../report/metrics/endpoint.js';
 import type { PlannedChanges } from '../report/metrics/planned-changes.js';
-import type { RewriteWatch } from '../report/rewrites/rewrite-watch.js';
-import type { Notifier } from '../report/webhook/notifier.js';
-import type { Caller } from './listener.js';
+import type { FileRewriteWatcher } from '../report/rewrites/rewrite-watch.js';
+import type { WebhookNotifier } from '../report/webhook/notifier.js';
+import type { AuthenticatedCaller } from './listener.js';
 
 /**
  * Gives an RPC handler the caller's identity and access to the agent's components. One context is created per
  * connection.
  */
-export interface CallContext {
+export interface RpcCallContext {
   readonly host: AgentHost;
   readonly configSources: ConfigSources;
-  readonly self: AgentSelf;
+  readonly self: AgentInfo;
   readonly identity: StoredIdentity;
-  readonly caller: Caller;
+  readonly caller: AuthenticatedCaller;
   readonly preflight: Preflight;
   readonly adoption: Adoption;
   readonly installer: Installer;
@@ -38,8 +38,8 @@ export interface CallContext {
   readonly budget: DiskBudget;
   readonly schedule: SnapshotSchedule;
   readonly uploader: Uploader;
-  readonly notifier: Notifier;
-  readonly rewrites: RewriteWatch;
+  readonly notifier: WebhookNotifier;
+  readonly rewrites: FileRewriteWatcher;
   readonly metrics: Pick<MetricsEndpoint, 'revoked'>;
   readonly plannedChanges: PlannedChanges;
   /**
@@ -56,7 +56,7 @@ export interface CallContext {
 }
 
 /** Returns a signal that is aborted when the caller disconnects. */
-export function onDisconnect({ caller }: CallContext): AbortSignal {
+export function disconnectSignal({ caller }: RpcCallContext): AbortSignal {
   const controller = new AbortController();
   caller.channel.onClose(() => controller.abort());
   return controller.signal;

@@ -3,18 +3,18 @@
  * cluster cannot tolerate the member being down.
  */
 import { rebootHost } from '@etcd-agent/platform';
-import type { AgentMethods, GuardView } from '@etcd-agent/protocol';
+import type { AgentMethods, GuardResultView } from '@etcd-agent/protocol';
 import { Fault } from '@etcd-agent/protocol';
 import type { z } from 'zod';
 import { healthyVotersExcept } from '../heal/execute/membership-calls.js';
 import type { Healer } from '../heal/healer.js';
-import { isEtcdRunning, myId } from '../heal/plan/conditions.js';
-import { countsWithout, failing, guardQuorumWithout } from '../heal/plan/guards/guards.js';
-import { guardPrecedence, noClaim } from '../heal/plan/guards/precedence.js';
+import { isEtcdRunning, localMemberId } from '../heal/plan/conditions.js';
+import { failedGuards, guardQuorumWithout, voterCountsWithout } from '../heal/plan/guards/guards.js';
+import { guardPrecedence, noStopClaim } from '../heal/plan/guards/precedence.js';
 import type { ObservedState } from '../heal/plan/observed-state.js';
 import type { AgentHost } from '../host/agent-host.js';
-import { lockFailureReason, membershipLock, underLock } from '../member/cluster-lock.js';
-import { resolveEtcdChoice } from '../member/install/use-etcd.js';
+import { lockFailureReason, membershipLock, withClusterLock } from '../member/cluster-lock.js';
+import { resolveBinarySelector } from '../member/install/use-etcd.js';
 import { gracefulStopMsMax } from '../member/service/stop-deadlines.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
 import { restartEtcd } from '../reconciler/restart-etcd.js';
@@ -24,28 +24,28 @@ import { recordRefusal } from './refusals.js';
 type RestartRequest = z.infer<AgentMethods['etcd.restart']['params']>;
 
 /** Delay before rebooting, so that the RPC response can be sent first. */
-const answeredMs = 500;
+const rebootDelayMs = 500;
 
 /** Restarts etcd or reboots the host if all safety checks pass. The caller must hold the agent's mutex. */
 export async function guardedRestart(
   host: AgentHost,
   reconciler: Reconciler,
   request: RestartRequest,
-): Promise<{ guards: GuardView[]; restarted: boolean }> {
+): Promise<{ guards: GuardResultView[]; restarted: boolean }> {
   const { mutex, healer } = reconciler;
   const { by, program, generation, host: wholeHost = false } = request;
   if (wholeHost && host.services.kind !== 'systemd')
     throw new Fault('refused', 'cannot reboot the host: this agent does not run under systemd');
-  const version = program === undefined ? undefined : (await resolveEtcdChoice(host, program)).version;
-  const first = await judge(healer, request, version);
+  const version = program === undefined ? undefined : (await resolveBinarySelector(host, program)).version;
+  const first = await evaluateRestart(healer, request, version);
   let { guards } = first;
   let restarted = false;
 
-  const restart = async (judged: typeof first, more: readonly GuardView[]) => {
+  const restart = async (evaluation: typeof first, more: readonly GuardResultView[]) => {
     const isAllowed = () => {
-      const old = healer.whyOld(judged);
-      guards = [...judged.guards, ...more, ...(old === undefined ? [] : [guard('fresh', false, old)])];
-      return failing(guards).length === 0;
+      const old = healer.staleReason(evaluation);
+      guards = [...evaluation.guards, ...more, ...(old === undefined ? [] : [guard('fresh', false, old)])];
+      return failedGuards(guards).length === 0;
     };
     if (!isAllowed()) return;
     await healer.events.record(
@@ -53,7 +53,7 @@ export async function guardedRestart(
       'restartEtcd',
       `${wholeHost ? 'host rebooted' : 'restarted'} by ${by}: generation ${generation}${version === undefined ? '' : `, etcd ${version}`}`,
     );
-    await beginRestartTrial(host, judged.spec, program);
+    await beginRestartTrial(host, evaluation.spec, program);
     if (!isAllowed()) return;
     // Stop etcd before releasing the cluster lock, so that the next agent to acquire the lock sees that this member is
     // down.
@@ -63,19 +63,22 @@ export async function guardedRestart(
   };
 
   if (first.voters === undefined) await restart(first, []);
-  else if (failing(guards).length === 0) {
-    const locked = await underLock(
+  else if (failedGuards(guards).length === 0) {
+    const locked = await withClusterLock(
       membershipLock,
       host.clock,
       first.voters,
       first.spec.node,
       async (isLocked) => {
-        const again = await judge(healer, request, version);
+        const reevaluated = await evaluateRestart(healer, request, version);
         // If downtime is accepted, it does not matter that an unreachable agent might also stop its member.
-        const peers = again.observed.peers.filter(
-          ({ kind }) => kind === 'up' || !acceptsOutage(again.observed, request),
+        const peers = reevaluated.observed.peers.filter(
+          ({ kind }) => kind === 'up' || !acceptsOutage(reevaluated.observed, request),
         );
-        await restart(again, isLocked ? [] : [guardPrecedence({ ...again.observed, peers }, noClaim)]);
+        await restart(
+          reevaluated,
+          isLocked ? [] : [guardPrecedence({ ...reevaluated.observed, peers }, noStopClaim)],
+        );
       },
     );
     if (locked.kind !== 'done') guards = [...guards, guard('lock', false, lockFailureReason(locked))];
@@ -83,7 +86,7 @@ export async function guardedRestart(
   // Delay the reboot until the response is sent. Hold the mutex so that healing does not start etcd in the meantime.
   if (restarted && wholeHost)
     void mutex
-      .run(() => host.clock.sleep(answeredMs).then(rebootHost))
+      .run(() => host.clock.sleep(rebootDelayMs).then(rebootHost))
       .catch((error: unknown) => host.log.error({ err: error }, 'cannot reboot the host'));
   if (!restarted)
     await recordRefusal(healer.events, { rule: 'restartEtcd', what: 'not restarted', by, guards });
@@ -97,15 +100,15 @@ export async function guardedRestart(
  *
  * The returned `voters` are the etcd clients to acquire the cluster lock through, or undefined if no lock is needed.
  */
-async function judge(healer: Healer, request: RestartRequest, version: string | undefined) {
+async function evaluateRestart(healer: Healer, request: RestartRequest, version: string | undefined) {
   const { generation, stopsService, repair } = request;
   const assessment = await healer.assess();
-  if (assessment === undefined) throw noSpec();
+  if (assessment === undefined) throw missingSpecFault();
   const { observed, observation, spec, atMs } = assessment;
-  const seen = { observed, spec, atMs };
+  const latest = { observed, spec, atMs };
   const { cluster, journal, own, fencedBy, me, data } = observed;
-  const objection = version === undefined ? me.versionObjection : await healer.objectionToVersion(version);
-  const guards: GuardView[] = [
+  const blocker = version === undefined ? me.versionObjection : await healer.versionBlocker(version);
+  const guards: GuardResultView[] = [
     guard(
       'generation',
       spec.generation === generation,
@@ -136,11 +139,11 @@ async function judge(healer: Healer, request: RestartRequest, version: string | 
         : 'etcd is not responding; the agent will try to recover it automatically',
     ),
     // Refuse to restart if the WAL is missing, because etcd would not come back up.
-    guard('data', data.wal.kind === 'present', walWords[data.wal.kind]),
+    guard('data', data.wal.kind === 'present', walDescriptions[data.wal.kind]),
     guard(
       'version',
-      objection === undefined,
-      objection ?? "the installed etcd version is compatible with this member's data",
+      blocker === undefined,
+      blocker ?? "the installed etcd version is compatible with this member's data",
     ),
   ];
   // The `repair` option relaxes the safety checks, so honor it only if the member is still unhealthy.
@@ -149,19 +152,19 @@ async function judge(healer: Healer, request: RestartRequest, version: string | 
   // are fewer than three members. A member that is merely unresponsive may still be voting, so restarting it requires
   // the lock.
   if (isRepair && (!isEtcdRunning(observed) || cluster.kind === 'unknown' || cluster.members.length < 3))
-    return { ...seen, voters: undefined, guards };
+    return { ...latest, voters: undefined, guards };
   if (cluster.kind === 'unknown')
-    return { ...seen, voters: [], guards: [...guards, guard('quorum', false, cluster.why)] };
-  const id = myId(observed);
-  const { n, healthy } = countsWithout(cluster, undefined);
+    return { ...latest, voters: [], guards: [...guards, guard('quorum', false, cluster.why)] };
+  const id = localMemberId(observed);
+  const { n, healthy } = voterCountsWithout(cluster, undefined);
   if (stopsService === true && n < 3) {
     const all = guard('quorum', healthy === n, `${healthy} of ${n} voters healthy, all needed`);
     // In a single-member cluster, the lock has to be acquired through the member being restarted.
     const voters = healthyVotersExcept(observation.endpoints, cluster.members, n === 1 ? undefined : id);
-    return { ...seen, voters, guards: [...guards, all] };
+    return { ...latest, voters, guards: [...guards, all] };
   }
   return {
-    ...seen,
+    ...latest,
     voters: healthyVotersExcept(observation.endpoints, cluster.members, id),
     guards: [
       ...guards,
@@ -182,16 +185,16 @@ function acceptsOutage({ cluster }: ObservedState, { stopsService }: RestartRequ
   );
 }
 
-const walWords = {
+const walDescriptions = {
   present: "the member's data is present",
   none: "the member's data is missing; the agent will replace the member automatically",
   unreadable: "the member's data cannot be read; the agent will try to recover the member automatically",
 } as const;
 
-function guard(name: string, ok: boolean, reason: string): GuardView {
+function guard(name: string, ok: boolean, reason: string): GuardResultView {
   return { guard: name, ok, reason };
 }
 
-export function noSpec(): Fault {
+export function missingSpecFault(): Fault {
   return new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
 }

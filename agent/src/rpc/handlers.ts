@@ -2,14 +2,20 @@
  * The agent's RPC handlers. Each handler validates its request and delegates the work. By the time a handler runs, the
  * caller's role has already been authorized for that method.
  */
-import { shareableText, unitLog } from '@etcd-agent/platform';
-import { type AgentMethods, Fault, type Handlers, type MemberSpec, type Waiting } from '@etcd-agent/protocol';
+import { readUnitLog, redactForSharing } from '@etcd-agent/platform';
+import {
+  type AgentMethods,
+  Fault,
+  type MemberSpec,
+  type RpcHandlers,
+  type WaitReason,
+} from '@etcd-agent/protocol';
 import { refuseDuringOperation } from '../backup/restore/operation-spec.js';
 import { requestCertificates } from '../certificates/node-keys.js';
 import { renewIdentity } from '../certificates/renew-identity.js';
 import { configFacts } from '../checks/preflight/config-facts.js';
 import { walFacts } from '../checks/preflight/disk-facts.js';
-import { probeAll } from '../checks/preflight/probe.js';
+import { probeConnectivity } from '../checks/preflight/probe.js';
 import { securityFacts } from '../checks/preflight/security-facts.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { convertHostErrors } from '../host/host-faults.js';
@@ -23,12 +29,12 @@ import { quarantine, startEtcd } from '../member/service/start-etcd.js';
 import { observeNode } from '../reconciler/observe.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
 import { beginSettingsTrial } from '../reconciler/rollback/begin-trial.js';
-import type { CallContext } from './call-context.js';
+import type { RpcCallContext } from './call-context.js';
 import { adoptHandlers } from './handlers/adopt-handlers.js';
 import { certificateHandlers } from './handlers/certificate-handlers.js';
 import { healHandlers } from './handlers/heal-handlers.js';
 import { historyHandlers } from './handlers/history-handlers.js';
-import { loadHandlers } from './handlers/load-handlers.js';
+import { workloadHandlers } from './handlers/load-handlers.js';
 import { maintenanceHandlers } from './handlers/maintenance-handlers.js';
 import { monitoringHandlers } from './handlers/monitoring-handlers.js';
 import { operationHandlers } from './handlers/operation-handlers.js';
@@ -39,7 +45,7 @@ import { recordRefusals } from './refusals.js';
 
 const agentUnit = 'etcd-agent.service';
 
-const answers: Handlers<AgentMethods, CallContext> = {
+const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
   async 'agent.hello'(_params, { host, self, identity }) {
     // The coordinator has connected and accepted the agent's new certificate, so the join token is no longer needed.
     const token = await host.store.joinToken();
@@ -61,14 +67,14 @@ const answers: Handlers<AgentMethods, CallContext> = {
   },
 
   'node.observe': ({ etcd }, { host, self, reconciler }) =>
-    observeNode(host, self, waitingOf(reconciler), { askEtcd: etcd !== 'leave' }),
+    observeNode(host, self, waitingOf(reconciler), { queryEtcd: etcd !== 'leave' }),
 
   'node.dependents': async (_params, { host }) => ({ units: (await host.dependents?.list()) ?? [] }),
 
   'preflight.begin': (params, { preflight }) => preflight.begin(params),
 
   async 'preflight.probe'({ nonce, targets }, { identity }) {
-    return { results: await probeAll(identity, nonce, targets) };
+    return { results: await probeConnectivity(identity, nonce, targets) };
   },
 
   'preflight.wal': (directories, { host }) => walFacts(host, directories),
@@ -85,9 +91,11 @@ const answers: Handlers<AgentMethods, CallContext> = {
   },
 
   async 'logs.read'({ of, bytesMax }, { host: { services } }) {
-    if (of === 'etcd') return { text: shareableText(await services.logTail(bytesMax)) };
+    if (of === 'etcd') return { text: redactForSharing(await services.logTail(bytesMax)) };
     // Without systemd the agent logs to standard error, which it cannot read back.
-    return { text: services.kind === 'systemd' ? shareableText(await unitLog(agentUnit, bytesMax)) : '' };
+    return {
+      text: services.kind === 'systemd' ? redactForSharing(await readUnitLog(agentUnit, bytesMax)) : '',
+    };
   },
 
   'install.look': (_params, { installer }) => installer.observe(),
@@ -97,8 +105,8 @@ const answers: Handlers<AgentMethods, CallContext> = {
     forLater === true ? installer.fileForLater(sha256) : installer.file(sha256),
   'install.package': (_params, { installer }) => installer.package(),
 
-  'pki.request': (asked, { host, reconciler: { mutex } }) =>
-    mutex.run(() => requestCertificates(host, asked)),
+  'pki.request': (request, { host, reconciler: { mutex } }) =>
+    mutex.run(() => requestCertificates(host, request)),
 
   ...certificateHandlers,
 
@@ -140,7 +148,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
       await refuseDuringOperation(host);
       await preflight.end();
       if ((await host.store.dataDirRecord())?.stage !== 'begun') onFirstStart();
-      const outcome = await startEtcd(host, bootstrapId, () => healer.objectionToStart());
+      const outcome = await startEtcd(host, bootstrapId, () => healer.startBlocker());
       host.log.info({ bootstrapId, ...outcome }, 'handled a request to start etcd');
       onStart();
       return outcome;
@@ -162,7 +170,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
   ...adoptHandlers,
   ...healHandlers,
   ...historyHandlers,
-  ...loadHandlers,
+  ...workloadHandlers,
   ...maintenanceHandlers,
   ...monitoringHandlers,
   ...rehearsalHandlers,
@@ -170,7 +178,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
   ...operationHandlers,
 };
 
-export const handlers = convertHostErrors<AgentMethods, CallContext>(recordRefusals(answers));
+export const rpcHandlers = convertHostErrors<AgentMethods, RpcCallContext>(recordRefusals(baseHandlers));
 
 /**
  * Stores and applies a member spec. The spec is rejected if:
@@ -207,8 +215,8 @@ export async function applySpec(
   }
   // Reject a spec with a new bootstrap ID if the old cluster's data is still on this node. The exception is a new
   // cluster that explicitly replaces the old one, as in a restore. In that case, a later step quarantines the old data.
-  const isFormer = spec.cluster.previous?.some(({ clusterId }) => clusterId === known?.cluster.clusterId);
-  if (known !== undefined && known.cluster.bootstrapId !== spec.cluster.bootstrapId && isFormer !== true) {
+  const isPrevious = spec.cluster.previous?.some(({ clusterId }) => clusterId === known?.cluster.clusterId);
+  if (known !== undefined && known.cluster.bootstrapId !== spec.cluster.bootstrapId && isPrevious !== true) {
     const record = await host.store.dataDirRecord();
     const view = await classifyDataDir(host.files, known.etcd, { record, spec: current });
     if (view.kind === 'ours') {
@@ -224,19 +232,19 @@ export async function applySpec(
   const applied = (await effectiveSpec(host))!;
   const record = await host.store.dataDirRecord();
   const view = await classifyDataDir(host.files, spec.etcd, { record, spec: applied });
-  const begun = (view.kind === 'ours' && view.wal.kind === 'present') || record?.stage === 'begun';
+  const hasStarted = (view.kind === 'ours' && view.wal.kind === 'present') || record?.stage === 'begun';
   // Do not overwrite etcd.conf during a repair, because it contains the member list that etcd needs to rejoin the
   // cluster.
   const joins = (await host.heal.journal())?.bootstrapId === spec.cluster.bootstrapId;
   // Use `existing` for a restored cluster as well, because its members must never bootstrap from an empty data
   // directory.
-  const state = begun || spec.cluster.previous !== undefined ? 'existing' : 'new';
+  const state = hasStarted || spec.cluster.previous !== undefined ? 'existing' : 'new';
   const confChanged = joins ? false : await installConf(host, applied, state);
   const unit = await host.services.install(await etcdUnit(host, applied));
   return !same || confChanged || unit.changed;
 }
 
 /** Returns the conditions that currently prevent the agent from updating this node's files or healing its member. */
-function waitingOf({ waiting, healer }: Reconciler): readonly Waiting[] {
+function waitingOf({ waiting, healer }: Reconciler): readonly WaitReason[] {
   return [...waiting(), ...(healer.lastAssessment()?.plan.waiting ?? [])];
 }

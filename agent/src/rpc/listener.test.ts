@@ -1,15 +1,15 @@
 import {
   createAuthority,
-  createRequest,
+  createCsr,
   generateKey,
-  issue,
+  issueCertificate,
   readCertificate,
-  readRequest,
+  readCertificateRequest,
 } from '@etcd-agent/pki';
 import { dialLink, type LinkChannel, silentLogger, systemClock } from '@etcd-agent/platform';
-import { closeCodes, identityUri, limits, linkPaths, subprotocols } from '@etcd-agent/protocol';
+import { closeCodes, identityUri, linkPaths, rpcLimits, subprotocols } from '@etcd-agent/protocol';
 import { expect, it, onTestFinished } from 'vitest';
-import type { AgentHost, SpecAgent } from '../host/agent-host.js';
+import type { AgentHost, AgentSpecEntry } from '../host/agent-host.js';
 import { Mutex } from '../host/mutex.js';
 import type { StoredIdentity } from '../host/state/store.js';
 import { openListener } from './listener.js';
@@ -49,9 +49,9 @@ it.each([
 async function enrol(node: string, existingKey?: string): Promise<StoredIdentity> {
   const key = existingKey ?? (await generateKey(keyRequest));
   const subject = { CN: node, names: [] };
-  const certificate = await issue({
+  const certificate = await issueCertificate({
     authority,
-    publicKey: (await readRequest(await createRequest({ key, subject }))).publicKey,
+    publicKey: (await readCertificateRequest(await createCsr({ key, subject }))).publicKey,
     subject,
     hosts: ['127.0.0.1'],
     uris: [identityUri({ cluster: 'test', role: 'agent', name: node })],
@@ -62,9 +62,9 @@ async function enrol(node: string, existingKey?: string): Promise<StoredIdentity
   return { cluster: 'test', node, certificate, key, agentCa: authority.certificate } as StoredIdentity;
 }
 
-function pinOf({ node, certificate }: StoredIdentity): SpecAgent {
+function pinOf({ node, certificate }: StoredIdentity): AgentSpecEntry {
   const { fingerprint256, publicKeySha256 } = readCertificate(certificate);
-  return { name: node, certificateSha256: fingerprint256, publicKeySha256 } as SpecAgent;
+  return { name: node, certificateSha256: fingerprint256, publicKeySha256 } as AgentSpecEntry;
 }
 
 function dial(port: number, { certificate, key, agentCa }: StoredIdentity): Promise<LinkChannel> {
@@ -76,7 +76,7 @@ function dial(port: number, { certificate, key, agentCa }: StoredIdentity): Prom
     certificate,
     key,
     trust: { kind: 'ca', ca: agentCa, accept: () => undefined },
-    limits,
+    limits: rpcLimits,
   });
 }
 

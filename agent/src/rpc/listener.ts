@@ -4,7 +4,7 @@
  */
 import { type Certificate, certificatePem, createAuthority, readCertificate } from '@etcd-agent/pki';
 import {
-  type Admission,
+  type LinkAdmission,
   type LinkChannel,
   type LinkServer,
   listenLink,
@@ -17,15 +17,15 @@ import {
   type CallerRole,
   callerRole,
   closeCodes,
-  identityOf,
-  limits,
+  identityFromUris,
   linkPaths,
+  rpcLimits,
   subprotocols,
 } from '@etcd-agent/protocol';
-import { isCurrent } from '../certificates/current-certificate.js';
+import { isCurrentCertificate } from '../certificates/current-certificate.js';
 import { serveEnrolment } from '../certificates/enrolment.js';
-import type { AgentHost, SpecAgent } from '../host/agent-host.js';
-import { hostOf, portOf } from '../host/config.js';
+import type { AgentHost, AgentSpecEntry } from '../host/agent-host.js';
+import { listenHost, listenPort } from '../host/config.js';
 import type { Mutex } from '../host/mutex.js';
 import type { StoredIdentity } from '../host/state/store.js';
 
@@ -33,7 +33,7 @@ import type { StoredIdentity } from '../host/state/store.js';
 const enrolmentsMax = 4;
 
 /** An authenticated caller. */
-export interface Caller {
+export interface AuthenticatedCaller {
   readonly role: CallerRole;
   readonly name: string;
   readonly channel: LinkChannel;
@@ -50,14 +50,14 @@ export interface AgentListener {
    * Sets which other agents are allowed to connect, and closes the connections of all others. `agents` comes from the
    * member spec, and is undefined until this node has received one.
    */
-  trustPeers(agents: readonly SpecAgent[] | undefined): void;
+  trustPeers(agents: readonly AgentSpecEntry[] | undefined): void;
   /** Sets the TLS certificate and key that the agent uses for new connections. */
   showIdentity(identity: StoredIdentity): void;
   close(): Promise<void>;
 }
 
 export interface ListenerEvents {
-  serve(caller: Caller): void;
+  serve(caller: AuthenticatedCaller): void;
   /** Handles plain HTTP requests, including their authentication. */
   readonly onRequest?: RequestHandler;
   onEnrolled(identity: StoredIdentity): void;
@@ -71,15 +71,15 @@ export async function openListener(
 ): Promise<AgentListener> {
   const { config, log } = host;
   let identity = stored;
-  let peers: readonly SpecAgent[] | undefined;
+  let peers: readonly AgentSpecEntry[] | undefined;
   let enrolments = 0;
   const connectedPeers = new Map<LinkChannel, Peer>();
 
   const server: LinkServer = await listenLink({
-    host: hostOf(config.listen),
-    port: portOf(config.listen),
+    host: listenHost(config.listen),
+    port: listenPort(config.listen),
     identity: identity === undefined ? await temporaryIdentity(host) : serverIdentityOf(identity),
-    limits,
+    limits: rpcLimits,
     onRequest: events.onRequest,
     admit: (arrival) => {
       const admission =
@@ -105,7 +105,7 @@ export async function openListener(
     server.replaceIdentity(serverIdentityOf(shown));
   }
 
-  function admitToLink(arrival: UpgradeRequest): Admission {
+  function admitToLink(arrival: UpgradeRequest): LinkAdmission {
     if (arrival.path !== linkPaths.link) return { kind: 'refuse', status: 404, reason: 'not found' };
     if (identity === undefined) {
       return { kind: 'refuse', status: 403, reason: 'this agent is not enrolled yet: it needs a join token' };
@@ -121,7 +121,7 @@ export async function openListener(
       };
     }
     const certificate = readCertificate(certificatePem(arrival.certificate));
-    const claimed = identityOf(certificate.uris);
+    const claimed = identityFromUris(certificate.uris);
     const role = callerRole(claimed, identity.cluster);
     if (role === undefined || claimed === undefined) {
       return {
@@ -144,10 +144,10 @@ export async function openListener(
   }
 
   function isTrusted({ name, certificate }: Peer): boolean {
-    return peers?.some((agent) => agent.name === name && isCurrent(certificate, agent)) ?? true;
+    return peers?.some((agent) => agent.name === name && isCurrentCertificate(certificate, agent)) ?? true;
   }
 
-  function admitToEnrolment(_arrival: UpgradeRequest): Admission {
+  function admitToEnrolment(_arrival: UpgradeRequest): LinkAdmission {
     if (enrolments >= enrolmentsMax) {
       return {
         kind: 'refuse',

@@ -1,7 +1,7 @@
 /** The precondition of `spec.restore`. */
 import { join } from 'node:path';
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
-import { completePems } from '../certificates/stored-pems.js';
+import { readCompletePems } from '../certificates/stored-pems.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { readWal } from '../member/data/data-dir.js';
 
@@ -28,5 +28,6 @@ export async function requireMemberOnDisk(host: AgentHost, spec: MemberSpec): Pr
     throw refuse(
       `the WAL in ${etcd.dataDir} belongs to member ${wal.memberId} of cluster ${wal.clusterId}, not to ${node}`,
     );
-  if ((await completePems(host)) === undefined) throw refuse("the agent has lost the member's certificates");
+  if ((await readCompletePems(host)) === undefined)
+    throw refuse("the agent has lost the member's certificates");
 }

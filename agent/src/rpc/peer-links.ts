@@ -8,17 +8,17 @@ import {
   type AgentMethods,
   agentMethods,
   closeCodes,
-  identityOf,
+  identityFromUris,
   ignoreUnknownMethod,
-  limits,
   linkPaths,
   type PeerView,
   type RpcClient,
   rpcClient,
+  rpcLimits,
   subprotocols,
 } from '@etcd-agent/protocol';
-import { isCurrent } from '../certificates/current-certificate.js';
-import type { PeerLinks, SpecAgent } from '../host/agent-host.js';
+import { isCurrentCertificate } from '../certificates/current-certificate.js';
+import type { AgentSpecEntry, PeerLinks } from '../host/agent-host.js';
 import type { StoredIdentity } from '../host/state/store.js';
 
 interface OpenLink {
@@ -39,7 +39,7 @@ export function openPeerLinks(): PeerLinks {
   const dialling = new Map<string, Promise<OpenLink>>();
   let closed = false;
 
-  async function linkTo(peer: SpecAgent, self: StoredIdentity, deadlineMs: number): Promise<OpenLink> {
+  async function linkTo(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<OpenLink> {
     const key = JSON.stringify([peer, self.certificate]);
     const open = links.get(peer.name);
     if (open?.key === key) return open;
@@ -83,11 +83,11 @@ export function openPeerLinks(): PeerLinks {
     async monitoring(peer, self, deadlineMs) {
       const { caller } = await linkTo(peer, self, deadlineMs);
       const sentMs = Date.now();
-      const answer = await ignoreUnknownMethod(caller.call('peer.monitoring', {}, deadlineMs));
-      if (answer === undefined) return undefined;
+      const response = await ignoreUnknownMethod(caller.call('peer.monitoring', {}, deadlineMs));
+      if (response === undefined) return undefined;
       const roundTripMs = Date.now() - sentMs;
-      const offsetMs = Date.parse(answer.now) - (sentMs + roundTripMs / 2);
-      return { revoked: answer.revoked, roundTripMs, offsetMs };
+      const offsetMs = Date.parse(response.now) - (sentMs + roundTripMs / 2);
+      return { revoked: response.revoked, roundTripMs, offsetMs };
     },
     async latency(peer, self, deadlineMs) {
       const { caller } = await linkTo(peer, self, deadlineMs);
@@ -113,7 +113,7 @@ export function openPeerLinks(): PeerLinks {
 }
 
 async function dial(
-  peer: SpecAgent,
+  peer: AgentSpecEntry,
   self: StoredIdentity,
   deadlineMs: number,
   key: string,
@@ -130,15 +130,17 @@ async function dial(
       ca: self.agentCa,
       accept: (leaf) => identityMismatch(certificatePem(leaf), peer, self.cluster),
     },
-    limits: { ...limits, handshakeMsMax: deadlineMs },
+    limits: { ...rpcLimits, handshakeMsMax: deadlineMs },
   });
   return { channel, caller: rpcClient<AgentMethods>(channel, agentMethods), key };
 }
 
-function identityMismatch(pem: string, peer: SpecAgent, cluster: string): string | undefined {
+function identityMismatch(pem: string, peer: AgentSpecEntry, cluster: string): string | undefined {
   const certificate = readCertificate(pem);
-  const found = identityOf(certificate.uris);
+  const found = identityFromUris(certificate.uris);
   if (found?.role !== 'agent' || found.cluster !== cluster || found.name !== peer.name)
     return `the agent at that address is ${found?.name ?? 'unidentified'}, not ${peer.name}`;
-  return isCurrent(certificate, peer) ? undefined : `${peer.name} presented an outdated certificate`;
+  return isCurrentCertificate(certificate, peer)
+    ? undefined
+    : `${peer.name} presented an outdated certificate`;
 }

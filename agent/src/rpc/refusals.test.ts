@@ -3,10 +3,10 @@ import { expect, it } from 'vitest';
 import type { ObservedState } from '../heal/plan/observed-state.js';
 import { cluster, observed } from '../heal/plan/testdata/observed-states.js';
 import { Mutex } from '../host/mutex.js';
-import type { CallContext } from './call-context.js';
-import { handlers } from './handlers.js';
+import type { RpcCallContext } from './call-context.js';
+import { rpcHandlers } from './handlers.js';
 
-type Method = keyof typeof handlers;
+type Method = keyof typeof rpcHandlers;
 
 /**
  * Calls a method on an agent with the given observed state and no member spec. Returns the response and the recorded
@@ -30,7 +30,7 @@ async function call(
     assess: async () =>
       state === undefined ? undefined : { observed: typeof state === 'function' ? state(nowMs) : state },
     spec: async () => undefined,
-    objectionToStart: async () => undefined,
+    startBlocker: async () => undefined,
     events: { record: async (...event: unknown[]) => void events.push(event) },
     wake() {},
   };
@@ -47,10 +47,10 @@ async function call(
     reconciler: { mutex, healer },
     preflight: { end: async () => {} },
     onFirstStart() {},
-  } as unknown as CallContext;
-  const handle = handlers[method] as (params: object, context: CallContext) => Promise<unknown>;
-  const answer = await handle(params, context).catch((error: unknown) => error);
-  return { answer, events, waitedMs: nowMs };
+  } as unknown as RpcCallContext;
+  const handle = rpcHandlers[method] as (params: object, context: RpcCallContext) => Promise<unknown>;
+  const response = await handle(params, context).catch((error: unknown) => error);
+  return { answer: response, events, waitedMs: nowMs };
 }
 
 it.each([

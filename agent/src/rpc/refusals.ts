@@ -3,17 +3,17 @@
  * and which safety checks failed. Automatic actions that are blocked are reported separately by the healing loop.
  */
 import {
-  type Evidence,
+  type DecisionEvidence,
   Fault,
-  type GuardView,
-  type Handlers,
+  type GuardResultView,
   type MethodTable,
+  type RpcHandlers,
   refusedByGuardsMessage,
   refusedRequestMessage,
 } from '@etcd-agent/protocol';
-import { failing } from '../heal/plan/guards/guards.js';
+import { failedGuards } from '../heal/plan/guards/guards.js';
 import type { EventLog } from '../host/state/events.js';
-import type { CallContext } from './call-context.js';
+import type { RpcCallContext } from './call-context.js';
 
 /** Maps each RPC method to the rule name shown in the event log. Unlisted methods appear under their own names. */
 const rules: Readonly<Record<string, string>> = {
@@ -28,13 +28,16 @@ const textCharsMax = 500;
 
 /** Wraps RPC handlers so that every refused request is recorded in the event log. */
 export function recordRefusals<T extends MethodTable>(
-  handlers: Handlers<T, CallContext>,
-): Handlers<T, CallContext> {
+  handlers: RpcHandlers<T, RpcCallContext>,
+): RpcHandlers<T, RpcCallContext> {
   const wrapped = Object.entries(handlers).map(([method, handle]) => [
     method,
-    async (params: { readonly by?: string }, context: CallContext) => {
+    async (params: { readonly by?: string }, context: RpcCallContext) => {
       try {
-        return await (handle as (params: unknown, context: CallContext) => Promise<unknown>)(params, context);
+        return await (handle as (params: unknown, context: RpcCallContext) => Promise<unknown>)(
+          params,
+          context,
+        );
       } catch (error) {
         if (error instanceof Fault && (error.kind === 'refused' || error.kind === 'staleGeneration')) {
           const by = params.by ?? context.caller.name;
@@ -45,7 +48,7 @@ export function recordRefusals<T extends MethodTable>(
       }
     },
   ]);
-  return Object.fromEntries(wrapped) as Handlers<T, CallContext>;
+  return Object.fromEntries(wrapped) as RpcHandlers<T, RpcCallContext>;
 }
 
 /**
@@ -54,10 +57,10 @@ export function recordRefusals<T extends MethodTable>(
  */
 export async function recordRefusal(
   events: EventLog,
-  { rule, what, by, guards }: { rule: string; what: string; by: string; guards: readonly GuardView[] },
+  { rule, what, by, guards }: { rule: string; what: string; by: string; guards: readonly GuardResultView[] },
 ): Promise<void> {
-  const failed = failing(guards);
+  const failed = failedGuards(guards);
   const reasons = failed.map(({ guard, reason }) => [guard, reason.slice(0, textCharsMax)]);
-  const evidence: Evidence = { by, ...Object.fromEntries(reasons) };
+  const evidence: DecisionEvidence = { by, ...Object.fromEntries(reasons) };
   await events.record('operator', rule, refusedByGuardsMessage(what, by, failed), evidence);
 }

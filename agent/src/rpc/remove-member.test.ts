@@ -1,10 +1,10 @@
 /** Tests operator-requested member removal: refusals, retries and the recorded events. */
 import { EtcdError } from '@etcd-agent/etcd';
-import type { Evidence } from '@etcd-agent/protocol';
+import type { DecisionEvidence } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import type { Healer } from '../heal/healer.js';
 import type { ClusterFacts } from '../heal/plan/observed-state.js';
-import { cluster, id, observed } from '../heal/plan/testdata/observed-states.js';
+import { cluster, observed, testMemberId } from '../heal/plan/testdata/observed-states.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { removeMember } from './remove-member.js';
 
@@ -14,7 +14,7 @@ const unsettled = new EtcdError('unhealthyCluster', 'https://10.0.0.0:2379', 'un
 
 interface World {
   /** Errors returned by successive removal attempts. Later attempts succeed. */
-  readonly answers?: readonly EtcdError[];
+  readonly responses?: readonly EtcdError[];
   /** Lock holders for successive attempts. The lock is free afterward. */
   readonly holders?: readonly string[];
   /** Cluster states for successive observations. The last state repeats. */
@@ -24,9 +24,9 @@ interface World {
 }
 
 /** Sets up the agent on etcd2 to remove etcd1. */
-function world({ answers = [], holders = [], observations = [withMember], sleepsAfter }: World) {
+function world({ responses = [], holders = [], observations = [withMember], sleepsAfter }: World) {
   const eventLines: string[] = [];
-  const evidences: Evidence[] = [];
+  const evidences: DecisionEvidence[] = [];
   let sent = 0;
   let locks = 0;
   let observationCount = 0;
@@ -38,7 +38,7 @@ function world({ answers = [], holders = [], observations = [withMember], sleeps
       return owner === undefined ? { kind: 'held', release: async () => {} } : { kind: 'busy', owner };
     },
     async memberRemove() {
-      const error = answers[sent];
+      const error = responses[sent];
       sent += 1;
       if (error !== undefined) throw error;
     },
@@ -48,7 +48,9 @@ function world({ answers = [], holders = [], observations = [withMember], sleeps
       const facts = observations[Math.min(observationCount, observations.length - 1)]!;
       observationCount += 1;
       const list = facts.kind === 'known' ? facts.members : undefined;
-      const endpoints = [{ node: 'etcd0', admin, list, status: { memberId: id(0), leader: id(0) } }];
+      const endpoints = [
+        { node: 'etcd0', admin, list, status: { memberId: testMemberId(0), leader: testMemberId(0) } },
+      ];
       const atMs = nowMs;
       if (observationCount === sleepsAfter) nowMs += 60_000;
       return {
@@ -58,9 +60,9 @@ function world({ answers = [], holders = [], observations = [withMember], sleeps
         atMs,
       };
     },
-    whyOld: ({ atMs }: { atMs: number }) => (nowMs > atMs ? 'it is old' : undefined),
+    staleReason: ({ atMs }: { atMs: number }) => (nowMs > atMs ? 'it is old' : undefined),
     events: {
-      async record(kind: string, rule: string, text: string, evidence: Evidence = {}) {
+      async record(kind: string, rule: string, text: string, evidence: DecisionEvidence = {}) {
         eventLines.push(`${kind} ${rule}: ${text}`);
         evidences.push(evidence);
       },
@@ -78,15 +80,15 @@ function world({ answers = [], holders = [], observations = [withMember], sleeps
     chance: { uuid: () => '12345678' },
     log: { warn() {} },
   } as unknown as AgentHost;
-  const run = (dryRun = false) => removeMember({ id: id(1), dryRun, by: 'ann' }, host, healer);
-  return { run, eventLines, evidences, seen: () => ({ sent, nowMs }) };
+  const run = (dryRun = false) => removeMember({ id: testMemberId(1), dryRun, by: 'ann' }, host, healer);
+  return { run, eventLines, evidences, observed: () => ({ sent, nowMs }) };
 }
 
 it('removes the member and records an event', async () => {
-  const { run, eventLines, seen } = world({});
+  const { run, eventLines, observed } = world({});
   expect(await run()).toMatchObject({ removed: true, guards: [{ guard: 'quorum', ok: true }] });
-  expect(eventLines).toEqual([`operator removeMember: member ${id(1)} removed by ann`]);
-  expect(seen()).toEqual({ sent: 1, nowMs: 0 });
+  expect(eventLines).toEqual([`operator removeMember: member ${testMemberId(1)} removed by ann`]);
+  expect(observed()).toEqual({ sent: 1, nowMs: 0 });
 });
 
 it('sends no removal on a dry run or if a guard fails', async () => {
@@ -94,7 +96,7 @@ it('sends no removal on a dry run or if a guard fails', async () => {
   expect(await dry.run(true)).toMatchObject({ removed: false });
   const refused = world({ observations: [cluster([0, 1, 2], [0])] });
   expect(await refused.run()).toMatchObject({ removed: false, guards: [{ guard: 'quorum', ok: false }] });
-  expect([dry.seen().sent, refused.seen().sent]).toEqual([0, 0]);
+  expect([dry.observed().sent, refused.observed().sent]).toEqual([0, 0]);
 });
 
 it.each([
@@ -105,31 +107,31 @@ it.each([
   await run(dryRun);
   const reason = '1 of 3 voters healthy without this member, 2 needed';
   expect(eventLines).toEqual([
-    `operator removeMember: member ${id(1)} ${what} (requested by ann): quorum: ${reason}`,
+    `operator removeMember: member ${testMemberId(1)} ${what} (requested by ann): quorum: ${reason}`,
   ]);
   expect(evidences).toEqual([{ by: 'ann', quorum: reason }]);
 });
 
 it('sends no removal if another voter fails while the lock is being acquired', async () => {
-  const { run, seen } = world({ observations: [withMember, cluster([0, 1, 2], [0, 1])] });
+  const { run, observed } = world({ observations: [withMember, cluster([0, 1, 2], [0, 1])] });
   expect(await run()).toMatchObject({ removed: false, guards: [{ guard: 'quorum', ok: false }] });
-  expect(seen().sent).toBe(0);
+  expect(observed().sent).toBe(0);
 });
 
 it('retries while etcd reports an unhealthy cluster', async () => {
-  const { run, seen } = world({ answers: [unsettled, unsettled] });
+  const { run, observed } = world({ responses: [unsettled, unsettled] });
   expect(await run()).toMatchObject({ removed: true });
-  expect(seen()).toEqual({ sent: 3, nowMs: 1_000 });
+  expect(observed()).toEqual({ sent: 3, nowMs: 1_000 });
 });
 
 it("stops retrying after 8 s and reports etcd's error", async () => {
-  const { run, eventLines, seen } = world({ answers: Array.from({ length: 100 }, () => unsettled) });
+  const { run, eventLines, observed } = world({ responses: Array.from({ length: 100 }, () => unsettled) });
   const { removed, guards } = await run();
   expect([removed, guards.at(-1)]).toEqual([
     false,
     { guard: 'etcd', ok: false, reason: expect.stringContaining('unhealthy cluster') },
   ]);
-  expect(seen().nowMs).toBe(8_000);
+  expect(observed().nowMs).toBe(8_000);
   expect(eventLines).toEqual([
     expect.stringMatching(
       /^operator removeMember: member .* not removed \(requested by ann\): etcd: .*unhealthy cluster/,
@@ -138,11 +140,11 @@ it("stops retrying after 8 s and reports etcd's error", async () => {
 });
 
 it('does not retry a permanent error', async () => {
-  const { run, seen } = world({
-    answers: [new EtcdError('permissionDenied', 'https://x', 'permission denied')],
+  const { run, observed } = world({
+    responses: [new EtcdError('permissionDenied', 'https://x', 'permission denied')],
   });
   expect(await run()).toMatchObject({ removed: false });
-  expect(seen().sent).toBe(1);
+  expect(observed().sent).toBe(1);
 });
 
 it('waits for a briefly held lock and for a temporarily unreadable member list', async () => {
@@ -150,34 +152,34 @@ it('waits for a briefly held lock and for a temporarily unreadable member list',
   expect(await locked.run()).toMatchObject({ removed: true });
   const unread: ClusterFacts = { kind: 'unknown', why: 'no leader', answering: 1 };
   const unreadable = world({
-    answers: [unsettled],
+    responses: [unsettled],
     observations: [withMember, withMember, unread, unread, withMember],
   });
   expect(await unreadable.run()).toMatchObject({ removed: true });
 });
 
 it('reports success if the member is already gone before a retry', async () => {
-  const { run, eventLines, seen } = world({
-    answers: [unsettled],
+  const { run, eventLines, observed } = world({
+    responses: [unsettled],
     observations: [withMember, withMember, withMember, withoutMember],
   });
   expect(await run()).toMatchObject({ removed: true });
-  expect([seen().sent, eventLines.length]).toEqual([1, 1]);
+  expect([observed().sent, eventLines.length]).toEqual([1, 1]);
 });
 
 it('sends no removal based on an observation from before the agent was suspended', async () => {
-  const { run, seen } = world({ sleepsAfter: 2 });
+  const { run, observed } = world({ sleepsAfter: 2 });
   expect(await run()).toMatchObject({
     removed: false,
     guards: [{ ok: true }, { guard: 'fresh', ok: false }],
   });
-  expect(seen().sent).toBe(0);
+  expect(observed().sent).toBe(0);
 });
 
 it('refuses if the member is not listed or the member list is unreadable', async () => {
   await expect(world({ observations: [withoutMember] }).run()).rejects.toMatchObject({
     kind: 'refused',
-    message: expect.stringContaining(id(1)),
+    message: expect.stringContaining(testMemberId(1)),
     hint: 'coordinator member list',
   });
   const unread: ClusterFacts = { kind: 'unknown', why: 'no leader', answering: 1 };

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { CallContext } from './call-context.js';
+import type { RpcCallContext } from './call-context.js';
 import { maintenanceHandlers } from './handlers/maintenance-handlers.js';
 
 it('the member list for an upgrade is still read after thirty attempts have overlapped commits', async () => {
@@ -12,7 +12,7 @@ it('the member list for an upgrade is still read after thirty attempts have over
   const context = {
     host: { files: { readRange }, clock: { sleep: async () => retries++ } },
     reconciler: { healer: { spec: async () => ({ etcd: { dataDir: '/var/lib/etcd' } }) } },
-  } as unknown as CallContext;
+  } as unknown as RpcCallContext;
 
   await expect(maintenanceHandlers['etcd.storedMembers']({}, context)).rejects.toThrow('the next attempt');
 });

@@ -20,7 +20,7 @@ export interface Terminal {
    * Prompts the user and returns the answer, or throws Failure on Ctrl-C. This property is undefined when the command
    * runs unattended.
    */
-  readonly ask: ((question: string) => Promise<string>) | undefined;
+  readonly prompt: ((question: string) => Promise<string>) | undefined;
 }
 
 /** Creates a context that prints nothing and cannot prompt the user. */
@@ -28,7 +28,7 @@ export function silentContext(stateDir: string): CommandContext {
   return {
     stateDir,
     progress: { phase: (_title, run) => run({ note: () => {} }) },
-    terminal: { show: () => {}, ask: undefined },
+    terminal: { show: () => {}, prompt: undefined },
     cancellation: new Cancellation(),
   };
 }

@@ -2,9 +2,9 @@
 import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
-import { showFailure } from '../cli/output/show-failure.js';
+import { formatFailure } from '../cli/output/show-failure.js';
 import { combineNodeFailures } from '../cluster/link/connect.js';
-import { nodeFailure } from '../cluster/link/dial-error.js';
+import { toNodeFailure } from '../cluster/link/dial-error.js';
 import { nodeAddresses } from '../testing/situations.js';
 import { exitCodes, Failure } from './failure.js';
 
@@ -64,7 +64,7 @@ describe('a failed request to a node', () => {
     ['a full disk', new Fault('failed', 'ENOSPC: no space left on device'), 1, undefined],
     ['an unexpected error', new Error('boom'), 1, undefined],
   ])('reports the node, its address and the right exit code for %s', (_what, error, exit, cause) => {
-    const { exitCode, parts } = nodeFailure(n0, error);
+    const { exitCode, parts } = toNodeFailure(n0, error);
     expect(exitCode).toBe(exit);
     expect(parts.where).toEqual(['n0 (10.0.0.10 port 2400)']);
     expect(parts.what).toContain('n0');
@@ -72,13 +72,13 @@ describe('a failed request to a node', () => {
   });
 
   it("uses the agent's hint as the next step", () => {
-    expect(nodeFailure(n0, new Fault('refused', 'no', 'do this')).parts.next).toBe('do this');
+    expect(toNodeFailure(n0, new Fault('refused', 'no', 'do this')).parts.next).toBe('do this');
   });
 
   it('lists every failed node and uses the most severe exit code', () => {
     const failure = combineNodeFailures([
-      { nodeAddress: n0, failure: nodeFailure(n0, refusedPort) },
-      { nodeAddress: n1, failure: nodeFailure(n1, new DialError('identity', 'it is agent n7')) },
+      { nodeAddress: n0, failure: toNodeFailure(n0, refusedPort) },
+      { nodeAddress: n1, failure: toNodeFailure(n1, new DialError('identity', 'it is agent n7')) },
     ]);
     expect(failure.exitCode).toBe(exitCodes.identity);
     expect(failure.parts.what).toBe('the operation failed on 2 nodes');
@@ -89,7 +89,7 @@ describe('a failed request to a node', () => {
 
 describe('error output', () => {
   it('prints the error, location, cause and next step on separate lines', () => {
-    const { text, exitCode } = showFailure(
+    const { text, exitCode } = formatFailure(
       new Failure({
         exit: 'refused',
         what: 'it is so',
@@ -105,7 +105,7 @@ describe('error output', () => {
   });
 
   it('omits the stack trace of an unexpected error and explains how to get it', () => {
-    const { text, exitCode } = showFailure(new TypeError('x is undefined'));
+    const { text, exitCode } = formatFailure(new TypeError('x is undefined'));
     expect(exitCode).toBe(1);
     expect(text).toBe(
       'error: x is undefined\n  next:  run again with COORDINATOR_DEBUG=1 to get a stack trace, and report the bug\n',

@@ -13,11 +13,11 @@ export const exitCodes = {
   pending: 8,
   interrupted: 130,
 } as const;
-export type ExitName = keyof typeof exitCodes;
+export type ExitCodeName = keyof typeof exitCodes;
 
 /** The parts of an error message: what failed, where, the likely cause and the next step. */
-export interface FailureParts {
-  readonly exit: ExitName;
+export interface FailureDetails {
+  readonly exit: ExitCodeName;
   readonly what: string;
   /** One entry per affected file, line or host. */
   readonly where?: readonly string[];
@@ -36,7 +36,7 @@ export interface Remedy {
 export class Failure extends Error {
   override readonly name = 'Failure';
   constructor(
-    readonly parts: FailureParts,
+    readonly parts: FailureDetails,
     options?: ErrorOptions,
   ) {
     super(parts.what, options);

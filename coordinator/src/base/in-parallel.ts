@@ -4,7 +4,7 @@
  * Calls `act` on each item and returns the results in input order. Rejects as soon as any call rejects, so `act` should
  * handle its own errors.
  */
-export async function inParallel<T, R>(
+export async function mapInParallel<T, R>(
   items: readonly T[],
   atOnceMax: number,
   act: (item: T) => Promise<R>,

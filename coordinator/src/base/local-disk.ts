@@ -21,7 +21,7 @@ interface OpenFile {
   close(): Promise<void>;
 }
 
-export type GrowingFile = Pick<PartialFile, 'append' | 'sync' | 'publish' | 'discard'>;
+export type AppendableFile = Pick<PartialFile, 'append' | 'sync' | 'publish' | 'discard'>;
 
 interface LocalDisk {
   readonly files: Files;
@@ -35,7 +35,7 @@ interface LocalDisk {
   createReadStream(path: string, options?: { end: number }): Readable;
   readonly readChunks: typeof readChunks;
   readonly createUnnamedFile: typeof createUnnamedFile;
-  beginPartialFile(path: string, onBlock: (block: Uint8Array) => void): Promise<GrowingFile>;
+  beginPartialFile(path: string, onBlock: (block: Uint8Array) => void): Promise<AppendableFile>;
   rm(path: string, options: { force: true }): Promise<void>;
 }
 

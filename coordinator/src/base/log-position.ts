@@ -1,5 +1,5 @@
 /** `REVISION@INDEX`, a form of `--until` that also fixes the changes without a revision, such as users and leases. */
-import type { Moment } from './moments.js';
+import type { PointInTime } from './moments.js';
 
 export interface LogPosition {
   readonly revision: number;
@@ -13,6 +13,6 @@ export function parseLogPosition(typed: string): LogPosition | undefined {
 }
 
 /** Commands that read only keys treat a position as its revision. */
-export function positionMoment({ revision, index }: LogPosition): Moment {
+export function logPositionToPointInTime({ revision, index }: LogPosition): PointInTime {
   return { kind: 'revision', revision, typed: index === 0 ? String(revision) : `${revision}@${index}` };
 }

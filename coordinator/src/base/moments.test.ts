@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { localTimeText, parseMoment } from './moments.js';
+import { localTimeText, parsePointInTime } from './moments.js';
 
 const nowMs = Date.parse('2026-12-26T12:00:00Z');
 beforeEach(() => void vi.stubEnv('TZ', 'Europe/Berlin'));
@@ -43,7 +43,7 @@ it.each([
   ['1M ago', '2026-11-26T01:30:00Z'],
   ['2026-10-25 02:30 CEST', '2026-10-25T00:30:00Z'],
 ])('%s in Berlin is %s', (typed, utc) => {
-  expect(parseMoment(typed, nowMs)).toEqual({ typed, kind: 'time', atMs: Date.parse(utc) });
+  expect(parsePointInTime(typed, nowMs)).toEqual({ typed, kind: 'time', atMs: Date.parse(utc) });
 });
 
 it.each([
@@ -69,15 +69,15 @@ it.each([
   ['10:04 UTC+3', 'unknown or ambiguous'],
   ['Fri 2026-12-26', 'is a Saturday'],
 ])('"%s" is rejected', (typed, message) => {
-  expect(() => parseMoment(typed, nowMs)).toThrow(message);
+  expect(() => parsePointInTime(typed, nowMs)).toThrow(message);
 });
 
 it('a printed time is rounded down, so pasting it never selects a later state', () => {
-  expect(parseMoment(localTimeText(nowMs - 1), nowMs)).toMatchObject({ atMs: nowMs - 1_000 });
+  expect(parsePointInTime(localTimeText(nowMs - 1), nowMs)).toMatchObject({ atMs: nowMs - 1_000 });
 });
 
 it('a December log line that is pasted in January means the previous year', () => {
-  expect(parseMoment('Dec 31 23:00:00', Date.parse('2027-01-01T08:00Z'))).toMatchObject({
+  expect(parsePointInTime('Dec 31 23:00:00', Date.parse('2027-01-01T08:00Z'))).toMatchObject({
     atMs: Date.parse('2026-12-31T22:00Z'),
   });
 });
@@ -98,19 +98,19 @@ it.each([
   const date = (format: string) =>
     execFileSync('date', ['-f-', format], { input, encoding: 'utf8' }).trim().split('\n');
   expect(times.map(localTimeText)).toEqual(date('+%FT%T%:z'));
-  expect(date('+%F %T').map((text) => parseMoment(text, nowMs))).toMatchObject(
+  expect(date('+%F %T').map((text) => parsePointInTime(text, nowMs))).toMatchObject(
     times.map((atMs) => ({ atMs })),
   );
 });
 
 it('a POSIX zone has skipped and repeated times too', () => {
   vi.stubEnv('TZ', 'CET-1CEST,M3.5.0,M10.5.0/3');
-  expect(() => parseMoment('2026-03-29 02:30', nowMs)).toThrow('was skipped');
-  expect(() => parseMoment('2026-10-25 02:30', nowMs)).toThrow('occurred twice');
+  expect(() => parsePointInTime('2026-03-29 02:30', nowMs)).toThrow('was skipped');
+  expect(() => parsePointInTime('2026-10-25 02:30', nowMs)).toThrow('occurred twice');
 });
 
 it('a misspelled TZ is not taken for UTC', () => {
   vi.stubEnv('TZ', 'Europe/Berlni');
-  expect(() => parseMoment('10:04', nowMs)).toThrow('TZ=Europe/Berlni is not a known time zone');
-  expect(parseMoment('12:00 UTC', nowMs)).toMatchObject({ atMs: nowMs });
+  expect(() => parsePointInTime('10:04', nowMs)).toThrow('TZ=Europe/Berlni is not a known time zone');
+  expect(parsePointInTime('12:00 UTC', nowMs)).toMatchObject({ atMs: nowMs });
 });

@@ -1,9 +1,9 @@
 /** Parses and formats the points in time that `--until` and `--since` accept. */
 import { parseTimeSpan } from './durations.js';
-import { timeFields, wallClockMs } from './time-formats.js';
-import { localZone, parseZone } from './time-zones.js';
+import { parseTimeFields, wallClockMs } from './time-formats.js';
+import { localTimeZone, parseTimeZone } from './time-zones.js';
 
-export type Moment = { readonly typed: string } & (
+export type PointInTime = { readonly typed: string } & (
   | { readonly kind: 'time'; readonly atMs: number }
   | { readonly kind: 'revision'; readonly revision: number }
   | { readonly kind: 'end' }
@@ -13,7 +13,7 @@ const dayMs = 86_400_000;
 const printableMsMax = Date.UTC(9999, 0);
 
 /** A time without a zone is local. Throws RangeError with a message for the operator. */
-export function parseMoment(typed: string, nowMs: number): Moment {
+export function parsePointInTime(typed: string, nowMs: number): PointInTime {
   const text = typed.trim().replace(/\s+/g, ' ');
   if (text.toLowerCase() === 'end') return { typed, kind: 'end' };
   if (/^[1-9]\d{0,14}$/.test(text)) return { typed, kind: 'revision', revision: Number(text) };
@@ -41,8 +41,8 @@ function parseRelative(text: string, nowMs: number): number | undefined {
 }
 
 function parseTime(text: string, nowMs: number): number {
-  const fields = timeFields(text);
-  const zone = fields.zone === undefined ? localZone() : parseZone(fields.zone);
+  const fields = parseTimeFields(text);
+  const zone = fields.zone === undefined ? localTimeZone() : parseTimeZone(fields.zone);
   if (zone === undefined)
     throw new RangeError(
       `TZ=${process.env.TZ} is not a known time zone. Correct it, or add a zone such as UTC or +01:00 to the time.`,
@@ -56,10 +56,10 @@ function parseTime(text: string, nowMs: number): number {
   );
 }
 
-/** Formats a time in the local zone, rounded down to the second, as `parseMoment` accepts it. */
+/** Formats a time in the local zone, rounded down to the second, as `parsePointInTime` accepts it. */
 export function localTimeText(at: number | string): string {
   const atMs = new Date(at).getTime();
-  return timeText(atMs, localZone()?.(atMs) ?? 0);
+  return timeText(atMs, localTimeZone()?.(atMs) ?? 0);
 }
 
 function timeText(atMs: number, exactOffsetMs: number): string {

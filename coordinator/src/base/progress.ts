@@ -1,27 +1,27 @@
 /** Progress reporting for work that takes more than a second. */
-export interface PhaseReport {
+export interface PhaseReporter {
   /** Shows what the phase is waiting for, replacing the previous note. */
   note(text: string): void;
 }
 
 export interface Progress {
   /** Runs one phase of an operation. Displays `title`, followed by the outcome when the phase finishes. */
-  phase<T>(title: string, run: (report: PhaseReport) => Promise<T>): Promise<T>;
+  phase<T>(title: string, run: (report: PhaseReporter) => Promise<T>): Promise<T>;
 }
 
 /**
  * Throttles progress updates to one every `step` percent, starting at 0%. Reporting every chunk would flood plain-text
  * output, where each update is a new line.
  */
-export function byPercent(
+export function throttleByPercent(
   step: number,
-  tell: (percent: number, total: number) => void,
+  report: (percent: number, total: number) => void,
 ): (done: number, total: number) => void {
-  let told = -1;
+  let reported = -1;
   return (done, total) => {
     const percent = Math.floor((done / total) * (100 / step)) * step;
-    if (percent === told) return;
-    told = percent;
-    tell(percent, total);
+    if (percent === reported) return;
+    reported = percent;
+    report(percent, total);
   };
 }

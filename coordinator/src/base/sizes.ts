@@ -21,7 +21,7 @@ export function parseSize(text: string): number | undefined {
 }
 
 /** Explains how to correct a text that `parseSize` rejects, as the predicate of a sentence. */
-export function whyNotSize(text: string, example: string): string {
+export function invalidSizeReason(text: string, example: string): string {
   const [, amount, letter] = /^(\d+(?:\.\d+)?) ?([KMGT])$/.exec(text.toUpperCase()) ?? [];
   return amount === undefined
     ? `is not a valid size, such as ${example}`

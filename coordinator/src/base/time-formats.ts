@@ -44,7 +44,7 @@ const formats = [
 ];
 
 /** Throws RangeError if the text has none of the formats. Words must be separated by single spaces. */
-export function timeFields(text: string): TimeFields {
+export function parseTimeFields(text: string): TimeFields {
   for (const format of formats) {
     const fields = new RegExp(`^${weekday}${format}$`, 'i').exec(text)?.groups;
     if (fields !== undefined) return fields;

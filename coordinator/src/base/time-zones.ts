@@ -3,16 +3,16 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 /** Returns the offset from UTC at an instant, in milliseconds. East is positive. */
-export type Zone = (atMs: number) => number;
+export type TimeZone = (atMs: number) => number;
 
 const zoneDirectory = '/usr/share/zoneinfo';
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
 /** Loading a zone is too slow to repeat for each row of a table. */
-const zonesBySetting = new Map<string, Zone | undefined>();
+const zonesBySetting = new Map<string, TimeZone | undefined>();
 
 /** Returns undefined if `TZ` is invalid. */
-export function localZone(): Zone | undefined {
+export function localTimeZone(): TimeZone | undefined {
   const setting = localSetting();
   if (setting === undefined) return (atMs) => -new Date(atMs).getTimezoneOffset() * 60_000;
   if (setting === '' || setting === 'UTC') return () => 0;
@@ -21,7 +21,7 @@ export function localZone(): Zone | undefined {
 }
 
 /** Parses the zone that follows a time. Throws RangeError if it is unknown or ambiguous. */
-export function parseZone(text: string): Zone {
+export function parseTimeZone(text: string): TimeZone {
   if (/^(Z|UTC?|GMT)$/i.test(text)) return () => 0;
   const [, hours, minutes = '00'] = /^([+-](?:[01]\d|2[0-3]))(?::?([0-5]\d))?$/.exec(text) ?? [];
   const fixedMs =
@@ -40,7 +40,7 @@ function localSetting(): string | undefined {
 }
 
 /** Takes a name or a path. */
-function databaseZone(name: string): Zone | undefined {
+function databaseZone(name: string): TimeZone | undefined {
   const path = resolve(zoneDirectory, name);
   // Intl would guess a zone for an abbreviation such as IST or CST.
   if (!name.includes('/') && !existsSync(path)) return undefined;
@@ -54,7 +54,7 @@ function databaseZone(name: string): Zone | undefined {
 }
 
 interface Rules {
-  readonly zone: Zone;
+  readonly zone: TimeZone;
   readonly abbreviations: ReadonlyMap<string, number>;
 }
 
@@ -85,7 +85,7 @@ function parseRules(text: string): Rules | undefined {
   if (summer === undefined) return { zone: () => standardMs, abbreviations };
   const summerMs = summerOffset === undefined ? standardMs + hourMs : -clockMs(summerOffset);
   abbreviations.set(summer.toUpperCase(), summerMs);
-  const zone: Zone = (atMs) => {
+  const zone: TimeZone = (atMs) => {
     const year = new Date(atMs + standardMs).getUTCFullYear();
     const startMs = transitionMs(start, year) - standardMs;
     const endMs = transitionMs(end, year) - summerMs;

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createAuthority } from '@etcd-agent/pki';
-import { type AgentMethods, Fault, type Params, type ResultOf } from '@etcd-agent/protocol';
+import { type AgentMethods, Fault, type RpcParams, type RpcResult } from '@etcd-agent/protocol';
 import { onTestFinished } from 'vitest';
-import type { Reached } from '../cluster/link/connect.js';
-import { nodeFailure } from '../cluster/link/dial-error.js';
+import type { AgentConnections } from '../cluster/link/connect.js';
+import { toNodeFailure } from '../cluster/link/dial-error.js';
 import type { NodeLink } from '../cluster/link/dial-node.js';
 import { saveNodeRecord } from '../cluster/link/node-records.js';
 import type { Cluster } from '../cluster/record/open-cluster.js';
@@ -15,17 +15,17 @@ import type { ClusterRecord } from '../store/state/records.js';
 import { StateDir } from '../store/state/state-dir.js';
 import { type NodeAddress, nodeAddressesOf } from '../store/topology/node-addresses.js';
 import { parseTopology } from '../store/topology/read.js';
-import { recordOf } from './situations.js';
-import { threeNodes } from './topologies.js';
+import { clusterRecordOf } from './situations.js';
+import { threeNodeTopology } from './topologies.js';
 
-type Answers = {
+type Handlers = {
   readonly [M in keyof AgentMethods & string]?: (
-    params: Params<AgentMethods, M>,
-  ) => ResultOf<AgentMethods, M> | Promise<ResultOf<AgentMethods, M>>;
+    params: RpcParams<AgentMethods, M>,
+  ) => RpcResult<AgentMethods, M> | Promise<RpcResult<AgentMethods, M>>;
 };
 
-/** Creates a connection to a fake agent, which responds from `answers` and rejects all other methods as unsupported. */
-export function fakeLink(nodeAddress: NodeAddress, answers: Answers, generation = 3): NodeLink {
+/** Creates a connection to a fake agent, which responds from `handlers` and rejects all other methods as unsupported. */
+export function fakeLink(nodeAddress: NodeAddress, handlers: Handlers, generation = 3): NodeLink {
   return {
     nodeAddress,
     hello: {
@@ -39,21 +39,24 @@ export function fakeLink(nodeAddress: NodeAddress, answers: Answers, generation 
     certificateSha256: 'a'.repeat(64),
     clock: { offsetMs: 0, uncertainMs: 0 },
     async call(method, params) {
-      const answer = answers[method] as ((params: unknown) => never) | undefined;
-      if (answer === undefined) throw new Fault('unknownMethod', method);
-      return answer(params);
+      const handler = handlers[method] as ((params: unknown) => never) | undefined;
+      if (handler === undefined) throw new Fault('unknownMethod', method);
+      return handler(params);
     },
     close() {},
   };
 }
 
 /** Builds a connection result in which `links` are reachable and the `down` nodes are not. */
-export function fakeConnections(links: readonly NodeLink[], down: readonly NodeAddress[] = []): Reached {
+export function fakeConnections(
+  links: readonly NodeLink[],
+  down: readonly NodeAddress[] = [],
+): AgentConnections {
   return {
     links,
     failures: down.map((nodeAddress) => ({
       nodeAddress,
-      failure: nodeFailure(nodeAddress, new Error('connect ETIMEDOUT')),
+      failure: toNodeFailure(nodeAddress, new Error('connect ETIMEDOUT')),
     })),
   };
 }
@@ -67,9 +70,9 @@ export async function bootstrappedTestCluster(): Promise<{ cluster: Cluster; rec
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
   const { state, lock } = await StateDir.create(join(dir, 'state'), 'test');
   await lock.release();
-  const { topology } = parseTopology(threeNodes, 'c.yaml', () => '');
+  const { topology } = parseTopology(threeNodeTopology, 'c.yaml', () => '');
   const nodeAddresses = nodeAddressesOf(topology);
-  await state.write(threeNodes, 'cluster.yaml');
+  await state.write(threeNodeTopology, 'cluster.yaml');
   const certificateSha256 = 'a'.repeat(64);
   const { certificate } = await createAuthority({
     subject: { CN: 'a node', names: [] },
@@ -87,7 +90,7 @@ export async function bootstrappedTestCluster(): Promise<{ cluster: Cluster; rec
   const certificates = new Map(
     nodeAddresses.map(({ name }) => [name, { certificateSha256, publicKeySha256: certificateSha256 }]),
   );
-  const base = recordOf(nodeAddresses, true);
+  const base = clusterRecordOf(nodeAddresses, true);
   const record = { ...base, ...specDigests({ topology, nodeAddresses, record: base, certificates }) };
   await state.writeJson(record, 'bootstrap.json');
   return { cluster: { state, topology, nodeAddresses }, record };

@@ -6,14 +6,14 @@ import {
   type PeerView,
   type SlowCause,
 } from '@etcd-agent/protocol';
-import { ourBootstrap } from './situations.js';
+import { ownIncarnationId } from './situations.js';
 
 /** Builds the peer view of a healthy node that has not observed any other nodes. */
 export function peerView(node: string, change: Partial<PeerView> = {}): PeerView {
   return {
     node,
     generation: 3,
-    bootstrapId: ourBootstrap,
+    bootstrapId: ownIncarnationId,
     clusterId: 'cd'.repeat(8),
     unwanted: [],
     memberId: 'ab'.repeat(8),

@@ -1,6 +1,6 @@
 /** The facts that `adopt inspect` observes on three-node clusters of five common layouts. */
 import { clusterId, memberId } from '@etcd-agent/etcd';
-import type { CertificateFacts, EtcdFacts, Facts } from '../operations/adopt/inspect/plan/facts.js';
+import type { CertificateFacts, EtcdFacts, InspectionFacts } from '../operations/adopt/inspect/plan/facts.js';
 
 interface Layout {
   readonly scheme?: 'http';
@@ -11,10 +11,10 @@ interface Layout {
   readonly localhostURL?: string;
   readonly caKey?: string;
   readonly etcd?: Partial<EtcdFacts>;
-  readonly cluster?: Partial<Facts>;
+  readonly cluster?: Partial<InspectionFacts>;
 }
 
-export const layouts = {
+export const inspectedLayouts = {
   runbook: {
     version: '3.3.25',
     dataDir: '/var/lib/etcd/default.etcd',
@@ -49,7 +49,7 @@ export const layouts = {
   },
 } as const satisfies Record<string, Layout>;
 
-export function factsOf(layout: Layout): Facts {
+export function inspectionOfLayout(layout: Layout): InspectionFacts {
   const { scheme = 'https', version } = layout;
   const cluster = clusterId('c1');
   const members = [0, 1, 2].map((at) => ({

@@ -1,9 +1,9 @@
 /** Sample documents for tests of the web UI and `status --watch`. */
 import type {
   LiveCluster,
-  LiveDocument,
   LiveLink,
   LiveNode,
+  LiveStatusDocument,
   TimelineEntry,
 } from '../cluster/live/document.js';
 
@@ -48,7 +48,7 @@ function node(
   };
 }
 
-function silentNode(index: number): LiveNode {
+function unreachableNode(index: number): LiveNode {
   return node(
     index,
     {
@@ -90,7 +90,7 @@ const history: readonly TimelineEntry[] = [
 const certificate = (on: string, name: string, daysLeft: number) =>
   ({ node: on, name, notAfter: ago(-daysLeft * 86_400 - 60), daysLeft, standing: 'good' }) as const;
 
-function sample(change: Partial<LiveCluster>): LiveDocument {
+function sample(change: Partial<LiveCluster>): LiveStatusDocument {
   const cluster: LiveCluster = {
     observedAt: ago(1),
     name: 'production',
@@ -239,8 +239,8 @@ export const liveSamples = {
     ],
     nodes: [
       node(0, { activity: quorumLost }, { health: 'unhealthy', isLeader: false }),
-      silentNode(1),
-      silentNode(2),
+      unreachableNode(1),
+      unreachableNode(2),
     ],
     links: links((from) => (from === 'etcd1' ? down : { state: 'unknown', text: '' })),
     timeline: [
@@ -256,4 +256,4 @@ export const liveSamples = {
     },
   },
   starting: { ...sample({}), cluster: null },
-} as const satisfies Record<string, LiveDocument>;
+} as const satisfies Record<string, LiveStatusDocument>;

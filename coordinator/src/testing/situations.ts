@@ -1,13 +1,13 @@
 /** Fixed and random bootstrap scenarios, consisting of agent reports and the cluster record. */
 import type { NodeObservation } from '@etcd-agent/protocol';
 import fc from 'fast-check';
-import type { NodeSituation, Situation } from '../operations/setup/bootstrap/plan/situation.js';
+import type { BootstrapFacts, BootstrapNodeFacts } from '../operations/setup/bootstrap/plan/situation.js';
 import type { ClusterRecord } from '../store/state/records.js';
-import { expectedIds, type NodeAddress, nodeAddressesOf } from '../store/topology/node-addresses.js';
+import { expectedEtcdIds, type NodeAddress, nodeAddressesOf } from '../store/topology/node-addresses.js';
 import { topologySchema } from '../store/topology/schema/schema.js';
 
-export const ourBootstrap = '5f6d3a55-6b6b-4f4e-9c0f-3a6b0b6f2d11';
-export const otherBootstrap = 'c0ffee00-6b6b-4f4e-9c0f-3a6b0b6f2d11';
+export const ownIncarnationId = '5f6d3a55-6b6b-4f4e-9c0f-3a6b0b6f2d11';
+export const otherIncarnationId = 'c0ffee00-6b6b-4f4e-9c0f-3a6b0b6f2d11';
 const token = 'c1-0123456789abcdef';
 const sha = 'a'.repeat(64);
 
@@ -21,11 +21,11 @@ export function nodeAddresses(count: number): NodeAddress[] {
 }
 
 /** Builds the cluster record for `nodes` at generation 3. */
-export function recordOf(nodes: readonly NodeAddress[], completed: boolean): ClusterRecord {
+export function clusterRecordOf(nodes: readonly NodeAddress[], completed: boolean): ClusterRecord {
   return {
-    bootstrapId: ourBootstrap,
+    bootstrapId: ownIncarnationId,
     token,
-    ...expectedIds(nodes, token),
+    ...expectedEtcdIds(nodes, token),
     etcdVersion: '3.5.16',
     generation: 3,
     specsSha256: sha,
@@ -83,17 +83,17 @@ export function observationOf(
   };
 }
 
-export function linked(snapshot: NodeObservation, nodeAddress: NodeAddress): NodeSituation {
+export function connectedNode(snapshot: NodeObservation, nodeAddress: NodeAddress): BootstrapNodeFacts {
   const generation = snapshot.spec.kind === 'present' ? snapshot.spec.generation : 0;
   return { nodeAddress, kind: 'linked', snapshot, generation };
 }
 
 /** A scenario in which every node is connected, running and healthy. */
-export function healthy(count: number, change: Partial<Situation> = {}): Situation {
+export function healthyScenario(count: number, change: Partial<BootstrapFacts> = {}): BootstrapFacts {
   const all = nodeAddresses(count);
-  const record = recordOf(all, true);
+  const record = clusterRecordOf(all, true);
   return {
-    nodes: all.map((nodeAddress) => linked(observationOf(nodeAddress, record), nodeAddress)),
+    nodes: all.map((nodeAddress) => connectedNode(observationOf(nodeAddress, record), nodeAddress)),
     record,
     reset: false,
     specsDiffer: false,
@@ -118,7 +118,7 @@ const dataDir = (record: ClusterRecord, memberId: string): fc.Arbitrary<NodeObse
     fc.constant({ kind: 'unknown', why: 'no access (EACCES)' } as const),
     fc.record({
       kind: fc.constant('ours' as const),
-      bootstrapId: fc.constantFrom(record.bootstrapId, record.bootstrapId, otherBootstrap),
+      bootstrapId: fc.constantFrom(record.bootstrapId, record.bootstrapId, otherIncarnationId),
       wal: fc.constantFrom(
         { kind: 'none' } as const,
         { kind: 'present', clusterId: record.clusterId, memberId } as const,
@@ -139,7 +139,7 @@ const serviceKinds = [
   'unknown',
 ] as const;
 
-function node(nodeAddress: NodeAddress, record: ClusterRecord): fc.Arbitrary<NodeSituation> {
+function node(nodeAddress: NodeAddress, record: ClusterRecord): fc.Arbitrary<BootstrapNodeFacts> {
   const healthyNode = observationOf(nodeAddress, record);
   const spec = healthyNode.spec.kind === 'present' ? healthyNode.spec : undefined;
   const snapshot = fc
@@ -153,7 +153,7 @@ function node(nodeAddress: NodeAddress, record: ClusterRecord): fc.Arbitrary<Nod
             record.bootstrapId,
             record.bootstrapId,
             record.bootstrapId,
-            otherBootstrap,
+            otherIncarnationId,
           ),
           clusterId: fc.constant(record.clusterId),
           memberId: fc.constant(spec!.memberId),
@@ -164,11 +164,11 @@ function node(nodeAddress: NodeAddress, record: ClusterRecord): fc.Arbitrary<Nod
       certificates: fc.subarray([...healthyNode.certificates]),
       files: fc.constantFrom({ kind: 'intact' } as const, { kind: 'lost', why: 'no keys' } as const),
     })
-    .map((change) => linked(observationOf(nodeAddress, record, change), nodeAddress));
+    .map((change) => connectedNode(observationOf(nodeAddress, record, change), nodeAddress));
   return fc.oneof(
     { weight: 4, arbitrary: snapshot },
-    { weight: 2, arbitrary: fc.constant(linked(healthyNode, nodeAddress)) },
-    { weight: 1, arbitrary: fc.constant<NodeSituation>({ nodeAddress, kind: 'toEnrol' }) },
+    { weight: 2, arbitrary: fc.constant(connectedNode(healthyNode, nodeAddress)) },
+    { weight: 1, arbitrary: fc.constant<BootstrapNodeFacts>({ nodeAddress, kind: 'toEnrol' }) },
   );
 }
 
@@ -188,24 +188,26 @@ function withLaterChanges(record: ClusterRecord): fc.Arbitrary<ClusterRecord> {
 }
 
 /** Generates arbitrary bootstrap scenarios, including impossible ones. */
-export const anySituation: fc.Arbitrary<Situation> = fc.integer({ min: 1, max: 5 }).chain((count) => {
-  const all = nodeAddresses(count);
-  return fc
-    .tuple(fc.boolean(), fc.constantFrom('same', 'same', 'same', 'other'), fc.boolean(), fc.boolean())
-    .chain(([completed, members, specsDiffer, settingsDiffer]) => {
-      const bare = recordOf(
-        members === 'same' ? all : [...all.slice(1), ...nodeAddresses(count + 1).slice(count)],
-        completed,
-      );
-      return fc.record({
-        nodes: fc.tuple(...all.map((nodeAddress) => node(nodeAddress, bare))),
-        record: fc.option(withLaterChanges(bare), { nil: undefined, freq: 4 }),
-        reset: fc.boolean(),
-        specsDiffer: fc.constant(specsDiffer),
-        settingsDiffer: fc.constant(specsDiffer && settingsDiffer),
-        quorumAnswers: fc.boolean(),
-        everStarted: fc.subarray(all.map(({ name }) => name)),
-        toInstall: fc.option(fc.subarray(all.map(({ name }) => name)), { nil: undefined, freq: 3 }),
+export const arbitraryScenario: fc.Arbitrary<BootstrapFacts> = fc
+  .integer({ min: 1, max: 5 })
+  .chain((count) => {
+    const all = nodeAddresses(count);
+    return fc
+      .tuple(fc.boolean(), fc.constantFrom('same', 'same', 'same', 'other'), fc.boolean(), fc.boolean())
+      .chain(([completed, members, specsDiffer, settingsDiffer]) => {
+        const bare = clusterRecordOf(
+          members === 'same' ? all : [...all.slice(1), ...nodeAddresses(count + 1).slice(count)],
+          completed,
+        );
+        return fc.record({
+          nodes: fc.tuple(...all.map((nodeAddress) => node(nodeAddress, bare))),
+          record: fc.option(withLaterChanges(bare), { nil: undefined, freq: 4 }),
+          reset: fc.boolean(),
+          specsDiffer: fc.constant(specsDiffer),
+          settingsDiffer: fc.constant(specsDiffer && settingsDiffer),
+          quorumAnswers: fc.boolean(),
+          everStarted: fc.subarray(all.map(({ name }) => name)),
+          toInstall: fc.option(fc.subarray(all.map(({ name }) => name)), { nil: undefined, freq: 3 }),
+        });
       });
-    });
-});
+  });

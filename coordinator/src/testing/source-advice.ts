@@ -17,7 +17,7 @@ export interface SourceAdvice {
   readonly path: string;
   /** Suggested command lines. Values known only at run time appear as `VALUE`. */
   readonly commands: readonly string[];
-  /** Options that are added to the running command with `sameCommand`. */
+  /** Options that are added to the running command with `rerunCommand`. */
   readonly rerunOptions: readonly string[];
   /** The values of `cause` properties. */
   readonly causes: readonly string[];
@@ -52,7 +52,7 @@ export function adviceInSources(sources: readonly SourceFile[]): SourceAdvice[] 
       TemplateLiteral: (node) => void texts.push(...valuesOf(node)),
       CallExpression(node) {
         texts.push(...valuesOf(node));
-        if (!/^sameCommand(Ensuring)?$/.test(nameOf(node.callee))) return;
+        if (!/^rerunCommand(WithFlag)?$/.test(nameOf(node.callee))) return;
         // The arguments may be spread from a list, so search their source text.
         rerunOptions.push(...(text.slice(node.start, node.end).match(/--[a-z-]+/g) ?? []));
       },
@@ -89,7 +89,7 @@ function expand(node: Argument, bindings: Bindings, functions: Functions): reado
     case 'Literal':
       return typeof node.value === 'string' ? [node.value] : unknown;
     case 'Identifier':
-      return node.name === 'ownCommand' ? [prefix] : (bindings.get(node.name) ?? unknown);
+      return node.name === 'coordinatorExecutable' ? [prefix] : (bindings.get(node.name) ?? unknown);
     case 'ParenthesizedExpression':
       return valuesOf(node.expression);
     case 'ConditionalExpression':

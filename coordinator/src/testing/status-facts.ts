@@ -1,18 +1,18 @@
 /** Test fixtures for `status`. */
-import type { StatusFacts } from '../cluster/status/gather.js';
-import type { AgentReport, AgentRow } from '../cluster/status/gather-agents.js';
+import type { ClusterStatusInputs } from '../cluster/status/gather.js';
+import type { AgentReport, AgentStatusRow } from '../cluster/status/gather-agents.js';
 import { nodeAddresses } from './situations.js';
 
 interface Changes {
   readonly removed?: readonly string[];
   /** Applies to every agent. */
-  readonly agent?: Partial<AgentRow>;
+  readonly agent?: Partial<AgentStatusRow>;
   /** Returns the optional responses of an agent. By default, it has none. */
   readonly report?: (node: string) => Partial<AgentReport>;
 }
 
 /** Builds the facts of a healthy cluster with the nodes n0, n1 and n2. */
-export function statusFactsOf({ removed = [], agent, report }: Changes = {}): StatusFacts {
+export function statusFactsOf({ removed = [], agent, report }: Changes = {}): ClusterStatusInputs {
   const nodes = nodeAddresses(3);
   const wanted = nodes.filter(({ name }) => !removed.includes(name));
   return {
@@ -38,5 +38,5 @@ export function statusFactsOf({ removed = [], agent, report }: Changes = {}): St
     certificates: [],
     knownCas: [],
     at: new Date(),
-  } as unknown as StatusFacts;
+  } as unknown as ClusterStatusInputs;
 }

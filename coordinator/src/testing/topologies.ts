@@ -128,7 +128,7 @@ export function topologyText(written: unknown, style: 'block' | 'flow' = 'block'
 }
 
 /** A default test topology: three nodes with fixed addresses and P-256 keys. */
-export const threeNodes = `name: c1
+export const threeNodeTopology = `name: c1
 nodes:
   - { name: n0, address: 10.0.0.10, dns: [n0.example] }
   - { name: n1, address: 10.0.0.11 }

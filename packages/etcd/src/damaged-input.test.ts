@@ -6,9 +6,9 @@ import { describe, expect, it } from 'vitest';
 import { crc32c } from './disk/crc32c.js';
 import { changesData, isCompaction, readRaftRequest } from './disk/raft-request.js';
 import { type RaftEntry, WalEntryReader } from './disk/wal-entries.js';
-import { encodeWalFrame, recordType } from './disk/wal-record.js';
+import { encodeWalFrame, walRecordType } from './disk/wal-record.js';
 import { decodeSegment, encodeSegment } from './history/segment.js';
-import { encodeMessage, Malformed, Message } from './protobuf.js';
+import { encodeMessage, MalformedDataError, ProtobufMessage } from './protobuf.js';
 
 const seeded = { seed: 1, numRuns: 1_000 };
 
@@ -29,7 +29,7 @@ function unlessMalformed<T>(parse: () => T): T | undefined {
   try {
     return parse();
   } catch (error) {
-    if (error instanceof Malformed) return undefined;
+    if (error instanceof MalformedDataError) return undefined;
     throw error;
   }
 }
@@ -43,8 +43,8 @@ describe('a protobuf message', () => {
     const uint64 = fc.bigInt(0n, 2n ** 64n - 1n);
     const property = fc.property(uint64, fc.uint8Array(), fc.nat(24), (number, bytes, length) => {
       const encoded = encodeMessage(number, bytes);
-      expect(new Message(encoded).uint64(1)).toBe(number);
-      const message = unlessMalformed(() => new Message(encoded.subarray(0, length)));
+      expect(new ProtobufMessage(encoded).uint64(1)).toBe(number);
+      const message = unlessMalformed(() => new ProtobufMessage(encoded.subarray(0, length)));
       expect([undefined, 0n, number]).toContain(message?.uint64(1));
       expect([undefined, '', bytes.join()]).toContain(message?.bytes(2).join());
     });
@@ -54,7 +54,7 @@ describe('a protobuf message', () => {
   it('yields only 64-bit numbers if it is damaged', () => {
     const encoded = encodeMessage('text', encodeMessage(2n ** 64n - 1n, 'inner'), 300n);
     const property = fc.property(fc.oneof(damaged(encoded), fc.uint8Array()), (bytes) => {
-      const number = unlessMalformed(() => new Message(bytes).message(2).uint64(1)) ?? 0n;
+      const number = unlessMalformed(() => new ProtobufMessage(bytes).message(2).uint64(1)) ?? 0n;
       expect(number).toBe(BigInt.asUintN(64, number));
     });
     fc.assert(property, seeded);
@@ -91,18 +91,18 @@ describe('a damaged WAL yields only committed entries', () => {
   type Written = readonly [type: number, data: Uint8Array];
   const memberId = 0x8e9e_05c5_2164_694dn;
   const entry = (index: bigint, term: bigint, text?: string): Written => [
-    recordType.entry,
+    walRecordType.entry,
     encodeMessage(0n, term, index, text),
   ];
   const state = (commit: bigint, term: bigint): Written => [
-    recordType.state,
+    walRecordType.state,
     encodeMessage(term, memberId, commit),
   ];
   const head: Written[] = [
-    [recordType.crc, new Uint8Array()],
-    [recordType.metadata, encodeMessage(memberId, 2n)],
+    [walRecordType.crc, new Uint8Array()],
+    [walRecordType.metadata, encodeMessage(memberId, 2n)],
   ];
-  const snapshot: Written = [recordType.snapshot, encodeMessage(8n, 4n)];
+  const snapshot: Written = [walRecordType.snapshot, encodeMessage(8n, 4n)];
   const records: Written[][] = [
     [...head, entry(1n, 2n, 'a'), state(1n, 2n), entry(2n, 2n, 'lost'), entry(3n, 2n, 'lost'), entry(2n, 3n)],
     [...head, entry(3n, 3n, 'b'), state(3n, 3n), entry(4n, 3n, 'lost'), snapshot, state(8n, 4n)],
@@ -128,7 +128,7 @@ describe('a damaged WAL yields only committed entries', () => {
       for await (const entries of new WalEntryReader({ segments, read }, '0').read())
         found.push(...entries.map(({ index, data }) => `${index} ${Buffer.from(data)}`));
     } catch (error) {
-      if (!(error instanceof Malformed)) throw error;
+      if (!(error instanceof MalformedDataError)) throw error;
     }
     expect(found).toEqual(committed.filter((each) => found.includes(each)));
     return found;

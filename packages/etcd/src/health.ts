@@ -1,8 +1,8 @@
 /** The definition of cluster health. `coordinator status`, the status page and the agents' metrics all use it. */
-import { quorum, tolerates } from './quorum.js';
+import { failureTolerance, quorum } from './quorum.js';
 
 /** The names match the coordinator's exit statuses. */
-export type Verdict = 'ok' | 'degraded' | 'noQuorum' | 'unreachable' | 'identity' | 'failed';
+export type HealthVerdict = 'ok' | 'degraded' | 'noQuorum' | 'unreachable' | 'identity' | 'failed';
 
 export interface VoterCounts {
   readonly voters: number;
@@ -23,10 +23,10 @@ export function countVoters(
   const count = voters.length === 0 ? nodes : voters.length;
   const healthy = voters.filter(({ health }) => health === 'healthy').length;
   const now = Math.max(0, healthy - quorum(count));
-  return { voters: count, healthy, tolerates: Math.min(now, tolerates(count)) };
+  return { voters: count, healthy, tolerates: Math.min(now, failureTolerance(count)) };
 }
 
-export interface VerdictInputs {
+export interface HealthInputs {
   readonly bootstrapped: boolean;
   /**
    * Whether the state directory is out of date. If so, connection failures may be due to old addresses or certificates
@@ -34,7 +34,7 @@ export interface VerdictInputs {
    */
   readonly isStale?: boolean;
   /** Whether an adoption has taken only some nodes. The health of the other members is then unknown. */
-  readonly isTaking?: boolean;
+  readonly isPartlyAdopted?: boolean;
   readonly tlsHidesQuorum?: boolean;
   readonly snapshotsOverdue?: boolean;
   readonly archiveDegraded?: boolean;
@@ -45,30 +45,30 @@ export interface VerdictInputs {
   readonly isOnlySlow?: boolean;
   readonly counts: VoterCounts;
   /** Whether at least one etcd endpoint or agent responded. */
-  readonly anyAnswers: boolean;
+  readonly anyResponds: boolean;
   /** True if all agents are reachable, not counting those on removed nodes. */
   readonly allAgents: boolean;
   /** The number of nodes that are expected to be voting members but are not. */
   readonly missing: number;
   readonly alarms: readonly { readonly type: string }[];
   /** True if a certificate has expired or urgently needs renewal. Also true if a compromised CA may still be trusted. */
-  readonly certificateEnds: boolean;
+  readonly hasUrgentCertificate: boolean;
 }
 
 /**
  * Summarizes the cluster's health. An active alarm blocks writes, so it makes the cluster
  * degraded even if all members are healthy.
  */
-export function verdictOf(inputs: VerdictInputs): Verdict {
-  const { bootstrapped, counts, anyAnswers, allAgents, missing, alarms, certificateEnds } = inputs;
+export function evaluateHealth(inputs: HealthInputs): HealthVerdict {
+  const { bootstrapped, counts, anyResponds, allAgents, missing, alarms, hasUrgentCertificate } = inputs;
   const { voters, healthy } = counts;
-  if (inputs.isStale === true || inputs.isTaking === true) return 'degraded';
+  if (inputs.isStale === true || inputs.isPartlyAdopted === true) return 'degraded';
   if (!bootstrapped) return 'failed';
   const isWhole =
     missing === 0 &&
     allAgents &&
     alarms.length === 0 &&
-    !certificateEnds &&
+    !hasUrgentCertificate &&
     !inputs.snapshotsOverdue &&
     !inputs.archiveDegraded &&
     !inputs.anySlow &&
@@ -79,5 +79,5 @@ export function verdictOf(inputs: VerdictInputs): Verdict {
   if (inputs.tlsHidesQuorum === true) return 'identity';
   // A linearizable read needs a quorum, so one member that serves reads is proof of it.
   if (healthy > 0 || inputs.isOnlySlow === true) return 'degraded';
-  return anyAnswers ? 'noQuorum' : 'unreachable';
+  return anyResponds ? 'noQuorum' : 'unreachable';
 }

@@ -12,27 +12,27 @@ export type {
 export { EtcdError } from './client/admin.js';
 export { type AuthSettings, connectAuthClient, type EtcdAuthClient } from './client/auth-client.js';
 export { compareRevisions } from './client/compare-revisions.js';
-export { cancelDowngrade, connectDowngrade, type DowngradeClient } from './client/downgrade-client.js';
+export { cancelDowngrade, connectDowngradeClient, type DowngradeClient } from './client/downgrade-client.js';
 export { connectEtcd } from './client/etcd3-admin.js';
 export { preloadEtcd3 } from './client/etcd3-client.js';
 export { isConnectFailure } from './client/etcd3-errors.js';
-export { connectKeys } from './client/etcd3-keys.js';
-export { connectForeign, type ForeignClient } from './client/foreign-client.js';
-export { hashAt } from './client/hash-at.js';
-export { forgetTokens, type Login, loginText, parseLogin } from './client/login-session.js';
-export { connectReader, type EtcdReader, healthKey } from './client/member-reader.js';
+export { connectKeyClient } from './client/etcd3-keys.js';
+export { connectForeignEtcd, type ForeignEtcdClient } from './client/foreign-client.js';
+export { hashAtRevision } from './client/hash-at.js';
+export { clearAuthTokens, formatLogin, type Login, parseLogin } from './client/login-session.js';
+export { connectMemberClient, type EtcdReader, healthKey } from './client/member-reader.js';
 export type { RangePage } from './client/read-range.js';
 export type { EtcdConnection } from './client/rpc.js';
 export {
+  keyPrefixOf,
   type LargestPrefixes,
   largestPrefixes,
   type PrefixUsage,
-  prefixAnswerBytesMax,
-  prefixOf,
+  prefixResponseBytesMax,
 } from './client/scan/largest-prefixes.js';
 export { pageBytesMax, walkKeys } from './client/scan/walk-keys.js';
-export { connectSnapshots, type SnapshotChunk, type SnapshotClient } from './client/snapshot-client.js';
-export { cipherSuiteProblems, cipherSuitesOption, usableSuites } from './config/cipher-suites.js';
+export { connectSnapshotClient, type SnapshotChunk, type SnapshotClient } from './client/snapshot-client.js';
+export { cipherSuiteProblems, cipherSuitesOption, usableCipherSuites } from './config/cipher-suites.js';
 export { renderEtcdConf, renderInitialCluster, requiredConfVariables } from './config/conf-render.js';
 export type {
   EtcdConfSettings,
@@ -41,36 +41,36 @@ export type {
   TlsFiles,
 } from './config/conf-settings.js';
 export {
-  checkCompaction,
-  checkSettings,
+  checkCompactionSettings,
+  checkEtcdConfSettings,
   EtcdConfError,
   electionTimeoutMsMax,
   heartbeatsPerElectionMin,
 } from './config/conf-settings.js';
 export { type ConfTuning, tuningKeyOf } from './config/conf-tuning.js';
 export type { EnvAssignment, EnvFile, EnvLine, EnvProblem } from './config/env-file.js';
-export { parseEnvFile, quoteEnvValue, replaceValues } from './config/env-file.js';
+export { parseEnvFile, quoteEnvValue, replaceEnvValues } from './config/env-file.js';
 export { harmfulSettings, isOptionEnabled, typicalValueBytes } from './config/harmful-settings.js';
 export { knownOptions } from './config/known-options.js';
 export {
+  envVariableOf,
   flagNameOf,
-  flagOf,
+  formatEtcdFlag,
   optionPattern,
+  reservedOptionReason,
   reservedVariables,
-  variableOf,
-  whyReserved,
 } from './config/options.js';
-export { optionsFor } from './config/renamed-options.js';
+export { optionsForVersion } from './config/renamed-options.js';
 export type { EtcdUnit, UnitStyle } from './config/unit-style.js';
 export { classifyUnit, parseUnit } from './config/unit-style.js';
-export { commandWords } from './config/unit-words.js';
+export { splitUnitCommand } from './config/unit-words.js';
 export type { Backend } from './disk/backend.js';
-export { isRemovedIn, readBackend } from './disk/backend.js';
+export { isMemberRemoved, readBackend } from './disk/backend.js';
 export type { ReadAt } from './disk/bolt.js';
-export { allocatedBytes, BoltError, checkPages, lastTransaction } from './disk/bolt.js';
+export { allocatedBytes, BoltError, checkBoltPages, lastTransaction } from './disk/bolt.js';
 export { databaseDamage } from './disk/database-damage.js';
 export type { RaftMembers, RaftRole } from './disk/raft-members.js';
-export { membersAfter, noMembers, readSnapMembers } from './disk/raft-members.js';
+export { applyConfChanges, emptyRaftMembers, readSnapMembers } from './disk/raft-members.js';
 export {
   changesData,
   isCompaction,
@@ -78,36 +78,36 @@ export {
   type RequestedWrite,
   readRaftRequest,
 } from './disk/raft-request.js';
-export type { SnapshotChecksum, SnapshotSum } from './disk/snapshot-digest.js';
+export type { SnapshotChecksumStatus, SnapshotDigestResult } from './disk/snapshot-digest.js';
 export { SnapshotDigest } from './disk/snapshot-digest.js';
 export { snapshotKeys } from './disk/snapshot-keys.js';
 export { readStoredAuth } from './disk/stored-auth.js';
 export { countV2Keys } from './disk/v2-traces.js';
 export type { WalMetadata } from './disk/wal.js';
-export { isWalSegment, readWalMetadata, segmentsFrom, walHeadBytes } from './disk/wal.js';
+export { isWalSegment, readWalMetadata, walHeadBytes, walSegmentsFrom } from './disk/wal.js';
 export { type RaftEntry, WalEntryReader, type WalFiles } from './disk/wal-entries.js';
 export { frameHeadBytes, readFrameHead } from './disk/wal-record.js';
 export type { RaftPosition, WalPosition, WalTail } from './disk/wal-tail.js';
-export { comparePositions, isBehind, WalTailReader } from './disk/wal-tail.js';
-export { type Overlay, withOverlay } from './edit/append-entries.js';
+export { compareRaftPositions, isWalBehind, WalTailReader } from './disk/wal-tail.js';
+export { type BoltOverlay, withOverlay } from './edit/append-entries.js';
 export { type EditedSnapshot, editSnapshot, type KeyEdit } from './edit/edit-snapshot.js';
 export { extractKeys } from './edit/extract-keys.js';
-export { countVoters, type Verdict, type VoterCounts, verdictOf } from './health.js';
+export { countVoters, evaluateHealth, type HealthVerdict, type VoterCounts } from './health.js';
 export { readCompaction } from './history/compaction.js';
 export {
   type AppendedEntry,
-  encodeAppend,
-  removalEntry,
+  encodeRaftAppend,
+  memberRemovalEntry,
+  replayBlocker,
   replayMemberName,
-  replayObjection,
 } from './history/raft-append.js';
 export {
-  decodeSamples,
-  earlyMsMax,
-  encodeSamples,
+  decodeRevisionSamples,
+  encodeRevisionSamples,
   type RevisionSample,
-  resolveTime,
-  samplesAround,
+  resolveTimeToRevision,
+  revisionSamplesAround,
+  sampleAgeMsMax,
   type TimeResolution,
 } from './history/samples.js';
 export {
@@ -115,10 +115,11 @@ export {
   encodeSegment,
   isSegmentIntact,
   type LogEntry,
-  type Segment,
+  type LogSegment,
   segmentBytesMax,
 } from './history/segment.js';
 export {
+  contiguousSegmentsAfter,
   type IndexRange,
   logExtent,
   mergeRanges,
@@ -127,7 +128,6 @@ export {
   segmentAtTime,
   segmentName,
   segmentNamePrefix,
-  unbrokenAfter,
 } from './history/segment-names.js';
 export {
   compactedRevision,
@@ -153,17 +153,17 @@ export type {
   LeaseReader,
   StoredKey,
 } from './keys/key-client.js';
-export { leasedKey } from './keys/key-client.js';
+export { leaseMapKey } from './keys/key-client.js';
 export type { KeyRange } from './keys/key-range.js';
 export {
+  agentKeyPrefix,
   applicationKeyRanges,
   compareKeys,
   isInRange,
   keyAfter,
-  ownKeyPrefix,
   prefixRange,
 } from './keys/key-range.js';
-export { keyText, latin1, utf8 } from './keys/key-text.js';
+export { decodeLatin1, decodeUtf8, formatKey } from './keys/key-text.js';
 export * as kubernetes from './kubernetes/index.js';
 export type { ProcessExit } from './logs/classify-exits.js';
 export { classifyExits } from './logs/classify-exits.js';
@@ -171,9 +171,9 @@ export type { CorruptionCode, ExitCause, OtherExitCause } from './logs/exit-patt
 export { describeExitCause, isCorruption } from './logs/exit-patterns.js';
 export { exitMessage } from './logs/log-lines.js';
 export { type SlowRead, slowReads } from './logs/slow-reads.js';
-export { encodeMessage, Malformed } from './protobuf.js';
-export { hasQuorum, quorum, tolerates } from './quorum.js';
-export { type QuorumProbe, type QuorumState, type QuorumTrack, trackQuorum } from './quorum-state.js';
+export { encodeMessage, MalformedDataError } from './protobuf.js';
+export { failureTolerance, hasQuorum, quorum } from './quorum.js';
+export { type QuorumProbe, type QuorumProgress, type QuorumState, trackQuorum } from './quorum-state.js';
 export { boltFile } from './testing/bolt-writer.js';
 export { elfArchitecture, elfHeadBytes } from './versions/elf.js';
 export {
@@ -183,14 +183,14 @@ export {
   defragDefect,
   defragMsMax,
   effectiveQuota,
-  fullRatio,
-  isPauseNoticeable,
-  lagging,
+  extraTimeoutMsForSize,
+  isDefragPauseNoticeable,
+  laggingMembers,
   onlineDefragRisks,
+  quotaFullRatio,
   restartDuringAlarmRisk,
+  timeoutMsForSize,
   walDiskBytesMin,
-  workMsFor,
-  workMsMax,
 } from './versions/space-rules.js';
 export { architectureVariables, renderArchitectureConf } from './versions/unsupported-arch.js';
 export type {
@@ -209,8 +209,8 @@ export {
   isAtLeast,
   isOlderMinor,
   minorOf,
+  minVersionsForUpgrade,
   parseEtcdVersion,
   skipsMinor,
-  upgradeFloors,
 } from './versions/versions.js';
-export { parseVitals, type Timing, type Vitals } from './vitals.js';
+export { type HistogramTotals, type LatencyMetrics, parseLatencyMetrics } from './vitals.js';

@@ -1,7 +1,7 @@
 /** Encodes and decodes the subset of protobuf that etcd uses in its files and in its API: varints and byte strings. */
 
 /** Thrown if data does not match etcd's format. */
-export class Malformed extends Error {}
+export class MalformedDataError extends Error {}
 
 /** Encodes a message whose fields are numbered from 1. Undefined fields are omitted. */
 export function encodeMessage(...fields: readonly (Uint8Array | string | bigint | undefined)[]): Uint8Array {
@@ -26,13 +26,13 @@ function varint(value: bigint): Uint8Array {
 const empty = new Uint8Array();
 
 /** A decoded message. A missing field has its zero value, because protobuf omits zero values on the wire. */
-export class Message {
+export class ProtobufMessage {
   readonly #numbers = new Map<number, number | bigint>();
   readonly #strings: (readonly [field: number, bytes: Uint8Array])[] = [];
 
-  /** Throws {@link Malformed} if the message is invalid. */
+  /** Throws {@link MalformedDataError} if the message is invalid. */
   constructor(encoded: Uint8Array) {
-    for (const fields = new FieldReader(encoded); fields.next(); ) {
+    for (const fields = new ProtobufFieldReader(encoded); fields.next(); ) {
       if (fields.isNumber) this.#numbers.set(fields.field, fields.uint64());
       else this.#strings.push([fields.field, fields.bytes()]);
     }
@@ -69,12 +69,12 @@ export class Message {
     return this.repeated(field).map((bytes) => Buffer.from(bytes).toString('utf8'));
   }
 
-  message(field: number): Message {
-    return new Message(this.bytes(field));
+  message(field: number): ProtobufMessage {
+    return new ProtobufMessage(this.bytes(field));
   }
 
-  messages(field: number): Message[] {
-    return this.repeated(field).map((bytes) => new Message(bytes));
+  messages(field: number): ProtobufMessage[] {
+    return this.repeated(field).map((bytes) => new ProtobufMessage(bytes));
   }
 
   private repeated(field: number): Uint8Array[] {
@@ -86,7 +86,7 @@ export class Message {
  * Iterates over the fields of a protobuf message. Supports only varints and byte strings. A WAL segment can hold half a
  * million records, so for speed the reader keeps only the current field and uses bigint only for large numbers.
  */
-export class FieldReader {
+export class ProtobufFieldReader {
   /** The current field number. */
   field = 0;
   private at = 0;
@@ -96,25 +96,25 @@ export class FieldReader {
   constructor(private readonly message: Uint8Array) {}
 
   /**
-   * Advances to the next field, or returns false at the end of the message. Throws {@link Malformed} if the field is
+   * Advances to the next field, or returns false at the end of the message. Throws {@link MalformedDataError} if the field is
    * invalid.
    */
   next(): boolean {
     if (this.at >= this.message.length) return false;
     const tag = this.varint();
     if (typeof tag !== 'number' || tag < 8 || tag > 0xffff)
-      throw new Malformed('a protobuf message has an invalid field number');
+      throw new MalformedDataError('a protobuf message has an invalid field number');
     this.field = tag >>> 3;
     this.number = this.varint();
     this.string = undefined;
     if ((tag & 7) === 2) {
       if (this.number > this.message.length - this.at)
-        throw new Malformed('a field extends past the end of its protobuf message');
+        throw new MalformedDataError('a field extends past the end of its protobuf message');
       const end = this.at + Number(this.number);
       this.string = this.message.subarray(this.at, end);
       this.at = end;
     } else if ((tag & 7) !== 0) {
-      throw new Malformed('a protobuf message has a field with an unexpected wire type');
+      throw new MalformedDataError('a protobuf message has a field with an unexpected wire type');
     }
     return true;
   }
@@ -125,13 +125,13 @@ export class FieldReader {
 
   uint64(): number | bigint {
     if (this.string !== undefined)
-      throw new Malformed(`field ${this.field} of a protobuf message is not a number`);
+      throw new MalformedDataError(`field ${this.field} of a protobuf message is not a number`);
     return this.number;
   }
 
   bytes(): Uint8Array {
     if (this.string === undefined)
-      throw new Malformed(`field ${this.field} of a protobuf message is a number, expected bytes`);
+      throw new MalformedDataError(`field ${this.field} of a protobuf message is a number, expected bytes`);
     return this.string;
   }
 
@@ -140,7 +140,7 @@ export class FieldReader {
     let factor = 1;
     for (let length = 1; length <= exactVarintBytes; length++) {
       const byte = this.message[this.at++];
-      if (byte === undefined) throw new Malformed('a varint in a protobuf message is truncated');
+      if (byte === undefined) throw new MalformedDataError('a varint in a protobuf message is truncated');
       value += (byte & 0x7f) * factor;
       if (byte < 0x80) return value;
       factor *= 128;
@@ -152,13 +152,13 @@ export class FieldReader {
     let value = BigInt(low);
     for (let length = exactVarintBytes; length < varintBytesMax; length++) {
       const byte = this.message[this.at++];
-      if (byte === undefined) throw new Malformed('a varint in a protobuf message is truncated');
+      if (byte === undefined) throw new MalformedDataError('a varint in a protobuf message is truncated');
       value |= BigInt(byte & 0x7f) << BigInt(7 * length);
       if (byte >= 0x80) continue;
       if (value <= 0xffff_ffff_ffff_ffffn) return value;
       break;
     }
-    throw new Malformed('a varint in a protobuf message is too long');
+    throw new MalformedDataError('a varint in a protobuf message is too long');
   }
 }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type MemberId, memberIdFromUint64 } from './ids.js';
-import { type QuorumProbe, type QuorumTrack, trackQuorum } from './quorum-state.js';
+import { type QuorumProbe, type QuorumProgress, trackQuorum } from './quorum-state.js';
 
 const id = (member: number): MemberId => memberIdFromUint64(BigInt(member));
 
@@ -17,7 +17,7 @@ const all = (index: number) => [1, 2, 3].map((member) => slow(member, index));
 
 /** Returns the state after each observation. The observations are 5 s apart. */
 function states(...observations: QuorumProbe[][]): string {
-  let track: QuorumTrack | undefined;
+  let track: QuorumProgress | undefined;
   return observations
     .map((probes, at) => {
       track = trackQuorum(track, probes, at * 5_000);
@@ -38,8 +38,8 @@ test('a slow leader whose status request also times out keeps its quorum', () =>
 });
 
 test('a slow cluster keeps its quorum while every status request times out, or one member is down', () => {
-  const silent = [blocked, blocked, blocked];
-  expect(states([serving], silent, all(5), all(6), silent)).toBe(
+  const unresponsive = [blocked, blocked, blocked];
+  expect(states([serving], unresponsive, all(5), all(6), unresponsive)).toBe(
     'serving undecided undecided committing committing',
   );
   expect(states([blocked, slow(2, 5), down], [blocked, slow(2, 6), down])).toBe('undecided committing');

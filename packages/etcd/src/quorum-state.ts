@@ -26,7 +26,7 @@ export interface QuorumProbe {
  */
 export type QuorumState = 'serving' | 'committing' | 'undecided' | 'lost';
 
-export interface QuorumTrack {
+export interface QuorumProgress {
   readonly state: QuorumState;
   /** The highest commit index since reads began to fail. */
   readonly index: bigint | undefined;
@@ -37,10 +37,10 @@ export interface QuorumTrack {
 
 /** Adds an observation, which has one probe for each node that should run a member. */
 export function trackQuorum(
-  previous: QuorumTrack | undefined,
+  previous: QuorumProgress | undefined,
   probes: readonly QuorumProbe[],
   nowMs: number,
-): QuorumTrack {
+): QuorumProgress {
   if (probes.some(({ servesReads }) => servesReads))
     return { state: 'serving', index: undefined, hasAdvanced: false, progressMs: nowMs };
   const voters = probes.filter(({ status }) => status?.isLearner !== true);

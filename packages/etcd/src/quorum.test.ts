@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { hasQuorum, quorum, tolerates } from './quorum.js';
+import { failureTolerance, hasQuorum, quorum } from './quorum.js';
 
 const voters = fc.integer({ min: 1, max: 1001 });
 
@@ -13,7 +13,7 @@ describe('quorum', () => {
     [5, 3, 2],
     [7, 4, 3],
   ])('%d voters have a quorum of %d and tolerate %d failures', (n, needed, spare) => {
-    expect([quorum(n), tolerates(n)]).toEqual([needed, spare]);
+    expect([quorum(n), failureTolerance(n)]).toEqual([needed, spare]);
   });
 
   it('a quorum is the smallest majority, so any two quorums overlap', () => {
@@ -29,7 +29,7 @@ describe('quorum', () => {
     fc.assert(
       fc.property(voters, (n) => {
         const largestMinority = Math.ceil(n / 2) - 1;
-        expect(tolerates(n)).toBe(largestMinority);
+        expect(failureTolerance(n)).toBe(largestMinority);
         expect(hasQuorum(n, n - largestMinority)).toBe(true);
         expect(hasQuorum(n, n - largestMinority - 1)).toBe(false);
       }),
@@ -37,7 +37,7 @@ describe('quorum', () => {
   });
 
   it('2n voters tolerate no more failures than 2n - 1', () => {
-    fc.assert(fc.property(voters, (half) => tolerates(2 * half) === tolerates(2 * half - 1)));
+    fc.assert(fc.property(voters, (half) => failureTolerance(2 * half) === failureTolerance(2 * half - 1)));
   });
 
   it.each([0, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY])('a voter count of %d is rejected', (n) => {

@@ -10,7 +10,7 @@ export function quorum(voters: number): number {
 }
 
 /** The number of voters that the cluster can lose without losing quorum. */
-export function tolerates(voters: number): number {
+export function failureTolerance(voters: number): number {
   return voters - quorum(voters);
 }
 

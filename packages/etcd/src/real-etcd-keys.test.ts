@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { EtcdAdmin } from './client/admin.js';
 import { etcd3Transport, withEtcd3 } from './client/etcd3-client.js';
-import { connectKeys } from './client/etcd3-keys.js';
+import { connectKeyClient } from './client/etcd3-keys.js';
 import { openRpc } from './client/rpc.js';
-import { type KeyClient, leasedKey } from './keys/key-client.js';
+import { type KeyClient, leaseMapKey } from './keys/key-client.js';
 import { applicationKeyRanges, compareKeys, prefixRange } from './keys/key-range.js';
-import { makeCertificates } from './real-etcd/certificates.js';
-import { callDeadlineMs as deadlineMs, type RealMember, startCluster } from './real-etcd/cluster.js';
-import { presentVersions } from './real-etcd/processes.js';
+import { createTestCertificates } from './real-etcd/certificates.js';
+import { callDeadlineMs as deadlineMs, type RealEtcdMember, startCluster } from './real-etcd/cluster.js';
+import { installedEtcdVersions } from './real-etcd/processes.js';
 
 const root = mkdtempSync(join(tmpdir(), 'real-etcd-keys-'));
-const certificates = makeCertificates(root);
+const certificates = createTestCertificates(root);
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 /** Binary keys. `a` followed by 0xff exercises the carry when computing the end of a prefix range. */
@@ -31,10 +31,10 @@ const binaryKeys = [
   '2f657463642d6167656e7430',
 ].map((hex) => Buffer.from(hex, 'hex'));
 
-describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
+describe.each(installedEtcdVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
   'the keys of real etcd %s',
   (version) => {
-    let members: RealMember[] = [];
+    let members: RealEtcdMember[] = [];
     let keys: KeyClient;
     let maintenance: EtcdAdmin;
 
@@ -42,7 +42,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       members = await startCluster(version, 1, join(root, version), certificates);
       const endpoint = members[0]!.settings.advertiseClientURLs[0]!;
       const connection = { endpoint, ...certificates.client, deadlineMs };
-      keys = await connectKeys({ ...connection, answerBytesMax: 64 * 1024 });
+      keys = await connectKeyClient({ ...connection, responseBytesMax: 64 * 1024 });
       maintenance = members[0]!.admin;
     });
     afterAll(async () => {
@@ -92,7 +92,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
       const leasesByKey = await keys.leases();
       const reported = found.map(({ key, lease }) => [
         Buffer.from(key).toString(),
-        leasesByKey.get(leasedKey(key)) ?? lease,
+        leasesByKey.get(leaseMapKey(key)) ?? lease,
       ]);
       expect(reported).toEqual([
         ['leased', BigInt(ID).toString(16)],
@@ -134,7 +134,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
 );
 
 /** Writes binary data, which the admin client does not support. */
-async function put({ settings }: RealMember, key: Buffer, value: Buffer): Promise<void> {
+async function put({ settings }: RealEtcdMember, key: Buffer, value: Buffer): Promise<void> {
   const { Etcd3 } = (await import('etcd3')).default;
   const { ca, cert, key: privateKey } = certificates.client;
   const credentials = {

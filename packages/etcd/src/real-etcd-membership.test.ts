@@ -5,33 +5,33 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { EtcdAdmin, EtcdErrorKind, Member } from './client/admin.js';
 import { EtcdError } from './client/admin.js';
 import { memberId } from './ids.js';
-import { makeCertificates, type TestCertificates } from './real-etcd/certificates.js';
+import { createTestCertificates, type TestCertificates } from './real-etcd/certificates.js';
 import {
   newMembers,
-  RealMember,
+  RealEtcdMember,
   startCluster,
   startTimeoutMs,
   waitForHealthyMember,
 } from './real-etcd/cluster.js';
-import { freePorts, rotatingVersions } from './real-etcd/processes.js';
+import { freePorts, sampledEtcdVersions } from './real-etcd/processes.js';
 import { featuresOf, parseEtcdVersion } from './versions/versions.js';
 
 const root = mkdtempSync(join(tmpdir(), 'real-etcd-membership-'));
 let certificates: TestCertificates;
 beforeAll(() => {
-  certificates = makeCertificates(root);
+  certificates = createTestCertificates(root);
 });
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 // The tests for each version run in sequence on one cluster, in the order of a repair. Tests that need etcd's
 // five-second health interval to pass come late, so the others use the waiting time.
-describe.each(rotatingVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
+describe.each(sampledEtcdVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
   'a cluster of real etcd %s',
   (text) => {
     const { learners } = featuresOf(parseEtcdVersion(text)!);
     const role: Member['role'] = learners ? 'learner' : 'voter';
-    let members: RealMember[] = [];
-    let newcomer: RealMember | undefined;
+    let members: RealEtcdMember[] = [];
+    let newcomer: RealEtcdMember | undefined;
     const admin = (at: number): EtcdAdmin => members[at]!.admin;
     /**
      * Returns the client for member `at` once the previous change has settled. The leader drops a change that arrives
@@ -67,7 +67,7 @@ describe.each(rotatingVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18',
         expect(await leader.admin.memberList({ linearizable: true })).toHaveLength(3);
       } finally {
         startedMs = performance.now();
-        follower.startAgain();
+        follower.restart();
       }
       await waitForHealthyMember(follower.admin);
       // The member has been back for less than five seconds, unless its restart was slow.
@@ -126,7 +126,7 @@ describe.each(rotatingVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18',
 
     it('transfers leadership only if the request is sent to the leader', async () => {
       await withStableLeader(members, async (leader) => {
-        const [next, other] = members.filter((each) => each !== leader) as [RealMember, RealMember];
+        const [next, other] = members.filter((each) => each !== leader) as [RealEtcdMember, RealEtcdMember];
         const { memberId: otherId } = await other.admin.status();
         await expectKind(next.admin.moveLeader(otherId), 'notLeader');
         // 3.3 does not check that the member exists, and waits for it to become leader.
@@ -220,7 +220,11 @@ describe.each(rotatingVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18',
     });
 
     /** Raises an alarm directly, since EtcdAdmin has no method for that. */
-    async function raise(member: RealMember, memberID: string, type: 'NOSPACE' | 'CORRUPT'): Promise<void> {
+    async function raise(
+      member: RealEtcdMember,
+      memberID: string,
+      type: 'NOSPACE' | 'CORRUPT',
+    ): Promise<void> {
       const { Etcd3 } = await import('etcd3');
       const { ca, cert, key } = certificates.client;
       const raw = new Etcd3({
@@ -251,7 +255,9 @@ const unknownId = memberId('deadbeef');
 const unowned = memberId('0');
 
 /** Waits until all members agree on the leader and term. A busy machine can cause extra elections. */
-async function leaderOf(members: readonly RealMember[]): Promise<{ leader: RealMember; term: string }> {
+async function leaderOf(
+  members: readonly RealEtcdMember[],
+): Promise<{ leader: RealEtcdMember; term: string }> {
   for (const end = performance.now() + 20_000; ; await sleep(100)) {
     const statuses = await Promise.all(members.map(({ admin }) => admin.status().catch(() => undefined)));
     const views = new Set(statuses.map((each) => `${each?.leader} ${each?.raftTerm}`));
@@ -264,8 +270,8 @@ async function leaderOf(members: readonly RealMember[]): Promise<{ leader: RealM
 
 /** Retries `act` if it fails and the leader changed while it ran. */
 async function withStableLeader(
-  members: readonly RealMember[],
-  act: (leader: RealMember) => Promise<void>,
+  members: readonly RealEtcdMember[],
+  act: (leader: RealEtcdMember) => Promise<void>,
 ): Promise<void> {
   for (const end = performance.now() + 60_000; ; ) {
     const before = await leaderOf(members);
@@ -280,7 +286,7 @@ async function withStableLeader(
 }
 
 /** Whether etcd last logged this peer as inactive, which means it no longer counts as healthy. */
-function isPeerInactive(peer: Member['id'], { process }: RealMember): boolean {
+function isPeerInactive(peer: Member['id'], { process }: RealEtcdMember): boolean {
   // etcd logs IDs without leading zeros.
   const id = BigInt(`0x${peer}`).toString(16);
   const logLines = process.log
@@ -290,7 +296,7 @@ function isPeerInactive(peer: Member['id'], { process }: RealMember): boolean {
 }
 
 /** Counts the rejected `member add` requests in etcd's log, which has one line per request. */
-function rejections({ process }: RealMember): number {
+function rejections({ process }: RealEtcdMember): number {
   return process.log.split('\n').filter((line) => /reject(ing|ed) member add/.test(line)).length;
 }
 
@@ -332,9 +338,9 @@ async function waitUntilResponding(admin: EtcdAdmin): Promise<void> {
 function startNewcomer(
   version: string,
   list: readonly Member[],
-  members: readonly RealMember[],
+  members: readonly RealEtcdMember[],
   [peer, client]: [number, number],
-): Promise<RealMember> {
+): Promise<RealEtcdMember> {
   const template = newMembers([peer, client], join(root, version), certificates)[0]!;
   const initialCluster = list.map(({ name, peerURLs }) => ({ name: name || 'newcomer', peerURLs }));
   const settings = {
@@ -345,7 +351,7 @@ function startNewcomer(
     initialClusterState: 'existing' as const,
   };
   expect(initialCluster).toHaveLength(members.length + 1);
-  return RealMember.start(version, settings, certificates);
+  return RealEtcdMember.start(version, settings, certificates);
 }
 
 async function expectKind(

@@ -4,22 +4,22 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { MemberStatus } from './client/admin.js';
 import { isWalSegment } from './disk/wal.js';
-import { isBehind, type WalTail, WalTailReader } from './disk/wal-tail.js';
-import { makeCertificates, type TestCertificates } from './real-etcd/certificates.js';
-import { newMembers, RealMember, waitForHealthyMember } from './real-etcd/cluster.js';
-import { freePorts, rotatingVersions } from './real-etcd/processes.js';
+import { isWalBehind, type WalTail, WalTailReader } from './disk/wal-tail.js';
+import { createTestCertificates, type TestCertificates } from './real-etcd/certificates.js';
+import { newMembers, RealEtcdMember, waitForHealthyMember } from './real-etcd/cluster.js';
+import { freePorts, sampledEtcdVersions } from './real-etcd/processes.js';
 
 const root = mkdtempSync(join(tmpdir(), 'real-etcd-wal-'));
 let certificates: TestCertificates;
 beforeAll(() => {
-  certificates = makeCertificates(root);
+  certificates = createTestCertificates(root);
 });
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-describe.each(rotatingVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
+describe.each(sampledEtcdVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
   'the WAL of real etcd %s',
   (text) => {
-    let member: RealMember;
+    let member: RealEtcdMember;
     let path = '';
     beforeAll(async () => {
       member = await startSingleMember(text);
@@ -34,7 +34,7 @@ describe.each(rotatingVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18',
         const tail = readWal(path);
         expect(tail).toMatchObject({ kind: 'position', torn: false });
         expectReaches(tail, status);
-        member.startAgain();
+        member.restart();
         await waitForHealthyMember(member.admin);
       }
     });
@@ -51,7 +51,7 @@ describe.each(rotatingVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18',
       flipped[end - 300]! ^= 0x10;
       writeFileSync(segment, flipped);
       expect(readWal(path).kind).toBe('corrupt');
-      member.startAgain();
+      member.restart();
       expect(await member.process.exit(20_000)).not.toBe(0);
 
       // Simulate a torn write whose last sector never reached the disk.
@@ -61,8 +61,8 @@ describe.each(rotatingVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18',
       const tail = readWal(path);
       expect(tail).toMatchObject({ kind: 'position', torn: true });
       if (tail.kind === 'position') {
-        expect(isBehind(tail, { term: status.raftTerm, index: status.raftIndex })).toBe(true);
-        member.startAgain();
+        expect(isWalBehind(tail, { term: status.raftTerm, index: status.raftIndex })).toBe(true);
+        member.restart();
         await waitForHealthyMember(member.admin);
         // etcd resumed from the position before the torn write and appended a few entries in a new term.
         const after = await member.admin.status();
@@ -97,10 +97,10 @@ describe('a multi-segment WAL of real etcd 3.5.30', () => {
 });
 
 /** Starts a single-member cluster with enough capacity to fill a WAL segment. */
-async function startSingleMember(version: string): Promise<RealMember> {
+async function startSingleMember(version: string): Promise<RealEtcdMember> {
   const dir = mkdtempSync(join(root, `${version}-`));
   const [settings] = newMembers(await freePorts(2), dir, certificates);
-  const member = await RealMember.start(
+  const member = await RealEtcdMember.start(
     version,
     { ...settings!, quotaBackendBytes: 256 * 1024 * 1024 },
     certificates,
@@ -109,14 +109,14 @@ async function startSingleMember(version: string): Promise<RealMember> {
   return member;
 }
 
-async function write(member: RealMember, count: number): Promise<MemberStatus> {
+async function write(member: RealEtcdMember, count: number): Promise<MemberStatus> {
   for (let at = 0; at < count; at++) await member.admin.put(`key${at}`, 'x'.repeat(37 * (at + 1)));
   return member.admin.status();
 }
 
 function expectReaches(tail: WalTail, status: MemberStatus): void {
   if (tail.kind !== 'position') expect.unreachable(tail.kind);
-  expect(isBehind(tail, { term: status.raftTerm, index: status.raftIndex })).toBe(false);
+  expect(isWalBehind(tail, { term: status.raftTerm, index: status.raftIndex })).toBe(false);
   // On an idle single member, only etcd's internal entries can follow the reported index.
   expect(tail.term).toBe(status.raftTerm);
   expect(tail.lastTerm).toBe(status.raftTerm);

@@ -13,15 +13,15 @@ import type { EtcdConfSettings } from './config/conf-settings.js';
 import { isWalSegment, readWalMetadata, walHeadBytes } from './disk/wal.js';
 import { bootstrapMemberId, clusterIdOf, memberIdFromUint64 } from './ids.js';
 import type { TestCertificates } from './real-etcd/certificates.js';
-import { makeCertificates } from './real-etcd/certificates.js';
+import { createTestCertificates } from './real-etcd/certificates.js';
 import {
   callDeadlineMs as deadlineMs,
-  envOf,
+  etcdEnvironmentOf,
   newMembers,
   clusterToken as token,
   waitForHealthyMember,
 } from './real-etcd/cluster.js';
-import { EtcdProcess, etcdBinary, freePorts, presentVersions } from './real-etcd/processes.js';
+import { EtcdProcess, etcdBinary, freePorts, installedEtcdVersions } from './real-etcd/processes.js';
 import { featuresOf, parseEtcdVersion } from './versions/versions.js';
 
 const root = mkdtempSync(join(tmpdir(), 'real-etcd-'));
@@ -29,12 +29,12 @@ const root = mkdtempSync(join(tmpdir(), 'real-etcd-'));
 let certificates: TestCertificates;
 let untrustedCertificates: TestCertificates;
 beforeAll(() => {
-  certificates = makeCertificates(root);
-  untrustedCertificates = makeCertificates(root);
+  certificates = createTestCertificates(root);
+  untrustedCertificates = createTestCertificates(root);
 });
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
+describe.each(installedEtcdVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
   'three members of real etcd %s',
   (text) => {
     const processes: EtcdProcess[] = [];
@@ -52,7 +52,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
         listenClientURLs: at === 0 ? [...member.listenClientURLs, unnamedEndpoint] : member.listenClientURLs,
       }));
       for (const member of members) admins.push(await connectEtcd(asClient(member.advertiseClientURLs[0]!)));
-      for (const member of members) processes.push(new EtcdProcess(binary, envOf(member, text)));
+      for (const member of members) processes.push(new EtcdProcess(binary, etcdEnvironmentOf(member, text)));
       await Promise.all(admins.map((admin) => waitForHealthyMember(admin)));
     });
 
@@ -68,7 +68,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
         const used = log
           .split('\n')
           .filter((line) => line.includes('recognized and used environment variable'));
-        for (const name of Object.keys(envOf(member, text))) {
+        for (const name of Object.keys(etcdEnvironmentOf(member, text))) {
           expect(
             used.some((line) => new RegExp(`\\b${name}\\b`).test(line)),
             `${name} is used`,
@@ -272,7 +272,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
 
 describe('real etcd with an invalid environment', () => {
   it('logs a recognizable warning for an unknown ETCD_ variable', async () => {
-    for (const text of presentVersions('3.3.25', '3.4.23', '3.5.30', '3.7.5')) {
+    for (const text of installedEtcdVersions('3.3.25', '3.4.23', '3.5.30', '3.7.5')) {
       const process = new EtcdProcess(etcdBinary(text), { ETCD_NONSENSE: 'x', ETCD_DATA_DIR: '/dev/null/x' });
       try {
         await expect.poll(() => process.log, { timeout: 20_000 }).toMatch(environmentWarning);
@@ -283,7 +283,7 @@ describe('real etcd with an invalid environment', () => {
   });
 
   it('exits in 3.4 and later if an option is set both as a flag and as a variable', async () => {
-    for (const text of presentVersions('3.4.23', '3.5.30', '3.6.18', '3.7.5')) {
+    for (const text of installedEtcdVersions('3.4.23', '3.5.30', '3.6.18', '3.7.5')) {
       expect(featuresOf(parseEtcdVersion(text)!).flagAndVariable).toBe('exits');
       const process = new EtcdProcess(etcdBinary(text), { ETCD_NAME: 'a' }, ['--name', 'b']);
       try {
@@ -296,7 +296,7 @@ describe('real etcd with an invalid environment', () => {
   });
 
   it('accepts experimental variables and v2 API flags only in the versions listed as supporting them', async () => {
-    for (const text of presentVersions('3.4.23', '3.5.30', '3.6.18', '3.7.5')) {
+    for (const text of installedEtcdVersions('3.4.23', '3.5.30', '3.6.18', '3.7.5')) {
       const { experimentalPrefix, v2Api } = featuresOf(parseEtcdVersion(text)!);
       const variable = { ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: 'true', ETCD_DATA_DIR: '/dev/null/x' };
       const flags = ['--enable-v2=false', '--data-dir', '/dev/null/x'];

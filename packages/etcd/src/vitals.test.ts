@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseVitals } from './vitals.js';
+import { parseLatencyMetrics } from './vitals.js';
 
 test('the counters are found by their whole name, and peer IDs are padded', () => {
   const text = `# HELP etcd_disk_wal_fsync_duration_seconds The latency distributions of fsync called by WAL.
@@ -13,7 +13,7 @@ etcd_server_is_leader 1
 etcd_server_proposals_applied_total 1.234567e+06
 etcd_server_proposals_pending NaN
 `;
-  expect(parseVitals(text)).toMatchObject({
+  expect(parseLatencyMetrics(text)).toMatchObject({
     isLeader: true,
     sync: { seconds: 0.25, count: 50 },
     commit: { seconds: 0, count: 0 },
@@ -24,5 +24,5 @@ etcd_server_proposals_pending NaN
 });
 
 test('an error page yields no counters', () => {
-  expect(parseVitals('404 page not found\n')).toBeUndefined();
+  expect(parseLatencyMetrics('404 page not found\n')).toBeUndefined();
 });

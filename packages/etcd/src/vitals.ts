@@ -1,18 +1,18 @@
 /** Extracts the few counters that explain a slow member from etcd's metrics. etcd 3.3 to 3.7 name them alike. */
 
 /** The total duration and the number of the observations in a histogram. */
-export interface Timing {
+export interface HistogramTotals {
   readonly seconds: number;
   readonly count: number;
 }
 
 /** All values are totals since etcd started, except for `isLeader` and `pendingProposals`. */
-export interface Vitals {
+export interface LatencyMetrics {
   readonly isLeader: boolean;
-  readonly sync: Timing;
-  readonly commit: Timing;
+  readonly sync: HistogramTotals;
+  readonly commit: HistogramTotals;
   /** By member ID, as 16 hex digits. etcd adds an observation about every 30 s. */
-  readonly roundTrips: Readonly<Record<string, Timing>>;
+  readonly roundTrips: Readonly<Record<string, HistogramTotals>>;
   readonly pendingProposals: number;
   readonly appliedIndex: number;
   readonly walBytes: number;
@@ -23,13 +23,13 @@ export interface Vitals {
 const roundTrip = 'etcd_network_peer_round_trip_time_seconds';
 
 /** Returns undefined if the text is not etcd's metrics. Searches instead of parsing, because it has 1,500 lines. */
-export function parseVitals(text: string): Vitals | undefined {
+export function parseLatencyMetrics(text: string): LatencyMetrics | undefined {
   const value = (series: string) => {
     const at = text.indexOf(`\n${series} `);
     const start = at + series.length + 2;
     return at < 0 ? 0 : Number.parseFloat(text.slice(start, start + 40)) || 0;
   };
-  const timing = (name: string, labels = ''): Timing => ({
+  const timing = (name: string, labels = ''): HistogramTotals => ({
     seconds: value(`${name}_sum${labels}`),
     count: value(`${name}_count${labels}`),
   });

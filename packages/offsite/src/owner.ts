@@ -3,7 +3,7 @@
  * with the same name from mixing their backups. It guards against mistakes; it is not access control.
  */
 
-import type { Destination } from './formats/destination.js';
+import type { S3Destination } from './formats/destination.js';
 import { clusterPrefix } from './formats/layout.js';
 import { isOffsiteError } from './formats/offsite-error.js';
 import type { Bucket } from './s3/bucket.js';
@@ -13,7 +13,7 @@ export type Ownership = 'ours' | 'unclaimed' | 'foreign' | 'unknown';
 
 const markerBytesMax = 64 * 1024;
 
-function ownerKey(destination: Destination, cluster: string): string {
+function ownerKey(destination: S3Destination, cluster: string): string {
   return `${clusterPrefix(destination, cluster)}owner.json`;
 }
 
@@ -42,7 +42,7 @@ export async function claimOwnership(bucket: Bucket, cluster: string, owner: str
 }
 
 /** Describes a `foreign` prefix, with the same fields as an OffsiteError. */
-export function foreignOwnerProblem(destination: Destination, cluster: string) {
+export function foreignOwnerProblem(destination: S3Destination, cluster: string) {
   return {
     kind: 'foreignOwner',
     message: `another cluster named ${cluster} already stores its backups under this prefix`,

@@ -1,4 +1,4 @@
-import { clusterPrefix, statePrefix } from './formats/layout.js';
+import { clusterPrefix, stateBackupPrefix } from './formats/layout.js';
 import { isOffsiteError, OffsiteError } from './formats/offsite-error.js';
 import type { Bucket } from './s3/bucket.js';
 
@@ -10,22 +10,22 @@ export interface BucketAccess {
 }
 
 /**
- * Writes, reads, lists and deletes a small object. Each caller (`who`) has a fixed key, so credentials that cannot
+ * Writes, reads, lists and deletes a small object. Each caller (`caller`) has a fixed key, so credentials that cannot
  * delete leave only one object behind.
- * @param prefix Where to write, for credentials that are limited to `snapshotsPrefix` or `statePrefix`.
+ * @param prefix Where to write, for credentials that are limited to `snapshotsPrefix` or `stateBackupPrefix`.
  * @throws {OffsiteError} if the write fails, or if another request fails for a reason other than permissions
  */
 export async function probeBucket(
   bucket: Bucket,
   cluster: string,
-  who: string,
+  caller: string,
   prefix = clusterPrefix(bucket.destination, cluster),
 ): Promise<BucketAccess> {
-  const key = `${prefix}probe-${who}`;
+  const key = `${prefix}probe-${caller}`;
   const content = Buffer.from('etcd-agent wrote this object to test the bucket. You can delete it.\n');
   try {
     // With a KMS key, a multipart upload needs more permissions than a single PUT. State backups never use one.
-    if (prefix === statePrefix(bucket.destination, cluster)) await bucket.put(key, content);
+    if (prefix === stateBackupPrefix(bucket.destination, cluster)) await bucket.put(key, content);
     else await bucket.putMultipart(key, content);
   } catch (error) {
     // Some servers deny a write to a missing bucket, and report the actual problem only for a listing.

@@ -1,13 +1,13 @@
 /** Snapshots in a bucket. Each consists of the encrypted data and a description. */
 import { createHash } from 'node:crypto';
 import { type FileHandle, open, rm, writeFile } from 'node:fs/promises';
-import { damaged, decrypt, encrypt } from './age/streams.js';
+import { damagedDataError, decrypt, encrypt } from './age/streams.js';
 import { type SnapshotDescription, snapshotDescriptionSchema } from './formats/description.js';
 import {
   parseSnapshotName,
   type SnapshotNameParts,
-  snapshotKeys,
   snapshotName,
+  snapshotObjectKeys,
   snapshotsPrefix,
 } from './formats/layout.js';
 import { OffsiteError } from './formats/offsite-error.js';
@@ -32,7 +32,7 @@ export async function uploadSnapshot(
 ): Promise<{ name: string; description: SnapshotDescription }> {
   const draft = snapshotDescriptionSchema.parse({ ...snapshot.description, format: 1, encryptedBytes: 0 });
   const name = snapshotName(draft);
-  const keys = snapshotKeys(bucket.destination, draft.cluster, name);
+  const keys = snapshotObjectKeys(bucket.destination, draft.cluster, name);
   const mismatch = new OffsiteError(
     'invalidFile',
     `${snapshot.file} does not match its recorded size and checksum`,
@@ -56,7 +56,7 @@ export async function listSnapshots(bucket: Bucket, cluster: string): Promise<Re
     const name = /^(.*)\.(?:db\.age|json)$/.exec(key.slice(prefix.length))?.[1] ?? '';
     const parts = parseSnapshotName(name);
     if (parts === undefined) continue;
-    const keys = snapshotKeys(bucket.destination, cluster, name);
+    const keys = snapshotObjectKeys(bucket.destination, cluster, name);
     const data = objects.get(keys.data);
     snapshots.set(name, {
       name,
@@ -72,16 +72,17 @@ export async function listSnapshots(bucket: Bucket, cluster: string): Promise<Re
   return [...snapshots.values()].sort((a, b) => timeOf(b) - timeOf(a) || b.revision - a.revision);
 }
 
-export async function readDescription(
+export async function readSnapshotDescription(
   bucket: Bucket,
   cluster: string,
   name: string,
 ): Promise<SnapshotDescription> {
-  const key = snapshotKeys(bucket.destination, cluster, name).description;
+  const key = snapshotObjectKeys(bucket.destination, cluster, name).description;
   const where = `s3://${bucket.destination.bucket}/${key}`;
   const result = snapshotDescriptionSchema.safeParse(parseJson(await bucket.get(key, descriptionBytesMax)));
-  if (!result.success) throw damaged(`${where} is not a snapshot description that this release can read`);
-  if (snapshotName(result.data) !== name) throw damaged(`${where} describes a different snapshot`);
+  if (!result.success)
+    throw damagedDataError(`${where} is not a snapshot description that this release can read`);
+  if (snapshotName(result.data) !== name) throw damagedDataError(`${where} describes a different snapshot`);
   return result.data;
 }
 
@@ -93,10 +94,10 @@ export async function downloadSnapshot(
   identities: readonly string[],
   toFile: string,
 ): Promise<SnapshotDescription> {
-  const description = await readDescription(bucket, cluster, name);
-  const key = snapshotKeys(bucket.destination, cluster, name).data;
+  const description = await readSnapshotDescription(bucket, cluster, name);
+  const key = snapshotObjectKeys(bucket.destination, cluster, name).data;
   const where = `s3://${bucket.destination.bucket}/${key}`;
-  const mismatch = damaged(`${where} does not match the size and checksum in its description`);
+  const mismatch = damagedDataError(`${where} does not match the size and checksum in its description`);
   const file = await open(toFile, 'wx', 0o600);
   try {
     await writeFile(file, verified(decrypt(bucket.download(key), identities, where), description, mismatch));
@@ -112,7 +113,7 @@ export async function downloadSnapshot(
 
 /** Deletes the description first, so that an interruption leaves an incomplete snapshot instead of a false one. */
 export async function deleteSnapshot(bucket: Bucket, cluster: string, name: string): Promise<void> {
-  const keys = snapshotKeys(bucket.destination, cluster, name);
+  const keys = snapshotObjectKeys(bucket.destination, cluster, name);
   await bucket.delete(keys.description);
   await bucket.delete(keys.data);
 }

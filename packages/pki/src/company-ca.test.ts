@@ -4,10 +4,10 @@ import { encodePem } from './encoding/pem.js';
 import { crossCertify } from './issue/authority.js';
 import { createRevocationList, isRevocationListOf } from './issue/revocation-list.js';
 import { authorityProblems } from './read/authority-problems.js';
-import { pathToRoot, verifyChain } from './read/verify-chain.js';
-import { type CaOptions, companyChain, curve } from './testdata/company-ca.js';
+import { chainToRoot, verifyChain } from './read/verify-chain.js';
+import { type CaOptions, companyChain, ecKeyOptions } from './testdata/company-ca.js';
 import { sampleAuthority, sampleLeaf } from './testdata/samples.js';
-import { file, openssl, useScratchDirectory } from './testdata/tools.js';
+import { openssl, useScratchDirectory, writeScratchFile } from './testdata/tools.js';
 
 useScratchDirectory();
 
@@ -20,7 +20,7 @@ const pss = (salt: string) => ({
 const only = (text: string, fatal: boolean) => [{ problem: expect.stringContaining(text), fatal }];
 
 function expectVerified(chain: string, root: string, ...flags: string[]): void {
-  const shown = file('shown.pem', chain);
+  const shown = writeScratchFile('shown.pem', chain);
   expect(
     openssl(
       'verify',
@@ -31,7 +31,7 @@ function expectVerified(chain: string, root: string, ...flags: string[]): void {
       'sslserver',
       ...flags,
       '-trusted',
-      file('trusted.pem', root),
+      writeScratchFile('trusted.pem', root),
       '-untrusted',
       shown,
       shown,
@@ -47,8 +47,11 @@ test.each<Case>([
   ['"Issuing" is signed with MD5', { root: { key: 'RSA' }, issuing: { flags: '-md5' } }],
   ['"Issuing" is signed with RSA-PSS parameters', pss('max')],
   ['"Root" has a weak or unsupported key (RSA 1024)', { root: { key: 'RSA -pkeyopt rsa_keygen_bits:1024' } }],
-  ['unsupported key (EC secp256k1)', { issuing: { key: curve('secp256k1') } }],
-  ['explicit curve parameters', { issuing: { key: `${curve('P-256')} -pkeyopt ec_param_enc:explicit` } }],
+  ['unsupported key (EC secp256k1)', { issuing: { key: ecKeyOptions('secp256k1') } }],
+  [
+    'explicit curve parameters',
+    { issuing: { key: `${ecKeyOptions('P-256')} -pkeyopt ec_param_enc:explicit` } },
+  ],
   ['"Root" has path length 0', { root: { extensions: { basicConstraints: 'critical,CA:TRUE,pathlen:0' } } }],
   ['without clientAuth', issuingWith({ extendedKeyUsage: 'serverAuth' })],
   ['without serverAuth and clientAuth', issuingWith({ extendedKeyUsage: 'anyExtendedKeyUsage' })],
@@ -83,11 +86,11 @@ test('reports a CA outside its validity period, a missing root and a root that c
   expect(authorityProblems(root.certificate, new Date('2999-01-01'))).toMatchObject(only('expired', true));
   expect(authorityProblems(issuing.certificate, new Date())).toMatchObject(only('is missing', true));
   const { chain } = companyChain({ root: { extensions: { keyUsage: 'cRLSign' } } });
-  expect(() => pathToRoot(chain)).toThrow('lacks keyCertSign');
+  expect(() => chainToRoot(chain)).toThrow('lacks keyCertSign');
 });
 
 test.each<Case>([
-  ['P-521', { root: { key: curve('P-521') }, issuing: { key: curve('P-521') } }],
+  ['P-521', { root: { key: ecKeyOptions('P-521') }, issuing: { key: ecKeyOptions('P-521') } }],
   ['Ed25519', { root: { key: 'ED25519' }, issuing: { key: 'ED25519' } }],
   ['RSA-PSS', pss('digest')],
   ['a SHA-1 root that expires after 2050', { root: { key: 'RSA', flags: '-sha1 -days 20000' } }],
@@ -109,15 +112,16 @@ test.each<Case>([
     const { root, issuing, chain } = companyChain(options);
     const now = new Date();
     expect(authorityProblems(chain, now)).toEqual([]);
-    const ours = await sampleAuthority({ at: now });
+    const clusterCa = await sampleAuthority({ at: now });
     const toCompany =
       (await sampleLeaf(issuing, { now })).certificate +
       issuing.certificate +
-      (await crossCertify(ours, root.certificate, now));
+      (await crossCertify(clusterCa, root.certificate, now));
     const fromCompany =
-      (await sampleLeaf(ours, { now })).certificate + (await crossCertify(root, ours.certificate, now));
+      (await sampleLeaf(clusterCa, { now })).certificate +
+      (await crossCertify(root, clusterCa.certificate, now));
     for (const shown of [toCompany, fromCompany])
-      for (const trusted of [ours, root]) expectVerified(shown, trusted.certificate);
+      for (const trusted of [clusterCa, root]) expectVerified(shown, trusted.certificate);
     const crl = await createRevocationList(issuing, [{ serial: Uint8Array.of(1), at: now }], now);
     expect([issuing, root].map(({ certificate }) => isRevocationListOf(certificate, crl))).toEqual([
       true,
@@ -128,13 +132,13 @@ test.each<Case>([
       root.certificate,
       '-crl_check',
       '-CRLfile',
-      file('crl.pem', encodePem('X509 CRL', crl)),
+      writeScratchFile('crl.pem', encodePem('X509 CRL', crl)),
     );
   },
 );
 
 test('a cross-signed root keeps its name constraints, and may have the name of the previous root', async () => {
-  const previous = companyChain({ root: { key: curve('P-384') } }).root;
+  const previous = companyChain({ root: { key: ecKeyOptions('P-384') } }).root;
   const { root, issuing } = companyChain({
     root: { extensions: { nameConstraints: 'critical,permitted;DNS:example.org' } },
   });

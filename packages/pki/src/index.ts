@@ -4,9 +4,9 @@
  */
 
 export {
-  type ConfigJson,
+  type CfsslConfigJson,
   type CsrJson,
-  readConfigJson,
+  readCfsslConfigJson,
   readCsrJson,
   type SigningProfile,
 } from './cfssl/cfssl-json.js';
@@ -24,24 +24,24 @@ export {
   classifyExpiry,
   type ExpiryStatus,
   expiryMsMax,
+  expiryUrgentFromMs,
   isDueForRenewal,
   parseExpiry,
-  urgentFrom,
 } from './fields/expiry.js';
-export { type Host, hostProblems, readHost } from './fields/hosts.js';
+export { hostProblems, parseSanHost, type SanHost } from './fields/hosts.js';
 export { generateKey, isLeafKey, isPrivateKey, type KeyRequest, toPkcs8 } from './fields/key.js';
 export { type Subject, type SubjectName, subjectProblems } from './fields/subject.js';
-export { isUsage, knownUsages, type Usage } from './fields/usages.js';
+export { isKeyUsage, type KeyUsage, knownKeyUsages } from './fields/usages.js';
 export { type Authority, createAuthority, crossCertify, renewAuthority } from './issue/authority.js';
-export { createRequest, type RequestedKey, readRequest } from './issue/certificate-request.js';
-export { type IssueInput, issue } from './issue/issue.js';
+export { type CsrPublicKey, createCsr, readCertificateRequest } from './issue/certificate-request.js';
+export { type IssueCertificateInput, issueCertificate } from './issue/issue.js';
 export {
   createRevocationList,
   isRevocationListOf,
   revokedSerials,
   serialsOf,
 } from './issue/revocation-list.js';
-export { PkiError, type PkiErrorCode, type Problem } from './pki-error.js';
+export { PkiError, type PkiErrorCode, type PkiProblem } from './pki-error.js';
 export { type AuthorityProblem, authorityProblems, signatureProblem } from './read/authority-problems.js';
 export { decodeCertificateFile, decodeKeyFile } from './read/file-formats.js';
 export {
@@ -56,7 +56,7 @@ export {
 export {
   type ChainFault,
   type ChainVerdict,
+  chainToRoot,
   isIssuedBy,
-  pathToRoot,
   verifyChain,
 } from './read/verify-chain.js';

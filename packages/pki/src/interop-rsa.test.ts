@@ -3,8 +3,8 @@
  * takes about a minute.
  */
 import { expect, test } from 'vitest';
-import { compareWithCfssl, fieldsOf, fixture } from './testdata/compare-with-cfssl.js';
-import { file, openssl, useScratchDirectory } from './testdata/tools.js';
+import { certificateFieldsOf, compareWithCfssl, fixture } from './testdata/compare-with-cfssl.js';
+import { openssl, useScratchDirectory, writeScratchFile } from './testdata/tools.js';
 
 useScratchDirectory();
 
@@ -15,7 +15,7 @@ test('the three cfssl files of a manual etcd setup produce the same CA and certi
     csr: fixture('etcd-csr.json'),
   });
   // Also assert explicit values, so that the comparison cannot pass vacuously.
-  expect(fieldsOf(made.certificate)).toMatchObject({
+  expect(certificateFieldsOf(made.certificate)).toMatchObject({
     signatureAlgorithms: ['sha512WithRSAEncryption', 'sha512WithRSAEncryption'],
     key: ['rsaEncryption', '(4096 bit)', '65537 (0x10001)'],
     lifetimeSeconds: 87_600 * 3_600,
@@ -30,14 +30,14 @@ test('the three cfssl files of a manual etcd setup produce the same CA and certi
     structure: expect.stringContaining('[HEX DUMP]:030205A0'),
     usages: expect.stringContaining('DNS:localhost, IP Address:127.0.0.1, IP Address:192.168.124.22'),
   });
-  expect(fieldsOf(made.authority.certificate)).toMatchObject({ lifetimeSeconds: 43_800 * 3_600 });
+  expect(certificateFieldsOf(made.authority.certificate)).toMatchObject({ lifetimeSeconds: 43_800 * 3_600 });
   expect(made.notes).toEqual([expect.stringContaining('its CA ends at')]);
   openssl(
     'verify',
     '-x509_strict',
     '-CAfile',
-    file('a.pem', made.authority.certificate),
-    file('l.pem', made.certificate),
+    writeScratchFile('a.pem', made.authority.certificate),
+    writeScratchFile('l.pem', made.certificate),
   );
 }, 300_000);
 

@@ -3,17 +3,32 @@
  * tested in interop-rsa.test.ts.
  */
 import { describe, expect, test } from 'vitest';
-import { readConfigJson, readCsrJson } from './cfssl/cfssl-json.js';
+import { readCfsslConfigJson, readCsrJson } from './cfssl/cfssl-json.js';
 import type { KeyRequest } from './fields/key.js';
-import { knownUsages } from './fields/usages.js';
+import { knownKeyUsages } from './fields/usages.js';
 import { crossCertify } from './issue/authority.js';
-import { createRequest, readRequest } from './issue/certificate-request.js';
-import { issue } from './issue/issue.js';
+import { createCsr, readCertificateRequest } from './issue/certificate-request.js';
+import { issueCertificate } from './issue/issue.js';
 import { readCertificate } from './read/read-certificate.js';
 import { verifyChain } from './read/verify-chain.js';
 import { compareWithCfssl, fixture, gencertWithPki } from './testdata/compare-with-cfssl.js';
-import { names, p256, rsa2048, sampleAuthority, sampleKey, sampleLeaf } from './testdata/samples.js';
-import { cfssl, cfsslText, file, gencert, openssl, readFile, useScratchDirectory } from './testdata/tools.js';
+import {
+  p256,
+  rsa2048,
+  sampleAuthority,
+  sampleKey,
+  sampleLeaf,
+  sampleSubjectNames,
+} from './testdata/samples.js';
+import {
+  cfssl,
+  cfsslText,
+  gencert,
+  openssl,
+  readScratchFile,
+  useScratchDirectory,
+  writeScratchFile,
+} from './testdata/tools.js';
 
 useScratchDirectory();
 
@@ -59,7 +74,7 @@ describe('interoperability with cfssl', () => {
       config: {
         signing: {
           default: {
-            usages: knownUsages.filter(
+            usages: knownKeyUsages.filter(
               (word) => !['content commitment', 'cert sign', 'crl sign', 's/mime'].includes(word),
             ),
             expiry: '1h',
@@ -87,11 +102,11 @@ describe('interoperability with cfssl', () => {
     const files = { caCsr: '{"CN":"ca"}', csr: '{"CN":"x"}' };
     for (const usage of [...words, 'key agreement', 'encipher only', 'decipher only', 's/mime'] as const) {
       const config = JSON.stringify({ signing: { default: { usages: [usage], expiry: '1h' } } });
-      const theirs = gencert({ ...files, config });
-      const made = await gencertWithPki({ ...files, config });
+      const fromCfssl = gencert({ ...files, config });
+      const fromPki = await gencertWithPki({ ...files, config });
       const usagesOf = (pem: string) =>
-        openssl('x509', '-in', file('u.pem', pem), '-noout', '-ext', 'keyUsage,extendedKeyUsage');
-      expect(usagesOf(made.certificate), usage).toBe(usagesOf(theirs.leaf.cert));
+        openssl('x509', '-in', writeScratchFile('u.pem', pem), '-noout', '-ext', 'keyUsage,extendedKeyUsage');
+      expect(usagesOf(fromPki.certificate), usage).toBe(usagesOf(fromCfssl.leaf.cert));
     }
   });
 
@@ -99,10 +114,9 @@ describe('interoperability with cfssl', () => {
     expect(readCsrJson(cfsslText('print-defaults', 'csr'), 'csr')).toMatchObject({
       hosts: ['example.net', 'www.example.net'],
     });
-    expect([...readConfigJson(cfsslText('print-defaults', 'config'), 'config').profiles.keys()]).toEqual([
-      'www',
-      'client',
-    ]);
+    expect([...readCfsslConfigJson(cfsslText('print-defaults', 'config'), 'config').profiles.keys()]).toEqual(
+      ['www', 'client'],
+    );
   });
 
   test('cfssl certinfo reports the expected fields for our certificate', async () => {
@@ -112,7 +126,7 @@ describe('interoperability with cfssl', () => {
       hosts: ['10.0.0.1', 'etcd0.example'],
     });
     const read = readCertificate(certificate);
-    expect(cfssl('certinfo', '-cert', file('leaf.pem', certificate))).toMatchObject({
+    expect(cfssl('certinfo', '-cert', writeScratchFile('leaf.pem', certificate))).toMatchObject({
       subject: {
         common_name: 'etcd',
         country: 'CN',
@@ -126,7 +140,7 @@ describe('interoperability with cfssl', () => {
       not_before: read.notBefore.toISOString().replace('.000', ''),
       not_after: read.notAfter.toISOString().replace('.000', ''),
     });
-    expect(cfssl('certinfo', '-cert', file('ca.pem', authority.certificate))).toMatchObject({
+    expect(cfssl('certinfo', '-cert', writeScratchFile('ca.pem', authority.certificate))).toMatchObject({
       subject: { common_name: 'etcd-root-ca' },
     });
   });
@@ -136,20 +150,24 @@ describe('interoperability with cfssl', () => {
     async (kind) => {
       const authority = await sampleAuthority({ key: kind, at: new Date() });
       const key = await sampleKey(kind);
-      const request = await createRequest({
+      const request = await createCsr({
         key,
-        subject: { CN: 'x', names },
+        subject: { CN: 'x', names: sampleSubjectNames },
         hosts: ['x.example', '10.0.0.1'],
       });
       const signed = cfssl(
         ...[
           'sign',
           '-ca',
-          file('ca.pem', authority.certificate),
+          writeScratchFile('ca.pem', authority.certificate),
           '-ca-key',
-          file('ca-key.pem', authority.key),
+          writeScratchFile('ca-key.pem', authority.key),
         ],
-        ...['-config', file('config.json', fixture('etcd-gencert.json')), file('x.csr', request)],
+        ...[
+          '-config',
+          writeScratchFile('config.json', fixture('etcd-gencert.json')),
+          writeScratchFile('x.csr', request),
+        ],
       ) as { cert: string };
       const verdict = verifyChain({
         leaf: signed.cert,
@@ -172,17 +190,29 @@ describe('interoperability with cfssl', () => {
         config: fixture('etcd-gencert.json'),
         csr: JSON.stringify({ CN: 'x', key, hosts: ['x.example'] }),
       });
-      const { publicKey } = await readRequest(leaf.csr);
+      const { publicKey } = await readCertificateRequest(leaf.csr);
       const authority = { certificate: ca.cert, key: ca.key };
-      const subject = { CN: 'node', names };
+      const subject = { CN: 'node', names: sampleSubjectNames };
       const common = {
         hosts: ['10.0.0.1'],
         uris: [],
         usages: ['signing', 'server auth'] as const,
         expiry: '1h',
       };
-      const certificate = await issue({ authority, publicKey, subject, ...common, now: new Date() });
-      openssl('verify', '-x509_strict', '-CAfile', file('ca.pem', ca.cert), file('leaf.pem', certificate));
+      const certificate = await issueCertificate({
+        authority,
+        publicKey,
+        subject,
+        ...common,
+        now: new Date(),
+      });
+      openssl(
+        'verify',
+        '-x509_strict',
+        '-CAfile',
+        writeScratchFile('ca.pem', ca.cert),
+        writeScratchFile('leaf.pem', certificate),
+      );
     },
   );
 });
@@ -198,14 +228,16 @@ describe('interoperability with openssl', () => {
         now: new Date(),
         hosts: ['10.0.0.1', 'n.example'],
       });
-      const caPath = file('ca.pem', authority.certificate);
-      const leafPath = file('leaf.pem', certificate);
+      const caPath = writeScratchFile('ca.pem', authority.certificate);
+      const leafPath = writeScratchFile('leaf.pem', certificate);
       const verify = (...more: string[]) =>
         openssl('verify', '-x509_strict', '-CAfile', caPath, ...more, leafPath);
       expect(verify('-purpose', 'sslserver', '-verify_ip', '10.0.0.1')).toContain(': OK');
       expect(verify('-purpose', 'sslclient', '-verify_hostname', 'n.example')).toContain(': OK');
       expect(() => verify('-verify_ip', '10.0.0.2')).toThrow('IP address mismatch');
-      expect(openssl('pkey', '-check', '-noout', '-in', file('key.pem', key))).toContain('is valid');
+      expect(openssl('pkey', '-check', '-noout', '-in', writeScratchFile('key.pem', key))).toContain(
+        'is valid',
+      );
     },
   );
 
@@ -216,19 +248,19 @@ describe('interoperability with openssl', () => {
     ]);
     const { certificate } = await sampleLeaf(next, { now: new Date() });
     const cross = await crossCertify(previous, next.certificate, new Date());
-    const trusted = file('ca.pem', previous.certificate);
-    const leaf = file('leaf.pem', certificate);
+    const trusted = writeScratchFile('ca.pem', previous.certificate);
+    const leaf = writeScratchFile('leaf.pem', certificate);
     const verify = ['verify', '-x509_strict', '-CAfile', trusted] as const;
-    expect(openssl(...verify, '-untrusted', file('cross.pem', cross), leaf)).toContain(': OK');
+    expect(openssl(...verify, '-untrusted', writeScratchFile('cross.pem', cross), leaf)).toContain(': OK');
     expect(() => openssl(...verify, leaf)).toThrow('unable to get local issuer certificate');
   });
 
   test.each([...kinds, { algo: 'ecdsa', size: 384 } as const])(
     'our request verifies: $algo $size',
     async (kind) => {
-      const request = await createRequest({
+      const request = await createCsr({
         key: await sampleKey(kind),
-        subject: { CN: 'x', names },
+        subject: { CN: 'x', names: sampleSubjectNames },
         hosts: ['a.example', '::1'],
       });
       const shown = openssl(
@@ -239,7 +271,7 @@ describe('interoperability with openssl', () => {
         '-nameopt',
         'RFC2253',
         '-in',
-        file('x.csr', request),
+        writeScratchFile('x.csr', request),
       );
       expect(shown).toContain('CN=x,OU=etcd Security,O=etcd,L=Beijing,ST=Beijing,C=CN');
       expect(shown).toContain('DNS:a.example, IP Address:0:0:0:0:0:0:0:1');
@@ -251,7 +283,7 @@ describe('interoperability with openssl', () => {
     ['P-384 with SHA-512', 'ec -pkeyopt ec_paramgen_curve:P-384 -sha512'],
   ])('a request from openssl is accepted: %s', async (_what, options) => {
     openssl(...words(`req -new -newkey ${options} -nodes -keyout k.pem -out r.pem -subj /CN=x`));
-    await expect(readRequest(readFile('r.pem'))).resolves.toMatchObject({
+    await expect(readCertificateRequest(readScratchFile('r.pem'))).resolves.toMatchObject({
       publicKeySha256: expect.any(String),
     });
   });
@@ -270,14 +302,16 @@ describe('interoperability with openssl', () => {
     ],
   ])('a request from openssl with %s is rejected', async (_what, why, options) => {
     openssl(...words(`req -new -newkey ${options} -nodes -keyout k.pem -out r.pem -subj /CN=x`));
-    await expect(readRequest(readFile('r.pem'))).rejects.toThrow(why);
+    await expect(readCertificateRequest(readScratchFile('r.pem'))).rejects.toThrow(why);
   });
 
   test('a request from openssl with a compressed EC point, which Go cannot parse, is rejected', async () => {
     openssl(...words('ecparam -name prime256v1 -genkey -noout -out plain.pem'));
     openssl(...words('ec -in plain.pem -conv_form compressed -out k.pem'));
     openssl(...words('req -new -key k.pem -out r.pem -subj /CN=x'));
-    await expect(readRequest(readFile('r.pem'))).rejects.toThrow('unsupported key encoding');
+    await expect(readCertificateRequest(readScratchFile('r.pem'))).rejects.toThrow(
+      'unsupported key encoding',
+    );
   });
 });
 

@@ -4,7 +4,7 @@
  */
 
 /** A single validation problem. `path` is a field name or a JSON path such as `$.names[0].C`. */
-export interface Problem {
+export interface PkiProblem {
   readonly path: string;
   readonly message: string;
 }
@@ -36,14 +36,14 @@ export type PkiErrorCode =
 export class PkiError extends Error {
   readonly code: PkiErrorCode;
   /** The individual validation errors. Empty unless several fields were validated together. */
-  readonly problems: readonly Problem[];
+  readonly problems: readonly PkiProblem[];
   /** PKI errors are never retryable, because the same input always fails the same way. */
   readonly retryable = false;
 
   constructor(
     code: PkiErrorCode,
     message: string,
-    more: { problems?: readonly Problem[]; cause?: unknown } = {},
+    more: { problems?: readonly PkiProblem[]; cause?: unknown } = {},
   ) {
     super(message, more.cause === undefined ? undefined : { cause: more.cause });
     this.name = 'PkiError';
@@ -53,7 +53,7 @@ export class PkiError extends Error {
 }
 
 /** Throws a single PkiError that lists all of `problems`. Does nothing if the list is empty. */
-export function throwProblems(code: PkiErrorCode, what: string, problems: readonly Problem[]): void {
+export function throwIfProblems(code: PkiErrorCode, what: string, problems: readonly PkiProblem[]): void {
   if (problems.length === 0) return;
   const lines = problems.map((problem) => `${problem.path}: ${problem.message}`);
   const message = lines.length === 1 ? `${what}: ${lines[0]}` : `${what}:\n  ${lines.join('\n  ')}`;

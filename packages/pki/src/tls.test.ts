@@ -21,7 +21,7 @@ async function handshake(input: { authority: Authority; server: Side; client: Si
     requestCert: true,
     rejectUnauthorized: true,
   });
-  const seenByServer = new Promise<string>((resolve) => {
+  const observedByServer = new Promise<string>((resolve) => {
     server.once('secureConnection', (socket) => {
       resolve(fingerprint(socket));
       socket.end('hello');
@@ -32,7 +32,7 @@ async function handshake(input: { authority: Authority; server: Side; client: Si
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as { port: number };
-  const seenByClient = await new Promise<string>((resolve) => {
+  const observedByClient = await new Promise<string>((resolve) => {
     const socket = tls.connect({
       ...common,
       host: '127.0.0.1',
@@ -49,7 +49,7 @@ async function handshake(input: { authority: Authority; server: Side; client: Si
     socket.once('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? error.message));
     socket.once('close', () => resolve('closed by the server'));
   });
-  const result = { server: await seenByServer, client: seenByClient };
+  const result = { server: await observedByServer, client: observedByClient };
   await new Promise((resolve) => server.close(resolve));
   return result;
 }

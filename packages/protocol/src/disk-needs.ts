@@ -17,11 +17,11 @@ export function snapshotReserveBytes(dbSizeBytes: number, minFreeBytes: number):
  * The archive pauses below this. It may use half of `minFreeBytes` until the budget next deletes history. While a snapshot
  * or a replay borrows etcd's reserve, the reserve does not count.
  */
-export function archiveFloorBytes(dbSizeBytes: number, minFreeBytes: number, isBorrowed: boolean): number {
+export function archiveMinFreeBytes(dbSizeBytes: number, minFreeBytes: number, isBorrowed: boolean): number {
   return minFreeBytes / 2 + (isBorrowed ? walBytes / 4 : etcdReserveBytes(dbSizeBytes));
 }
 
 /** A replay fails below this. Its database and WAL always fit into the space that the budget keeps for a snapshot. */
-export function replayFloorBytes(dbSizeBytes: number, minFreeBytes: number, hasEtcdData: boolean): number {
+export function replayMinFreeBytes(dbSizeBytes: number, minFreeBytes: number, hasEtcdData: boolean): number {
   return hasEtcdData ? dbSizeBytes + Math.min(walBytes, walBytes / 4 + minFreeBytes) : walBytes / 16;
 }

@@ -1,37 +1,42 @@
 export { isBackupOverdue, snapshotGracePeriods } from './backup-overdue.js';
-export { archiveFloorBytes, etcdReserveBytes, replayFloorBytes, snapshotReserveBytes } from './disk-needs.js';
+export {
+  archiveMinFreeBytes,
+  etcdReserveBytes,
+  replayMinFreeBytes,
+  snapshotReserveBytes,
+} from './disk-needs.js';
 export {
   type CallerRole,
   caGeneration,
   callerRole,
-  identityOf,
+  identityFromUris,
   identityUri,
   nameSchema,
 } from './enrolment/identity.js';
-export { decodeToken, encodeToken, type JoinToken, joinTokenSchema } from './enrolment/join-token.js';
+export { decodeJoinToken, encodeJoinToken, type JoinToken, joinTokenSchema } from './enrolment/join-token.js';
 export {
   agentProof,
   coordinatorProof,
   enrolmentKey,
-  exporterBytes,
-  exporterLabel,
   proofsEqual,
+  tlsExporterBytes,
+  tlsExporterLabel,
 } from './enrolment/proof.js';
 export type { DiskBudgetView } from './methods/disk-methods.js';
 export {
   type ArchiveStatus,
-  type CascadeSummary,
+  type CascadeDeleteSummary,
+  historyIdOf,
   historyLimits,
-  historyOf,
   isArchiveDegraded,
   isArchiveUnrestorable,
   type KeyChange,
-  type KeyLog,
-  type Recoverable,
+  type KeyChangeLog,
+  type RecoverableRange,
   type ReplayTarget,
 } from './methods/history-methods.js';
 export {
-  loadLimits,
+  loadReportLimits,
   type ReadLoad,
   readLoadSchema,
   type WriteLoad,
@@ -45,14 +50,27 @@ export {
   type EnrolmentMethods,
   enrolmentMethods,
 } from './methods.js';
-export { Fault, faultCodes, ignoreUnknownMethod, LinkError, replaceCoordinatorOption } from './rpc/faults.js';
-export { agentPortDefault, closeCodes, limits, linkPaths, metricsPaths, subprotocols } from './rpc/limits.js';
 export {
-  type Handlers,
+  Fault,
+  ignoreUnknownMethod,
+  LinkError,
+  replaceCoordinatorOption,
+  rpcFaultCodes,
+} from './rpc/faults.js';
+export {
+  agentPortDefault,
+  closeCodes,
+  linkPaths,
+  metricsPaths,
+  rpcLimits,
+  subprotocols,
+} from './rpc/limits.js';
+export {
   type MethodTable,
-  type Params,
   pemSchema,
-  type ResultOf,
+  type RpcHandlers,
+  type RpcParams,
+  type RpcResult,
 } from './rpc/method-table.js';
 export { type RpcClient, rpcClient, serveRpc } from './rpc/rpc.js';
 export {
@@ -65,32 +83,32 @@ export {
   revocationsSchema,
   serialSchema,
 } from './schemas/certificates.js';
-export { type DependentView, dependentStartMsMax } from './schemas/host/dependent-units.js';
+export { type DependentUnitView, dependentStartMsMax } from './schemas/host/dependent-units.js';
 export {
   type EtcdInstallation,
+  type EtcdPackageChoice,
   etcdFileBytesMax,
-  type InstalledFile,
+  type InstalledReleaseFile,
   type InstallResult,
-  installedFileSchema,
-  type PackageChoice,
+  installedReleaseFileSchema,
 } from './schemas/host/etcd-install.js';
 export type {
   FirewallPort,
-  SecurityFacts,
-  SecurityQuery,
+  HostSecurityFacts,
+  HostSecurityQuery,
   SelinuxFacts,
   SelinuxLabel,
 } from './schemas/host/host-security.js';
-export { connectionsMax, type PlaintextConnections } from './schemas/host/plaintext.js';
+export { type PlaintextConnections, plaintextConnectionsMax } from './schemas/host/plaintext.js';
 export type {
   EndpointAddress,
-  EtcdProgram,
+  EtcdBinaryState,
   PortState,
   PreflightFacts,
   ProbeResult,
   ProbeTarget,
 } from './schemas/host/preflight.js';
-export { type DnsReport, isLocalAddress, type NameLookup } from './schemas/host/preflight.js';
+export { type DnsLookupResult, type DnsReport, isLocalAddress } from './schemas/host/preflight.js';
 export { type RewrittenFile, rewrittenSettingsMax } from './schemas/host/rewritten-files.js';
 export {
   type DiskReport,
@@ -101,40 +119,40 @@ export {
 export {
   type AgentEvent,
   agentEventSchema,
-  comparedBytesMax,
-  type Evidence,
+  type DecisionEvidence,
+  dbLoadMsPerByte,
   eventsPageMax,
-  type GuardView,
+  type GuardResultView,
+  type HealingPause,
   type HealingPolicy,
   type HealStatus,
+  hashCheckDbBytesMax,
+  healingPauseSchema,
   healingPolicySchema,
-  loadMsPerByte,
-  type Pause,
   type PeerView,
-  type Position,
-  pauseSchema,
-  positionSchema,
+  type RaftPositionView,
   type Reachability,
   type RepairView,
-  type Waiting,
+  raftPositionSchema,
+  type WaitReason,
 } from './schemas/member/healing.js';
 export {
+  formatSlowness,
   highDelayMs,
-  type LatencyFigures,
+  type LatencyMeasurements,
+  type LeaderTransferClaim,
   type MemberLatency,
   type NodeLatency,
   type SlowCause,
-  type Slowness,
+  type SlownessDiagnosis,
   slowCauses,
-  slowLast,
-  slownessText,
-  type TransferClaim,
+  sortSlowMembersLast,
 } from './schemas/member/latency.js';
-export { needsPerson } from './schemas/member/needs-person.js';
+export { needsOperator } from './schemas/member/needs-person.js';
 export type {
+  ConfigFilesView,
   DataDirView,
-  EtcdView,
-  FilesView,
+  EtcdStatusView,
   NodeObservation,
   PendingRestart,
   ServiceStateView,
@@ -146,7 +164,7 @@ export {
   waitCauses,
   waitRules,
 } from './schemas/member/waits.js';
-export { type BinaryPiece, type Piece, pieceBytesMax } from './schemas/pieces.js';
+export { type BinaryChunk, type FileChunk, fileChunkBytesMax } from './schemas/pieces.js';
 export {
   hexIdSchema,
   instantSchema,
@@ -172,11 +190,11 @@ export {
   weekdays,
 } from './schemas/spec/maintenance-policy.js';
 export {
+  type EtcdTuning,
   etcdSettingsSchema,
+  etcdTuningSchema,
   type MemberSpec,
   memberSpecSchema,
-  type Tuning,
-  tuningSchema,
 } from './schemas/spec/member-spec.js';
 export {
   bumpRevisionMax,
@@ -187,31 +205,31 @@ export {
   previousClusterSchema,
   previousClustersMax,
 } from './schemas/spec/operation.js';
-export type { HostCheck, RehearsalResult, RehearsedSettings } from './schemas/spec/rehearsal.js';
+export type { HostCheckResult, RehearsalResult, RehearsedSettings } from './schemas/spec/rehearsal.js';
 export {
-  type DestinationCheck,
-  destinationCheckSchema,
+  type S3DestinationCheck,
   type S3Settings,
+  s3DestinationCheckSchema,
   s3SettingsSchema,
+  serializeUploadConfig,
   type UploadConfig,
   type UploadedSnapshot,
   type UploadProblem,
   type UploadResult,
   type UploadStatus,
   uploadConfigSchema,
-  uploadConfigText,
   uploadedSnapshotSchema,
   uploadProblemSchema,
   uploadStatusSchema,
 } from './schemas/spec/s3.js';
 export {
-  isFromFuture,
+  clusterFromSnapshotName,
+  isFutureTimestamp,
   type SnapshotContent,
   type SnapshotPolicy,
   type SnapshotScheduleView,
   type StoredSnapshot,
   snapshotBytesMax,
-  snapshotCluster,
   snapshotContentSchema,
   snapshotNameSchema,
   snapshotPolicySchema,
@@ -220,28 +238,28 @@ export {
   storedSnapshotsMax,
 } from './schemas/spec/snapshots.js';
 export {
-  type DeliveryProblem,
-  type DeliveryResult,
-  deliveryResultSchema,
+  serializeWebhookConfig,
   type WebhookConfig,
+  type WebhookDeliveryProblem,
+  type WebhookDeliveryResult,
   type WebhookSettings,
   type WebhookStatus,
   webhookConfigSchema,
-  webhookConfigText,
+  webhookDeliveryResultSchema,
   webhookSecretLengthMax,
   webhookSettingsSchema,
   webhookStatusSchema,
 } from './schemas/spec/webhook.js';
 export {
   formatGuardReasons,
+  formatStepMessage,
   isRefusalMessage,
+  keyPrefixListLabel,
   parseStepMessage,
-  prefixListIntro,
   refusedByGuardsMessage,
   refusedRequestMessage,
-  stepMessage,
   withoutGuardNames,
 } from './text/event-messages.js';
-export { fileContextPattern } from './text/file-context.js';
-export { sizeText, timeText } from './text/quantities.js';
+export { selinuxFileContextPattern } from './text/file-context.js';
+export { formatBytes, formatDuration } from './text/quantities.js';
 export { timers } from './timers.js';

@@ -1,9 +1,9 @@
 /** Deliberately duplicates the method permissions, so that any change to them stands out in review. */
 import { describe, expect, it } from 'vitest';
 import { agentMethods, enrolmentMethods } from './methods.js';
-import { limits } from './rpc/limits.js';
+import { rpcLimits } from './rpc/limits.js';
 import { defineMethods, type MethodTable, pemSchema } from './rpc/method-table.js';
-import { pieceBytesMax, pieceSchema } from './schemas/pieces.js';
+import { fileChunkBytesMax, fileChunkSchema } from './schemas/pieces.js';
 
 const rolesOf = (table: MethodTable) =>
   Object.fromEntries(
@@ -153,30 +153,30 @@ describe('PEM on the wire', () => {
   it('is checked for size and header before it is parsed', () => {
     const head = '-----BEGIN CERTIFICATE-----\n';
     expect(pemSchema.safeParse(head).success).toBe(true);
-    expect(pemSchema.safeParse(head + 'A'.repeat(limits.requestPemBytesMax)).success).toBe(false);
+    expect(pemSchema.safeParse(head + 'A'.repeat(rpcLimits.requestPemBytesMax)).success).toBe(false);
     expect(pemSchema.safeParse(` ${head}`).success).toBe(false);
   });
 });
 
 describe('a file chunk', () => {
   it('is limited to valid base64 that fits into half a frame', () => {
-    expect((pieceBytesMax / 3) * 4).toBeLessThan(limits.frameBytesMax / 2);
-    expect(pieceSchema.shape.data.safeParse(Buffer.alloc(pieceBytesMax).toString('base64')).success).toBe(
-      true,
-    );
-    expect(pieceSchema.shape.data.safeParse(Buffer.alloc(pieceBytesMax + 3).toString('base64')).success).toBe(
-      false,
-    );
-    expect(pieceSchema.shape.data.safeParse('AAAA AAAA').success).toBe(false);
+    expect((fileChunkBytesMax / 3) * 4).toBeLessThan(rpcLimits.frameBytesMax / 2);
+    expect(
+      fileChunkSchema.shape.data.safeParse(Buffer.alloc(fileChunkBytesMax).toString('base64')).success,
+    ).toBe(true);
+    expect(
+      fileChunkSchema.shape.data.safeParse(Buffer.alloc(fileChunkBytesMax + 3).toString('base64')).success,
+    ).toBe(false);
+    expect(fileChunkSchema.shape.data.safeParse('AAAA AAAA').success).toBe(false);
   });
 });
 
 describe('the protocol limits', () => {
   it('allow the largest frame to be buffered without closing the link', () => {
-    expect(limits.bufferedBytesMax).toBeGreaterThan(limits.frameBytesMax);
+    expect(rpcLimits.bufferedBytesMax).toBeGreaterThan(rpcLimits.frameBytesMax);
   });
 
   it('set the enrolment timeout longer than the delay before a failed enrolment is refused', () => {
-    expect(limits.enrolmentMsMax).toBeGreaterThan(limits.enrolmentRefusalDelayMs);
+    expect(rpcLimits.enrolmentMsMax).toBeGreaterThan(rpcLimits.enrolmentRefusalDelayMs);
   });
 });

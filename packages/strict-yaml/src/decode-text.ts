@@ -3,12 +3,12 @@
  * Windows editors use it for files saved as "Unicode".
  */
 
-export type Decoded =
+export type DecodeTextResult =
   | { readonly kind: 'text'; readonly text: string }
   /** Decoding failed. `line` is the line with the first invalid byte, or undefined if the whole file is affected. */
   | { readonly kind: 'problem'; readonly line: number | undefined; readonly message: string };
 
-export function decodeText(bytes: Uint8Array): Decoded {
+export function decodeText(bytes: Uint8Array): DecodeTextResult {
   const [first, second] = bytes;
   if (first === 0xff && second === 0xfe) return decodedAs('utf-16le', bytes);
   if (first === 0xfe && second === 0xff) return decodedAs('utf-16be', bytes);
@@ -18,11 +18,11 @@ export function decodeText(bytes: Uint8Array): Decoded {
 }
 
 /** Converts line ends to LF. A lone CR is a valid YAML line break, but the parser does not recognize it. */
-export function withLineFeeds(text: string): string {
+export function normalizeLineEndings(text: string): string {
   return text.replace(/\r\n?/g, '\n');
 }
 
-function decodedAs(encoding: string, bytes: Uint8Array): Decoded {
+function decodedAs(encoding: string, bytes: Uint8Array): DecodeTextResult {
   try {
     return { kind: 'text', text: new TextDecoder(encoding, { fatal: true }).decode(bytes) };
   } catch {
@@ -32,7 +32,7 @@ function decodedAs(encoding: string, bytes: Uint8Array): Decoded {
     const name = encoding === 'utf-8' ? 'UTF-8' : 'UTF-16';
     return {
       kind: 'problem',
-      line: withLineFeeds(before).split('\n').length,
+      line: normalizeLineEndings(before).split('\n').length,
       message: `contains invalid ${name}: save the file as UTF-8`,
     };
   }

@@ -4,16 +4,21 @@
  */
 import { type Document, isMap, isNode, LineCounter, type ParsedNode, parseDocument } from 'yaml';
 import type { z } from 'zod';
-import { withLineFeeds } from './decode-text.js';
-import { type Cause, findUnicodeSpace, quoteWithEscapes, syntaxCause } from './mistyped.js';
-import { respell, type Spellings } from './respell.js';
+import { normalizeLineEndings } from './decode-text.js';
+import {
+  diagnoseSyntaxError,
+  findUnicodeSpace,
+  quoteWithEscapes,
+  type SyntaxErrorCause,
+} from './mistyped.js';
+import { type AlternativeSpellings, normalizeDocument } from './respell.js';
 
-export { type Decoded, decodeText } from './decode-text.js';
+export { type DecodeTextResult, decodeText } from './decode-text.js';
 export { readLenientYaml } from './lenient.js';
-export type { Spellings } from './respell.js';
+export type { AlternativeSpellings } from './respell.js';
 
 /** An error or warning in a file. */
-export interface Problem {
+export interface YamlProblem {
   /** A location such as `cluster.yaml:12`, or just the file name if the line is unknown. */
   readonly where: string;
   /** The key's path in dot notation. Empty if the problem applies to the whole file. */
@@ -21,15 +26,20 @@ export interface Problem {
   readonly message: string;
 }
 
-export type Path = readonly (string | number)[];
+export type YamlPath = readonly (string | number)[];
 
-export type Reading<T> =
+export type YamlParseResult<T> =
   /** `text` is the file with LF line ends and the standard spelling of each key and value. */
-  | { readonly kind: 'ok'; readonly value: T; readonly text: string; readonly locate: (path: Path) => string }
-  | { readonly kind: 'problems'; readonly problems: readonly Problem[] };
+  | {
+      readonly kind: 'ok';
+      readonly value: T;
+      readonly text: string;
+      readonly locate: (path: YamlPath) => string;
+    }
+  | { readonly kind: 'problems'; readonly problems: readonly YamlProblem[] };
 
 /** Maximum file size. For comparison, a nine-node topology is under 8 KiB. */
-export const fileBytesMax = 256 * 1024;
+export const yamlFileBytesMax = 256 * 1024;
 
 /**
  * Parses YAML text and validates it against `schema`. `label` is the file name to show in messages. Messages never quote
@@ -43,13 +53,13 @@ export function readStrictYaml<T>(
   {
     concealed = [],
     spellings,
-  }: { readonly concealed?: readonly Path[]; readonly spellings?: Spellings } = {},
-): Reading<T> {
-  const text = withLineFeeds(written);
-  if (Buffer.byteLength(text) > fileBytesMax) {
+  }: { readonly concealed?: readonly YamlPath[]; readonly spellings?: AlternativeSpellings } = {},
+): YamlParseResult<T> {
+  const text = normalizeLineEndings(written);
+  if (Buffer.byteLength(text) > yamlFileBytesMax) {
     return {
       kind: 'problems',
-      problems: [{ where: label, path: '', message: `is larger than ${fileBytesMax} bytes` }],
+      problems: [{ where: label, path: '', message: `is larger than ${yamlFileBytesMax} bytes` }],
     };
   }
   const lines = new LineCounter();
@@ -57,7 +67,7 @@ export function readStrictYaml<T>(
   // not need them.
   const document = parseDocument(text, { lineCounter: lines, prettyErrors: false, uniqueKeys: true });
   const lineAt = (offset: number) => lines.linePos(offset).line;
-  const because = ({ line, message }: Cause): Reading<T> => ({
+  const because = ({ line, message }: SyntaxErrorCause): YamlParseResult<T> => ({
     kind: 'problems',
     problems: [{ where: `${label}:${line}`, path: '', message }],
   });
@@ -66,7 +76,7 @@ export function readStrictYaml<T>(
   const [broken] = document.errors.filter((error) => !twice.includes(error));
   if (broken !== undefined) {
     const message = broken.message.split('\n')[0]!;
-    return because(syntaxCause(text, lineAt(broken.pos[0]), broken.code, message));
+    return because(diagnoseSyntaxError(text, lineAt(broken.pos[0]), broken.code, message));
   }
   if (twice.length > 0) {
     const problems = twice.map(({ pos: [at] }) => ({
@@ -76,7 +86,7 @@ export function readStrictYaml<T>(
     }));
     return { kind: 'problems', problems };
   }
-  const locate = (path: Path) => {
+  const locate = (path: YamlPath) => {
     const line = lineOf(document.contents, path, lines);
     return line === undefined ? label : `${label}:${line}`;
   };
@@ -93,35 +103,39 @@ export function readStrictYaml<T>(
   }
   let parsed = schema.safeParse(body ?? {});
   if (parsed.success) return { kind: 'ok', value: parsed.data, text, locate };
-  respell(document, schema, spellings);
+  normalizeDocument(document, schema, spellings);
   body = document.toJS();
   parsed = schema.safeParse(body ?? {});
   if (parsed.success)
     return { kind: 'ok', value: parsed.data, text: document.toString({ lineWidth: 0 }), locate };
   const space = findUnicodeSpace(text);
   if (space !== undefined) return because(space);
-  const lineIn = ({ path }: Misfit) => lineOf(document.contents, path, lines) ?? 0;
-  const problems = misfitsOf(parsed.error.issues, body, concealed)
+  const lineIn = ({ path }: SchemaViolation) => lineOf(document.contents, path, lines) ?? 0;
+  const problems = schemaViolationsOf(parsed.error.issues, body, concealed)
     .sort((a, b) => lineIn(a) - lineIn(b))
-    .map(({ path, message }) => ({ where: locate(path), path: dotted(path), message }));
+    .map(({ path, message }) => ({ where: locate(path), path: formatYamlPath(path), message }));
   return { kind: 'problems', problems };
 }
 
 /** Parses a file that `readStrictYaml` accepts into an editable document with the standard spellings. */
-export function readDocument(text: string, schema: z.ZodType, spellings: Spellings): Document {
-  const document = parseDocument(withLineFeeds(text));
-  respell(document, schema, spellings);
+export function readYamlDocument(text: string, schema: z.ZodType, spellings: AlternativeSpellings): Document {
+  const document = parseDocument(normalizeLineEndings(text));
+  normalizeDocument(document, schema, spellings);
   return document;
 }
 
 /** A key or value that does not fit the schema. */
-interface Misfit {
-  readonly path: Path;
+interface SchemaViolation {
+  readonly path: YamlPath;
   readonly message: string;
 }
 
 /** Converts Zod issues. Each unknown key is reported separately. */
-function misfitsOf(issues: readonly z.core.$ZodIssue[], body: unknown, concealed: readonly Path[]): Misfit[] {
+function schemaViolationsOf(
+  issues: readonly z.core.$ZodIssue[],
+  body: unknown,
+  concealed: readonly YamlPath[],
+): SchemaViolation[] {
   return issues.flatMap((issue) => {
     const path = issue.path.map((part) => (typeof part === 'number' ? part : String(part)));
     if (issue.code === 'unrecognized_keys') {
@@ -190,7 +204,7 @@ function article(type: string): string {
 }
 
 /** Formats a path, for example `nodes[2].address`. */
-export function dotted(path: Path): string {
+export function formatYamlPath(path: YamlPath): string {
   return path.reduce<string>((text, part) => {
     if (typeof part === 'number') return `${text}[${part}]`;
     return text === '' ? part : `${text}.${part}`;
@@ -198,7 +212,7 @@ export function dotted(path: Path): string {
 }
 
 // Returns the line number of the key at `path`. If the key is missing, uses its nearest existing ancestor.
-function lineOf(root: unknown, path: Path, lines: LineCounter): number | undefined {
+function lineOf(root: unknown, path: YamlPath, lines: LineCounter): number | undefined {
   let node = root as ParsedNode | null;
   let offset = isNode(node) ? node.range?.[0] : undefined;
   for (const part of path) {

@@ -1,5 +1,5 @@
 import { parse } from 'yaml';
-import { withLineFeeds } from './decode-text.js';
+import { normalizeLineEndings } from './decode-text.js';
 
 /**
  * Parses another program's YAML file as Go's libraries do: YAML 1.1, and the last duplicate key wins. Returns undefined
@@ -7,7 +7,7 @@ import { withLineFeeds } from './decode-text.js';
  */
 export function readLenientYaml(text: string): unknown {
   try {
-    return parse(withLineFeeds(text), { version: '1.1', uniqueKeys: false, logLevel: 'error' });
+    return parse(normalizeLineEndings(text), { version: '1.1', uniqueKeys: false, logLevel: 'error' });
   } catch {
     return undefined;
   }

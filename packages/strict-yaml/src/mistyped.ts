@@ -3,7 +3,7 @@
  * grammar rules and often point to the wrong line. Line numbers are 1-based.
  */
 
-export interface Cause {
+export interface SyntaxErrorCause {
   readonly line: number;
   readonly message: string;
 }
@@ -12,14 +12,14 @@ export interface Cause {
  * Matches a Unicode space (such as a non-breaking space) in the indentation or after a dash or key. YAML does not treat
  * these characters as whitespace.
  */
-const strangeSpace = /^[ \t]*(?:- *)?(?:[\w.-]+:)?[ \t]*([\u00a0\u2000-\u200b\u202f\u205f\u3000\ufeff])/;
+const unicodeSpace = /^[ \t]*(?:- *)?(?:[\w.-]+:)?[ \t]*([\u00a0\u2000-\u200b\u202f\u205f\u3000\ufeff])/;
 
 /**
  * Characters that resemble YAML punctuation. They typically come from word processors, chat apps and input method
  * editors (IMEs).
  */
 const lookalikes: readonly (readonly [where: RegExp, advice: string])[] = [
-  [strangeSpace, 'type a plain space instead'],
+  [unicodeSpace, 'type a plain space instead'],
   [/^[ \t]*(?:- *)?[\w.-]+ *(：)/, 'type a plain colon and a space instead'],
   [/^[ \t]*([–—‐‑−•])/, 'type a plain dash and a space instead'],
   [/[:,[{-][ \t]*([“”„‘’‚«»])/, 'type plain quotes instead, or remove the quotes'],
@@ -27,18 +27,18 @@ const lookalikes: readonly (readonly [where: RegExp, advice: string])[] = [
 ];
 
 /** Finds the first Unicode space that the parser would treat as part of a key or value. */
-export function findUnicodeSpace(text: string): Cause | undefined {
+export function findUnicodeSpace(text: string): SyntaxErrorCause | undefined {
   return firstOf(text, lookalikes.slice(0, 1), () => true);
 }
 
 function firstOf(
   text: string,
-  wanted: typeof lookalikes,
+  candidates: typeof lookalikes,
   isNear: (line: number) => boolean,
-): Cause | undefined {
+): SyntaxErrorCause | undefined {
   for (const [at, line] of linesOf(text).entries()) {
     if (!isNear(at + 1)) continue;
-    for (const [where, advice] of wanted) {
+    for (const [where, advice] of candidates) {
       const found = where.exec(line)?.[1];
       if (found !== undefined) return { line: at + 1, message: `has ${named(found)}: ${advice}` };
     }
@@ -47,7 +47,12 @@ function firstOf(
 }
 
 /** Determines the likely cause of the parser error `code` reported at `line`. */
-export function syntaxCause(text: string, line: number, code: string, message: string): Cause {
+export function diagnoseSyntaxError(
+  text: string,
+  line: number,
+  code: string,
+  message: string,
+): SyntaxErrorCause {
   // Blank lines and comments can separate a Unicode space from the syntax error that it causes.
   const lookalike =
     firstOf(text, lookalikes, (each) => Math.abs(each - line) <= 1) ??
@@ -67,7 +72,7 @@ export function syntaxCause(text: string, line: number, code: string, message: s
   }
   if (!indentation.has(code) && !message.startsWith('Sequence item')) return { line, message };
   const next = lines.findIndex((each, at) => at >= line && /^\s*[^\s#]/.test(each));
-  const hasValue = /:\s+[^\s#|>[{&!]/.test(here) && beginsWell(lines, line);
+  const hasValue = /:\s+[^\s#|>[{&!]/.test(here) && hasValidIndent(lines, line);
   return hasValue && next !== -1 && indentOf(lines[next]!) > /^\s*(?:- +)?/.exec(here)![0].length
     ? {
         line: next + 1,
@@ -83,7 +88,7 @@ export function syntaxCause(text: string, line: number, code: string, message: s
  * Returns true if a line's indentation looks valid: the line is either aligned with an earlier line or indented deeper
  * than the previous one.
  */
-function beginsWell(lines: readonly string[], line: number): boolean {
+function hasValidIndent(lines: readonly string[], line: number): boolean {
   const before = lines.slice(0, line - 1).filter((each) => /^\s*[^\s#]/.test(each));
   const indent = indentOf(lines[line - 1]!);
   return (
@@ -106,10 +111,10 @@ function linesOf(text: string): string[] {
 function named(character: string): string {
   const code = `U+${character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0')}`;
   if (character === '\u00a0') return `a no-break space (${code})`;
-  return unseen.test(character) ? `a special space (${code})` : `${character} (${code})`;
+  return invisible.test(character) ? `a special space (${code})` : `${character} (${code})`;
 }
 
-const unseen = /[\p{Cc}\p{Cf}\p{Zs}\p{Zl}\p{Zp}]/u;
+const invisible = /[\p{Cc}\p{Cf}\p{Zs}\p{Zl}\p{Zp}]/u;
 
 /** Quotes text as JSON, escaping all invisible characters except the plain space. */
 export function quoteWithEscapes(text: string): string {

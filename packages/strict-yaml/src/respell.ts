@@ -7,40 +7,44 @@ import { type Document, isMap, isScalar, isSeq, type Node, Scalar, type YAMLMap,
 import type { z } from 'zod';
 
 /** Returns other spellings of the text at `key` that have the same meaning. The first valid one is used. */
-export type Spellings = (text: string, key: string) => readonly unknown[];
+export type AlternativeSpellings = (text: string, key: string) => readonly unknown[];
 
 interface Location {
   readonly key: string;
-  readonly spellings: Spellings;
+  readonly spellings: AlternativeSpellings;
 }
 
 /** Edits the document in place. Comments and source positions are preserved. */
-export function respell(document: Document, schema: z.ZodType, spellings: Spellings = () => []): void {
+export function normalizeDocument(
+  document: Document,
+  schema: z.ZodType,
+  spellings: AlternativeSpellings = () => [],
+): void {
   if (document.contents !== null)
-    document.contents = respelled(document.contents, schema, { key: '', spellings });
+    document.contents = normalizeNode(document.contents, schema, { key: '', spellings });
 }
 
-function respelled(node: Node, schema: z.ZodType, at: Location): Node {
+function normalizeNode(node: Node, schema: z.ZodType, at: Location): Node {
   if (accepts(schema, node)) return node;
   const def = definitionOf(schema);
-  if (def.type === 'array') return respelledList(node, def.element as z.ZodType, at);
-  if (def.type === 'object') return isMap(node) ? respelledMap(node, def.shape as Shape, at) : node;
+  if (def.type === 'array') return normalizeList(node, def.element as z.ZodType, at);
+  if (def.type === 'object') return isMap(node) ? normalizeMap(node, def.shape as Shape, at) : node;
   if (isScalar(node)) {
     const values = node.value === null ? [] : candidates(String(node.source ?? node.value), def, at);
     // A number that is out of range is converted too, so that the error names the limit.
     const value =
       values.find((each) => schema.safeParse(each).success) ??
       values.find((each) => def.type === 'number' && typeof each === 'number');
-    if (value !== undefined) return inPlaceOf(node, new Scalar(value));
+    if (value !== undefined) return withSourceInfo(node, new Scalar(value));
   }
   if (def.type !== 'union') return node;
-  const options = def.options.map((option) => respelled(node.clone() as Node, option as z.ZodType, at));
+  const options = def.options.map((option) => normalizeNode(node.clone() as Node, option as z.ZodType, at));
   return options.find((each) => accepts(schema, each)) ?? node;
 }
 
 type Shape = Readonly<Record<string, z.ZodType>>;
 
-function respelledMap(map: YAMLMap, shape: Shape, at: Location): Node {
+function normalizeMap(map: YAMLMap, shape: Shape, at: Location): Node {
   for (const pair of [...map.items]) {
     if (!isScalar(pair.key)) continue;
     const written = String(pair.key.value);
@@ -49,7 +53,8 @@ function respelledMap(map: YAMLMap, shape: Shape, at: Location): Node {
     if (key === undefined || (key !== written && map.has(key))) continue;
     pair.key.value = key;
     const value = pair.value as Node | null;
-    if (value !== null && value.toJSON() !== null) pair.value = respelled(value, shape[key]!, { ...at, key });
+    if (value !== null && value.toJSON() !== null)
+      pair.value = normalizeNode(value, shape[key]!, { ...at, key });
     else if (isOmittedIfEmpty(shape[key]!)) map.delete(key);
   }
   return map;
@@ -69,20 +74,20 @@ function isOmittedIfEmpty(schema: z.ZodType): boolean {
 }
 
 /** A list may be written as a single item, or as `a, b` without brackets. */
-function respelledList(node: Node, element: z.ZodType, at: Location): Node {
+function normalizeList(node: Node, element: z.ZodType, at: Location): Node {
   if (isSeq(node)) {
-    node.items = node.items.map((item) => respelled(item as Node, element, at));
+    node.items = node.items.map((item) => normalizeNode(item as Node, element, at));
     return node;
   }
   const words = isScalar(node) && typeof node.value === 'string' ? node.value.trim().split(/[, ]+/) : [];
   // If the whole text is a valid item, as a command line is, the separators may be part of it.
   if (words.length > 1 && accepts(element, node)) return node;
   const items = (words.length > 0 ? words.map((word) => new Scalar(word)) : [node.clone() as Node]).map(
-    (item) => respelled(item, element, at),
+    (item) => normalizeNode(item, element, at),
   );
   if (!items.every((item) => accepts(element, item))) return node;
   const list = Object.assign(new YAMLSeq(), { items, flow: isScalar(node) });
-  return isScalar(node) ? inPlaceOf(node, list) : Object.assign(list, { range: node.range });
+  return isScalar(node) ? withSourceInfo(node, list) : Object.assign(list, { range: node.range });
 }
 
 function candidates(written: string, def: Definition, { key, spellings }: Location): unknown[] {
@@ -101,7 +106,7 @@ function folded(name: string): string {
   return name.toLowerCase().replace(/[-_ ]/g, '');
 }
 
-function inPlaceOf({ range, comment, commentBefore, spaceBefore }: Node, node: Node): Node {
+function withSourceInfo({ range, comment, commentBefore, spaceBefore }: Node, node: Node): Node {
   return Object.assign(node, { range, comment, commentBefore, spaceBefore });
 }
 

@@ -21,7 +21,7 @@ const sharedCaches = ['pnpm', 'runtime'];
  * Extracts a commit into .cache/commits and builds it with its own scripts and dependencies, because the bundler and the
  * launchers are part of what a benchmark compares. Exits with code 2 if git does not know the revision.
  */
-export function checkoutOf(revision: string): Checkout {
+export function buildCheckout(revision: string): Checkout {
   const args = ['rev-parse', '--verify', '--end-of-options', `${revision}^{commit}`];
   const { status, stdout } = spawnSync('git', args, { cwd: root, encoding: 'utf8' });
   if (status !== 0) {

@@ -1,5 +1,5 @@
 /** The operations of the `clients` benchmark, in the order in which they run. */
-import { connectEtcd, hashAt } from '@etcd-agent/etcd';
+import { connectEtcd, hashAtRevision } from '@etcd-agent/etcd';
 import { runProgram, sleep, type TestNode, waitFor } from '../../support/index.js';
 import { eventLines } from '../../worlds/loopback/agent-record.js';
 import { etcdCredentials, withEtcdAdmin } from '../../worlds/loopback/etcd-access.js';
@@ -11,7 +11,7 @@ interface Operation {
   readonly run: (loaded: LoadedCluster) => Promise<unknown>;
 }
 
-export const operations: Readonly<Record<string, Operation>> = {
+export const benchmarkOperations: Readonly<Record<string, Operation>> = {
   idle: { run: () => sleep(5_000) },
   check: {
     async run(loaded) {
@@ -69,7 +69,7 @@ async function hashAllMembers({ cluster }: LoadedCluster): Promise<void> {
   await Promise.all(
     cluster.nodes.map(async ({ clientURL }) => {
       const etcd = await connectEtcd({ endpoint: clientURL, ...credentials, deadlineMs: operationMsMax });
-      await hashAt(etcd, (await etcd.status()).revision).finally(() => etcd.close());
+      await hashAtRevision(etcd, (await etcd.status()).revision).finally(() => etcd.close());
     }),
   );
 }

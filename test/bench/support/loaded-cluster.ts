@@ -1,13 +1,19 @@
 /** A cluster with the template's timings and many keys. Measures how an operation affects its clients. */
 import { randomBytes } from 'node:crypto';
-import { openGrpc } from '@etcd-agent/platform';
-import { type Outcome, sleep, type TestCluster, type TestNode, testCluster } from '../../support/index.js';
+import { openGrpcClient } from '@etcd-agent/platform';
+import {
+  type ProgramOutcome,
+  sleep,
+  type TestCluster,
+  type TestNode,
+  testCluster,
+} from '../../support/index.js';
 import { etcdCredentials, withEtcdAdmin } from '../../worlds/loopback/etcd-access.js';
 import { StreamClient } from '../../worlds/loopback/stream-client.js';
-import { Writer } from '../../worlds/loopback/writer.js';
+import { BackgroundWriter } from '../../worlds/loopback/writer.js';
 
 export const keyPrefix = '/bench/';
-export const leases = 12;
+export const leaseCount = 12;
 export const ttlSeconds = 3;
 export const operationMsMax = 900_000;
 const valueBytes = 1_000;
@@ -47,12 +53,12 @@ export class LoadedCluster {
     await this.write(this.keys);
   }
 
-  run(...args: string[]): Promise<Outcome> {
+  run(...args: string[]): Promise<ProgramOutcome> {
     return this.cluster.must(args, { timeoutMs: operationMsMax, cwd: this.cluster.dir });
   }
 
   /** Replaces sections of the topology. `undefined` removes one. */
-  apply(sections: Readonly<Record<string, object | undefined>>): Promise<Outcome> {
+  apply(sections: Readonly<Record<string, object | undefined>>): Promise<ProgramOutcome> {
     this.writeTopology(sections);
     return this.run('apply', '-f', this.cluster.topologyFile, '--yes');
   }
@@ -70,7 +76,7 @@ export class LoadedCluster {
   /** Writes or overwrites the first `count` keys. */
   async write(count: number): Promise<void> {
     const { leader } = await this.roles();
-    const client = openGrpc({ endpoint: leader.clientURL, ...(await etcdCredentials(this.cluster)) });
+    const client = openGrpcClient({ endpoint: leader.clientURL, ...(await etcdCredentials(this.cluster)) });
     let next = 0;
     const send = async () => {
       while (next < count) {
@@ -87,16 +93,16 @@ export class LoadedCluster {
   }
 
   async observe(operation: () => Promise<unknown>): Promise<ClientImpact> {
-    const writer = await Writer.start(this.cluster, `/writer/${this.writers++}/`);
+    const writer = await BackgroundWriter.start(this.cluster, `/writer/${this.writers++}/`);
     let streams: StreamClient | undefined;
     try {
-      streams = await StreamClient.start(this.cluster, writer, { leases, ttlSeconds });
-      const beganMs = Date.now();
+      streams = await StreamClient.start(this.cluster, writer, { leases: leaseCount, ttlSeconds });
+      const startedMs = Date.now();
       await operation();
-      const tookMs = Date.now() - beganMs;
+      const tookMs = Date.now() - startedMs;
       await sleep(aftermathMs);
       const { acknowledgedAtMs } = await writer.stop();
-      const times = [beganMs, ...acknowledgedAtMs.filter((atMs) => atMs > beganMs), Date.now()];
+      const times = [startedMs, ...acknowledgedAtMs.filter((atMs) => atMs > startedMs), Date.now()];
       const writePauseMs = Math.max(...times.slice(1).map((atMs, index) => atMs - times[index]!));
       const { lost, missed, renewalGapMs, problems } = await streams.stop();
       return { tookMs, leasesLost: lost, eventsMissed: missed, writePauseMs, renewalGapMs, problems };

@@ -8,10 +8,10 @@ import { type TestCluster, waitFor } from '../../support/index.js';
 import { freePorts } from '../../support/ports.js';
 import { operationMsMax } from './loaded-cluster.js';
 
-export async function secondsOf(act: () => Promise<unknown>): Promise<number> {
-  const beganMs = performance.now();
+export async function measureSeconds(act: () => Promise<unknown>): Promise<number> {
+  const startedMs = performance.now();
   await act();
-  return (performance.now() - beganMs) / 1_000;
+  return (performance.now() - startedMs) / 1_000;
 }
 
 export function restoreWithTool(
@@ -59,7 +59,7 @@ export async function restoreByScript(cluster: TestCluster, snapshot: string): P
     await waitFor(`${name} to be healthy`, isHealthy, operationMsMax, 100);
   };
   try {
-    return await secondsOf(() => Promise.all(members.map(restore)));
+    return await measureSeconds(() => Promise.all(members.map(restore)));
   } finally {
     for (const child of children) if (child.kill('SIGKILL')) await once(child, 'exit');
     await rm(directory, { recursive: true });

@@ -1,12 +1,12 @@
 /** A three-node cluster on loopback whose agents run as the package installs them, with the default configuration. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../support/programs.js';
+import { repoRoot } from '../../support/programs.js';
 import { type TestCluster, testCluster } from '../../support/test-cluster.js';
 import { type Checkout, workingTree } from './checkouts.js';
 
 /** A program that was unpacked into a directory: the bundled Node.js runtime and the launcher. */
-export interface Installed {
+export interface InstalledProgram {
   readonly node: string;
   readonly command: string;
 }
@@ -15,7 +15,7 @@ type Install = (
   directory: string,
   program: 'agent' | 'coordinator',
   checkout: Checkout,
-) => Promise<Installed>;
+) => Promise<InstalledProgram>;
 
 interface PackagedOptions {
   /** The source of the agents. The coordinator always comes from the working tree. */
@@ -32,12 +32,12 @@ export function withPackagedCluster<T>(measure: (cluster: TestCluster) => Promis
 /** Bootstraps one cluster per variant at the same time, so that their agents are equally warmed up. */
 export async function withPackagedClusters<T>(
   variants: readonly PackagedOptions[],
-  measure: (clusters: readonly TestCluster[], firstAgent: Installed) => Promise<T>,
+  measure: (clusters: readonly TestCluster[], firstAgent: InstalledProgram) => Promise<T>,
 ): Promise<T> {
   process.once('SIGINT', () => process.exit(130));
   const clusters: TestCluster[] = [];
   try {
-    const agents: Installed[] = [];
+    const agents: InstalledProgram[] = [];
     for (const variant of variants) {
       clusters.push(await testCluster());
       agents.push(await install(clusters.at(-1)!, variant));
@@ -52,12 +52,12 @@ export async function withPackagedClusters<T>(
 async function install(
   cluster: TestCluster,
   { checkout = workingTree, healing }: PackagedOptions,
-): Promise<Installed> {
+): Promise<InstalledProgram> {
   // On a host, the runtime directory is in memory. On a disk, the agents' writes to it would delay etcd's fsync calls.
   const run = mkdtempSync('/dev/shm/etcd-agent-bench-');
   process.once('exit', () => rmSync(run, { recursive: true, force: true }));
   const { installedCommand }: { installedCommand: Install } = await import(
-    join(root, 'bench/cli/installed-command.mjs')
+    join(repoRoot, 'bench/cli/installed-command.mjs')
   );
   const agent = await installedCommand(join(cluster.dir, 'package'), 'agent', checkout);
   for (const node of cluster.nodes) {

@@ -9,7 +9,7 @@ export function cpuMs(pid: number): number {
 }
 
 /** `privateMB` excludes the pages of the Node.js binary, which the kernel can share and reclaim. */
-export function memory(pid: number): { readonly rssMB: number; readonly privateMB: number } {
+export function processMemory(pid: number): { readonly rssMB: number; readonly privateMB: number } {
   const text = readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8');
   const megabytes = (name: string) =>
     (Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)![1]) * 1024) / 1e6;

@@ -6,7 +6,7 @@ export function median(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[values.length >> 1]!;
 }
 
-export interface Estimate {
+export interface IntervalEstimate {
   readonly value: number;
   /** The bounds of the 95% confidence interval. */
   readonly low: number;
@@ -14,7 +14,7 @@ export interface Estimate {
 }
 
 /** Returns the geometric mean of paired ratios. The interval assumes about 30 pairs or more. */
-export function meanRatio(ratios: readonly number[]): Estimate {
+export function meanRatio(ratios: readonly number[]): IntervalEstimate {
   const logs = ratios.map(Math.log);
   const centre = mean(logs);
   const margin = 2 * Math.sqrt(mean(logs.map((log) => (log - centre) ** 2)) / (logs.length - 1));

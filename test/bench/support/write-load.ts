@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { openGrpc } from '@etcd-agent/platform';
+import { openGrpcClient } from '@etcd-agent/platform';
 import { sleep, type TestCluster } from '../../support/index.js';
 
 export const writersPerMember = 16;
@@ -14,7 +14,7 @@ export async function startLoad(
   const variables = await cluster.etcdctlVariables();
   const pem = (name: string) => readFileSync(variables[`ETCDCTL_${name}`]!, 'utf8');
   const tls = { ca: pem('CACERT'), cert: pem('CERT'), key: pem('KEY') };
-  const clients = cluster.nodes.map(({ clientURL }) => openGrpc({ endpoint: clientURL, ...tls }));
+  const clients = cluster.nodes.map(({ clientURL }) => openGrpcClient({ endpoint: clientURL, ...tls }));
   let count = 0;
   let isRunning = true;
   let failure: unknown;

@@ -8,14 +8,19 @@ import { parseArgs } from 'node:util';
 import { type Lab, openLab } from '../lab/lab.js';
 import { runDir } from '../lab/paths.js';
 import { adoptOptions, inspectAndInit, installAgents, withoutAgent } from '../layouts/agents.js';
-import { debian } from '../layouts/debian.js';
-import { kubespray } from '../layouts/kubespray.js';
-import type { Layout } from '../layouts/layout.js';
-import { pigsty } from '../layouts/pigsty.js';
-import { runbook } from '../layouts/runbook.js';
+import { debianLayout } from '../layouts/debian.js';
+import { kubesprayLayout } from '../layouts/kubespray.js';
+import type { ClusterLayout } from '../layouts/layout.js';
+import { pigstyLayout } from '../layouts/pigsty.js';
+import { runbookLayout } from '../layouts/runbook.js';
 
 const ratioMax = 1.5;
-const layouts: Readonly<Record<string, Layout>> = { runbook, kubespray, debian, pigsty };
+const layouts: Readonly<Record<string, ClusterLayout>> = {
+  runbook: runbookLayout,
+  kubespray: kubesprayLayout,
+  debian: debianLayout,
+  pigsty: pigstyLayout,
+};
 const usage = `npm run bench -- adopt [options]
   --rounds N      pairs, after one warm-up pair (5)
   --layout NAME   ${Object.keys(layouts).join(', ')} (runbook)
@@ -42,10 +47,10 @@ async function measure(lab: Lab): Promise<Round[]> {
   await inspectAndInit(lab, admin);
   await installAgents(lab);
   const timed = async (...args: string[]) => {
-    const began = performance.now();
+    const startedAt = performance.now();
     const { code, stderr } = await lab.coordinator([...args, '--yes'], { cwd: runDir });
     if (code !== 0) throw new Error(`${args.slice(0, 2).join(' ')} exited with ${code}: ${stderr}`);
-    return Math.round(performance.now() - began);
+    return Math.round(performance.now() - startedAt);
   };
   const results: Round[] = [];
   for (let round = 0; round <= rounds; round++) {

@@ -4,8 +4,8 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { cleanEnvironment, until, waitMsMax } from './commands.js';
-import type { Host } from './host.js';
+import { cleanEnvironment, pollUntil, waitMsMax } from './commands.js';
+import type { LabHost } from './host.js';
 import type { Lab } from './lab.js';
 import { labNamespace, subnet } from './paths.js';
 
@@ -36,11 +36,11 @@ export interface QueryResults {
 }
 
 interface PendingQuery {
-  readonly answered: (answer: unknown) => void;
-  readonly failed: (error: Error) => void;
+  readonly resolve: (response: unknown) => void;
+  readonly reject: (error: Error) => void;
 }
 
-export class Application {
+export class ClientApplication {
   /** The time (Date.now()) at which each key's acknowledgement was read. */
   private readonly acknowledged = new Map<string, number>();
   /** The addresses of the members that have acknowledged a write since the last `waitForWrite`. */
@@ -63,7 +63,7 @@ export class Application {
       for (const line of lines) this.handleLine(line);
     });
     this.writer.once('close', () => {
-      for (const { failed } of this.pendingQueries.values()) failed(new Error('the application has exited'));
+      for (const { reject } of this.pendingQueries.values()) reject(new Error('the application has exited'));
     });
   }
 
@@ -73,17 +73,17 @@ export class Application {
   }
 
   /** Waits until another write through the host's member is acknowledged. */
-  async waitForWrite({ name, address }: Host): Promise<void> {
+  async waitForWrite({ name, address }: LabHost): Promise<void> {
     this.writable.delete(address);
-    await until(`a write through ${name} is acknowledged`, waitMsMax, async () =>
+    await pollUntil(`a write through ${name} is acknowledged`, waitMsMax, async () =>
       this.writable.has(address) ? { value: true } : { notYet: `${this.count} writes through all members` },
     );
   }
 
   /** Acknowledged writes that the host's member does not have. */
-  async missingOn(host: Host): Promise<string[]> {
+  async missingOn(host: LabHost): Promise<string[]> {
     const expectedKeys = [...this.acknowledged.keys()];
-    const storedKeys = new Set(await this.answer('keys', host));
+    const storedKeys = new Set(await this.request('keys', host));
     return expectedKeys.filter((key) => !storedKeys.has(key));
   }
 
@@ -92,21 +92,25 @@ export class Application {
   }
 
   /** Rejects if the member does not respond within two seconds, or ten for expensive queries. */
-  query<W extends keyof QueryResults>(what: W, { address }: Host, argument = ''): Promise<QueryResults[W]> {
+  query<W extends keyof QueryResults>(
+    what: W,
+    { address }: LabHost,
+    argument = '',
+  ): Promise<QueryResults[W]> {
     this.queryCount += 1;
     const number = String(this.queryCount);
     return new Promise((resolve, reject) => {
       this.pendingQueries.set(number, {
-        answered: (answer) => resolve(answer as QueryResults[W]),
-        failed: (error) => reject(new Error(`${what} of ${address}: ${error.message}`)),
+        resolve: (response) => resolve(response as QueryResults[W]),
+        reject: (error) => reject(new Error(`${what} of ${address}: ${error.message}`)),
       });
       this.writer.stdin!.write(`${number} ${what} ${address} ${argument}\n`);
     });
   }
 
   /** Retries for up to a minute, because a member may briefly have no leader. */
-  answer<W extends keyof QueryResults>(what: W, host: Host, argument = ''): Promise<QueryResults[W]> {
-    return until(`a response from ${host.name}`, 60_000, () =>
+  request<W extends keyof QueryResults>(what: W, host: LabHost, argument = ''): Promise<QueryResults[W]> {
+    return pollUntil(`a response from ${host.name}`, 60_000, () =>
       this.query(what, host, argument).then(
         (value) => ({ value }),
         (error: Error) => ({ notYet: error.message }),
@@ -131,7 +135,7 @@ export class Application {
     }
     const question = this.pendingQueries.get(first);
     this.pendingQueries.delete(first);
-    if (kind === 'a') question?.answered(JSON.parse(rest));
-    else question?.failed(new Error(rest));
+    if (kind === 'a') question?.resolve(JSON.parse(rest));
+    else question?.reject(new Error(rest));
   }
 }

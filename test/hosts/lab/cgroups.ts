@@ -4,24 +4,24 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { must, until } from './commands.js';
-import { fiveHostNames, type HostName, namespaceOf, type Slot, slot } from './paths.js';
+import { mustRun, pollUntil } from './commands.js';
+import { currentSlot, fiveHostNames, type HostName, type LabSlot, networkNamespaceOf } from './paths.js';
 
 /** A private mount of the unified hierarchy. Machines mount it at different paths, or not at all. */
-const hierarchyOf = (of: Slot) => join(of.runDir, 'cgroup');
+const hierarchyOf = (of: LabSlot) => join(of.runDir, 'cgroup');
 /** Freezing and killing are immediate, except for a process that is blocked in a write to a slow disk. */
 const stateChangeMsMax = 60_000;
 
-export async function makeCgroups(): Promise<void> {
-  mkdirSync(hierarchyOf(slot), { recursive: true });
-  await must('mount', ['-t', 'cgroup2', 'cgroup2', hierarchyOf(slot)]);
+export async function createCgroups(): Promise<void> {
+  mkdirSync(hierarchyOf(currentSlot), { recursive: true });
+  await mustRun('mount', ['-t', 'cgroup2', 'cgroup2', hierarchyOf(currentSlot)]);
   // Groups outlive an unmount. A leftover group may still be frozen, and no host would boot in it.
-  await removeCgroups(slot);
+  await removeCgroups(currentSlot);
   for (const host of fiveHostNames) mkdirSync(cgroupOf(host), { recursive: true });
 }
 
-export function cgroupOf(host: HostName, of = slot): string {
-  return join(hierarchyOf(of), namespaceOf(host, of));
+export function cgroupOf(host: HostName, of = currentSlot): string {
+  return join(hierarchyOf(of), networkNamespaceOf(host, of));
 }
 
 /** Freezes all of the host's processes while `during` runs, so that it sees a consistent state. */
@@ -36,7 +36,7 @@ export async function whileFrozen<T>(host: HostName, during: () => Promise<T>): 
 }
 
 /** Kills the remaining processes of all hosts and removes the groups. Does nothing if the hierarchy is not mounted. */
-export async function removeCgroups(of: Slot): Promise<void> {
+export async function removeCgroups(of: LabSlot): Promise<void> {
   for (const host of fiveHostNames) {
     const group = cgroupOf(host, of);
     if (!existsSync(group)) continue;
@@ -49,7 +49,7 @@ export async function removeCgroups(of: Slot): Promise<void> {
 }
 
 async function waitForState(group: string, state: string): Promise<void> {
-  await until(`the control group ${group} is ${state}`, stateChangeMsMax, async () => {
+  await pollUntil(`the control group ${group} is ${state}`, stateChangeMsMax, async () => {
     const states = readFileSync(join(group, 'cgroup.events'), 'utf8').split('\n');
     return states.includes(state) ? { value: undefined } : { notYet: states.join(', ') };
   });

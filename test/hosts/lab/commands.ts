@@ -5,7 +5,7 @@
 import { execFile } from 'node:child_process';
 import { sleep } from '../../support/wait.js';
 
-export interface Output {
+export interface CommandOutput {
   /** The exit code, or `null` (not 128 + signal number) if the program was killed. */
   readonly code: number | null;
   readonly stdout: string;
@@ -31,11 +31,11 @@ export const cleanEnvironment = {
 };
 
 /** Runs a program to completion with any exit code. Rejects only if it cannot be started. */
-export function run(
+export function runCommand(
   program: string,
   args: readonly string[],
   { input = '', cwd, timeoutMs = 120_000 }: CommandOptions = {},
-): Promise<Output> {
+): Promise<CommandOutput> {
   return new Promise((resolve, reject) => {
     const child = execFile(
       program,
@@ -54,17 +54,20 @@ export function run(
 }
 
 /** Runs a program that must succeed; returns what it wrote to stdout. */
-export async function must(
+export async function mustRun(
   program: string,
   args: readonly string[],
   options: CommandOptions = {},
 ): Promise<string> {
-  const output = await run(program, args, options);
-  if (output.code !== 0) throw new Error(describe([program, ...args], output));
+  const output = await runCommand(program, args, options);
+  if (output.code !== 0) throw new Error(describeCommandOutput([program, ...args], output));
   return output.stdout;
 }
 
-export function describe(words: readonly string[], { code, stdout, stderr }: Output): string {
+export function describeCommandOutput(
+  words: readonly string[],
+  { code, stdout, stderr }: CommandOutput,
+): string {
   const tail = `${stdout}\n${stderr}`.trim().split('\n').slice(-20).join('\n');
   return `${words.join(' ')}: ${code === null ? 'killed at its deadline' : `exit status ${code}`}\n${tail}`;
 }
@@ -75,27 +78,27 @@ const pollMs = 250;
 const pollMsMax = 3_000;
 
 /** Polls `probe` until it returns a value. Rejects at the deadline with its last `notYet`. */
-export async function until<T>(
+export async function pollUntil<T>(
   what: string,
   timeoutMs: number,
   probe: () => Promise<{ readonly value: T } | { readonly notYet: string }>,
 ): Promise<T> {
   const deadline = performance.now() + timeoutMs;
   for (;;) {
-    const beganMs = performance.now();
+    const startedMs = performance.now();
     const outcome = await probe();
     if ('value' in outcome) return outcome.value;
     if (performance.now() > deadline) {
       throw new Error(`${what}: timed out after ${timeoutMs} ms; last result: ${outcome.notYet}`);
     }
     // Most probes start processes, which take CPU time from the hosts.
-    await sleep(Math.min(pollMs + 3 * (performance.now() - beganMs), pollMsMax));
+    await sleep(Math.min(pollMs + 3 * (performance.now() - startedMs), pollMsMax));
   }
 }
 
 /** Polls `read` until its result matches the pattern, and returns that result. */
-export function untilMatches(pattern: RegExp, read: () => string | Promise<string>): Promise<string> {
-  return until(`output that matches ${pattern}`, waitMsMax, async () => {
+export function pollUntilMatches(pattern: RegExp, read: () => string | Promise<string>): Promise<string> {
+  return pollUntil(`output that matches ${pattern}`, waitMsMax, async () => {
     const text = await read();
     return pattern.test(text) ? { value: text } : { notYet: text };
   });

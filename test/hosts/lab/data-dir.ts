@@ -18,7 +18,7 @@ export function treeHash(directory: string): string {
 }
 
 /** Returns the index of the last WAL entry. */
-export function lastIndex(walDirectory: string): number {
+export function lastWalIndex(walDirectory: string): number {
   const reader = new WalTailReader();
   for (const [at, path] of segments(walDirectory).slice(-2).entries()) {
     if (at > 0) reader.nextSegment();
@@ -33,7 +33,7 @@ export function lastIndex(walDirectory: string): number {
  * Flips bytes halfway through the written part of the newest segment, inside a key that contains `text`. No record
  * length changes, because a wrong length could look like a torn write, which is a different fault.
  */
-export function flipBytes(walDirectory: string, text: string): void {
+export function flipWalBytes(walDirectory: string, text: string): void {
   const newest = segments(walDirectory).at(-1);
   if (newest === undefined) throw new Error(`${walDirectory} has no segment`);
   const file = openSync(newest, 'r+');

@@ -5,7 +5,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { release } from 'node:os';
 import { join } from 'node:path';
-import { must } from './commands.js';
+import { mustRun } from './commands.js';
 
 /**
  * With `volatile` (Linux 5.10), a host's fsync does not wait for this machine's disk. A power cut only kills the host's
@@ -18,7 +18,7 @@ function isAtLeast(version: string, [major, minor]: readonly [number, number]): 
   return first > major || (first === major && second >= minor);
 }
 
-export class Disk {
+export class OverlayDisk {
   /** The mount point of the merged file system on this machine. */
   readonly root: string;
   private readonly upper: string;
@@ -40,23 +40,23 @@ export class Disk {
 
   /** The host must be off or frozen, and `to` must not exist. */
   async copyTo(to: string): Promise<void> {
-    await must('cp', ['-a', '--sparse=always', this.upper, to]);
+    await mustRun('cp', ['-a', '--sparse=always', this.upper, to]);
   }
 
   /** Replaces the disk's contents with the copy, which is kept. */
   async restoreFrom(copy: string): Promise<void> {
-    await this.replaceLayer(() => must('cp', ['-a', '--sparse=always', copy, this.upper]));
+    await this.replaceLayer(() => mustRun('cp', ['-a', '--sparse=always', copy, this.upper]));
   }
 
   // Changing a mounted layer has undefined behavior.
   private async replaceLayer(make: () => Promise<unknown>): Promise<void> {
-    if (this.isMounted) await must('umount', [this.root]);
+    if (this.isMounted) await mustRun('umount', [this.root]);
     this.isMounted = false;
     for (const layer of [this.upper, this.work]) rmSync(layer, { recursive: true, force: true });
     for (const directory of [this.work, this.root]) mkdirSync(directory, { recursive: true });
     await make();
     const layers = `lowerdir=${this.rootFileSystem},upperdir=${this.upper},workdir=${this.work}`;
-    await must('mount', ['-t', 'overlay', 'overlay', '-o', `${layers}${unsynced}`, this.root]);
+    await mustRun('mount', ['-t', 'overlay', 'overlay', '-o', `${layers}${unsynced}`, this.root]);
     this.isMounted = true;
   }
 

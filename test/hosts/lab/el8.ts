@@ -6,18 +6,18 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { type EtcdVersion, etcdBinaries } from '../../support/etcd-binaries.js';
-import { leaveUnitEnabled, withoutEtcd } from './etcd-packages.js';
-import type { Host } from './host.js';
-import { runSlow } from './packages.js';
-import { checkout } from './paths.js';
+import { leaveUnitEnabled, uninstallEtcd } from './etcd-packages.js';
+import type { LabHost } from './host.js';
+import { runSlowCommand } from './packages.js';
+import { checkoutDir } from './paths.js';
 
 const repository = '/srv/packages';
 /** The directory on the host for files that rpmbuild packages. */
 const sources = '/srv/sources';
 
 /** Call this before the host boots. */
-export function asEl8(host: Host): void {
-  withoutEtcd(host);
+export function emulateEl8(host: LabHost): void {
+  uninstallEtcd(host);
   leaveUnitEnabled(host);
   const release = ['NAME="Rocky Linux"', 'ID="rocky"', 'ID_LIKE="rhel centos fedora"', 'VERSION_ID="8.10"'];
   host.write('/etc/os-release', `${release.join('\n')}\nPRETTY_NAME="Rocky Linux 8.10"\n`);
@@ -30,37 +30,37 @@ export function asEl8(host: Host): void {
 }
 
 /** Adds packages to the repository, along with an empty one that stands in for EL's base packages. */
-export async function publish(host: Host, ...rpms: string[]): Promise<void> {
+export async function publishRpms(host: LabHost, ...rpms: string[]): Promise<void> {
   for (const rpm of rpms) copyFileSync(rpm, host.path(`${repository}/${basename(rpm)}`));
   if ((await host.run('test', '-e', `${repository}/noarch`)).code !== 0) await pack(host, distributionSpec());
-  await runSlow(host, 'createrepo_c', '-q', repository);
+  await runSlowCommand(host, 'createrepo_c', '-q', repository);
   // dnf would reuse metadata that is less than a second old.
   rmSync(host.path('/var/cache/dnf'), { recursive: true, force: true });
 }
 
 /** Adds an etcd package to the repository. */
-export async function publishEtcd(host: Host, version: EtcdVersion): Promise<void> {
+export async function publishEtcdRpm(host: LabHost, version: EtcdVersion): Promise<void> {
   mkdirSync(host.path(sources), { recursive: true });
   const { etcd, etcdctl } = etcdBinaries(version);
-  const unit = join(checkout, 'test', 'hosts', 'testdata', 'centos7-etcd.service');
+  const unit = join(checkoutDir, 'test', 'hosts', 'testdata', 'centos7-etcd.service');
   copyFileSync(etcd, host.path(`${sources}/etcd`));
   copyFileSync(etcdctl, host.path(`${sources}/etcdctl`));
   host.write(`${sources}/etcd.service`, readFileSync(unit, 'utf8'));
   host.write(`${sources}/etcd.conf`, etcdConf);
   await pack(host, etcdSpec(version));
   rmSync(host.path(sources), { recursive: true });
-  await publish(host);
+  await publishRpms(host);
 }
 
-export function dnf(host: Host, ...words: string[]): Promise<string> {
-  return runSlow(host, 'dnf', '-y', '--releasever=8', ...words);
+export function dnf(host: LabHost, ...words: string[]): Promise<string> {
+  return runSlowCommand(host, 'dnf', '-y', '--releasever=8', ...words);
 }
 
 /**
  * Runs `during` with an unreachable repository that dnf may not skip, as on an EL host without a network. Debian's
  * dnf.conf would skip it.
  */
-export async function withUnreachableRepository<T>(host: Host, during: () => Promise<T>): Promise<T> {
+export async function withUnreachableRepository<T>(host: LabHost, during: () => Promise<T>): Promise<T> {
   const file = '/etc/yum.repos.d/baseos.repo';
   // The port is closed, so the connection is refused immediately.
   const settings = ['name=baseos', 'baseurl=http://127.0.0.1:9/', 'skip_if_unavailable=False', 'gpgcheck=0'];
@@ -72,7 +72,7 @@ export async function withUnreachableRepository<T>(host: Host, during: () => Pro
   }
 }
 
-async function pack(host: Host, spec: string): Promise<void> {
+async function pack(host: LabHost, spec: string): Promise<void> {
   const file = '/srv/package.spec';
   host.write(file, spec);
   const macros = {
@@ -84,7 +84,7 @@ async function pack(host: Host, spec: string): Promise<void> {
     __os_install_post: '%{nil}',
   };
   const define = Object.entries(macros).flatMap(([name, value]) => ['--define', `${name} ${value}`]);
-  await runSlow(host, 'rpmbuild', '-bb', '--quiet', ...define, file);
+  await runSlowCommand(host, 'rpmbuild', '-bb', '--quiet', ...define, file);
 }
 
 /**

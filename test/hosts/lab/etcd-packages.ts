@@ -15,8 +15,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { etcdBinaries } from '../../support/etcd-binaries.js';
-import type { Host } from './host.js';
-import { cache } from './paths.js';
+import type { LabHost } from './host.js';
+import { cacheDir } from './paths.js';
 
 const packages = ['etcd-server', 'etcd-client'];
 /** A path on the host. */
@@ -24,7 +24,7 @@ const repository = '/opt/etcd-packages';
 
 /** Returns the directory with the packages, which is cached alongside the root file system. */
 export function etcdPackages(): string {
-  const folder = join(cache, 'etcd-packages');
+  const folder = join(cacheDir, 'etcd-packages');
   if (existsSync(folder)) return folder;
   const partial = `${folder}.half`;
   rmSync(partial, { recursive: true, force: true });
@@ -38,14 +38,14 @@ export function etcdPackages(): string {
 }
 
 /** Leaves the symlink of a package that was removed but not purged, so a newly installed unit is already enabled. */
-export function leaveUnitEnabled(host: Host): void {
+export function leaveUnitEnabled(host: LabHost): void {
   const wants = host.path('/etc/systemd/system/multi-user.target.wants');
   mkdirSync(wants, { recursive: true });
   symlinkSync('/lib/systemd/system/etcd.service', join(wants, 'etcd.service'));
 }
 
 /** Makes `folder` the host's only package source. */
-export function useLocalRepository(host: Host, folder: string): void {
+export function useLocalRepository(host: LabHost, folder: string): void {
   const entries = readdirSync(folder).map((name) => {
     const bytes = readFileSync(join(folder, name));
     mkdirSync(host.path(repository), { recursive: true });
@@ -59,12 +59,12 @@ export function useLocalRepository(host: Host, folder: string): void {
 }
 
 /** A restore needs etcdctl, which Debian ships in etcd-client and not in etcd-server. */
-export function installEtcdctl(host: Host): void {
+export function installEtcdctl(host: LabHost): void {
   copyFileSync(etcdBinaries('3.4.23').etcdctl, host.path('/usr/bin/etcdctl'));
 }
 
 /** Removes etcd and its user, as if they had never been installed. Call this before the host boots. */
-export function withoutEtcd(host: Host): void {
+export function uninstallEtcd(host: LabHost): void {
   const inHost = (...words: string[]) =>
     execFileSync('chroot', [host.path('/'), ...words], { stdio: 'pipe' });
   // The host is not running, so the package's scripts must not try to stop the service.

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { Output } from './commands.js';
+import type { CommandOutput } from './commands.js';
 import type { Lab } from './lab.js';
 import { runDir } from './paths.js';
 
@@ -24,7 +24,7 @@ interface Row {
 export async function installEtcd(
   lab: Lab,
   ...names: string[]
-): Promise<Output & { readonly rows: readonly Row[] }> {
+): Promise<CommandOutput & { readonly rows: readonly Row[] }> {
   const output = await lab.coordinator(['etcd', 'install', '-o', 'json', ...names]);
   const { nodes } = JSON.parse(output.stdout || '{"nodes":[]}') as { nodes: Row[] };
   return { ...output, rows: nodes };

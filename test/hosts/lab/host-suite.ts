@@ -5,13 +5,13 @@
 
 import { afterAll, afterEach, beforeEach, test } from 'vitest';
 import { expectDependents, startDependents } from './dependents.js';
-import type { Host } from './host.js';
+import type { LabHost } from './host.js';
 import { type Lab, type LabOptions, openLab } from './lab.js';
-import { eventsOn } from './operator.js';
+import { readAgentEvents } from './operator.js';
 
 /** Calls `prepare` on each host, boots the hosts and defines the tests. */
 export async function hostSuite(
-  prepare: (host: Host) => void,
+  prepare: (host: LabHost) => void,
   defineTests: (lab: Lab) => void,
   options?: LabOptions,
 ): Promise<void> {
@@ -35,8 +35,8 @@ export async function hostSuite(
   defineTests(lab);
 }
 
-async function printLogs(host: Host): Promise<void> {
-  for (const { at, kind, rule, message } of eventsOn(host).slice(-15))
+async function printLogs(host: LabHost): Promise<void> {
+  for (const { at, kind, rule, message } of readAgentEvents(host).slice(-15))
     process.stderr.write(`${at} ${host.name} ${kind} ${rule}: ${message}\n`);
   if (host.isRunning) process.stderr.write((await host.run('journalctl', '-n', '25')).stdout);
 }

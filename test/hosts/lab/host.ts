@@ -7,19 +7,26 @@ import { randomBytes } from 'node:crypto';
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { cgroupOf, whileFrozen } from './cgroups.js';
-import { type CommandOptions, cleanEnvironment, describe, type Output, run, until } from './commands.js';
-import { Disk } from './disk.js';
+import {
+  type CommandOptions,
+  type CommandOutput,
+  cleanEnvironment,
+  describeCommandOutput,
+  pollUntil,
+  runCommand,
+} from './commands.js';
+import { OverlayDisk } from './disk.js';
 import type { LayerName } from './layers.js';
 import {
-  checkout,
+  checkoutDir,
   checkoutInHost,
   type HostName,
   hostAddresses,
-  namespaceOf,
+  networkNamespaceOf,
   nodeInHost,
   runDir,
 } from './paths.js';
-import type { Release } from './root-file-system.js';
+import type { DebianRelease } from './root-file-system.js';
 
 /** A boot takes a second on an idle machine. */
 const bootMsMax = 180_000;
@@ -39,17 +46,17 @@ export interface HostSoftware {
    */
   readonly checkout: 'program' | 'aside' | 'no';
   /** Defaults to the lab's release. */
-  readonly release?: Release;
+  readonly release?: DebianRelease;
 }
 
 /** Runs the agent from this checkout, so changes take effect without building a package. */
-export const fromCheckout: HostSoftware = { layers: [], checkout: 'program' };
+export const agentFromCheckout: HostSoftware = { layers: [], checkout: 'program' };
 
 /** Runs the packaged agent, as users do. */
-export const fromPackage: HostSoftware = { layers: ['agent'], checkout: 'no' };
+export const agentFromPackage: HostSoftware = { layers: ['agent'], checkout: 'no' };
 
 /** Has only the distribution. */
-export const bare: HostSoftware = { layers: [], checkout: 'no' };
+export const distributionOnly: HostSoftware = { layers: [], checkout: 'no' };
 
 interface Running {
   readonly nspawn: ChildProcess;
@@ -58,12 +65,12 @@ interface Running {
   readonly firstPid: number;
 }
 
-export class Host {
+export class LabHost {
   address: string;
   /** Whether the units in dependents.ts were started, and the test has done nothing since that would stop them. */
   expectsDependents = false;
   private readonly home: string;
-  private readonly disk: Disk;
+  private readonly disk: OverlayDisk;
   private running: Running | undefined;
 
   /** `lower` lists the root file systems, uppermost first. `prepare` sets up a fresh disk before the first boot. */
@@ -71,11 +78,11 @@ export class Host {
     readonly name: HostName,
     lower: string,
     private readonly software: HostSoftware,
-    private readonly prepare: (host: Host) => void,
+    private readonly prepare: (host: LabHost) => void,
   ) {
     this.address = hostAddresses[name];
     this.home = join(runDir, name);
-    this.disk = new Disk(this.home, lower);
+    this.disk = new OverlayDisk(this.home, lower);
   }
 
   /** Creates a host that has never booted and has no agent configuration. */
@@ -83,16 +90,16 @@ export class Host {
     name: HostName,
     lower: string,
     software: HostSoftware,
-    prepare: (host: Host) => void,
-  ): Promise<Host> {
-    const host = new Host(name, lower, software, prepare);
+    prepare: (host: LabHost) => void,
+  ): Promise<LabHost> {
+    const host = new LabHost(name, lower, software, prepare);
     await host.reinstall();
     return host;
   }
 
   /** Creates a host with its own address from a disk copy. */
-  static async clone(name: HostName, lower: string, software: HostSoftware, copy: string): Promise<Host> {
-    const host = new Host(name, lower, software, () => {});
+  static async clone(name: HostName, lower: string, software: HostSoftware, copy: string): Promise<LabHost> {
+    const host = new LabHost(name, lower, software, () => {});
     await host.disk.restoreFrom(copy);
     return host;
   }
@@ -157,19 +164,19 @@ export class Host {
       detached: true,
     });
     closeSync(console);
-    const ended = new Promise<void>((resolve) => {
+    const exited = new Promise<void>((resolve) => {
       nspawn.once('error', () => resolve());
       nspawn.once('close', () => resolve());
     });
-    const firstPid = await until(`${this.name} boots`, bootMsMax, async () => {
+    const firstPid = await pollUntil(`${this.name} boots`, bootMsMax, async () => {
       if (nspawn.pid === undefined || nspawn.exitCode !== null || nspawn.signalCode !== null) {
         throw new Error(`${this.name} failed to boot: systemd-nspawn exited\n${this.console()}`);
       }
       const pid = firstProcessUnder(nspawn.pid);
       return pid === undefined ? { notYet: this.console() } : { value: pid };
     });
-    this.running = { nspawn, ended, firstPid };
-    await until(`${this.name} reaches its target`, bootMsMax, async () => {
+    this.running = { nspawn, ended: exited, firstPid };
+    await pollUntil(`${this.name} reaches its target`, bootMsMax, async () => {
       const { stdout, stderr } = await this.run('systemctl', 'is-system-running');
       const state = stdout.trim();
       // `degraded` means that a distribution unit failed in the container. The tests check our units themselves.
@@ -220,20 +227,21 @@ export class Host {
   }
 
   /** Runs a program on the host, and accepts any exit code. */
-  run(program: string, ...args: string[]): Promise<Output> {
+  run(program: string, ...args: string[]): Promise<CommandOutput> {
     return this.runWith({}, program, ...args);
   }
 
-  runWith(options: CommandOptions, program: string, ...args: string[]): Promise<Output> {
+  runWith(options: CommandOptions, program: string, ...args: string[]): Promise<CommandOutput> {
     const { firstPid } = this.mustRun();
     if (mayStopDependents([program, ...args].join(' '))) this.expectsDependents = false;
-    return run('nsenter', ['--target', String(firstPid), '--all', '--', program, ...args], options);
+    return runCommand('nsenter', ['--target', String(firstPid), '--all', '--', program, ...args], options);
   }
 
   /** Runs a program on the host that must succeed. Returns its stdout without the trailing newline. */
   async must(program: string, ...args: string[]): Promise<string> {
     const output = await this.run(program, ...args);
-    if (output.code !== 0) throw new Error(`on ${this.name}: ${describe([program, ...args], output)}`);
+    if (output.code !== 0)
+      throw new Error(`on ${this.name}: ${describeCommandOutput([program, ...args], output)}`);
     return output.stdout.trimEnd();
   }
 
@@ -248,7 +256,7 @@ export class Host {
   }
 
   private nspawnArguments(): string[] {
-    const machine = namespaceOf(this.name);
+    const machine = networkNamespaceOf(this.name);
     return [
       '--quiet',
       '--boot',
@@ -262,7 +270,10 @@ export class Host {
       ...(this.software.checkout === 'program' ? [`--bind-ro=${process.execPath}:/usr/bin/node`] : []),
       ...(this.software.checkout === 'no'
         ? []
-        : [`--bind-ro=${process.execPath}:${nodeInHost}`, `--bind-ro=${checkout}:${checkoutInHost}:norbind`]),
+        : [
+            `--bind-ro=${process.execPath}:${nodeInHost}`,
+            `--bind-ro=${checkoutDir}:${checkoutInHost}:norbind`,
+          ]),
       '--resolv-conf=off',
       '--console=pipe',
     ];

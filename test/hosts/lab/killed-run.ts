@@ -6,8 +6,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { whileFrozen } from './cgroups.js';
 import { openLab } from './lab.js';
-import { checkout, labNamespace, slot, slotVariable } from './paths.js';
-import { labProcesses, traces } from './traces.js';
+import { checkoutDir, currentSlot, labNamespace, slotEnvVariable } from './paths.js';
+import { labProcesses, leakedResources } from './traces.js';
 
 /** Set in the run that is to be killed. */
 const killedRunVariable = 'ETCD_AGENT_TEST_KILLED_RUN';
@@ -45,16 +45,25 @@ export async function runUntilKilled(): Promise<void> {
  * Starts a run and kills it, either as soon as a host process exists or once the lab is fully running. Returns
  * undefined if the run exits first.
  */
-export async function killedRun(file: string, when: 'booting' | 'atWork'): Promise<KilledRun | undefined> {
-  const words = [join(checkout, 'node_modules', 'vitest', 'vitest.mjs'), 'run', '--project', 'hosts', file];
+export async function startAndKillRun(
+  file: string,
+  when: 'booting' | 'atWork',
+): Promise<KilledRun | undefined> {
+  const words = [
+    join(checkoutDir, 'node_modules', 'vitest', 'vitest.mjs'),
+    'run',
+    '--project',
+    'hosts',
+    file,
+  ];
   // A separate process group lets its workers be killed with it. It does not outlive this process.
   const run = spawn('setpriv', ['--pdeathsig', 'KILL', process.execPath, ...words], {
-    cwd: checkout,
-    env: { ...process.env, [killedRunVariable]: 'yes', [slotVariable]: String(slot.number) },
+    cwd: checkoutDir,
+    env: { ...process.env, [killedRunVariable]: 'yes', [slotEnvVariable]: String(currentSlot.number) },
     stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
   });
-  const ended = new Promise<void>((resolve) => {
+  const exited = new Promise<void>((resolve) => {
     run.once('error', () => resolve());
     run.once('close', () => resolve());
   });
@@ -69,8 +78,8 @@ export async function killedRun(file: string, when: 'booting' | 'atWork'): Promi
     if (isTime) {
       const pids = labProcesses().map(({ pid }) => pid);
       process.kill(-run.pid!, 'SIGKILL');
-      await ended;
-      return { left: await traces(), pids };
+      await exited;
+      return { left: await leakedResources(), pids };
     }
     await new Promise((resolve) => setTimeout(resolve, 50));
   }

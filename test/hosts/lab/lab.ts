@@ -7,16 +7,24 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { acquireLock, type FileLock, LockedError } from '@etcd-agent/platform';
-import { rotating } from '../../support/rotation.js';
-import { makeCgroups } from './cgroups.js';
-import { type CommandOptions, must, type Output, run, until } from './commands.js';
+import { rotatingVariant } from '../../support/rotation.js';
+import { createCgroups } from './cgroups.js';
+import { type CommandOptions, type CommandOutput, mustRun, pollUntil, runCommand } from './commands.js';
 import { installDependents, startDependents } from './dependents.js';
-import { fromCheckout, Host, type HostSoftware } from './host.js';
-import { layered } from './layers.js';
+import { agentFromCheckout, type HostSoftware, LabHost } from './host.js';
+import { overlayLayers } from './layers.js';
 import { removeLeftovers } from './leftovers.js';
-import { makeNetwork } from './network.js';
-import { cache, checkout, type HostName, hostNames, labNamespace, runDir, slot } from './paths.js';
-import { type Release, rootFileSystem } from './root-file-system.js';
+import { createNetwork } from './network.js';
+import {
+  cacheDir,
+  checkoutDir,
+  currentSlot,
+  type HostName,
+  hostNames,
+  labNamespace,
+  runDir,
+} from './paths.js';
+import { type DebianRelease, rootFileSystem } from './root-file-system.js';
 
 export type OpenLabResult =
   | { readonly kind: 'open'; readonly lab: Lab }
@@ -56,31 +64,32 @@ export interface LabOptions {
   /** Each host's software at first boot. Defaults to this checkout. */
   readonly equip?: (name: HostName) => HostSoftware;
   /** Pins the Debian release of hosts whose equipment names none. By default, the release rotates. */
-  readonly release?: Release;
+  readonly release?: DebianRelease;
 }
 
 const releaseOfRun =
-  (process.env.ETCD_AGENT_TEST_DEBIAN as Release | undefined) ?? rotating<Release>(['bookworm', 'trixie']);
+  (process.env.ETCD_AGENT_TEST_DEBIAN as DebianRelease | undefined) ??
+  rotatingVariant<DebianRelease>(['bookworm', 'trixie']);
 
 /** Boots the hosts. `prepare` is called on each before its first boot. */
 export async function openLab(
-  prepare: (host: Host) => void,
-  { names = hostNames, equip = () => fromCheckout, release = releaseOfRun }: LabOptions = {},
+  prepare: (host: LabHost) => void,
+  { names = hostNames, equip = () => agentFromCheckout, release = releaseOfRun }: LabOptions = {},
 ): Promise<OpenLabResult> {
   const lacking = missingPrerequisite();
   if (lacking !== undefined) return { kind: 'unable', why: lacking };
-  mkdirSync(cache, { recursive: true });
-  const lock = await waitForLock(slot.lockFile, 'hosts tests');
+  mkdirSync(cacheDir, { recursive: true });
+  const lock = await waitForLock(currentSlot.lockFile, 'hosts tests');
   let lab: Lab | undefined;
   try {
     await withBuildLock('tools', installTools);
     lab = new Lab(lock, equip, release);
-    await removeLeftovers(slot).catch((cause: Error) => {
+    await removeLeftovers(currentSlot).catch((cause: Error) => {
       const next = `next: check which processes use ${runDir}, ip netns list and /proc/mounts`;
       throw new LabFault(`cannot clean up after an earlier lab run: ${cause.message}\n${next}`, { cause });
     });
-    await makeCgroups();
-    await makeNetwork();
+    await createCgroups();
+    await createNetwork();
     await lab.boot(names, (host) => prepared(host, prepare));
     return { kind: 'open', lab };
   } catch (error) {
@@ -92,40 +101,40 @@ export async function openLab(
 }
 
 export class Lab {
-  private readonly created: Host[] = [];
-  private readonly clones: Host[] = [];
+  private readonly created: LabHost[] = [];
+  private readonly clones: LabHost[] = [];
 
   constructor(
     private readonly lock: FileLock,
     private readonly equip: (name: HostName) => HostSoftware,
-    private readonly release: Release,
+    private readonly release: DebianRelease,
   ) {}
 
-  get hosts(): readonly Host[] {
+  get hosts(): readonly LabHost[] {
     return this.created;
   }
 
   /** The coordinator's state directory. */
   readonly stateDir = join(runDir, 'coordinator');
 
-  host(name: HostName): Host {
+  host(name: HostName): LabHost {
     const found = this.created.find((host) => host.name === name);
     if (found === undefined) throw new Error(`there is no host ${name}`);
     return found;
   }
 
-  async boot(names: readonly HostName[], prepare: (host: Host) => void): Promise<void> {
+  async boot(names: readonly HostName[], prepare: (host: LabHost) => void): Promise<void> {
     for (const name of names) {
       const equipment = this.equip(name);
-      this.created.push(await Host.create(name, await this.lowerDirs(equipment), equipment, prepare));
+      this.created.push(await LabHost.create(name, await this.lowerDirs(equipment), equipment, prepare));
     }
     await Promise.all(this.created.map((host) => host.boot()));
   }
 
   /** Creates a powered-off host from a disk copy, using a name that this lab does not have yet. */
-  async clone(copy: string, name: HostName): Promise<Host> {
+  async clone(copy: string, name: HostName): Promise<LabHost> {
     const equipment = this.equip(name);
-    const clone = await Host.clone(name, await this.lowerDirs(equipment), equipment, copy);
+    const clone = await LabHost.clone(name, await this.lowerDirs(equipment), equipment, copy);
     this.clones.push(clone);
     return clone;
   }
@@ -135,7 +144,7 @@ export class Lab {
     const root = await withBuildLock(release, () => rootFileSystem(release));
     if (layers.length === 0) return root;
     return withBuildLock('layers', () =>
-      layered(root, layers).catch((cause: Error) => {
+      overlayLayers(root, layers).catch((cause: Error) => {
         if (!layers.includes('agent') && !layers.includes('coordinator')) throw cause;
         throw new LabFault(`cannot install the packages for the hosts: ${cause.message}`, {
           cause,
@@ -145,19 +154,23 @@ export class Lab {
   }
 
   /** Runs the real `coordinator` on a network that reaches the hosts and nothing else. */
-  async coordinator(args: readonly string[], options: CommandOptions = {}): Promise<Output> {
-    const program = join(checkout, 'coordinator', 'bin', 'coordinator.js');
+  async coordinator(args: readonly string[], options: CommandOptions = {}): Promise<CommandOutput> {
+    const program = join(checkoutDir, 'coordinator', 'bin', 'coordinator.js');
     const words = ['--state', this.stateDir, ...args];
-    const output = await run('ip', ['netns', 'exec', labNamespace, process.execPath, program, ...words], {
-      timeoutMs: commandMsMax,
-      ...options,
-    });
+    const output = await runCommand(
+      'ip',
+      ['netns', 'exec', labNamespace, process.execPath, program, ...words],
+      {
+        timeoutMs: commandMsMax,
+        ...options,
+      },
+    );
     if (args[0] === 'bootstrap' && output.code === 0) await Promise.all(this.hosts.map(startDependents));
     return output;
   }
 
   /** Runs the `coordinator`, which must exit with `code`. */
-  async expect(code: number, ...args: string[]): Promise<Output> {
+  async expect(code: number, ...args: string[]): Promise<CommandOutput> {
     const output = await this.coordinator(args);
     if (output.code === code) return output;
     throw new Error(
@@ -165,7 +178,7 @@ export class Lab {
     );
   }
 
-  onAll<T>(act: (host: Host) => Promise<T>): Promise<T[]> {
+  onAll<T>(act: (host: LabHost) => Promise<T>): Promise<T[]> {
     return Promise.all(this.hosts.map(act));
   }
 
@@ -174,7 +187,7 @@ export class Lab {
     await Promise.all(
       [...this.created, ...this.clones].filter((host) => host.isRunning).map((host) => host.powerCut()),
     );
-    await removeLeftovers(slot);
+    await removeLeftovers(currentSlot);
   }
 
   /** Clears the lab and releases its slot for another run. */
@@ -184,7 +197,7 @@ export class Lab {
   }
 }
 
-function prepared(host: Host, prepare: (host: Host) => void): void {
+function prepared(host: LabHost, prepare: (host: LabHost) => void): void {
   try {
     installDependents(host);
     prepare(host);
@@ -195,7 +208,7 @@ function prepared(host: Host, prepare: (host: Host) => void): void {
 
 /** Serializes the creation of resources that all slots share. */
 async function withBuildLock<T>(what: string, make: () => Promise<T>): Promise<T> {
-  const lock = await waitForLock(join(cache, `making-${what}`), 'building the host images');
+  const lock = await waitForLock(join(cacheDir, `making-${what}`), 'building the host images');
   try {
     return await make();
   } finally {
@@ -205,14 +218,14 @@ async function withBuildLock<T>(what: string, make: () => Promise<T>): Promise<T
 
 /** Only one lab at a time can use a slot's names. */
 async function waitForLock(lockFile: string, purpose: string): Promise<FileLock> {
-  const beganMs = performance.now();
+  const startedMs = performance.now();
   let reported = false;
-  return until('another run of the host tests finishes', lockWaitMsMax, async () => {
+  return pollUntil('another run of the host tests finishes', lockWaitMsMax, async () => {
     try {
       return { value: await acquireLock(lockFile, purpose) };
     } catch (error) {
       if (!(error instanceof LockedError)) throw error;
-      const isLong = performance.now() - beganMs > reportAfterMs;
+      const isLong = performance.now() - startedMs > reportAfterMs;
       if (isLong && !reported) process.stderr.write(`hosts: waiting: ${error.message}\n`);
       reported ||= isLong;
       return { notYet: error.message };
@@ -232,12 +245,12 @@ function missingPrerequisite(): string | undefined {
 async function installTools(): Promise<void> {
   const missing = new Set<string>();
   for (const [program, name] of Object.entries(tools)) {
-    if ((await run('which', [program])).code !== 0) missing.add(name);
+    if ((await runCommand('which', [program])).code !== 0) missing.add(name);
   }
   if (missing.size === 0) return;
   process.stderr.write(`hosts: installing ${[...missing].join(', ')}\n`);
-  await must('apt-get', ['update', '-q'], { timeoutMs: installMsMax });
-  await must('apt-get', ['install', '-y', '-q', '--no-install-recommends', ...missing], {
+  await mustRun('apt-get', ['update', '-q'], { timeoutMs: installMsMax });
+  await mustRun('apt-get', ['install', '-y', '-q', '--no-install-recommends', ...missing], {
     timeoutMs: installMsMax,
   });
 }

@@ -14,9 +14,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import { must } from './commands.js';
+import { mustRun } from './commands.js';
 import { agentPackage, coordinatorPackage } from './packages.js';
-import { cache, runDir } from './paths.js';
+import { cacheDir, runDir } from './paths.js';
 
 /**
  * `agent` and `coordinator`: the package, as `apt install` leaves it. `dnf`: Debian's rpm, dnf and createrepo-c, with no
@@ -36,7 +36,7 @@ interface Layer {
 const installMsMax = 600_000;
 
 /** Returns the layers for overlayfs's `lowerdir`, uppermost first. */
-export async function layered(root: string, names: readonly LayerName[]): Promise<string> {
+export async function overlayLayers(root: string, names: readonly LayerName[]): Promise<string> {
   let below = root;
   for (const name of names) {
     const layer = await layers[name]();
@@ -66,7 +66,7 @@ function ofDeb(name: LayerName, deb: string): Layer {
     async make(root) {
       const inHost = join('/var/tmp', basename(deb));
       copyFileSync(deb, join(root, inHost));
-      await must('chroot', [root, 'dpkg', '--force-unsafe-io', '-i', inHost], { timeoutMs: installMsMax });
+      await mustRun('chroot', [root, 'dpkg', '--force-unsafe-io', '-i', inHost], { timeoutMs: installMsMax });
       rmSync(join(root, inHost));
     },
   };
@@ -90,8 +90,8 @@ function ofPackages(
         '--no-install-recommends',
       ];
       const timeoutMs = installMsMax;
-      await must('apt-get', [...apt, 'update', '-q'], { timeoutMs });
-      await must('apt-get', [...apt, 'install', '-y', '-q', ...options, ...packages], { timeoutMs });
+      await mustRun('apt-get', [...apt, 'update', '-q'], { timeoutMs });
+      await mustRun('apt-get', [...apt, 'install', '-y', '-q', ...options, ...packages], { timeoutMs });
       for (const waste of ['var/cache/apt/archives', 'var/lib/apt/lists']) {
         rmSync(join(root, waste), { recursive: true, force: true });
         mkdirSync(join(root, waste, 'partial'), { recursive: true });
@@ -107,22 +107,22 @@ async function layerOver(below: string, { name, key, make }: Layer): Promise<str
   const digest = createHash('sha256').update(`${below}\n${key}`).digest('hex').slice(0, 12);
   // Each release, and each position in the stack, has its own layers.
   const prefix = `layer-${below.split(':').length}-${name}-${/root-(\w+)/.exec(below)?.[1]}-`;
-  const layer = join(cache, `${prefix}${digest}`);
+  const layer = join(cacheDir, `${prefix}${digest}`);
   if (existsSync(layer)) return layer;
   // Keeps layers that hosts in another slot have mounted.
   const mounts = readFileSync('/proc/self/mounts', 'utf8');
-  for (const old of readdirSync(cache).filter((each) => each.startsWith(prefix))) {
-    if (!mounts.includes(join(cache, old))) rmSync(join(cache, old), { recursive: true, force: true });
+  for (const old of readdirSync(cacheDir).filter((each) => each.startsWith(prefix))) {
+    if (!mounts.includes(join(cacheDir, old))) rmSync(join(cacheDir, old), { recursive: true, force: true });
   }
   const scratch = join(runDir, `making-${name}`);
   const part = (of: string) => join(scratch, of);
   for (const each of ['upper', 'work', 'root']) mkdirSync(part(each), { recursive: true });
   const options = `lowerdir=${below},upperdir=${part('upper')},workdir=${part('work')}`;
-  await must('mount', ['-t', 'overlay', 'overlay', '-o', options, part('root')]);
+  await mustRun('mount', ['-t', 'overlay', 'overlay', '-o', options, part('root')]);
   try {
     await make(part('root'));
   } finally {
-    await must('umount', [part('root')]);
+    await mustRun('umount', [part('root')]);
   }
   renameSync(part('upper'), layer);
   rmSync(scratch, { recursive: true, force: true });

@@ -2,30 +2,30 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { acquireLock, LockedError } from '@etcd-agent/platform';
 import { removeCgroups } from './cgroups.js';
-import { must } from './commands.js';
+import { mustRun } from './commands.js';
 import { removeNetwork } from './network.js';
 import {
   fiveHostNames,
+  type LabSlot,
+  labSlots,
   namespaceConfig,
-  namespaceOf,
-  slot as ownSlot,
-  type Slot,
-  slots,
-  slotVariable,
+  networkNamespaceOf,
+  currentSlot as ownSlot,
+  slotEnvVariable,
 } from './paths.js';
 
 /** Removes the resources of this run or of a killed one. The caller must hold the slot's lock. */
-export async function removeLeftovers(of: Slot): Promise<void> {
+export async function removeLeftovers(of: LabSlot): Promise<void> {
   await removeCgroups(of);
   await removeNetwork(of);
-  rmSync(namespaceConfig(namespaceOf('bridge', of)), { recursive: true, force: true });
+  rmSync(namespaceConfig(networkNamespaceOf('bridge', of)), { recursive: true, force: true });
   const mounted = readFileSync('/proc/self/mounts', 'utf8')
     .split('\n')
     .map((line) => line.split(' ')[1] ?? '')
     .filter((path) => path.startsWith(`${of.runDir}/`));
-  for (const path of mounted.reverse()) await must('umount', [path]);
+  for (const path of mounted.reverse()) await mustRun('umount', [path]);
   for (const name of fiveHostNames) {
-    rmSync(`/run/systemd/nspawn/propagate/${namespaceOf(name, of)}`, { recursive: true, force: true });
+    rmSync(`/run/systemd/nspawn/propagate/${networkNamespaceOf(name, of)}`, { recursive: true, force: true });
   }
   // Removed last, because its presence shows that the cleanup is incomplete.
   rmSync(of.runDir, { recursive: true, force: true });
@@ -34,7 +34,7 @@ export async function removeLeftovers(of: Slot): Promise<void> {
 /** vitest calls this before the first file, because a run may not open a lab in every slot. */
 export async function setup(): Promise<void> {
   // A job that was assigned a slot leaves the other slots to concurrent jobs.
-  const own = process.env[slotVariable] === undefined ? slots : [ownSlot];
+  const own = process.env[slotEnvVariable] === undefined ? labSlots : [ownSlot];
   for (const slot of own.filter(({ runDir }) => existsSync(runDir))) {
     try {
       const lock = await acquireLock(slot.lockFile, 'cleaning up after a killed run');

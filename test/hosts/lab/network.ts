@@ -2,19 +2,19 @@
  * The lab's network: a bridge in its own namespace, and one namespace per host. None has a route out, so no packet
  * leaves the lab.
  */
-import { must, run } from './commands.js';
+import { mustRun, runCommand } from './commands.js';
 import {
   fiveHostNames,
   type HostName,
   hostAddresses,
+  type LabSlot,
   labNamespace,
-  namespaceOf,
-  type Slot,
+  networkNamespaceOf,
   subnet,
 } from './paths.js';
 
-export async function makeNetwork(): Promise<void> {
-  const ip = (...args: string[]) => must('ip', args);
+export async function createNetwork(): Promise<void> {
+  const ip = (...args: string[]) => mustRun('ip', args);
   await ip('netns', 'add', labNamespace);
   await ip('-n', labNamespace, 'link', 'set', 'lo', 'up');
   await ip('-n', labNamespace, 'link', 'add', 'br0', 'type', 'bridge');
@@ -27,25 +27,33 @@ export async function makeNetwork(): Promise<void> {
 
 /** Assigns the host's default address, or another one in the subnet. */
 export async function addAddress(host: HostName, address: string = hostAddresses[host]): Promise<void> {
-  await must('ip', ['-n', namespaceOf(host), 'addr', 'add', `${address}/${subnet.bits}`, 'dev', 'eth0']);
+  await mustRun('ip', [
+    '-n',
+    networkNamespaceOf(host),
+    'addr',
+    'add',
+    `${address}/${subnet.bits}`,
+    'dev',
+    'eth0',
+  ]);
 }
 
 export async function removeAddress(host: HostName): Promise<void> {
   const own = `${hostAddresses[host]}/${subnet.bits}`;
-  await must('ip', ['-n', namespaceOf(host), 'addr', 'delete', own, 'dev', 'eth0']);
+  await mustRun('ip', ['-n', networkNamespaceOf(host), 'addr', 'delete', own, 'dev', 'eth0']);
 }
 
 /** The bridge's end of the host's veth pair. */
-export function portOf(host: string): string {
+export function bridgePortOf(host: string): string {
   return `to-${host}`;
 }
 
 async function addHost(host: HostName): Promise<void> {
-  const ip = (...args: string[]) => must('ip', args);
-  const namespace = namespaceOf(host);
+  const ip = (...args: string[]) => mustRun('ip', args);
+  const namespace = networkNamespaceOf(host);
   await ip('netns', 'add', namespace);
   await ip('-n', namespace, 'link', 'set', 'lo', 'up');
-  const port = portOf(host);
+  const port = bridgePortOf(host);
   await ip(
     '-n',
     labNamespace,
@@ -66,13 +74,15 @@ async function addHost(host: HostName): Promise<void> {
 }
 
 /** Kills all processes in a lab's namespaces and removes the namespaces, if they exist. */
-export async function removeNetwork(of: Slot): Promise<void> {
-  const there = new Set((await must('ip', ['netns', 'list'])).split('\n').map((line) => line.split(' ')[0]));
-  for (const namespace of [...fiveHostNames, 'bridge'].map((name) => namespaceOf(name, of))) {
-    if (!there.has(namespace)) continue;
-    const pids = (await run('ip', ['netns', 'pids', namespace])).stdout.split('\n').filter(Boolean);
+export async function removeNetwork(of: LabSlot): Promise<void> {
+  const existing = new Set(
+    (await mustRun('ip', ['netns', 'list'])).split('\n').map((line) => line.split(' ')[0]),
+  );
+  for (const namespace of [...fiveHostNames, 'bridge'].map((name) => networkNamespaceOf(name, of))) {
+    if (!existing.has(namespace)) continue;
+    const pids = (await runCommand('ip', ['netns', 'pids', namespace])).stdout.split('\n').filter(Boolean);
     for (const pid of pids) killProcess(Number(pid));
-    await must('ip', ['netns', 'delete', namespace]);
+    await mustRun('ip', ['netns', 'delete', namespace]);
   }
 }
 

@@ -4,14 +4,14 @@ import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
-import { must, until, untilMatches, waitMsMax } from './commands.js';
-import type { Host } from './host.js';
+import { mustRun, pollUntil, pollUntilMatches, waitMsMax } from './commands.js';
+import type { LabHost } from './host.js';
 import type { Lab } from './lab.js';
-import { checkout, labNamespace, runDir } from './paths.js';
+import { checkoutDir, labNamespace, runDir } from './paths.js';
 import { repairFile } from './repair.js';
 import { waitForState } from './services.js';
 
-export interface Finding {
+export interface PreflightFinding {
   readonly node: string;
   readonly check: string;
   readonly result: string;
@@ -28,7 +28,7 @@ type Settings = Readonly<Record<string, string>>;
  * Runs `init` with the topology from `coordinator template`, extended with any other lab hosts. Uses ECDSA keys, which
  * are fast to generate, and the given `healing:` settings.
  */
-export async function initialise(lab: Lab, healing: Settings = {}): Promise<void> {
+export async function initCoordinator(lab: Lab, healing: Settings = {}): Promise<void> {
   await initialiseFrom(
     lab,
     withSettings(await template(lab), { key: '{ algo: ecdsa, size: 256 }', ...healing }),
@@ -36,7 +36,7 @@ export async function initialise(lab: Lab, healing: Settings = {}): Promise<void
 }
 
 /** Runs `init` with a topology that has these nodes and settings, and ECDSA keys. */
-export function initialiseWith(lab: Lab, hosts: readonly Host[], settings: object): Promise<void> {
+export function initCoordinatorWith(lab: Lab, hosts: readonly LabHost[], settings: object): Promise<void> {
   const nodes = hosts.map(({ name, address }) => ({ name, address }));
   const pki = { key: { algo: 'ecdsa', size: 256 } };
   return initialiseFrom(
@@ -53,9 +53,9 @@ export async function startAgents(lab: Lab, hosts = lab.hosts): Promise<string[]
   return tokens;
 }
 
-/** Bootstraps a cluster on all hosts. See `initialise` for the topology. */
+/** Bootstraps a cluster on all hosts. See `initCoordinator` for the topology. */
 export async function createCluster(lab: Lab, settings: Settings = {}): Promise<void> {
-  await initialise(lab, settings);
+  await initCoordinator(lab, settings);
   await startAgents(lab);
   await lab.expect(0, 'bootstrap', '--yes');
 }
@@ -64,12 +64,12 @@ export async function createCluster(lab: Lab, settings: Settings = {}): Promise<
 const runbookFiles = ['etcd-root-ca-csr.json', 'etcd-csr.json', 'etcd-gencert.json'];
 
 /** Runs `init` with the runbook's hosts, timings and cfssl files, and therefore with 4096-bit RSA keys. */
-export async function initialiseAsRunbook(lab: Lab, healing: Settings = {}): Promise<void> {
+export async function initCoordinatorAsRunbook(lab: Lab, healing: Settings = {}): Promise<void> {
   const topology = await template(lab);
   expect(topology).toMatch(/^ *heartbeatInterval: 500ms /m);
   expect(topology).toMatch(/^ *electionTimeout: 2\.5s /m);
   for (const name of runbookFiles) {
-    copyFileSync(join(checkout, 'packages', 'pki', 'src', 'testdata', name), join(runDir, name));
+    copyFileSync(join(checkoutDir, 'packages', 'pki', 'src', 'testdata', name), join(runDir, name));
   }
   const [before, pki] = topology.split(/^(?=pki:)/m) as [string, string];
   // As the template instructs, the files replace the values above them.
@@ -116,8 +116,8 @@ async function initialiseFrom(lab: Lab, topology: string): Promise<void> {
 }
 
 /** Waits for the agent's port, which is not yet open when the service has just started. */
-export async function waitForAgentPort(host: Host): Promise<void> {
-  await until(`the agent on ${host.name} listens`, 60_000, async () => {
+export async function waitForAgentPort(host: LabHost): Promise<void> {
+  await pollUntil(`the agent on ${host.name} listens`, 60_000, async () => {
     const { code, stderr } = await host.run('bash', '-c', 'exec 3<>/dev/tcp/127.0.0.1/2400');
     return code === 0 ? { value: true } : { notYet: stderr };
   });
@@ -126,7 +126,7 @@ export async function waitForAgentPort(host: Host): Promise<void> {
 /** Returns the used token. */
 export async function enrol(
   lab: Lab,
-  host: Host,
+  host: LabHost,
   { replace = false }: { readonly replace?: boolean } = {},
 ): Promise<string> {
   const token = await lab.coordinator(['token', host.name, ...(replace ? ['--replace'] : [])]);
@@ -136,10 +136,12 @@ export async function enrol(
   return token.stdout.trim();
 }
 
-export async function check(lab: Lab): Promise<{ code: number | null; findings: Finding[] }> {
+export async function runPreflightCheck(
+  lab: Lab,
+): Promise<{ code: number | null; findings: PreflightFinding[] }> {
   const { code, stdout, stderr } = await lab.coordinator(['check', '-o', 'json']);
   if (stdout === '') throw new Error(`coordinator check printed nothing: ${stderr}`);
-  const { findings } = JSON.parse(stdout) as { findings: Finding[] };
+  const { findings } = JSON.parse(stdout) as { findings: PreflightFinding[] };
   // An unreachable node has no other findings.
   expect(findings.filter((finding) => finding.check === 'agent' && finding.result !== 'ok')).toEqual([]);
   return { code, findings };
@@ -148,18 +150,21 @@ export async function check(lab: Lab): Promise<{ code: number | null; findings: 
 /** Returns a function that runs etcdctl with the settings of `coordinator env`, and returns its output. */
 export async function openEtcdctl(
   lab: Lab,
-  onlyHost?: Host,
+  onlyHost?: LabHost,
 ): Promise<(args: readonly string[], input?: string) => Promise<string>> {
   const { stdout } = await lab.coordinator(['env', '-o', 'json']);
   const { variables } = JSON.parse(stdout) as { variables: Record<string, string> };
   if (onlyHost !== undefined) variables.ETCDCTL_ENDPOINTS = `https://${onlyHost.address}:2379`;
   const env = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
-  const program = [join(checkout, '.cache', 'etcd', '3.4.23', 'etcdctl'), '--command-timeout=30s'];
+  const binary = [join(checkoutDir, '.cache', 'etcd', '3.4.23', 'etcdctl'), '--command-timeout=30s'];
   return (args, input = '') =>
-    must('ip', ['netns', 'exec', labNamespace, 'env', ...env, ...program, ...args], { input });
+    mustRun('ip', ['netns', 'exec', labNamespace, 'env', ...env, ...binary, ...args], { input });
 }
 
-export function unitOf(findings: readonly Finding[], node: string): Finding | undefined {
+export function unitFindingOf(
+  findings: readonly PreflightFinding[],
+  node: string,
+): PreflightFinding | undefined {
   return findings.find((finding) => finding.node === node && finding.check === 'unit');
 }
 
@@ -192,23 +197,23 @@ async function waitForMembers(lab: Lab): Promise<void> {
   }
 }
 
-export function waitForExplanation(lab: Lab, host: Host, pattern: RegExp): Promise<string> {
-  return untilMatches(pattern, async () =>
+export function waitForExplanation(lab: Lab, host: LabHost, pattern: RegExp): Promise<string> {
+  return pollUntilMatches(pattern, async () =>
     (await lab.coordinator(['explain', host.name])).stdout.replace(/\s+/g, ' '),
   );
 }
 
-export async function healthy(lab: Lab): Promise<void> {
+export async function waitUntilHealthy(lab: Lab): Promise<void> {
   await waitForMembers(lab);
-  await until('every member is healthy', waitMsMax, async () => {
-    const seen = await health(lab);
-    const all = lab.hosts.every(({ name }) => seen[name] === 'healthy');
-    return all ? { value: seen } : { notYet: JSON.stringify(seen) };
+  await pollUntil('every member is healthy', waitMsMax, async () => {
+    const observed = await health(lab);
+    const all = lab.hosts.every(({ name }) => observed[name] === 'healthy');
+    return all ? { value: observed } : { notYet: JSON.stringify(observed) };
   });
 }
 
 /** Returns whether the coordinator can reach each agent, by node name. */
-export async function connected(lab: Lab): Promise<Record<string, boolean>> {
+export async function agentConnectivity(lab: Lab): Promise<Record<string, boolean>> {
   return Object.fromEntries((await status(lab)).agents.map(({ name, connected }) => [name, connected]));
 }
 
@@ -223,7 +228,7 @@ export async function probeAgent(lab: Lab, name: string) {
  */
 export async function waitForHealthyCluster(lab: Lab): Promise<Record<string, string>> {
   await waitForMembers(lab);
-  return until('coordinator status reports no problem', waitMsMax, async () => {
+  return pollUntil('coordinator status reports no problem', waitMsMax, async () => {
     const report = await status(lab);
     const { code, members } = report;
     const names = members.map(({ name }) => name).sort();
@@ -262,11 +267,11 @@ export interface HealEvent {
 
 /** Returns the agents' events since `sinceMs`. The hosts share this machine's clock. */
 export function eventsSince(lab: Lab, sinceMs: number): HealEvent[] {
-  return lab.hosts.flatMap(eventsOn).filter(({ at }) => Date.parse(at) >= sinceMs);
+  return lab.hosts.flatMap(readAgentEvents).filter(({ at }) => Date.parse(at) >= sinceMs);
 }
 
 /** Reads an agent's events from its disk, without any line that is still being written. */
-export function eventsOn(host: Host): HealEvent[] {
+export function readAgentEvents(host: LabHost): HealEvent[] {
   const file = host.path('/var/lib/etcd-agent/events.jsonl');
   const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : [];
   return lines.filter((line) => line !== '').map((line) => ({ ...JSON.parse(line), node: host.name }));

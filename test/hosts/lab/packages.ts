@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, must } from './commands.js';
-import type { Host } from './host.js';
-import { cache, checkout } from './paths.js';
+import { describeCommandOutput, mustRun } from './commands.js';
+import type { LabHost } from './host.js';
+import { cacheDir, checkoutDir } from './paths.js';
 
 interface AgentPackage {
   readonly deb: string;
@@ -55,19 +55,20 @@ export async function arm64Packages(): Promise<{ agentRpm: string; coordinatorDe
 export const packageMsMax = 180_000;
 
 /** Runs a slow program that must succeed, such as a package manager. */
-export async function runSlow(host: Host, program: string, ...args: string[]): Promise<string> {
+export async function runSlowCommand(host: LabHost, program: string, ...args: string[]): Promise<string> {
   const output = await host.runWith({ timeoutMs: packageMsMax }, program, ...args);
-  if (output.code !== 0) throw new Error(`on ${host.name}: ${describe([program, ...args], output)}`);
+  if (output.code !== 0)
+    throw new Error(`on ${host.name}: ${describeCommandOutput([program, ...args], output)}`);
   return output.stdout;
 }
 
 /** Returns the built files. The script takes several seconds even if nothing has changed, so a stamp skips it. */
 async function build(directory: string, ...options: string[]): Promise<string[]> {
-  const out = join(cache, directory);
+  const out = join(cacheDir, directory);
   const stamp = join(out, 'inputs.sha256');
   if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== hashInputs()) {
-    const program = join(checkout, 'scripts', 'package.mjs');
-    await must(process.execPath, [program, '--out', out, ...options], { timeoutMs: buildMsMax });
+    const program = join(checkoutDir, 'scripts', 'package.mjs');
+    await mustRun(process.execPath, [program, '--out', out, ...options], { timeoutMs: buildMsMax });
     writeFileSync(stamp, hashInputs());
   }
   return readdirSync(out).map((name) => join(out, name));
@@ -77,8 +78,11 @@ async function build(directory: string, ...options: string[]): Promise<string[]>
 function hashInputs(): string {
   const hash = createHash('sha256');
   for (const directory of ['agent/bundle', 'agent/systemd', 'coordinator/bundle', 'packaging']) {
-    for (const name of readdirSync(join(checkout, directory), { recursive: true, encoding: 'utf8' }).sort()) {
-      const path = join(checkout, directory, name);
+    for (const name of readdirSync(join(checkoutDir, directory), {
+      recursive: true,
+      encoding: 'utf8',
+    }).sort()) {
+      const path = join(checkoutDir, directory, name);
       const isInput = directory.endsWith('/bundle') ? name.endsWith('.cjs') : !/^out\b|\.test\./.test(name);
       if (isInput && statSync(path).isFile()) hash.update(name).update(readFileSync(path));
     }

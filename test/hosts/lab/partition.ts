@@ -2,30 +2,30 @@
  * Partitions the lab's network by filtering on the bridge's input and output ports. The coordinator and the
  * applications each have an address on the bridge itself. Packets are dropped silently, as by a failed switch.
  */
-import { must } from './commands.js';
-import { portOf } from './network.js';
+import { mustRun } from './commands.js';
+import { bridgePortOf } from './network.js';
 import { type HostName, labNamespace, subnet } from './paths.js';
 
-export type Side = HostName | 'coordinator' | 'application';
+export type PartitionEndpoint = HostName | 'coordinator' | 'application';
 
 /** The table is in the lab's namespace, so it is deleted with it. */
 const table = 'bridge cuts';
 
 /** Drops packets from `from` to `to`, and in the other direction unless `oneWay` is set. Existing partitions remain. */
 export async function partitionNetwork(
-  from: readonly Side[],
-  to: readonly Side[],
+  from: readonly PartitionEndpoint[],
+  to: readonly PartitionEndpoint[],
   { oneWay = false }: { readonly oneWay?: boolean } = {},
 ): Promise<void> {
   const pairs = from.flatMap((a) => to.filter((b) => b !== a).map((b) => [a, b] as const));
-  const ways = oneWay ? pairs : pairs.flatMap(([a, b]) => [[a, b] as const, [b, a] as const]);
+  const directions = oneWay ? pairs : pairs.flatMap(([a, b]) => [[a, b] as const, [b, a] as const]);
   const chains = ['input', 'forward', 'output'].map(
     (hook) => `add chain ${table} ${hook} { type filter hook ${hook} priority 0 ; }`,
   );
   await nft([
     `add table ${table}`,
     ...chains,
-    ...ways.map(([a, b]) => `add rule ${table} ${dropRule(a, b)}`),
+    ...directions.map(([a, b]) => `add rule ${table} ${dropRule(a, b)}`),
   ]);
 }
 
@@ -35,16 +35,18 @@ export async function healPartitions(): Promise<void> {
   await nft([`add table ${table}`, `delete table ${table}`]);
 }
 
-function dropRule(from: Side, to: Side): string {
-  if (isAtBridge(from)) return `output oifname "${portOf(to)}" ip saddr ${subnet[from]} drop`;
-  if (isAtBridge(to)) return `input iifname "${portOf(from)}" ip daddr ${subnet[to]} drop`;
-  return `forward iifname "${portOf(from)}" oifname "${portOf(to)}" drop`;
+function dropRule(from: PartitionEndpoint, to: PartitionEndpoint): string {
+  if (isAtBridge(from)) return `output oifname "${bridgePortOf(to)}" ip saddr ${subnet[from]} drop`;
+  if (isAtBridge(to)) return `input iifname "${bridgePortOf(from)}" ip daddr ${subnet[to]} drop`;
+  return `forward iifname "${bridgePortOf(from)}" oifname "${bridgePortOf(to)}" drop`;
 }
 
-function isAtBridge(side: Side): side is 'coordinator' | 'application' {
+function isAtBridge(side: PartitionEndpoint): side is 'coordinator' | 'application' {
   return side === 'coordinator' || side === 'application';
 }
 
 async function nft(commands: readonly string[]): Promise<void> {
-  await must('ip', ['netns', 'exec', labNamespace, 'nft', '-f', '-'], { input: `${commands.join('\n')}\n` });
+  await mustRun('ip', ['netns', 'exec', labNamespace, 'nft', '-f', '-'], {
+    input: `${commands.join('\n')}\n`,
+  });
 }

@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** This file runs from its source under vitest, and from test/dist in the SELinux guest test. */
-export const checkout = fileURLToPath(import.meta.url).replace(/\/test\/(dist\/)?hosts\/lab\/[^/]+$/, '');
+export const checkoutDir = fileURLToPath(import.meta.url).replace(/\/test\/(dist\/)?hosts\/lab\/[^/]+$/, '');
 
 /** Ignored by git. */
-export const cache = join(checkout, '.cache', 'hosts');
+export const cacheDir = join(checkoutDir, '.cache', 'hosts');
 
 /** The read-only mount point of the checkout on a host. */
 export const checkoutInHost = '/opt/etcd-agent';
@@ -20,7 +20,7 @@ export const checkoutInHost = '/opt/etcd-agent';
 export const nodeInHost = '/opt/etcd-agent-node';
 
 /** The resources of one lab. A checkout can run one lab per slot at a time. */
-export interface Slot {
+export interface LabSlot {
   /** Starts at 1. */
   readonly number: number;
   /** The prefix of every machine-wide name that the lab creates. */
@@ -32,21 +32,22 @@ export interface Slot {
 }
 
 const slotsMax = 4;
-export const slots: readonly Slot[] = Array.from({ length: slotsMax }, (_, at) => slotOf(at + 1));
+export const labSlots: readonly LabSlot[] = Array.from({ length: slotsMax }, (_, at) => slotOf(at + 1));
 
 /** Makes a child run use its parent's slot. */
-export const slotVariable = 'ETCD_AGENT_TEST_SLOT';
+export const slotEnvVariable = 'ETCD_AGENT_TEST_SLOT';
 
 /** This process's slot. vitest numbers its workers from 1. */
-export const slot: Slot =
-  slots[(Number(process.env[slotVariable] ?? process.env.VITEST_POOL_ID ?? 1) - 1) % slotsMax] ?? slots[0]!;
-export const { prefix, runDir } = slot;
+export const currentSlot: LabSlot =
+  labSlots[(Number(process.env[slotEnvVariable] ?? process.env.VITEST_POOL_ID ?? 1) - 1) % slotsMax] ??
+  labSlots[0]!;
+export const { prefix, runDir } = currentSlot;
 
 /** The network namespace of the bridge; the coordinator runs in it. */
-export const labNamespace = namespaceOf('bridge');
+export const labNamespace = networkNamespaceOf('bridge');
 
 /** The name of a host's network namespace, which is also its systemd-nspawn machine name. */
-export function namespaceOf(host: string, of = slot): string {
+export function networkNamespaceOf(host: string, of = currentSlot): string {
   return `${of.prefix}-${host}`;
 }
 
@@ -55,13 +56,13 @@ export function namespaceConfig(namespace: string): string {
   return join('/etc/netns', namespace);
 }
 
-function slotOf(number: number): Slot {
-  const digest = createHash('sha256').update(checkout).digest('hex').slice(0, 6);
+function slotOf(number: number): LabSlot {
+  const digest = createHash('sha256').update(checkoutDir).digest('hex').slice(0, 6);
   return {
     number,
     prefix: `etcd-lab-${digest}-${number}`,
-    runDir: join(cache, `run-${number}`),
-    lockFile: join(cache, `lock-${number}`),
+    runDir: join(cacheDir, `run-${number}`),
+    lockFile: join(cacheDir, `lock-${number}`),
   };
 }
 

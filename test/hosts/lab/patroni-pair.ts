@@ -1,6 +1,6 @@
 /** Runs a primary and a replica under Patroni, on two hosts that have the `patroni` layer. */
-import { until } from './commands.js';
-import type { Host } from './host.js';
+import { pollUntil } from './commands.js';
+import type { LabHost } from './host.js';
 
 const waitMsMax = 180_000;
 
@@ -13,8 +13,8 @@ export class PatroniPair {
   constructor(
     readonly scope: string,
     private readonly port: number,
-    public primary: Host,
-    public replica: Host,
+    public primary: LabHost,
+    public replica: LabHost,
   ) {
     this.configFile = `/etc/patroni/${scope}.yml`;
   }
@@ -31,7 +31,7 @@ export class PatroniPair {
     await this.waitForReplication();
   }
 
-  async sql(host: Host, statement: string): Promise<string> {
+  async sql(host: LabHost, statement: string): Promise<string> {
     const psql = ['psql', '-h', '/tmp', '-p', String(this.port), '-Atc', statement];
     const { stdout, stderr } = await host.run('runuser', '-u', 'postgres', '--', ...psql);
     return (stdout || stderr).trim();
@@ -74,7 +74,7 @@ export class PatroniPair {
     this.rows += rows;
   }
 
-  waitForResult(host: Host, statement: string, expected: string): Promise<void> {
+  waitForResult(host: LabHost, statement: string, expected: string): Promise<void> {
     return this.waitFor(
       host,
       `${statement} = ${expected}`,
@@ -90,15 +90,15 @@ export class PatroniPair {
     if (this.isSynchronous) await this.waitForRole(this.replica, 'sync');
   }
 
-  private waitForRole(host: Host, role: 'leader' | 'sync'): Promise<void> {
+  private waitForRole(host: LabHost, role: 'leader' | 'sync'): Promise<void> {
     const request = `exec 3<>/dev/tcp/127.0.0.1/${this.apiPort}; printf 'GET /${role} HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3`;
     return this.waitFor(host, `the ${role} key`, async () =>
       (await host.run('bash', '-c', request)).stdout.includes(' 200 OK'),
     );
   }
 
-  private async waitFor(host: Host, what: string, isDone: () => Promise<boolean>): Promise<void> {
-    await until(`${this.scope} on ${host.name}: ${what}`, waitMsMax, async () => {
+  private async waitFor(host: LabHost, what: string, isDone: () => Promise<boolean>): Promise<void> {
+    await pollUntil(`${this.scope} on ${host.name}: ${what}`, waitMsMax, async () => {
       if (await isDone()) return { value: true };
       await new Promise((resolve) => setTimeout(resolve, 1_000));
       return { notYet: await host.must('journalctl', '-u', this.scope, '-n', '25', '-o', 'cat') };
@@ -109,8 +109,8 @@ export class PatroniPair {
     return this.port + 3_000;
   }
 
-  private async startOn(host: Host, etcdSettings: string, dcs: object): Promise<void> {
-    const programs = await host.must('sh', '-c', 'ls -d /usr/lib/postgresql/*/bin');
+  private async startOn(host: LabHost, etcdSettings: string, dcs: object): Promise<void> {
+    const binDir = await host.must('sh', '-c', 'ls -d /usr/lib/postgresql/*/bin');
     host.write(
       this.configFile,
       `scope: ${this.scope}
@@ -124,7 +124,7 @@ postgresql:
   listen: 0.0.0.0:${this.port}
   connect_address: ${host.address}:${this.port}
   data_dir: /var/lib/postgresql/${this.scope}
-  bin_dir: ${programs.trim()}
+  bin_dir: ${binDir.trim()}
   authentication: { superuser: { username: postgres }, replication: { username: replicator } }
   parameters: { unix_socket_directories: /tmp, fsync: 'off' }
   pg_hba: [local all all trust, host all all all trust, host replication all all trust]

@@ -1,13 +1,13 @@
 /** Reads an agent's repair journal from outside the host. */
 import { readFileSync } from 'node:fs';
-import type { Host } from './host.js';
+import type { LabHost } from './host.js';
 
 /** Exists while a repair is in progress. */
 export const repairFile = '/var/lib/etcd-agent/repair.json';
 
 /** Resolves with the stage as soon as the host's repair journal reaches one of `stages`. */
 export async function waitForRepairStage(
-  host: Host,
+  host: LabHost,
   stages: readonly string[],
   withinMs: number,
 ): Promise<string> {

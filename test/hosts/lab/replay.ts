@@ -2,12 +2,12 @@
 import { copyFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect } from 'vitest';
-import type { Host } from './host.js';
+import type { LabHost } from './host.js';
 import { commandMsMax, type Lab } from './lab.js';
 import { agentPackage, coordinatorPackage } from './packages.js';
 
 /** Copies both packages to /root on `first`, and gives its root user ssh access to every running host. */
-export async function equipOperator(lab: Lab, first: Host): Promise<void> {
+export async function prepareOperatorHost(lab: Lab, first: LabHost): Promise<void> {
   const { deb } = await agentPackage();
   for (const file of [deb, await coordinatorPackage()]) {
     copyFileSync(file, first.path(join('/root', basename(file))));
@@ -24,8 +24,8 @@ export async function equipOperator(lab: Lab, first: Host): Promise<void> {
 }
 
 /** Runs a block in a terminal, answers one prompt, checks the exit code and returns the output. */
-export async function replay(
-  host: Host,
+export async function replayShellBlock(
+  host: LabHost,
   block: string,
   exitCode = 0,
   { answer = 'y' } = {},

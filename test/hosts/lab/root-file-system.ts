@@ -6,8 +6,8 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { must } from './commands.js';
-import { cache, checkout } from './paths.js';
+import { mustRun } from './commands.js';
+import { cacheDir, checkoutDir } from './paths.js';
 
 const packages = [
   ...['systemd', 'systemd-sysv', 'dbus', 'iproute2', 'libstdc++6', 'openssh-server', 'sudo'],
@@ -23,7 +23,7 @@ const maskedTimers = ['apt-daily', 'apt-daily-upgrade', 'dpkg-db-backup', 'e2scr
 const makeMsMax = 600_000;
 
 /** Debian 12 has systemd 252 and etcd 3.4; Debian 13 has systemd 257 and etcd 3.5. */
-export type Release = 'bookworm' | 'trixie';
+export type DebianRelease = 'bookworm' | 'trixie';
 
 interface Archive {
   readonly uri: string;
@@ -33,19 +33,19 @@ interface Archive {
 }
 
 /** Returns the path of the root file system, and builds it if it is missing. */
-export async function rootFileSystem(release: Release): Promise<string> {
+export async function rootFileSystem(release: DebianRelease): Promise<string> {
   // A mirror serves all releases, and one keyring has all their keys.
   const archive = { ...(await ownArchive()), suite: release };
   const key = createHash('sha256')
     .update(JSON.stringify([archive.suite, packages, disabledUnits, maskedTimers]))
     .digest('hex')
     .slice(0, 12);
-  const root = join(cache, `root-${archive.suite}-${key}`);
+  const root = join(cacheDir, `root-${archive.suite}-${key}`);
   if (existsSync(root)) return root;
 
-  mkdirSync(cache, { recursive: true });
-  for (const name of readdirSync(cache).filter((each) => each.startsWith(`root-${release}-`))) {
-    rmSync(join(cache, name), { recursive: true, force: true });
+  mkdirSync(cacheDir, { recursive: true });
+  for (const name of readdirSync(cacheDir).filter((each) => each.startsWith(`root-${release}-`))) {
+    rmSync(join(cacheDir, name), { recursive: true, force: true });
   }
   process.stderr.write(
     `hosts: building a Debian ${archive.suite} root file system, once (a minute or two)\n`,
@@ -53,8 +53,8 @@ export async function rootFileSystem(release: Release): Promise<string> {
   const partial = `${root}.half`;
   await debootstrap(archive, partial);
   // A package enables its service on installation, and the release's preset would enable it again on a first boot.
-  await must('systemctl', [`--root=${partial}`, 'disable', ...disabledUnits]);
-  await must('systemctl', [`--root=${partial}`, 'mask', ...maskedTimers.map((name) => `${name}.timer`)]);
+  await mustRun('systemctl', [`--root=${partial}`, 'disable', ...disabledUnits]);
+  await mustRun('systemctl', [`--root=${partial}`, 'mask', ...maskedTimers.map((name) => `${name}.timer`)]);
   renameSync(partial, root);
   return root;
 }
@@ -62,7 +62,7 @@ export async function rootFileSystem(release: Release): Promise<string> {
 /** Runs in its own mount namespace, so that its mounts disappear however it exits. */
 async function debootstrap({ uri, suite, components, keyrings }: Archive, into: string): Promise<void> {
   const keyring = keyrings.find((path) => existsSync(path));
-  await must(
+  await mustRun(
     'unshare',
     [
       ...['--mount', 'debootstrap', '--variant=minbase'],
@@ -79,7 +79,7 @@ async function debootstrap({ uri, suite, components, keyrings }: Archive, into: 
 
 /** Returns the mirror that this machine's apt uses, as detected by the setup script. */
 async function ownArchive(): Promise<Archive> {
-  const module = (await import(join(checkout, 'scripts', 'setup', 'debian-mirror.mjs'))) as {
+  const module = (await import(join(checkoutDir, 'scripts', 'setup', 'debian-mirror.mjs'))) as {
     ownArchive(): Archive | undefined;
   };
   const archive = module.ownArchive();

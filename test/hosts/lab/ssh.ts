@@ -5,10 +5,10 @@
 import { spawn } from 'node:child_process';
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { cleanEnvironment, must, type Output } from './commands.js';
-import type { Host } from './host.js';
+import { type CommandOutput, cleanEnvironment, mustRun } from './commands.js';
+import type { LabHost } from './host.js';
 import type { Lab } from './lab.js';
-import { checkout, hostAddresses, labNamespace, runDir } from './paths.js';
+import { checkoutDir, hostAddresses, labNamespace, runDir } from './paths.js';
 
 const home = join(runDir, 'ssh');
 const key = join(home, 'id');
@@ -18,18 +18,18 @@ const knownHosts = join(home, 'known_hosts');
 export const sshConfig = join(home, 'config');
 
 /** An sftp transfer blocks while this file exists on the host. */
-const hold = '/run/hold-sftp';
+const pauseFile = '/run/hold-sftp';
 const pausableSftp = `#!/bin/sh
-while [ -e ${hold} ]; do sleep 0.1; done
+while [ -e ${pauseFile} ]; do sleep 0.1; done
 exec /usr/lib/openssh/sftp-server
 `;
 
 /** Creates the operator's key and configuration, with no known hosts. `perHost` adds ssh_config lines for a host. */
-export async function makeOperator(
+export async function createOperatorSshConfig(
   perHost: Partial<Record<keyof typeof hostAddresses, string>>,
 ): Promise<void> {
   mkdirSync(home, { recursive: true, mode: 0o700 });
-  await must('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', 'operator', '-f', key]);
+  await mustRun('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', 'operator', '-f', key]);
   const blocks = Object.entries(perHost).map(
     ([name, lines]) => `Host ${hostAddresses[name as keyof typeof hostAddresses]}\n  ${lines}\n`,
   );
@@ -45,17 +45,17 @@ export async function makeOperator(
 }
 
 /** Gives a new operator root access to the hosts. */
-export async function allowRoot(hosts: readonly Host[]): Promise<void> {
-  await makeOperator({});
+export async function allowRootLogin(hosts: readonly LabHost[]): Promise<void> {
+  await createOperatorSshConfig({});
   for (const host of hosts) {
     await startSshd(host);
-    await authorise(host, 'root');
+    await authoriseOperatorKey(host, 'root');
     await addKnownHost(host);
   }
 }
 
 /** Starts sshd with a new host key and an sftp server that can be paused. */
-export async function startSshd(host: Host): Promise<void> {
+export async function startSshd(host: LabHost): Promise<void> {
   host.write('/usr/local/bin/sftp-held', pausableSftp);
   const makeReady = `chmod +x /usr/local/bin/sftp-held; rm -f /etc/ssh/ssh_host_*
     ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key
@@ -64,23 +64,23 @@ export async function startSshd(host: Host): Promise<void> {
 }
 
 /** Authorizes the operator's key for the account. */
-export async function authorise(host: Host, account: string): Promise<void> {
+export async function authoriseOperatorKey(host: LabHost, account: string): Promise<void> {
   const script =
     'd=$(eval echo ~$1)/.ssh; mkdir -p -m 700 $d; echo "$2" > $d/authorized_keys; chown -R $1: $d';
-  await host.must('sh', '-c', script, 'sh', account, (await must('cat', [`${key}.pub`])).trim());
+  await host.must('sh', '-c', script, 'sh', account, (await mustRun('cat', [`${key}.pub`])).trim());
 }
 
 /** Adds the host's key to the known hosts. */
-export async function addKnownHost(host: Host): Promise<void> {
+export async function addKnownHost(host: LabHost): Promise<void> {
   const hostKey = await host.must('cat', '/etc/ssh/ssh_host_ed25519_key.pub');
   appendFileSync(knownHosts, `${host.address} ${hostKey}\n`);
 }
 
-export const pauseCopies = (host: Host) => host.must('touch', hold);
-export const resumeCopies = (host: Host) => host.must('rm', '-f', hold);
+export const pauseSftp = (host: LabHost) => host.must('touch', pauseFile);
+export const resumeSftp = (host: LabHost) => host.must('rm', '-f', pauseFile);
 
 /** Kills the account's sshd processes. They appear to belong to root, so the UID is read from their status file. */
-export async function cutConnections(host: Host, account: string): Promise<void> {
+export async function killSshSessions(host: LabHost, account: string): Promise<void> {
   const script = `uid=$(id -u "$1")
     for process in $(grep -lxE 'sshd(-session)?' /proc/[0-9]*/comm 2>/dev/null | cut -d / -f 3); do
       if grep -q "^Uid:[[:space:]]$uid[[:space:]]" "/proc/$process/status"; then kill -KILL "$process"; fi
@@ -89,13 +89,13 @@ export async function cutConnections(host: Host, account: string): Promise<void>
 }
 
 /** Returns the upload directories that `install` has left on the host. */
-export async function uploadDirsOn(host: Host): Promise<string[]> {
+export async function uploadDirsOn(host: LabHost): Promise<string[]> {
   const names = await host.must('find', '/var/tmp', '-maxdepth', '1', '-name', 'etcd-agent-install.*');
   return names.split('\n').filter((name) => name !== '');
 }
 
 /** Returns the host's processes that run this program or a script with this name. */
-export async function processesOn(host: Host, program: string): Promise<string[]> {
+export async function processesOn(host: LabHost, program: string): Promise<string[]> {
   // The pattern must not match its own command line.
   const pattern = `${program.slice(0, -1)}[${program.slice(-1)}]`;
   const { stdout } = await host.run('sh', '-c', 'grep -l -- "$1" /proc/[0-9]*/cmdline', 'sh', pattern);
@@ -106,12 +106,12 @@ export interface RunningCoordinator {
   /** Returns the progress output so far. */
   progress(): string;
   kill(signal: NodeJS.Signals): void;
-  readonly ended: Promise<Output>;
+  readonly ended: Promise<CommandOutput>;
 }
 
 /** Starts the `coordinator` in the background, so that a test can interrupt it. */
 export function startCoordinator(lab: Lab, args: readonly string[]): RunningCoordinator {
-  const program = join(checkout, 'coordinator', 'bin', 'coordinator.js');
+  const program = join(checkoutDir, 'coordinator', 'bin', 'coordinator.js');
   const words = ['netns', 'exec', labNamespace, process.execPath, program, '--state', lab.stateDir, ...args];
   const child = spawn('ip', words, { env: cleanEnvironment, stdio: ['ignore', 'pipe', 'pipe'] });
   const text = { stdout: '', stderr: '' };
@@ -120,6 +120,8 @@ export function startCoordinator(lab: Lab, args: readonly string[]): RunningCoor
       text[name] += part;
     });
   }
-  const ended = new Promise<Output>((resolve) => child.once('close', (code) => resolve({ code, ...text })));
-  return { progress: () => text.stderr, kill: (signal) => child.kill(signal), ended };
+  const exited = new Promise<CommandOutput>((resolve) =>
+    child.once('close', (code) => resolve({ code, ...text })),
+  );
+  return { progress: () => text.stderr, kill: (signal) => child.kill(signal), ended: exited };
 }

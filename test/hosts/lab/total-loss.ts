@@ -2,17 +2,17 @@
 import { type Bucket, logPrefix } from '@etcd-agent/offsite';
 import { expect } from 'vitest';
 import { sleep } from '../../support/wait.js';
-import type { Application } from './application.js';
+import type { ClientApplication } from './application.js';
 import { waitMsMax } from './commands.js';
-import type { Host } from './host.js';
+import type { LabHost } from './host.js';
 
 const lossMsMax = 10_000;
 
 /** Cuts the power of the cluster `prod` between two uploads of the log. Returns the writes that must survive. */
-export async function loseHosts(
-  hosts: readonly Host[],
+export async function simulateTotalLoss(
+  hosts: readonly LabHost[],
   bucket: Bucket,
-  application: Application,
+  application: ClientApplication,
 ): Promise<string[]> {
   await application.waitForWrite(hosts[0]!);
   await sleep(lossMsMax);

@@ -12,15 +12,15 @@ import {
   statSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { must } from './commands.js';
-import { cache, prefix, runDir } from './paths.js';
+import { mustRun } from './commands.js';
+import { cacheDir, prefix, runDir } from './paths.js';
 
 const namespaces = '/run/netns';
 /** systemd-nspawn's runtime directory. */
 const machines = '/run/systemd/nspawn';
 
 /** Returns one line per remaining resource. */
-export async function traces(): Promise<string[]> {
+export async function leakedResources(): Promise<string[]> {
   return [
     ...labProcesses().map(({ pid, commandLine }) => `process ${pid}: ${commandLine}`),
     ...named(namespaces).map((name) => `network namespace ${name}`),
@@ -42,11 +42,11 @@ export function labProcesses(): { readonly pid: number; readonly commandLine: st
       try {
         const commandLine = readFileSync(`/proc/${name}/cmdline`, 'utf8').replaceAll('\0', ' ').trim();
         const network = Number(/\d+/.exec(readlinkSync(`/proc/${name}/ns/net`))?.[0]);
-        const isOurs =
+        const belongsToLab =
           networks.has(network) ||
           commandLine.includes(`--machine=${prefix}-`) ||
           readFileSync(`/proc/${name}/cgroup`, 'utf8').includes(`/${prefix}-`);
-        return isOurs ? [{ pid: Number(name), commandLine }] : [];
+        return belongsToLab ? [{ pid: Number(name), commandLine }] : [];
       } catch {
         // The process has exited.
         return [];
@@ -63,12 +63,12 @@ function mounts(): string[] {
 
 /** Control groups outlive the mount that created them, so this lists them through a new mount. */
 async function controlGroups(): Promise<string[]> {
-  const hierarchy = mkdtempSync(join(cache, 'cgroups-'));
-  await must('mount', ['-t', 'cgroup2', 'cgroup2', hierarchy]);
+  const hierarchy = mkdtempSync(join(cacheDir, 'cgroups-'));
+  await mustRun('mount', ['-t', 'cgroup2', 'cgroup2', hierarchy]);
   try {
     return named(hierarchy);
   } finally {
-    await must('umount', [hierarchy]);
+    await mustRun('umount', [hierarchy]);
     rmdirSync(hierarchy);
   }
 }

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { listen, selfSignedCertificate } from '../../support/s3-front.js';
+import { listenOnFreePort, selfSignedCertificate } from '../../support/s3-front.js';
 import { runDir, subnet } from './paths.js';
 import { relayIntoLab } from './relay.js';
 
@@ -16,15 +16,15 @@ export class WebhookReceiver {
   readonly secret = 'Zq7confidential';
   readonly received: Notification[] = [];
   hangs = false;
-  unanswered = 0;
+  hungRequests = 0;
 
   /** Returns a function that stops the receiver. */
   async start(): Promise<() => Promise<void>> {
     const pem = selfSignedCertificate(subnet.coordinator);
-    const server = await listen(
+    const server = await listenOnFreePort(
       createServer({ key: pem, cert: pem }, (request, response) => {
         if (this.hangs) {
-          this.unanswered += 1;
+          this.hungRequests += 1;
           return;
         }
         json(request).then(

@@ -3,51 +3,51 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { type Document, parseDocument } from 'yaml';
-import { type Output, until } from '../lab/commands.js';
-import type { Host } from '../lab/host.js';
+import { type CommandOutput, pollUntil } from '../lab/commands.js';
+import type { LabHost } from '../lab/host.js';
 import type { Lab } from '../lab/lab.js';
 import { runDir } from '../lab/paths.js';
 import { adoptOptions } from './agents.js';
-import { footprint } from './footprint.js';
-import { type Client, type ForeignCluster, type Layout, mustEtcdctl } from './layout.js';
-import { Writer } from './writer.js';
+import { hostConfigFootprint } from './footprint.js';
+import { type ClusterLayout, type EtcdClientConfig, mustEtcdctl, type UnmanagedCluster } from './layout.js';
+import { WriterProcess } from './writer.js';
 
-export interface Operator {
+export interface AdoptionOperator {
   /** The working directory, as a path on the test machine. */
   readonly dir: string;
-  connection(admin: Client): string[];
-  run(args: readonly string[]): Promise<Output>;
+  connection(admin: EtcdClientConfig): string[];
+  run(args: readonly string[]): Promise<CommandOutput>;
 }
 
 /** The topology that `adopt take` writes to the working directory. */
-export const adoptedFile = 'cluster.adopted.yaml';
+export const adoptedTopologyFile = 'cluster.adopted.yaml';
 
 interface Status {
   readonly members: readonly { readonly id: string; readonly name: string; readonly health: string }[];
   readonly hardening: readonly { readonly id: string; readonly next: readonly string[] }[];
 }
 
-export class Adoption {
+export class AdoptionFixture {
   /** Set by `start`. */
-  cluster!: ForeignCluster;
-  writer!: Writer;
+  cluster!: UnmanagedCluster;
+  writer!: WriterProcess;
   /** The members before the adoption, in the order of the lab's hosts. */
   original: readonly { readonly id: string; readonly name: string }[] = [];
   /** The footprint just before the first `adopt take`. */
-  untaken: readonly string[] = [];
+  footprintBeforeTakeover: readonly string[] = [];
 
   constructor(
     readonly lab: Lab,
-    readonly operator: Operator = {
+    readonly operator: AdoptionOperator = {
       dir: runDir,
       connection: adoptOptions,
       run: (args) => lab.coordinator(args, { cwd: runDir }),
     },
   ) {}
 
-  async start(layout: Layout): Promise<void> {
+  async start(layout: ClusterLayout): Promise<void> {
     this.cluster = await layout(this.lab);
-    this.writer = new Writer(this.cluster.application);
+    this.writer = new WriterProcess(this.cluster.application);
     this.original = await this.members();
   }
 
@@ -62,16 +62,16 @@ export class Adoption {
     );
   }
 
-  nodeOf(host: Host): string {
+  nodeOf(host: LabHost): string {
     return this.original[this.lab.hosts.indexOf(host)]!.name;
   }
 
   footprint(): Promise<string[]> {
-    return footprint(this.lab, this.cluster);
+    return hostConfigFootprint(this.lab, this.cluster);
   }
 
   /** Runs the coordinator, checks its exit code, and returns its output. */
-  async expect(code: number, ...args: string[]): Promise<Output> {
+  async expect(code: number, ...args: string[]): Promise<CommandOutput> {
     const output = await this.operator.run(args);
     expect(output.code, `coordinator ${args.join(' ')}\n${output.stdout}${output.stderr}`).toBe(code);
     return output;
@@ -84,7 +84,7 @@ export class Adoption {
 
   /** Waits until `status` reports no problem. */
   healthy(): Promise<Status> {
-    return until('status reports no problem', 120_000, async () => {
+    return pollUntil('status reports no problem', 120_000, async () => {
       const { code, stdout, stderr } = await this.operator.run(['status', '-o', 'json']);
       return code === 0 ? { value: JSON.parse(stdout) as Status } : { notYet: stdout + stderr };
     });
@@ -101,20 +101,20 @@ export class Adoption {
     writeFileSync(file, String(topology));
   }
 
-  async apply(change: (topology: Document) => void): Promise<Output> {
-    this.edit(adoptedFile, change);
-    return this.expect(0, 'apply', '-f', adoptedFile, '--yes');
+  async apply(change: (topology: Document) => void): Promise<CommandOutput> {
+    this.edit(adoptedTopologyFile, change);
+    return this.expect(0, 'apply', '-f', adoptedTopologyFile, '--yes');
   }
 
   /** Removes keys such as `etcd.plaintext` from the topology, and applies it. */
-  harden(...keys: string[]): Promise<Output> {
+  harden(...keys: string[]): Promise<CommandOutput> {
     return this.apply((topology) => {
       for (const key of keys) expect(topology.deleteIn(key.split('.')), key).toBe(true);
     });
   }
 
   /** Issues a client certificate from the cluster's etcd CA. */
-  async issue(name: string, ...options: string[]): Promise<NonNullable<Client['tls']>> {
+  async issue(name: string, ...options: string[]): Promise<NonNullable<EtcdClientConfig['tls']>> {
     await this.expect(0, 'certs', 'client', name, '--out', name, ...options);
     const file = (base: string) => join(this.operator.dir, name, base);
     return { cacert: file('ca.pem'), cert: file('client.pem'), key: file('client-key.pem') };

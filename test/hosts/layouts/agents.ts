@@ -2,22 +2,22 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { Host } from '../lab/host.js';
+import type { LabHost } from '../lab/host.js';
 import type { Lab } from '../lab/lab.js';
 import { runDir } from '../lab/paths.js';
-import { smallDeb } from '../lab/small-deb.js';
+import { buildSmallDeb } from '../lab/small-deb.js';
 import * as ssh from '../lab/ssh.js';
-import { type Client, connectionOptions } from './layout.js';
+import { connectionOptions, type EtcdClientConfig } from './layout.js';
 
 export const topologyFile = join(runDir, 'cluster.yaml');
 
 /** Pass this to `hostSuite` as `prepare`, so that `coordinator install` finds no agent. */
-export function withoutAgent(host: Host): void {
+export function withoutAgent(host: LabHost): void {
   rmSync(host.path('/usr/bin/etcd-agent'), { force: true });
 }
 
 /** The connection options for `coordinator adopt`. */
-export function adoptOptions(client: Client): string[] {
+export function adoptOptions(client: EtcdClientConfig): string[] {
   if (client.login === undefined) return connectionOptions(client);
   const file = join(runDir, 'password');
   writeFileSync(file, client.login.password, { mode: 0o600 });
@@ -25,7 +25,7 @@ export function adoptOptions(client: Client): string[] {
 }
 
 /** Runs `adopt inspect --write` and `init`, and gives the operator ssh access to the hosts. */
-export async function inspectAndInit(lab: Lab, admin: Client): Promise<void> {
+export async function inspectAndInit(lab: Lab, admin: EtcdClientConfig): Promise<void> {
   const inspected = await lab.coordinator([
     'adopt',
     'inspect',
@@ -36,12 +36,12 @@ export async function inspectAndInit(lab: Lab, admin: Client): Promise<void> {
   expect([0, 3], inspected.stderr).toContain(inspected.code);
   const initialized = await lab.coordinator(['init', '-f', topologyFile]);
   expect(initialized.code, initialized.stderr).toBe(0);
-  await ssh.allowRoot(lab.hosts);
+  await ssh.allowRootLogin(lab.hosts);
 }
 
 /** Runs `install` on the named nodes, or on all of them. */
 export async function installAgents(lab: Lab, ...nodes: string[]): Promise<void> {
-  const options = ['--package', await smallDeb('0.1.0'), '--ssh-config', ssh.sshConfig];
+  const options = ['--package', await buildSmallDeb('0.1.0'), '--ssh-config', ssh.sshConfig];
   const { code, stdout, stderr } = await lab.coordinator(['install', ...nodes, ...options]);
   expect(code, stdout + stderr).toBe(0);
 }

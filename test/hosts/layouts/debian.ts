@@ -1,8 +1,8 @@
 /** Debian's package with its own unit and etcd version, without TLS, as most Patroni guides set it up. */
 import { etcdBinaries } from '../../support/etcd-binaries.js';
-import { clientUrls, copyToHost, initialCluster, type Layout, startCluster } from './layout.js';
+import { type ClusterLayout, clientUrls, copyToHost, initialCluster, startCluster } from './layout.js';
 
-export const debian: Layout = async (lab) => {
+export const debianLayout: ClusterLayout = async (lab) => {
   for (const host of lab.hosts)
     host.write(
       '/etc/default/etcd',

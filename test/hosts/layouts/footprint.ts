@@ -1,6 +1,6 @@
 /** Records the host state that `adopt inspect` must not change and `adopt undo` must restore. */
 import type { Lab } from '../lab/lab.js';
-import type { ForeignCluster } from './layout.js';
+import type { UnmanagedCluster } from './layout.js';
 
 /** etcd creates and removes data files, so the script lists only their distinct owners and modes. */
 const script = `paths="/etc /usr/local/bin /usr/bin/etcd /usr/lib/systemd/system/etcd.service"
@@ -11,7 +11,7 @@ systemctl show -p UnitFileState,ActiveState,FragmentPath,DropInPaths,User,NeedDa
 ps -ww -C etcd -o user=,cgroup:100=,args= || true`;
 
 /** Returns lines that describe the units, configuration, modes and owners on every host, and how etcd runs. */
-export async function footprint(lab: Lab, { dataDirs }: ForeignCluster): Promise<string[]> {
+export async function hostConfigFootprint(lab: Lab, { dataDirs }: UnmanagedCluster): Promise<string[]> {
   const lines = await lab.onAll(async (host) =>
     (await host.must('sh', '-c', script, 'sh', ...dataDirs))
       .split('\n')

@@ -4,14 +4,14 @@
  */
 import { copyFileSync, cpSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { kubeadmProgram, kubernetesVersion } from '../../worlds/kubernetes/binary.js';
-import type { Host } from '../lab/host.js';
-import { imageRoot, installKubeletStandIn, standInUnit } from './kubelet-stand-in.js';
+import { kubeadmBinary, kubernetesVersion } from '../../worlds/kubernetes/binary.js';
+import type { LabHost } from '../lab/host.js';
+import { fakeKubeletUnit, imageRoot, installFakeKubelet } from './kubelet-stand-in.js';
 import {
+  type ClusterLayout,
   clientUrls,
   copyToHost,
   initialCluster,
-  type Layout,
   pkiDir,
   replaceEtcd,
   startCluster,
@@ -19,15 +19,15 @@ import {
 
 const pki = '/etc/kubernetes/pki';
 
-export const kubeadmPhase = (host: Host, ...phase: string[]) =>
+export const kubeadmPhase = (host: LabHost, ...phase: string[]) =>
   host.must('kubeadm', 'init', 'phase', ...phase, '--config', '/root/kubeadm.yaml');
 
-export const kubeadm: Layout = async (lab) => {
+export const kubeadmLayout: ClusterLayout = async (lab) => {
   await lab.onAll(async (host) => {
     await replaceEtcd(host, '3.6.18', `${imageRoot}/usr/local/bin`);
     await host.must('userdel', 'etcd');
-    copyToHost(host, kubeadmProgram, '/usr/bin/kubeadm');
-    installKubeletStandIn(host);
+    copyToHost(host, kubeadmBinary, '/usr/bin/kubeadm');
+    installFakeKubelet(host);
     host.write(
       '/root/kubeadm.yaml',
       `apiVersion: kubeadm.k8s.io/v1beta4
@@ -46,7 +46,7 @@ etcd:
 `,
     );
   });
-  const [first, ...others] = lab.hosts as [Host, ...Host[]];
+  const [first, ...others] = lab.hosts as [LabHost, ...LabHost[]];
   await kubeadmPhase(first, 'certs', 'etcd-ca');
   for (const host of others) cpSync(first.path(pki), host.path(pki), { recursive: true });
   await lab.onAll(async (host) => {
@@ -66,6 +66,6 @@ etcd:
     tls: { cacert: download('etcd/ca.crt'), cert: download(`${name}.crt`), key: download(`${name}.key`) },
   });
   const admin = client('etcd/healthcheck-client');
-  await startCluster(lab, standInUnit, admin);
+  await startCluster(lab, fakeKubeletUnit, admin);
   return { admin, application: client('apiserver-etcd-client'), dataDirs: ['/var/lib/etcd'] };
 };

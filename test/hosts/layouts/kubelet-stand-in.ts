@@ -3,11 +3,11 @@
  * It runs the command in etcd.yaml as root, in a kubepods cgroup and with its own root file system, restarts it if it
  * exits, and stops it a few seconds after the manifest is changed or removed. It has no probes and no PID namespace.
  */
-import type { Host } from '../lab/host.js';
+import type { LabHost } from '../lab/host.js';
 
 /** The root file system of the etcd "image". As on a real node, the host itself has no etcd program. */
 export const imageRoot = '/var/lib/containerd/etcd-image';
-export const standInUnit = 'kubelet-stand-in';
+export const fakeKubeletUnit = 'kubelet-stand-in';
 
 const script = `#!/bin/bash
 manifest=/etc/kubernetes/manifests/etcd.yaml
@@ -31,15 +31,15 @@ while sleep 2; do
 done
 `;
 
-export function installKubeletStandIn(host: Host): void {
-  host.write(`/usr/local/lib/${standInUnit}`, script);
+export function installFakeKubelet(host: LabHost): void {
+  host.write(`/usr/local/lib/${fakeKubeletUnit}`, script);
   host.write(
-    `/etc/systemd/system/${standInUnit}.service`,
+    `/etc/systemd/system/${fakeKubeletUnit}.service`,
     `[Unit]
 Description=Stand-in for the kubelet (not a real kubelet)
 
 [Service]
-ExecStart=/bin/bash /usr/local/lib/${standInUnit}
+ExecStart=/bin/bash /usr/local/lib/${fakeKubeletUnit}
 
 [Install]
 WantedBy=multi-user.target

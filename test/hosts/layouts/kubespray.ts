@@ -3,12 +3,12 @@
  * CA key. The separate WAL directory is not a Kubespray default.
  */
 import { join } from 'node:path';
-import type { Host } from '../lab/host.js';
+import type { LabHost } from '../lab/host.js';
 import {
+  type ClusterLayout,
   clientUrls,
   copyToHost,
   initialCluster,
-  type Layout,
   pkiDir,
   replaceEtcd,
   startCluster,
@@ -37,9 +37,9 @@ const ssl = '/etc/ssl/etcd/ssl';
 const dataDir = '/var/lib/etcd';
 const walDir = '/var/lib/etcd-wal';
 /** Members are numbered from 1, so each has the name of the next host. */
-const memberName = ({ name }: Host) => `etcd${Number(name.at(-1)) + 1}`;
+const memberName = ({ name }: LabHost) => `etcd${Number(name.at(-1)) + 1}`;
 
-export const kubespray: Layout = async (lab) => {
+export const kubesprayLayout: ClusterLayout = async (lab) => {
   const ca = join(pkiDir, 'ca');
   await createCa(ca, '/CN=etcd-ca');
   const names = [

@@ -1,7 +1,7 @@
 /** Creates certificates with openssl, as Ansible roles do. Paths are given without the file extension. */
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { must } from '../lab/commands.js';
+import { mustRun } from '../lab/commands.js';
 
 export async function createCa(path: string, subject: string): Promise<void> {
   mkdirSync(dirname(path), { recursive: true });
@@ -24,7 +24,7 @@ export async function createLeaf(ca: string, path: string, subject: string, name
 }
 
 function create(path: string, subject: string, options: readonly string[]): Promise<string> {
-  return must('openssl', [
+  return mustRun('openssl', [
     ...['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-days', '7300', '-subj', subject],
     ...['-keyout', `${path}.key`, '-out', `${path}.crt`, ...options],
   ]);

@@ -3,12 +3,12 @@
  * authentication with passwords. Without client-cert-auth, etcd requires a certificate but ignores its common name.
  */
 import { join } from 'node:path';
-import type { Host } from '../lab/host.js';
+import type { LabHost } from '../lab/host.js';
 import {
+  type ClusterLayout,
   clientUrls,
   copyToHost,
   initialCluster,
-  type Layout,
   mustEtcdctl,
   pkiDir,
   replaceEtcd,
@@ -36,9 +36,9 @@ const tlsFiles = `
   key-file: /etc/etcd/server.key
   trusted-ca-file: /etc/etcd/ca.crt`;
 
-const memberName = ({ name }: Host) => `etcd-${Number(name.at(-1)) + 1}`;
+const memberName = ({ name }: LabHost) => `etcd-${Number(name.at(-1)) + 1}`;
 
-export const pigsty: Layout = async (lab) => {
+export const pigstyLayout: ClusterLayout = async (lab) => {
   const ca = join(pkiDir, 'ca');
   await createCa(ca, '/O=pigsty/OU=ca/CN=pigsty-ca');
   const leaf = (name: string, ...names: string[]) =>

@@ -5,17 +5,17 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { must } from '../lab/commands.js';
-import type { Host } from '../lab/host.js';
-import { checkout } from '../lab/paths.js';
+import { mustRun } from '../lab/commands.js';
+import type { LabHost } from '../lab/host.js';
+import { checkoutDir } from '../lab/paths.js';
 import {
+  type ClusterLayout,
   clientUrls,
   copyToHost,
   initialCluster,
-  type Layout,
   pkiDir,
   replaceEtcd,
-  slowCase,
+  selectedSlowCase,
   startCluster,
 } from './layout.js';
 
@@ -38,9 +38,9 @@ WantedBy=multi-user.target
 `;
 
 /** The first two members are named after each other's hosts. */
-const memberName = ({ name }: Host) => ({ etcd0: 'etcd1', etcd1: 'etcd0' })[name as string] ?? name;
+const memberName = ({ name }: LabHost) => ({ etcd0: 'etcd1', etcd1: 'etcd0' })[name as string] ?? name;
 
-export const runbook: Layout = async (lab) => {
+export const runbookLayout: ClusterLayout = async (lab) => {
   await createCertificates();
   const tls = (prefix: string) => `${prefix}_CERT_FILE="/etc/etcd/etcd.pem"
 ${prefix}_KEY_FILE="/etc/etcd/etcd-key.pem"
@@ -94,13 +94,13 @@ ${tls('ETCD_PEER')}
 async function createCertificates(): Promise<void> {
   mkdirSync(pkiDir, { recursive: true });
   for (const name of ['etcd-root-ca-csr.json', 'etcd-csr.json', 'etcd-gencert.json']) {
-    const json = JSON.parse(readFileSync(join(checkout, 'packages/pki/src/testdata', name), 'utf8'));
-    if ('key' in json && slowCase !== 'rsaKeys') json.key = { algo: 'ecdsa', size: 256 };
+    const json = JSON.parse(readFileSync(join(checkoutDir, 'packages/pki/src/testdata', name), 'utf8'));
+    if ('key' in json && selectedSlowCase !== 'rsaKeys') json.key = { algo: 'ecdsa', size: 256 };
     writeFileSync(join(pkiDir, name), JSON.stringify(json));
   }
   const script = `cd "$0"; PATH=$1:$PATH
     cfssl gencert --initca=true etcd-root-ca-csr.json | cfssljson --bare etcd-root-ca
     cfssl gencert --ca etcd-root-ca.pem --ca-key etcd-root-ca-key.pem --config etcd-gencert.json etcd-csr.json |
       cfssljson --bare etcd`;
-  await must('bash', ['-eo', 'pipefail', '-c', script, pkiDir, join(checkout, '.cache/cfssl/usr/bin')]);
+  await mustRun('bash', ['-eo', 'pipefail', '-c', script, pkiDir, join(checkoutDir, '.cache/cfssl/usr/bin')]);
 }

@@ -1,15 +1,15 @@
 /** The tests that all layouts share. Each function registers the next tests of a suite. */
 import { afterAll, afterEach, expect, test } from 'vitest';
-import { until } from '../lab/commands.js';
-import type { Host } from '../lab/host.js';
-import type { Adoption } from './adoption.js';
+import { pollUntil } from '../lab/commands.js';
+import type { LabHost } from '../lab/host.js';
+import type { AdoptionFixture } from './adoption.js';
 import { inspectAndInit, installAgents } from './agents.js';
-import type { Layout } from './layout.js';
+import type { ClusterLayout } from './layout.js';
 
-export const etcdPids = ({ lab }: Adoption) => lab.onAll((host) => host.must('pgrep', '-x', 'etcd'));
+export const etcdPids = ({ lab }: AdoptionFixture) => lab.onAll((host) => host.must('pgrep', '-x', 'etcd'));
 
 /** Builds the cluster. After every test of the suite, checks that no write has failed permanently or was lost. */
-export function startsCluster(adoption: Adoption, layout: Layout): void {
+export function startsCluster(adoption: AdoptionFixture, layout: ClusterLayout): void {
   afterEach(async ({ task }) => {
     if (task.result?.state === 'pass') await adoption.writer.verify();
   });
@@ -19,7 +19,7 @@ export function startsCluster(adoption: Adoption, layout: Layout): void {
 
 /** `findings` maps IDs to the number of such findings. */
 export function installsAgents(
-  adoption: Adoption,
+  adoption: AdoptionFixture,
   findings: Readonly<Record<string, number>>,
   steps = {
     prepare: () => inspectAndInit(adoption.lab, adoption.cluster.admin),
@@ -40,28 +40,34 @@ export function installsAgents(
         found.filter((each) => each.id === id),
         id,
       ).toHaveLength(count);
-    adoption.untaken = await adoption.footprint();
-    expect(withoutAccounts(adoption.untaken)).toEqual(withoutAccounts(before));
+    adoption.footprintBeforeTakeover = await adoption.footprint();
+    expect(withoutAccounts(adoption.footprintBeforeTakeover)).toEqual(withoutAccounts(before));
     expect(await etcdPids(adoption)).toEqual(pids);
   });
 }
 
-export function takesAndUndoesOneNode(adoption: Adoption, host: Host, whileTaken = async () => {}): void {
+export function adoptsAndRevertsOneNode(
+  adoption: AdoptionFixture,
+  host: LabHost,
+  whileTaken = async () => {},
+): void {
   test('adopting one node and undoing the adoption restores its units, configuration, file modes and owners', async () => {
     const node = adoption.nodeOf(host);
     await adoption.expect(0, ...adoption.adopt('take', node, '--yes'));
-    const changed = (await adoption.footprint()).filter((line) => !adoption.untaken.includes(line));
+    const changed = (await adoption.footprint()).filter(
+      (line) => !adoption.footprintBeforeTakeover.includes(line),
+    );
     expect(new Set(changed.map((line) => line.split(':')[0]))).toEqual(new Set([host.name]));
     await expectManaged(host);
     await adoption.writer.verify();
     await whileTaken();
     await adoption.expect(0, ...adoption.adopt('undo', node, '--yes'));
-    await expectUntaken(adoption);
+    await expectNotTakenOver(adoption);
   });
 }
 
-export function takesAllAndFinishes(
-  adoption: Adoption,
+export function adoptsAllAndFinishes(
+  adoption: AdoptionFixture,
   run = (command: 'take' | 'finish'): Promise<unknown> =>
     adoption.expect(0, ...(command === 'take' ? adoption.adopt('take') : ['adopt', 'finish']), '--yes'),
 ): void {
@@ -82,14 +88,14 @@ export function takesAllAndFinishes(
   });
 }
 
-export function repairsWipedMember(adoption: Adoption, host: Host): void {
+export function repairsWipedMember(adoption: AdoptionFixture, host: LabHost): void {
   test('after adoption, a member whose data is deleted is replaced automatically', async () => {
     const before = await adoption.members();
     const at = adoption.lab.hosts.indexOf(host);
     const wipe =
       'pid=$(systemctl show --value -p MainPID etcd); kill -STOP $pid; rm -rf "$@"; kill -KILL $pid';
     await host.must('sh', '-ec', wipe, 'sh', ...adoption.cluster.dataDirs);
-    await until('a new member on the wiped host', 180_000, async () => {
+    await pollUntil('a new member on the wiped host', 180_000, async () => {
       const member = (await adoption.members().catch(() => []))[at];
       const isNew = member?.name === before[at]!.name && member.id !== before[at]!.id;
       return isNew ? { value: true } : { notYet: await host.must('journalctl', '-n', '20', '--no-pager') };
@@ -101,7 +107,7 @@ export function repairsWipedMember(adoption: Adoption, host: Host): void {
 
 /** Deletes the files that `status` reports. Only the items in `remaining` may be left to harden. */
 export async function deleteCaKeys(
-  adoption: Adoption,
+  adoption: AdoptionFixture,
   path: string,
   remaining: string[] = [],
 ): Promise<void> {
@@ -114,13 +120,13 @@ export async function deleteCaKeys(
   expect(await adoption.hardeningLeft()).toEqual(remaining);
 }
 
-export async function expectUntaken(adoption: Adoption): Promise<void> {
-  expect(await adoption.footprint()).toEqual(adoption.untaken);
+export async function expectNotTakenOver(adoption: AdoptionFixture): Promise<void> {
+  expect(await adoption.footprint()).toEqual(adoption.footprintBeforeTakeover);
   expect(await adoption.members()).toEqual(adoption.original);
 }
 
 /** Checks that exactly one etcd runs, as the etcd user and under the agent's drop-in. */
-export async function expectManaged(host: Host): Promise<void> {
+export async function expectManaged(host: LabHost): Promise<void> {
   expect(await host.must('ps', '-C', 'etcd', '-o', 'user=,unit=')).toMatch(/^etcd +etcd\.service$/);
   expect(await host.must('systemctl', 'show', '-p', 'DropInPaths', 'etcd')).toContain('zz-etcd-agent.conf');
 }

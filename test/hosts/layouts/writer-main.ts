@@ -1,6 +1,6 @@
 /**
- * The process behind `Writer`. Each input line is a `Client` as JSON, which applies from the next attempt. It writes
- * numbered keys through the endpoints in turn, retries on the next endpoint, and prints one `Report` per attempt. Every
+ * The process behind `Writer`. Each input line is a `EtcdClientConfig` as JSON, which applies from the next attempt. It writes
+ * numbered keys through the endpoints in turn, retries on the next endpoint, and prints one `WriteReport` per attempt. Every
  * attempt opens a new connection, so that a certificate problem shows at once.
  */
 import { once } from 'node:events';
@@ -11,9 +11,9 @@ import https from 'node:https';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Client } from './layout.js';
+import type { EtcdClientConfig } from './layout.js';
 
-export interface Report {
+export interface WriteReport {
   readonly key: string;
   readonly endpoint: string;
   readonly error?: string;
@@ -27,10 +27,10 @@ const retryMsMax = 45_000;
 const pauseMs = 500;
 
 const input = createInterface({ input: process.stdin }).on('close', () => process.exit());
-let client!: Client;
+let client!: EtcdClientConfig;
 let token: string | undefined;
 input.on('line', (line) => {
-  client = JSON.parse(line) as Client;
+  client = JSON.parse(line) as EtcdClientConfig;
 });
 await once(input, 'line');
 
@@ -106,7 +106,7 @@ async function post(endpoint: string, method: string, body: object): Promise<{ t
   });
   request.on('error', () => {}).end(JSON.stringify(body));
   const [response] = (await once(request, 'response')) as [http.IncomingMessage];
-  const answer = await text(response);
-  if (response.statusCode !== 200) throw new Error(answer);
-  return JSON.parse(answer);
+  const responseBody = await text(response);
+  if (response.statusCode !== 200) throw new Error(responseBody);
+  return JSON.parse(responseBody);
 }

@@ -6,20 +6,20 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect } from 'vitest';
 import { StreamClient } from '../../worlds/loopback/stream-client.js';
-import { cleanEnvironment, until } from '../lab/commands.js';
-import { checkout, labNamespace, runDir } from '../lab/paths.js';
-import { type Client, etcdctl } from './layout.js';
-import type { Report } from './writer-main.js';
+import { cleanEnvironment, pollUntil } from '../lab/commands.js';
+import { checkoutDir, labNamespace, runDir } from '../lab/paths.js';
+import { type EtcdClientConfig, etcdctl } from './layout.js';
+import type { WriteReport } from './writer-main.js';
 
-const program = join(checkout, 'test/dist/hosts/layouts/writer-main.js');
+const program = join(checkoutDir, 'test/dist/hosts/layouts/writer-main.js');
 
-export class Writer {
-  private readonly reports: Report[] = [];
+export class WriterProcess {
+  private readonly reports: WriteReport[] = [];
   private readonly child;
 
   /** The default prefix is one that Pigsty's application may write to. */
   constructor(
-    private client: Client,
+    private client: EtcdClientConfig,
     readonly prefix = '/pg/written/',
   ) {
     this.child = spawn('ip', ['netns', 'exec', labNamespace, process.execPath, program, prefix], {
@@ -30,7 +30,7 @@ export class Writer {
     this.reconfigure(client);
   }
 
-  reconfigure(client: Client): void {
+  reconfigure(client: EtcdClientConfig): void {
     this.client = client;
     this.child.stdin.write(`${JSON.stringify(client)}\n`);
   }
@@ -58,7 +58,7 @@ export class Writer {
   /** Checks that every endpoint accepts a new write and has all acknowledged ones, and that no write was abandoned. */
   async verify(): Promise<void> {
     const from = this.reports.length + 1;
-    await until('a write through every endpoint', 120_000, async () => {
+    await pollUntil('a write through every endpoint', 120_000, async () => {
       const recent = this.reports.slice(from);
       const works = (url: string) => recent.some(({ endpoint, error }) => endpoint === url && !error);
       return this.client.endpoints.every(works)
@@ -68,7 +68,7 @@ export class Writer {
     expect(this.reports.filter(({ error, isFinal }) => isFinal && error !== undefined)).toEqual([]);
     const { acknowledged } = this;
     for (const endpoint of this.client.endpoints) {
-      const stored = await until(`a read through ${endpoint}`, 60_000, async () => {
+      const stored = await pollUntil(`a read through ${endpoint}`, 60_000, async () => {
         const one = { ...this.client, endpoints: [endpoint] };
         const { code, stdout, stderr } = await etcdctl(one, 'get', '--prefix', '--keys-only', this.prefix);
         return code === 0 ? { value: new Set(stdout.split('\n')) } : { notYet: stderr };

@@ -1,30 +1,36 @@
 /** Collects the ranges that the hosts and the bucket offer, and replays them into a model of etcd. */
-import { decodeSegment, logExtent, type Segment, unbrokenAfter } from '@etcd-agent/etcd';
-import type { Recoverable, ReplayTarget } from '@etcd-agent/protocol';
+import { contiguousSegmentsAfter, decodeSegment, type LogSegment, logExtent } from '@etcd-agent/etcd';
+import type { RecoverableRange, ReplayTarget } from '@etcd-agent/protocol';
 import { SimProcess } from '../simulated/sim-process.js';
-import { type ArchivingHost, paths, type Snapshot, type World } from './archiving-host.js';
-import { agent, coordinator } from './product.js';
+import { type ArchiveWorld, type ArchivingHost, type BaseSnapshot, hostPaths } from './archiving-host.js';
+import { agentModules, coordinatorModules } from './product.js';
 
-export interface Advertised extends Recoverable {
+export interface AdvertisedRange extends RecoverableRange {
   readonly where: string;
-  readonly snapshot: Snapshot;
+  readonly snapshot: BaseSnapshot;
   readonly index: number;
   /** The segments that a replay would read. */
-  readonly chain: readonly Segment[];
+  readonly chain: readonly LogSegment[];
 }
 
-export const logDir = `${paths.snapshotDir}/log`;
+export const logDir = `${hostPaths.snapshotDir}/log`;
 
-export async function hostRanges({ snapshots }: World, host: ArchivingHost): Promise<Advertised[]> {
+export async function recoverableRangesOnHost(
+  { snapshots }: ArchiveWorld,
+  host: ArchivingHost,
+): Promise<AdvertisedRange[]> {
   const files = host.disk.filesFor(new SimProcess('query'));
-  const bases = await agent.listBases(new agent.SnapshotStore(files, paths.snapshotDir), files);
+  const bases = await agentModules.listBaseSnapshots(
+    new agentModules.SnapshotStore(files, hostPaths.snapshotDir),
+    files,
+  );
   return Promise.all(
     bases.map(async (base) => {
       const { history, index, revision, at } = base;
-      const names = await agent.listSegments(logDir, history, files);
-      const chain = unbrokenAfter(names, index).map((name) => {
-        const path = agent.segmentPath(logDir, history, name);
-        return decoded(path, host.disk.read(path));
+      const names = await agentModules.listSegments(logDir, history, files);
+      const chain = contiguousSegmentsAfter(names, index).map((name) => {
+        const path = agentModules.segmentPath(logDir, history, name);
+        return decodeVerifiedSegment(path, host.disk.read(path));
       });
       const snapshot = snapshots.find(({ name }) => name === base.name)!;
       const from = { revision, at };
@@ -33,8 +39,8 @@ export async function hostRanges({ snapshots }: World, host: ArchivingHost): Pro
   );
 }
 
-export function bucketRanges({ snapshots, bucket }: World): Promise<Advertised[]> {
-  const log = new coordinator.BucketLog(bucket.forCoordinator(), 'sim');
+export function recoverableRangesInBucket({ snapshots, bucket }: ArchiveWorld): Promise<AdvertisedRange[]> {
+  const log = new coordinatorModules.BucketLogArchive(bucket.forCoordinator(), 'sim');
   return Promise.all(
     snapshots.map(async (snapshot) => {
       const { name, sha256, at, history } = snapshot;
@@ -45,17 +51,20 @@ export function bucketRanges({ snapshots, bucket }: World): Promise<Advertised[]
         ...range,
         snapshot,
         index,
-        chain: chain.map(({ key }) => decoded(key, bucket.objects.get(key)!)),
+        chain: chain.map(({ key }) => decodeVerifiedSegment(key, bucket.objects.get(key)!)),
       };
     }),
   );
 }
 
 /** Returns the last index that was applied. Rejects if etcd would receive anything but the next committed entry. */
-export async function replay({ snapshot, index, chain }: Advertised, target: ReplayTarget): Promise<number> {
+export async function replayRange(
+  { snapshot, index, chain }: AdvertisedRange,
+  target: ReplayTarget,
+): Promise<number> {
   let applied = snapshot.last;
   const expected = snapshot.history.needed(applied.index, Number.POSITIVE_INFINITY);
-  const etcd: Parameters<typeof agent.feed>[0] = {
+  const etcd: Parameters<typeof agentModules.feedLogEntries>[0] = {
     async append(entries) {
       for (const { data } of entries) {
         const next = expected.shift();
@@ -68,19 +77,19 @@ export async function replay({ snapshot, index, chain }: Advertised, target: Rep
     waitUntilApplied: async () => {},
     revision: async () => applied.revision,
   };
-  async function* segments(): AsyncGenerator<Segment> {
+  async function* segments(): AsyncGenerator<LogSegment> {
     yield* chain;
   }
-  await agent.feed(etcd, index, segments(), target);
+  await agentModules.feedLogEntries(etcd, index, segments(), target);
   if (target !== 'end' && applied.revision !== target.revision)
     throw new Error(`it stopped at revision ${applied.revision}`);
   return applied.index;
 }
 
-const known = new WeakMap<Uint8Array, Segment>();
+const known = new WeakMap<Uint8Array, LogSegment>();
 
 /** Throws unless the segment has the history and the range in its path. */
-export function decoded(path: string, bytes: Uint8Array): Segment {
+export function decodeVerifiedSegment(path: string, bytes: Uint8Array): LogSegment {
   if (!known.has(bytes)) {
     const [, history, last, first] = /([^/]+)\/(\d+)-(\d+)-rev[^/]+$/.exec(path)!;
     known.set(

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { faults } from './faults.js';
+import { archiveFaults } from './faults.js';
 import { runArchive } from './run-archive.js';
 
 /** One seed, or a range such as `1-5000`. */
@@ -27,7 +27,9 @@ test('under random faults, every range that the archive advertises holds exactly
     for (const event of events) occurred.add(event);
   }
   if (selected === undefined)
-    expect([...Object.keys(faults), ...consequences].filter((event) => !occurred.has(event))).toEqual([]);
+    expect([...Object.keys(archiveFaults), ...consequences].filter((event) => !occurred.has(event))).toEqual(
+      [],
+    );
 });
 
 test('a seed always gives the same run', async () => {

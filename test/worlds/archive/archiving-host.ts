@@ -1,5 +1,12 @@
 /** One host: the real timeline, archiver and worker, with stand-ins for the healer and the snapshot schedule. */
-import type { AgentHost, Archive, Archiver, ArchiveWorker, SnapshotStore, Timeline } from '@etcd-agent/agent';
+import type {
+  AgentHost,
+  Archiver,
+  ArchiveWorker,
+  RevisionTimeline,
+  SnapshotStore,
+  WalArchive,
+} from '@etcd-agent/agent';
 import type { Files } from '@etcd-agent/platform';
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 import type { SimChance } from '../simulated/chance.js';
@@ -8,11 +15,11 @@ import type { SimLog } from '../simulated/sim-log.js';
 import { SimProcess } from '../simulated/sim-process.js';
 import { CachedDisk } from './cached-disk.js';
 import { type MemoryBucket, uploadConfig } from './memory-bucket.js';
-import { agent } from './product.js';
-import type { Member, RaftHistory } from './raft-history.js';
-import { dataDir, type Entry } from './wal-writer.js';
+import { agentModules } from './product.js';
+import type { RaftHistory, RaftMember } from './raft-history.js';
+import { dataDir, type WalEntry } from './wal-writer.js';
 
-export const paths = {
+export const hostPaths = {
   stateDir: '/state',
   keysDir: '/state/keys',
   timelineDir: '/state/timeline',
@@ -20,7 +27,7 @@ export const paths = {
 };
 const snapshotsKept = 3;
 
-export interface World {
+export interface ArchiveWorld {
   readonly clock: SimClock;
   readonly chance: SimChance;
   readonly log: SimLog;
@@ -29,22 +36,22 @@ export interface World {
   /** The last one is current. */
   readonly histories: RaftHistory[];
   /** Every snapshot that was completed. The bucket keeps all of them. */
-  readonly snapshots: Snapshot[];
+  readonly snapshots: BaseSnapshot[];
   readonly note: (event: string, detail?: string) => void;
 }
 
-export interface Snapshot extends StoredSnapshot {
+export interface BaseSnapshot extends StoredSnapshot {
   readonly history: RaftHistory;
-  readonly last: Entry;
+  readonly last: WalEntry;
 }
 
-type Healer = ConstructorParameters<typeof agent.Archiver>[1];
+type Healer = ConstructorParameters<typeof agentModules.Archiver>[1];
 
 interface RunningAgent {
   readonly process: SimProcess;
   readonly files: Files;
   readonly store: SnapshotStore;
-  readonly timeline: Timeline;
+  readonly timeline: RevisionTimeline;
   readonly archiver: Archiver;
   worker?: ArchiveWorker;
   isInRound?: boolean;
@@ -61,15 +68,15 @@ export class ArchivingHost {
   readonly promised = new Map<string, number>();
 
   constructor(
-    private readonly world: World,
+    private readonly world: ArchiveWorld,
     readonly name: string,
   ) {
     this.disk = new CachedDisk(world.clock, world.chance.stream(name));
-    for (const path of [paths.keysDir, `${dataDir}/member/snap`]) this.disk.makeDirectory(path, 0o700);
-    this.disk.write(`${paths.keysDir}/s3.json`, Buffer.from(JSON.stringify(uploadConfig)), 0o600);
+    for (const path of [hostPaths.keysDir, `${dataDir}/member/snap`]) this.disk.makeDirectory(path, 0o700);
+    this.disk.write(`${hostPaths.keysDir}/s3.json`, Buffer.from(JSON.stringify(uploadConfig)), 0o600);
   }
 
-  get member(): Member {
+  get member(): RaftMember {
     return this.#history.members[this.world.hosts.indexOf(this)]!;
   }
 
@@ -96,16 +103,16 @@ export class ArchivingHost {
       clock: clock.forProcess(process),
       config: {},
       files,
-      paths,
+      paths: hostPaths,
       log: log.forAgent(this.name, process),
       peers: { archive },
     } as unknown as AgentHost;
     const record = async (_kind: string, _rule: string, text: string) =>
       note('reported loss', `${this.name}: ${text}`);
     const healer = { lastAssessment: () => this.#assessment(), events: { record } } as unknown as Healer;
-    const store = new agent.SnapshotStore(files, paths.snapshotDir);
-    const timeline = new agent.Timeline(host, healer.lastAssessment);
-    const archiver = new agent.Archiver(
+    const store = new agentModules.SnapshotStore(files, hostPaths.snapshotDir);
+    const timeline = new agentModules.RevisionTimeline(host, healer.lastAssessment);
+    const archiver = new agentModules.Archiver(
       host,
       healer,
       { store: async () => store, task: { current: undefined } },
@@ -133,21 +140,21 @@ export class ArchivingHost {
       openBucket: async (_config: unknown, cluster: string) =>
         this.world.bucket.forWorker(clock, cluster, () => this.reachesBucket),
     };
-    let archive: Archive | undefined;
-    const run: Archive['run'] = async (round) => {
+    let archive: WalArchive | undefined;
+    const run: WalArchive['run'] = async (round) => {
       if (process.dead) throw new Error('the worker is not running');
       running.isInRound = true;
-      archive ??= await agent.Archive.open(host, round);
+      archive ??= await agentModules.WalArchive.open(host, round);
       const result = await archive.run(round);
       running.isInRound = false;
       return result;
     };
-    running.process.atEnd(() => process.kill());
+    running.process.onExit(() => process.kill());
     running.worker = {
       kill: () => process.kill(),
       request: (round) =>
-        running.process.answer(({ resolve, reject }) => {
-          const forget = process.atEnd(() => reject(new Error('the worker was stopped')));
+        running.process.createPromise(({ resolve, reject }) => {
+          const forget = process.onExit(() => reject(new Error('the worker was stopped')));
           void run(round).then(resolve, reject).finally(forget);
         }),
     };
@@ -227,12 +234,12 @@ export class ArchivingHost {
     await files.writeAtomic(store.pathOf(stored), '', { mode: 0o600 });
     snapshots.push({ ...stored, history, last });
     note('snapshot', `${stored.name} at index ${last.index}`);
-    await agent.writeMarker(store, { ...last, history: history.id, sha256: stored.sha256 }, files);
+    await agentModules.writeBaseMarker(store, { ...last, history: history.id, sha256: stored.sha256 }, files);
     for (const old of (await store.list()).slice(0, -snapshotsKept)) {
       note('pruned snapshot', old.name);
       await store.remove(old);
     }
-    await agent.pruneBases(store, history.id, files);
+    await agentModules.pruneBaseSnapshots(store, history.id, files);
     await archiver.flush();
   }
 }

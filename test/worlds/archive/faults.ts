@@ -1,10 +1,10 @@
 /** The faults of a run. Each returns the action that ends it, if it lasts. */
-import type { ArchivingHost, World } from './archiving-host.js';
+import type { ArchiveWorld, ArchivingHost } from './archiving-host.js';
 import { RaftHistory } from './raft-history.js';
 
-type Fault = (host: ArchivingHost, world: World) => (() => void) | undefined;
+type Fault = (host: ArchivingHost, world: ArchiveWorld) => (() => void) | undefined;
 
-export const faults: Readonly<Record<string, Fault>> = {
+export const archiveFaults: Readonly<Record<string, Fault>> = {
   'isolated host': (host) => isolate(host),
   'isolated leader': (host, { hosts, histories }) => isolate(hosts[histories.at(-1)!.leaderAt] ?? host),
   'leader change': (_, { histories }) => void histories.at(-1)!.elect(),

@@ -1,18 +1,25 @@
 /** Compares everything that the archive stores or advertises with the committed entries. Errors name the invariant. */
-import type { IndexRange, RevisionSample, Segment } from '@etcd-agent/etcd';
+import type { IndexRange, LogSegment, RevisionSample } from '@etcd-agent/etcd';
 import type { ReplayTarget } from '@etcd-agent/protocol';
 import type { SimChance } from '../simulated/chance.js';
 import { SimProcess } from '../simulated/sim-process.js';
-import { type Advertised, bucketRanges, decoded, hostRanges, logDir, replay } from './advertised.js';
-import { type ArchivingHost, paths, type World } from './archiving-host.js';
-import { agent, coordinator } from './product.js';
+import {
+  type AdvertisedRange,
+  decodeVerifiedSegment,
+  logDir,
+  recoverableRangesInBucket,
+  recoverableRangesOnHost,
+  replayRange,
+} from './advertised.js';
+import { type ArchiveWorld, type ArchivingHost, hostPaths } from './archiving-host.js';
+import { agentModules, coordinatorModules } from './product.js';
 import type { RaftHistory } from './raft-history.js';
 
-export class Invariants {
-  readonly #verified = new WeakSet<Segment>();
+export class ArchiveInvariants {
+  readonly #verified = new WeakSet<LogSegment>();
   readonly #chance: SimChance;
 
-  constructor(private readonly world: World) {
+  constructor(private readonly world: ArchiveWorld) {
     this.#chance = world.chance.stream('invariants');
   }
 
@@ -22,9 +29,9 @@ export class Invariants {
     for (const where of [...world.hosts.map(({ name }) => name), 's3'])
       for (const history of world.histories)
         for (const segment of this.#stored(where, history)) this.#checkSegment(where, history, segment);
-    const ranges = await bucketRanges(world);
+    const ranges = await recoverableRangesInBucket(world);
     for (const host of world.hosts) {
-      const own = await hostRanges(world, host);
+      const own = await recoverableRangesOnHost(world, host);
       this.#checkUploaded(host);
       checkRetention(host, own);
       await checkPresent(host, own);
@@ -40,12 +47,18 @@ export class Invariants {
   async checkCaughtUp(): Promise<void> {
     const { world } = this;
     const history = world.histories.at(-1)!;
-    const isComplete = ({ snapshot, until }: Advertised) =>
+    const isComplete = ({ snapshot, until }: AdvertisedRange) =>
       snapshot.history === history && until.revision === history.committed.at(-1)!.revision;
-    ensure('catchesUp', (await bucketRanges(world)).some(isComplete), 'the bucket lacks the last write');
+    ensure(
+      'catchesUp',
+      (await recoverableRangesInBucket(world)).some(isComplete),
+      'the bucket lacks the last write',
+    );
     for (const host of world.hosts) {
       const { lagMs, problem } = host.running!.archiver.status()!;
-      const ranges = (await hostRanges(world, host)).filter((range) => range.history === history.id);
+      const ranges = (await recoverableRangesOnHost(world, host)).filter(
+        (range) => range.history === history.id,
+      );
       ensure('catchesUp', lagMs === 0 && problem === null, `${host.name} lags ${lagMs} ms: ${problem?.text}`);
       ensure('catchesUp', ranges.some(isComplete), `${host.name} lacks the last write`);
       ensure('noNeedlessGap', host.member.mayHaveGap || ranges.every(isComplete), `${host.name} has a gap`);
@@ -55,8 +68,8 @@ export class Invariants {
           last: chain.at(-1)?.last ?? index,
         });
       const query = new SimProcess('query');
-      const samples = await agent.readTimeline(
-        paths.timelineDir,
+      const samples = await agentModules.readTimeline(
+        hostPaths.timelineDir,
         history.id,
         host.disk.filesFor(query),
         world.clock.forProcess(query),
@@ -65,7 +78,7 @@ export class Invariants {
     }
   }
 
-  #checkSegment(where: string, history: RaftHistory, segment: Segment): void {
+  #checkSegment(where: string, history: RaftHistory, segment: LogSegment): void {
     if (this.#verified.has(segment)) return;
     const { after, last, entries, samples } = segment;
     const expected = history.needed(after, last);
@@ -109,11 +122,11 @@ export class Invariants {
     );
   }
 
-  async #checkWindows(ranges: readonly Advertised[]): Promise<void> {
-    for (const { where, history, from, until } of coordinator.windowsOf(ranges, undefined)) {
+  async #checkWindows(ranges: readonly AdvertisedRange[]): Promise<void> {
+    for (const { where, history, from, until } of coordinatorModules.recoveryWindowsOf(ranges, undefined)) {
       const own = ranges.filter((range) => range.where === where && range.history === history);
       const target = { revision: this.#chance.int(from.revision, until.revision), index: 0 };
-      const [range] = coordinator.rangesToTry(own, { target });
+      const [range] = coordinatorModules.candidateReplayRanges(own, { target });
       ensure(
         'windowReplays',
         range !== undefined,
@@ -123,52 +136,55 @@ export class Invariants {
     }
   }
 
-  async #checkEnd(range: Advertised): Promise<void> {
-    if (coordinator.rangesToTry([range], { target: 'end' }).length === 0) return;
-    const reached = await replayFor('endIsNewest', range, 'end');
-    const newer = this.#stored(range.where, range.snapshot.history).find(({ last }) => last > reached);
+  async #checkEnd(range: AdvertisedRange): Promise<void> {
+    if (coordinatorModules.candidateReplayRanges([range], { target: 'end' }).length === 0) return;
+    const replayedIndex = await replayFor('endIsNewest', range, 'end');
+    const newer = this.#stored(range.where, range.snapshot.history).find(({ last }) => last > replayedIndex);
     ensure(
       'endIsNewest',
       newer === undefined,
-      `${range.where}:${range.name} stops at entry ${reached}, before ${newer?.last}`,
+      `${range.where}:${range.name} stops at entry ${replayedIndex}, before ${newer?.last}`,
     );
   }
 
-  #stored(where: string, { id }: RaftHistory): Segment[] {
+  #stored(where: string, { id }: RaftHistory): LogSegment[] {
     const { bucket, hosts } = this.world;
     if (where === 's3')
       return [...bucket.objects]
-        .map(([key, bytes]) => decoded(key, bytes))
+        .map(([key, bytes]) => decodeVerifiedSegment(key, bytes))
         .filter(({ history }) => history === id);
     const { disk } = hosts.find(({ name }) => name === where)!;
     const directory = `${logDir}/${id}`;
     return (disk.entry(directory) ? disk.list(directory) : [])
       .filter((name) => name.endsWith('.log'))
       .map((name) => `${directory}/${name}`)
-      .map((path) => decoded(path, disk.read(path)));
+      .map((path) => decodeVerifiedSegment(path, disk.read(path)));
   }
 }
 
 /** A range never shrinks while its snapshot exists. */
-function checkRetention({ name: node, disk, promised }: ArchivingHost, ranges: readonly Advertised[]): void {
+function checkRetention(
+  { name: node, disk, promised }: ArchivingHost,
+  ranges: readonly AdvertisedRange[],
+): void {
   for (const [name, index] of promised) {
     const range = ranges.find((each) => each.name === name);
     const isKept = range !== undefined && lastIndexOf(range) >= index;
     ensure(
       'rangeIsKept',
-      isKept || !disk.entry(`${paths.snapshotDir}/${name}`),
+      isKept || !disk.entry(`${hostPaths.snapshotDir}/${name}`),
       `${node}:${name} no longer reaches entry ${index}`,
     );
   }
   for (const range of ranges) promised.set(range.name, lastIndexOf(range));
 }
 
-function lastIndexOf({ chain, index }: Advertised): number {
+function lastIndexOf({ chain, index }: AdvertisedRange): number {
   return chain.at(-1)?.last ?? index;
 }
 
 /** An agent extends a range to its newest sample. It does so only after a round. */
-async function checkPresent({ running }: ArchivingHost, ranges: readonly Advertised[]): Promise<void> {
+async function checkPresent({ running }: ArchivingHost, ranges: readonly AdvertisedRange[]): Promise<void> {
   if (running === undefined || running.isInRound) return;
   for (const range of ranges) {
     const sample = running.archiver.presentFrom({ ...range, ...range.from, file: '' });
@@ -188,14 +204,14 @@ function checkSamples(where: string, { committed }: RaftHistory, samples: readon
   }
 }
 
-function replayFor(invariant: string, range: Advertised, target: ReplayTarget): Promise<number> {
-  return replay(range, target).catch((error: Error) => {
+function replayFor(invariant: string, range: AdvertisedRange, target: ReplayTarget): Promise<number> {
+  return replayRange(range, target).catch((error: Error) => {
     throw new Error(
       `${invariant}: ${range.where}:${range.name} until ${JSON.stringify(target)}: ${error.message}`,
     );
   });
 }
 
-function ensure(invariant: string, holds: boolean, otherwise: string): void {
-  if (!holds) throw new Error(`${invariant}: ${otherwise}`);
+function ensure(invariant: string, condition: boolean, otherwise: string): void {
+  if (!condition) throw new Error(`${invariant}: ${otherwise}`);
 }

@@ -1,6 +1,7 @@
 /** The production code that the simulation runs. */
-import { archiveCore } from '@etcd-agent/agent';
-import { recoveryWindows } from '@etcd-agent/coordinator';
+import { loadArchiveCore } from '@etcd-agent/agent';
+import { loadRecoveryWindows } from '@etcd-agent/coordinator';
 
-export const agent: Awaited<ReturnType<typeof archiveCore>> = await archiveCore();
-export const coordinator: Awaited<ReturnType<typeof recoveryWindows>> = await recoveryWindows();
+export const agentModules: Awaited<ReturnType<typeof loadArchiveCore>> = await loadArchiveCore();
+export const coordinatorModules: Awaited<ReturnType<typeof loadRecoveryWindows>> =
+  await loadRecoveryWindows();

@@ -1,13 +1,13 @@
 /** A raft cluster between two restores. Its list of committed entries is the model that the archive is compared with. */
 import type { SimChance } from '../simulated/chance.js';
-import { message } from '../simulated/etcd-wal.js';
+import { encodeProtobuf } from '../simulated/etcd-wal.js';
 import type { SimDisk } from '../simulated/sim-disk.js';
-import { type Entry, WalWriter } from './wal-writer.js';
+import { type WalEntry, WalWriter } from './wal-writer.js';
 
-export interface Member {
+export interface RaftMember {
   readonly wal: WalWriter;
   /** The position of an entry equals its index. */
-  log: Entry[];
+  log: WalEntry[];
   term: number;
   commit: number;
   /** An isolated leader keeps accepting writes, which are never committed. */
@@ -16,7 +16,7 @@ export interface Member {
   mayHaveGap: boolean;
 }
 
-export interface Machine {
+export interface MemberHost {
   readonly disk: SimDisk;
   readonly isPowered: boolean;
   readonly isIsolated: boolean;
@@ -34,16 +34,16 @@ const requests = {
 export class RaftHistory {
   readonly cluster: { readonly name: string; readonly bootstrapId: string; readonly clusterId: string };
   readonly id: string;
-  readonly members: Member[];
+  readonly members: RaftMember[];
   /** The position of an entry equals its index. */
-  committed: Entry[];
-  #leader: Member | undefined;
+  committed: WalEntry[];
+  #leader: RaftMember | undefined;
   #term = 1;
   /** etcd 3.4.0 to 3.4.7 save the commit index before the record of a received snapshot. */
   readonly #savesStateFirst: boolean;
 
   constructor(
-    private readonly machines: readonly Machine[],
+    private readonly machines: readonly MemberHost[],
     private readonly chance: SimChance,
     private readonly note: (event: string) => void,
     revision: number,
@@ -61,7 +61,7 @@ export class RaftHistory {
   }
 
   /** Returns the committed entries that a replay of this range needs. */
-  needed(after: number, last: number): Entry[] {
+  needed(after: number, last: number): WalEntry[] {
     return this.committed.slice(after + 1, last + 1).filter(({ isNeeded }) => isNeeded);
   }
 
@@ -109,16 +109,17 @@ export class RaftHistory {
     this.members[at] = { ...this.#newMember(this.machines[at]!.disk), mayHaveGap: true };
   }
 
-  #propose(member: Member, kind: keyof typeof requests): void {
+  #propose(member: RaftMember, kind: keyof typeof requests): void {
     const { type, field, isNeeded, revisions } = requests[kind];
     const { term, log } = member;
-    const body = message([1, Buffer.from(`${kind} ${term} ${log.length} ${this.chance.hex(4)}`)]);
-    const data = field === undefined ? new Uint8Array() : message([field, body], [100, message([1, 7n])]);
+    const body = encodeProtobuf([1, Buffer.from(`${kind} ${term} ${log.length} ${this.chance.hex(4)}`)]);
+    const data =
+      field === undefined ? new Uint8Array() : encodeProtobuf([field, body], [100, encodeProtobuf([1, 7n])]);
     const revision = log.at(-1)!.revision + revisions;
     this.#save(member, [{ index: log.length, term, type, data, isNeeded, revision }], member.commit);
   }
 
-  #replicate(leader: Member, member: Member): void {
+  #replicate(leader: RaftMember, member: RaftMember): void {
     if (member.term < this.#term) this.#learnTerm(member);
     const match = member.log.findLastIndex(({ index, term }) => leader.log[index]?.term === term);
     if (leader.commit - match > 8 && this.chance.happens(0.25)) {
@@ -130,7 +131,7 @@ export class RaftHistory {
     this.#save(member, entries, Math.min(leader.commit, match + entries.length));
   }
 
-  #sendSnapshot(leader: Member, member: Member, index: number): void {
+  #sendSnapshot(leader: RaftMember, member: RaftMember, index: number): void {
     this.note('catch-up by snapshot');
     // Entries that arrive during the same turn of etcd's raft loop are saved together with the snapshot.
     const count = index >= member.log.length ? this.chance.int(0, 2) : 0;
@@ -143,7 +144,7 @@ export class RaftHistory {
     member.wal.sync(this.chance.fraction());
   }
 
-  #learnTerm(member: Member): void {
+  #learnTerm(member: RaftMember): void {
     member.term = this.#term;
     member.actsAsLeader = false;
     member.wal.state(member.term, member.commit);
@@ -151,7 +152,7 @@ export class RaftHistory {
   }
 
   /** A new commit index alone causes no sync. etcd applies committed entries while it is still writing them. */
-  #save(member: Member, entries: readonly Entry[], commit: number): void {
+  #save(member: RaftMember, entries: readonly WalEntry[], commit: number): void {
     for (const entry of entries) {
       member.log.splice(entry.index, member.log.length, entry);
       member.wal.entry(entry);
@@ -163,15 +164,15 @@ export class RaftHistory {
     if (entries.length > 0) member.wal.sync(this.chance.pick([1, 1, 0, this.chance.fraction()]));
   }
 
-  #connected(): Member[] {
+  #connected(): RaftMember[] {
     return this.members.filter((_, at) => this.machines[at]!.isPowered && !this.machines[at]!.isIsolated);
   }
 
-  #isMajority(members: readonly Member[]): boolean {
+  #isMajority(members: readonly RaftMember[]): boolean {
     return members.length > this.members.length / 2;
   }
 
-  #newMember(disk: SimDisk): Member {
+  #newMember(disk: SimDisk): RaftMember {
     const wal = new WalWriter(disk, `a${this.chance.hex(15)}`, this.cluster.clusterId);
     return {
       wal,
@@ -184,7 +185,7 @@ export class RaftHistory {
   }
 }
 
-function votesFor(voter: Member, candidate: Member): boolean {
+function votesFor(voter: RaftMember, candidate: RaftMember): boolean {
   const own = voter.log.at(-1)!;
   const other = candidate.log.at(-1)!;
   return other.term === own.term ? other.index >= own.index : other.term > own.term;

@@ -2,9 +2,9 @@
 import { SimChance } from '../simulated/chance.js';
 import { SimClock } from '../simulated/clock.js';
 import { SimLog } from '../simulated/sim-log.js';
-import { ArchivingHost, type World } from './archiving-host.js';
-import { faults } from './faults.js';
-import { Invariants } from './invariants.js';
+import { type ArchiveWorld, ArchivingHost } from './archiving-host.js';
+import { archiveFaults } from './faults.js';
+import { ArchiveInvariants } from './invariants.js';
 import { MemoryBucket } from './memory-bucket.js';
 import { RaftHistory } from './raft-history.js';
 
@@ -32,7 +32,7 @@ export async function runArchive(seed: number): Promise<ArchiveRun> {
   return { log: world.log.text(), events, violation };
 }
 
-function createWorld(seed: number, events: Set<string>): World {
+function createWorld(seed: number, events: Set<string>): ArchiveWorld {
   const clock = new SimClock();
   const chance = new SimChance(`archive ${seed}`);
   const log = new SimLog(clock);
@@ -41,15 +41,15 @@ function createWorld(seed: number, events: Set<string>): World {
     log.add(event, detail);
   };
   const bucket = new MemoryBucket(chance.stream('bucket'), note);
-  const world: World = { clock, chance, log, note, bucket, hosts: [], histories: [], snapshots: [] };
+  const world: ArchiveWorld = { clock, chance, log, note, bucket, hosts: [], histories: [], snapshots: [] };
   for (const name of ['etcd0', 'etcd1', 'etcd2']) world.hosts.push(new ArchivingHost(world, name));
   world.histories.push(new RaftHistory(world.hosts, chance, note, 1));
   return world;
 }
 
-async function run(world: World): Promise<void> {
+async function run(world: ArchiveWorld): Promise<void> {
   const { clock, chance, hosts, histories } = world;
-  const invariants = new Invariants(world);
+  const invariants = new ArchiveInvariants(world);
   scheduleFaults(world);
   for (const host of hosts) clock.after(chance.int(0, 2_000), () => host.startAgent());
   let writesMax = 2;
@@ -70,7 +70,7 @@ async function run(world: World): Promise<void> {
   }
 }
 
-function writeAndSnapshot({ chance, hosts, histories }: World, writes: number): void {
+function writeAndSnapshot({ chance, hosts, histories }: ArchiveWorld, writes: number): void {
   for (let count = 0; count < writes; count++)
     histories
       .at(-1)!
@@ -79,16 +79,19 @@ function writeAndSnapshot({ chance, hosts, histories }: World, writes: number): 
 }
 
 /** Each seed uses only some kinds of faults, so that they recur and overlap. */
-function scheduleFaults(world: World): void {
+function scheduleFaults(world: ArchiveWorld): void {
   const { clock, hosts, note } = world;
   const chance = world.chance.stream('faults');
-  const kinds = ['isolated leader', ...chance.shuffled(Object.keys(faults)).slice(0, chance.int(2, 8))];
+  const kinds = [
+    'isolated leader',
+    ...chance.shuffled(Object.keys(archiveFaults)).slice(0, chance.int(2, 8)),
+  ];
   for (let count = chance.int(5, 16); count > 0; count--) {
     const kind = chance.pick(kinds);
     const host = chance.pick(hosts);
     const inject = () => {
       note(kind, host.name);
-      const end = faults[kind]!(host, world);
+      const end = archiveFaults[kind]!(host, world);
       if (end === undefined) return;
       clock.after(chance.int(500, faultMsMax), () => {
         note(`end of ${kind}`, host.name);

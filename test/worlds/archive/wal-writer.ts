@@ -1,5 +1,5 @@
 /** Writes a member's WAL files as etcd does. It shares no code with the reader. */
-import { Frames, message, recordType } from '../simulated/etcd-wal.js';
+import { encodeProtobuf, WalFrames, walRecordType } from '../simulated/etcd-wal.js';
 import type { SimDisk } from '../simulated/sim-disk.js';
 
 export const dataDir = '/var/lib/etcd';
@@ -7,7 +7,7 @@ const walDir = `${dataDir}/member/wal`;
 const fileBytes = 1_500;
 const preallocated = new Uint8Array(256);
 
-export interface Entry {
+export interface WalEntry {
   readonly index: number;
   readonly term: number;
   readonly type: number;
@@ -20,7 +20,7 @@ export interface Entry {
 
 export class WalWriter {
   /** Records stay in this buffer until the next sync. */
-  readonly #buffer = new Frames(0);
+  readonly #buffer = new WalFrames(0);
   #content = Buffer.alloc(0);
   #visibleBytes = 0;
   #path = '';
@@ -40,21 +40,21 @@ export class WalWriter {
     this.sync();
   }
 
-  entry({ type, term, index, data }: Entry): void {
+  entry({ type, term, index, data }: WalEntry): void {
     this.#buffer.add(
-      recordType.entry,
-      message([1, BigInt(type)], [2, BigInt(term)], [3, BigInt(index)], [4, data]),
+      walRecordType.entry,
+      encodeProtobuf([1, BigInt(type)], [2, BigInt(term)], [3, BigInt(index)], [4, data]),
     );
     this.#lastIndex = index;
   }
 
   state(term: number, commit: number): void {
-    this.#state = message([1, BigInt(term)], [2, 0n], [3, BigInt(commit)]);
-    this.#buffer.add(recordType.state, this.#state);
+    this.#state = encodeProtobuf([1, BigInt(term)], [2, 0n], [3, BigInt(commit)]);
+    this.#buffer.add(walRecordType.state, this.#state);
   }
 
-  snapshot({ index, term }: Pick<Entry, 'index' | 'term'>): void {
-    this.#buffer.add(recordType.snapshot, message([1, BigInt(index)], [2, BigInt(term)]));
+  snapshot({ index, term }: Pick<WalEntry, 'index' | 'term'>): void {
+    this.#buffer.add(walRecordType.snapshot, encodeProtobuf([1, BigInt(index)], [2, BigInt(term)]));
     this.#lastIndex = Math.max(this.#lastIndex, index);
   }
 
@@ -89,12 +89,12 @@ export class WalWriter {
     this.#path = `${walDir}/${name}.wal`;
     this.#content = Buffer.alloc(0);
     this.#visibleBytes = 0;
-    this.#buffer.add(recordType.crc, undefined);
+    this.#buffer.add(walRecordType.crc, undefined);
     this.#buffer.add(
-      recordType.metadata,
-      message([1, BigInt(`0x${this.memberId}`)], [2, BigInt(`0x${this.clusterId}`)]),
+      walRecordType.metadata,
+      encodeProtobuf([1, BigInt(`0x${this.memberId}`)], [2, BigInt(`0x${this.clusterId}`)]),
     );
-    if (this.#state !== undefined) this.#buffer.add(recordType.state, this.#state);
+    if (this.#state !== undefined) this.#buffer.add(walRecordType.state, this.#state);
     this.sync();
   }
 }

@@ -1,6 +1,6 @@
 /** Opens the page in Chromium and records forbidden behaviour. */
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
-import { chromiumEnvironment, chromiumProgram } from './chromium.js';
+import { chromiumBinary, chromiumEnvironment } from './chromium.js';
 
 export interface OpenPage {
   readonly page: Page;
@@ -8,14 +8,14 @@ export interface OpenPage {
   readonly forbiddenEvents: readonly string[];
 }
 
-export const desktop = { width: 1280, height: 800 } as const;
+export const desktopViewport = { width: 1280, height: 800 } as const;
 
 /** Timeout for a stuck test, not a performance requirement. */
 const waitMsMax = 90_000;
 
 export function launchBrowser(): Promise<Browser> {
   return chromium.launch({
-    executablePath: chromiumProgram(),
+    executablePath: chromiumBinary(),
     env: chromiumEnvironment(),
     args: [
       '--disable-background-networking',
@@ -37,7 +37,7 @@ export async function openPage(
   options: BrowserContextOptions = {},
 ): Promise<OpenPage> {
   const context = await browser.newContext({
-    viewport: desktop,
+    viewport: desktopViewport,
     timezoneId: 'UTC',
     reducedMotion: 'reduce',
     permissions: ['clipboard-read', 'clipboard-write'],

@@ -1,11 +1,11 @@
 /** The location of the browser for the tests of the page. `npm run test:all` installs it. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../support/programs.js';
+import { repoRoot } from '../../support/programs.js';
 
-export const chromiumHome = join(root, '.cache', 'chromium');
+export const chromiumHome = join(repoRoot, '.cache', 'chromium');
 
-export function chromiumProgram(home = chromiumHome): string {
+export function chromiumBinary(home = chromiumHome): string {
   return join(home, 'usr', 'lib', 'chromium', 'chromium-headless-shell');
 }
 
@@ -25,7 +25,7 @@ export function chromiumEnvironment(home = chromiumHome): Record<string, string>
 
 /** The reason why browser tests cannot run on this machine, if there is one. */
 export function browserUnavailable(): string | undefined {
-  return existsSync(chromiumProgram())
+  return existsSync(chromiumBinary())
     ? undefined
     : 'Chromium is not installed; npm run test:all needs apt and a Debian mirror for that';
 }

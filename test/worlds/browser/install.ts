@@ -5,8 +5,8 @@
 import { execFileSync } from 'node:child_process';
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../support/programs.js';
-import { browserUnavailable, chromiumEnvironment, chromiumHome, chromiumProgram } from './chromium.js';
+import { repoRoot } from '../../support/programs.js';
+import { browserUnavailable, chromiumBinary, chromiumEnvironment, chromiumHome } from './chromium.js';
 
 interface DebianPackages {
   missing(suite: string, packages: readonly string[]): Promise<string[]>;
@@ -33,8 +33,8 @@ if (browserUnavailable() !== undefined)
   });
 
 async function installChromium(): Promise<void> {
-  const { ownArchive } = await import(join(root, 'scripts/setup/debian-mirror.mjs'));
-  const { openPackages } = await import(join(root, 'scripts/setup/debian-packages.mjs'));
+  const { ownArchive } = await import(join(repoRoot, 'scripts/setup/debian-mirror.mjs'));
+  const { openPackages } = await import(join(repoRoot, 'scripts/setup/debian-packages.mjs'));
   const own: { suite: string } | undefined = ownArchive();
   if (own === undefined) throw new Error('this machine has no Debian mirror');
   const debian: DebianPackages = await openPackages([own]);
@@ -42,7 +42,7 @@ async function installChromium(): Promise<void> {
     const libraries = (await debian.missing(own.suite, browser)).filter((name) => name.startsWith('lib'));
     const files = await debian.unpack(own.suite, [...browser, ...fonts, ...libraries]);
     writeFileSync(join(files, 'fonts.conf'), fontsConf);
-    execFileSync(chromiumProgram(files), ['--version'], { env: chromiumEnvironment(files), stdio: 'pipe' });
+    execFileSync(chromiumBinary(files), ['--version'], { env: chromiumEnvironment(files), stdio: 'pipe' });
     rmSync(chromiumHome, { recursive: true, force: true });
     renameSync(files, chromiumHome);
   } finally {

@@ -1,15 +1,15 @@
 /** The coordinator's sample documents, and the extremes that only the page needs: 1 to 9 nodes, long text and markup. */
 import {
   type LiveCluster,
-  type LiveDocument,
   type LiveLink,
   type LiveNode,
-  liveSamples,
+  type LiveStatusDocument,
+  loadLiveSamples,
 } from '@etcd-agent/coordinator';
 
-export const markup = `<img src=x onerror=alert(1)><script>alert(2)</script><b id="injected">&amp;</b>`;
+export const injectedMarkup = `<img src=x onerror=alert(1)><script>alert(2)</script><b id="injected">&amp;</b>`;
 
-const base = await liveSamples();
+const base = await loadLiveSamples();
 const healthy = base.healthy.cluster!;
 const follower = healthy.nodes[1]!;
 const down = { state: 'down', text: 'etcd down 48s, agent unreachable 48s' } as const;
@@ -21,7 +21,7 @@ interface Shape {
   readonly link?: (from: number, to: number) => Partial<LiveLink> | false;
 }
 
-function sized(count: number, shape: Shape = {}, change: Partial<LiveCluster> = {}): LiveDocument {
+function sized(count: number, shape: Shape = {}, change: Partial<LiveCluster> = {}): LiveStatusDocument {
   const { name = (index) => `etcd${index + 1}`, node = () => false, link = () => false } = shape;
   const indexes = Array.from({ length: count }, (_, index) => index);
   const needed = Math.floor(count / 2) + 1;
@@ -46,10 +46,10 @@ function sized(count: number, shape: Shape = {}, change: Partial<LiveCluster> = 
 }
 
 const unhealthy = { member: { ...follower.member!, health: 'unhealthy' } } as const;
-const long = `${markup} ${'W'.repeat(150)} ${'many words '.repeat(20)}`;
+const long = `${injectedMarkup} ${'W'.repeat(150)} ${'many words '.repeat(20)}`;
 const longName = (index: number) => `etcd-control-plane-eu-central-1a-production-payments-wwwwwwww-${index}`;
 
-export const samples = {
+export const pageSamples = {
   ...base,
   one: sized(
     1,
@@ -135,4 +135,4 @@ export const samples = {
       timeline: [{ ...healthy.timeline[0]!, nodes: [longName(0), longName(1)], title: long, text: long }],
     },
   ),
-} satisfies Record<string, LiveDocument>;
+} satisfies Record<string, LiveStatusDocument>;

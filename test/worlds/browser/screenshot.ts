@@ -3,17 +3,17 @@ import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describeOutcome, programs, root, runProgram, startProgram } from '../../support/programs.js';
+import { describeOutcome, programPaths, repoRoot, runProgram, startProgram } from '../../support/programs.js';
 import { waitFor } from '../../support/wait.js';
 import { launchBrowser, openPage } from './browser.js';
 import './install.js';
 
-const target = join(root, 'docs', 'images', 'ui.png');
+const target = join(repoRoot, 'docs', 'images', 'ui.png');
 const home = mkdtempSync(join(tmpdir(), 'screenshot-'));
 const dir = ['--dir', join(home, 'playground')];
 const state = ['--state', join(home, 'playground', 'coordinator')];
 const topology = join(home, 'playground', 'cluster.yaml');
-const env = { ETCD_BIN: process.env.ETCD_BIN ?? join(root, '.cache', 'etcd', 'bin', 'etcd') };
+const env = { ETCD_BIN: process.env.ETCD_BIN ?? join(repoRoot, '.cache', 'etcd', 'bin', 'etcd') };
 
 try {
   await coordinator('playground', 'up', '--detach', ...dir);
@@ -30,13 +30,13 @@ try {
 }
 
 async function coordinator(...args: string[]): Promise<void> {
-  const outcome = await runProgram(programs.coordinator, args, { env });
+  const outcome = await runProgram(programPaths.coordinator, args, { env });
   if (outcome.code !== 0) throw new Error(`coordinator ${args.join(' ')} ${describeOutcome(outcome)}`);
 }
 
 async function capture(): Promise<void> {
   const browser = await launchBrowser();
-  const ui = startProgram(programs.coordinator, [...state, 'ui']);
+  const ui = startProgram(programPaths.coordinator, [...state, 'ui']);
   try {
     const link = await waitFor('the link', () => /^(http\S+)\n/.exec(ui.stdout())?.[1]);
     const { page } = await openPage(browser, link);

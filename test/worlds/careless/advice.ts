@@ -26,7 +26,7 @@ const editsFile =
 const commandPattern = /coordinator --state \S+ (.+?)(?=[;,:] | +#| again| to | with| and |$)/g;
 
 /** The first piece of advice in the output of `args` that changes something. */
-export function adviceIn(output: string, args: readonly string[]): Advice | undefined {
+export function parseAdvice(output: string, args: readonly string[]): Advice | undefined {
   return adviceLines(output)
     .map((line) => interpret(line, args))
     .find((advice) => advice !== undefined);
@@ -39,12 +39,12 @@ export function adviceLines(output: string): string[] {
 }
 
 /** The arguments of each coordinator command in a line of advice. */
-export function commandsIn(line: string): string[] {
+export function parseAdvisedCommands(line: string): string[] {
   return [...line.matchAll(commandPattern)].map(([, command]) => command!);
 }
 
 function interpret(line: string, args: readonly string[]): Advice | undefined {
-  const commands = commandsIn(line);
+  const commands = parseAdvisedCommands(line);
   const prose = line.replace(commandPattern, '');
   const minor = /install etcd (\d\.\d+)\.\d+ or (?:newer|a later)/.exec(prose)?.[1];
   if (minor !== undefined) return { kind: 'installPatch', minor };

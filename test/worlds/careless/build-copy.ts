@@ -8,8 +8,8 @@ interface Stub {
   readonly returns: string;
 }
 
-export const safeguards: Readonly<Record<string, readonly Stub[]>> = {
-  rehearsal: [{ program: 'coordinator', name: 'rehearse', returns: '[]' }],
+export const safeguardStubs: Readonly<Record<string, readonly Stub[]>> = {
+  rehearsal: [{ program: 'coordinator', name: 'rehearseTopology', returns: '[]' }],
   rollback: [
     { program: 'agent', name: 'planRollback', returns: 'undefined' },
     { program: 'coordinator', name: 'rollBackMemberUpdate', returns: 'undefined' },
@@ -24,7 +24,7 @@ export function copyBuild(checkout: string, target: string, without: readonly st
     cpSync(join(checkout, part), join(target, part), { recursive: true });
   // The launcher lists this directory before it accepts a bundle.
   mkdirSync(join(target, 'packages'));
-  for (const { program, name, returns } of without.flatMap((safeguard) => safeguards[safeguard]!)) {
+  for (const { program, name, returns } of without.flatMap((safeguard) => safeguardStubs[safeguard]!)) {
     const file = join(target, program, 'bundle', 'main.cjs');
     const source = readFileSync(file, 'utf8');
     // The bundler appends a number to a name that is in use.

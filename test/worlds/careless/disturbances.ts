@@ -1,21 +1,21 @@
 /** The table of disturbances that can affect a running command. */
 import {
   kill,
-  type Outcome,
-  programs,
-  type Running,
+  type ProgramOutcome,
+  programPaths,
+  type RunningProgram,
   runProgram,
   sleep,
   type TestNode,
 } from '../../support/index.js';
-import { wipe } from '../loopback/faults.js';
+import { wipeDataDir } from '../loopback/faults.js';
 import type { SimChance } from '../simulated/chance.js';
 import { readOnlyCommands } from './commands.js';
-import { commandMsMax, type Site } from './site.js';
-import type { StateCopies } from './state-copies.js';
+import { commandMsMax, type TestSite } from './site.js';
+import type { StateDirCopies } from './state-copies.js';
 
 interface Attempt {
-  readonly site: Site;
+  readonly site: TestSite;
   readonly chance: SimChance;
   readonly args: readonly string[];
   /** The arguments with the flag that answers the prompt. */
@@ -23,11 +23,11 @@ interface Attempt {
   /** A kill or a fault happens within this many lines of progress. */
   readonly progressLines: number;
   readonly members: readonly TestNode[];
-  readonly states: StateCopies;
+  readonly states: StateDirCopies;
 }
 
-export interface Disturbed {
-  readonly outcome: Outcome;
+export interface DisturbedCommandResult {
+  readonly outcome: ProgramOutcome;
   /** Omitted if the disturbance did not take place, for example because the command had finished. */
   readonly effect?:
     | 'read'
@@ -45,10 +45,10 @@ interface Disturbance {
   readonly weight: number;
   /** The disturbance is wasted on a command that is refused at once, so it gets fewer careless values. */
   readonly needsProgress?: true;
-  run(attempt: Attempt): Promise<Disturbed>;
+  run(attempt: Attempt): Promise<DisturbedCommandResult>;
 }
 
-export const disturbances: Readonly<Record<string, Disturbance>> = {
+export const commandDisturbances: Readonly<Record<string, Disturbance>> = {
   undisturbed: {
     weight: 6,
     run: async ({ site, confirmed }) => ({ outcome: await site.run(confirmed) }),
@@ -70,7 +70,7 @@ export const disturbances: Readonly<Record<string, Disturbance>> = {
   },
 };
 
-async function withReaders({ site, chance, confirmed }: Attempt): Promise<Disturbed> {
+async function withReaders({ site, chance, confirmed }: Attempt): Promise<DisturbedCommandResult> {
   const running = site.start(confirmed);
   do {
     const command = chance.pick(readOnlyCommands);
@@ -80,20 +80,25 @@ async function withReaders({ site, chance, confirmed }: Attempt): Promise<Distur
 }
 
 /** script(1) provides the terminal. */
-async function decline({ site: { cluster }, args }: Attempt): Promise<Disturbed> {
-  const words = [process.execPath, programs.coordinator, '--state', cluster.stateDir, ...args];
+async function decline({ site: { cluster }, args }: Attempt): Promise<DisturbedCommandResult> {
+  const words = [process.execPath, programPaths.coordinator, '--state', cluster.stateDir, ...args];
   const line = words.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' ');
-  const ended = await runProgram('script', ['-qec', line, '/dev/null'], {
+  const exited = await runProgram('script', ['-qec', line, '/dev/null'], {
     stdin: 'n\n',
     env: { TERM: 'dumb' },
     cwd: cluster.dir,
     timeoutMs: commandMsMax,
   });
-  const outcome = { ...ended, stdout: '', stderr: ended.stdout.replaceAll('\r', '') };
+  const outcome = { ...exited, stdout: '', stderr: exited.stdout.replaceAll('\r', '') };
   return { outcome, ...(/\[y\/N\]|Type the name/.test(outcome.stderr) && { effect: 'declined' }) };
 }
 
-async function killCoordinator({ site, chance, confirmed, progressLines }: Attempt): Promise<Disturbed> {
+async function killCoordinator({
+  site,
+  chance,
+  confirmed,
+  progressLines,
+}: Attempt): Promise<DisturbedCommandResult> {
   const running = site.start(confirmed);
   if (!(await randomMoment(running, chance, progressLines))) return { outcome: await running.ended };
   const signal = chance.happens(0.75) ? 'SIGKILL' : 'SIGINT';
@@ -108,7 +113,7 @@ async function breakMember({
   confirmed,
   progressLines,
   members,
-}: Attempt): Promise<Disturbed> {
+}: Attempt): Promise<DisturbedCommandResult> {
   const victim = chance.pick(members);
   // No cluster of fewer than three members can survive the loss of a disk.
   const remaining = members.length - args.filter((word) => /^(--remove|remove|replace)$/.test(word)).length;
@@ -117,13 +122,13 @@ async function breakMember({
   if (chance.happens(0.8) && !(await randomMoment(running, chance, progressLines)))
     return { outcome: await running.ended };
   site.log(`meanwhile: ${effect} of ${victim.name}`);
-  if (effect === 'wipe') await wipe(victim, 'running');
+  if (effect === 'wipe') await wipeDataDir(victim, 'running');
   for (const pid of victim.etcdPids()) kill(pid, 'SIGKILL');
   return { outcome: await running.ended, effect, ...(effect === 'wipe' && { wiped: victim }) };
 }
 
 /** Counts progress lines, so that a replay hits the same step on a faster machine. False if the command has its result first. */
-function randomMoment(running: Running, chance: SimChance, linesMax: number): Promise<boolean> {
+function randomMoment(running: RunningProgram, chance: SimChance, linesMax: number): Promise<boolean> {
   let lines = chance.int(1, linesMax);
   const delayMs = chance.pick([0, 20, 100, 400]);
   const reached = new Promise<void>((resolve) =>

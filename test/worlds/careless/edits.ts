@@ -1,12 +1,12 @@
 /** The table of edits to the topology file. Addresses stay in 127.0.0.0/8, and ports and paths belong to the test. */
 import { join } from 'node:path';
-import { flagOf, variableOf, whyReserved } from '@etcd-agent/etcd';
+import { envVariableOf, formatEtcdFlag, reservedOptionReason } from '@etcd-agent/etcd';
 import type { SimChance } from '../simulated/chance.js';
-import { freePort, type Site, type Topology } from './site.js';
-import { cipherSuites, mistype, type Setting, settingsOf } from './values.js';
+import { freePort, type TestSite, type Topology } from './site.js';
+import { addTypo, cipherSuites, settingsFromSchema, type TopologySetting } from './values.js';
 
-export interface Draft {
-  readonly site: Site;
+export interface TopologyDraft {
+  readonly site: TestSite;
   readonly chance: SimChance;
   /** A copy of the topology in force, edited in place. */
   readonly topology: Topology;
@@ -17,18 +17,18 @@ export interface Draft {
 interface Edit {
   readonly weight: number;
   /** Returns a description for the transcript. */
-  edit(draft: Draft): string | Promise<string>;
+  edit(draft: TopologyDraft): string | Promise<string>;
 }
 
 const portKeys = ['clientPort', 'peerPort'] as const;
 
-export const edits: Readonly<Record<string, Edit>> = {
-  etcdSetting: { weight: 9, edit: (draft) => setOneOf(draft, settingsOf(draft.site.schema, 'etcd')) },
+export const topologyEdits: Readonly<Record<string, Edit>> = {
+  etcdSetting: { weight: 9, edit: (draft) => setOneOf(draft, settingsFromSchema(draft.site.schema, 'etcd')) },
   // These two keys are valid only together.
   compaction: {
     weight: 2,
     edit: (draft) =>
-      settingsOf(draft.site.schema, 'etcd')
+      settingsFromSchema(draft.site.schema, 'etcd')
         .filter(({ path }) => path[1]!.startsWith('autoCompaction'))
         .map((setting) => setOneOf(draft, [setting]))
         .join(', '),
@@ -50,7 +50,7 @@ export const edits: Readonly<Record<string, Edit>> = {
     edit(draft) {
       const section = draft.chance.pick(['healing', 'snapshots']);
       if (section === 'snapshots') draft.topology.snapshots ??= { every: '1h' };
-      return setOneOf(draft, settingsOf(draft.site.schema, section));
+      return setOneOf(draft, settingsFromSchema(draft.site.schema, section));
     },
   },
   // All members share one machine, so this works on the first member at most.
@@ -206,23 +206,23 @@ export const edits: Readonly<Record<string, Edit>> = {
   },
 };
 
-function permittedOptions({ site }: Draft): Setting[] {
-  return site.options.filter(({ path }) => whyReserved(path.at(-1)!) === undefined);
+function permittedOptions({ site }: TopologyDraft): TopologySetting[] {
+  return site.options.filter(({ path }) => reservedOptionReason(path.at(-1)!) === undefined);
 }
 
-function setOneOf(draft: Draft, settings: readonly Setting[]): string {
+function setOneOf(draft: TopologyDraft, settings: readonly TopologySetting[]): string {
   const { topology, chance, mistakeRate } = draft;
   const { path: usual, plausible, careless } = chance.pick(settings);
   const path = usual[1] === 'options' ? usual.with(2, spell(draft, usual[2]!)) : usual;
-  const typed = chance.happens(mistakeRate / 10) ? path.with(-1, mistype(chance, path.at(-1)!)) : path;
+  const typed = chance.happens(mistakeRate / 10) ? path.with(-1, addTypo(chance, path.at(-1)!)) : path;
   return set(topology, typed, chance.pick(chance.happens(mistakeRate) ? careless : plausible));
 }
 
 /** Picks a spelling for an option. Only a careless operator adds a second spelling of an option that is already set. */
-function spell({ topology, chance, mistakeRate }: Draft, variable: string): string {
-  const existing = Object.keys(topology.etcd.options ?? {}).find((name) => variableOf(name) === variable);
+function spell({ topology, chance, mistakeRate }: TopologyDraft, variable: string): string {
+  const existing = Object.keys(topology.etcd.options ?? {}).find((name) => envVariableOf(name) === variable);
   if (existing !== undefined && !chance.happens(mistakeRate)) return existing;
-  const flag = flagOf(variable, '').slice(0, -1);
+  const flag = formatEtcdFlag(variable, '').slice(0, -1);
   return chance.pick([variable, flag, flag.slice(2)]);
 }
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { SimChance } from '../simulated/chance.js';
-import { adviceIn } from './advice.js';
-import { drawShape, unusualTraitOf } from './certificates/hierarchy.js';
-import { unusualTraits } from './certificates/traits.js';
-import { optionsOf } from './values.js';
+import { parseAdvice } from './advice.js';
+import { randomHierarchySpec, unusualTraitOf } from './certificates/hierarchy.js';
+import { unusualCaTraits } from './certificates/traits.js';
+import { optionsFromHelp } from './values.js';
 
 test('the random settings generator never uses etcd options that could contact a host or touch a path', () => {
   const help = [
@@ -15,15 +15,15 @@ test('the random settings generator never uses etcd options that could contact a
     "--wal-dir ''",
     "--future-address 'localhost:1'",
   ];
-  const options = optionsOf(help.map((line) => `  ${line}`).join('\n'));
+  const options = optionsFromHelp(help.map((line) => `  ${line}`).join('\n'));
   expect(options.map(({ path }) => path.at(-1))).toEqual(['ETCD_MAX_TXN_OPS']);
 });
 
 test('100 random CA hierarchies include every kind of unusual CA, and a third of them have nothing unusual', () => {
   const drawn = Array.from({ length: 100 }, (_, at) =>
-    unusualTraitOf(drawShape(at + 1, new SimChance(`${at}`))),
+    unusualTraitOf(randomHierarchySpec(at + 1, new SimChance(`${at}`))),
   );
-  expect(new Set(drawn)).toEqual(new Set([undefined, ...Object.keys(unusualTraits)]));
+  expect(new Set(drawn)).toEqual(new Set([undefined, ...Object.keys(unusualCaTraits)]));
   expect(drawn.filter((name) => name === undefined)).toHaveLength(33);
 });
 
@@ -42,5 +42,5 @@ test.each([
   [`next: ${cli} explain a`, undefined],
   [`next: ${cli} restart a --reboot`, undefined],
 ])('the simulated operator derives its next action from the CLI output %j', (output, advice) => {
-  expect(adviceIn(output, ['defrag'])).toEqual(advice);
+  expect(parseAdvice(output, ['defrag'])).toEqual(advice);
 });

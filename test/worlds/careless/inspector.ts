@@ -2,15 +2,22 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { connectEtcd, connectKeys, type EtcdAdmin, type Member, prefixRange, quorum } from '@etcd-agent/etcd';
-import { namesIn, type TestNode, waitFor } from '../../support/index.js';
-import { journalOf } from '../loopback/agent-record.js';
+import {
+  connectEtcd,
+  connectKeyClient,
+  type EtcdAdmin,
+  type Member,
+  prefixRange,
+  quorum,
+} from '@etcd-agent/etcd';
+import { listDirectory, type TestNode, waitFor } from '../../support/index.js';
+import { readRepairJournal } from '../loopback/agent-record.js';
 import { type EtcdCredentials, etcdCredentials } from '../loopback/etcd-access.js';
 import { StreamClient } from '../loopback/stream-client.js';
-import { Writer } from '../loopback/writer.js';
-import type { Site } from './site.js';
+import { BackgroundWriter } from '../loopback/writer.js';
+import type { TestSite } from './site.js';
 
-export interface Serving {
+export interface ServingMember {
   readonly node: TestNode;
   readonly clientURL: string;
   readonly entry: Member;
@@ -22,19 +29,19 @@ export interface Serving {
 const settleMsMax = 150_000;
 const prefix = 'w/';
 
-export class Inspector {
+export class ClusterInspector {
   /** As of the last `settle`. */
-  members: readonly Serving[] = [];
+  members: readonly ServingMember[] = [];
   readonly acknowledged: string[] = [];
   crashes = 0;
   private readonly survived = new Set<string>();
   private writers = 0;
   private credentials!: EtcdCredentials;
 
-  constructor(private readonly site: Site) {}
+  constructor(private readonly site: TestSite) {}
 
-  async whileWriting<T>(act: (writer: Writer) => Promise<T>): Promise<T> {
-    const writer = await Writer.start(
+  async whileWriting<T>(act: (writer: BackgroundWriter) => Promise<T>): Promise<T> {
+    const writer = await BackgroundWriter.start(
       this.site.cluster,
       `${prefix}${this.writers++}/`,
       this.members,
@@ -87,9 +94,9 @@ export class Inspector {
     this.credentials = await etcdCredentials(this.site.cluster);
     this.members = await eventually(violation, async () => {
       const list = await Promise.any(
-        this.site.hosts.map((node) => this.ask(node, (etcd) => etcd.memberList({ linearizable: true }))),
+        this.site.hosts.map((node) => this.query(node, (etcd) => etcd.memberList({ linearizable: true }))),
       );
-      const repairing = this.site.hosts.find((node) => journalOf(node) !== undefined);
+      const repairing = this.site.hosts.find((node) => readRepairJournal(node) !== undefined);
       if (repairing !== undefined) throw new Error(`${repairing.name} is being repaired`);
       return Promise.all(
         list.toSorted((a, b) => a.name.localeCompare(b.name)).map((entry) => this.serving(entry)),
@@ -101,7 +108,10 @@ export class Inspector {
   async expectNoLostWrite(): Promise<void> {
     for (const { node } of this.members) {
       const { keys } = await eventually(`invariant 1: cannot read from ${node.name}`, async () => {
-        const client = await connectKeys({ ...(await this.connection(node)), answerBytesMax: 2 ** 26 });
+        const client = await connectKeyClient({
+          ...(await this.connection(node)),
+          responseBytesMax: 2 ** 26,
+        });
         return client.page(prefixRange(Buffer.from(prefix)), 1_000_000, '0').finally(() => client.close());
       });
       const stored = new Set(keys.map(({ key }) => Buffer.from(key).toString()));
@@ -152,7 +162,7 @@ export class Inspector {
     try {
       if (victim.etcdPid() !== undefined) await victim.killEtcd();
       await eventually(`invariant 3: no write succeeds after a crash of ${victim.name}`, () =>
-        Promise.any(others.map(({ node }) => this.ask(node, (etcd) => etcd.put('probe', '')))),
+        Promise.any(others.map(({ node }) => this.query(node, (etcd) => etcd.put('probe', '')))),
       );
     } finally {
       victim.resumeAgent();
@@ -160,10 +170,10 @@ export class Inspector {
     await this.settle(`invariant 3: the cluster does not recover from a crash of ${victim.name}`);
   }
 
-  private async serving(entry: Member): Promise<Serving> {
+  private async serving(entry: Member): Promise<ServingMember> {
     if (!entry.started || entry.role !== 'voter') throw new Error(`${entry.peerURLs} is not a started voter`);
     const node = this.site.cluster.node(entry.name);
-    return this.ask(node, async (etcd) => {
+    return this.query(node, async (etcd) => {
       await etcd.put('probe', '');
       const { memberId, leader, version } = await etcd.status();
       if (memberId !== entry.id) throw new Error(`${node.name} runs as ${memberId} instead of ${entry.id}`);
@@ -171,7 +181,7 @@ export class Inspector {
     });
   }
 
-  private async ask<T>(node: TestNode, request: (etcd: EtcdAdmin) => Promise<T>): Promise<T> {
+  private async query<T>(node: TestNode, request: (etcd: EtcdAdmin) => Promise<T>): Promise<T> {
     const etcd = await connectEtcd(await this.connection(node));
     return request(etcd).finally(() => etcd.close());
   }
@@ -219,7 +229,7 @@ function etcdFiles(node: TestNode): string[] {
 
 /** Hidden files are temporary. */
 function filesIn(directory: string): string[] {
-  return namesIn(directory)
+  return listDirectory(directory)
     .filter((name) => !name.startsWith('.'))
     .sort()
     .map((name) => join(directory, name));

@@ -1,9 +1,9 @@
 /** The entry point of `npm run test:careless`, described in docs/dev/testing.md. */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { closeWorkspaces, workspace } from '../../support/workspace.js';
-import { copyBuild, safeguards } from './build-copy.js';
-import type { HierarchyResult } from './certificates/run-hierarchies.js';
+import { closeWorkspaces, createWorkspace } from '../../support/workspace.js';
+import { copyBuild, safeguardStubs } from './build-copy.js';
+import type { CaHierarchyResult } from './certificates/run-hierarchies.js';
 import type { SeedResult } from './run-seed.js';
 import type { CommandResult } from './session.js';
 
@@ -24,12 +24,12 @@ const commands = positive('commands');
 const modes = ['topology', 'certificates', 'hierarchies'] as const;
 const mode = modes.find((name) => name === values.mode) ?? usage(`--mode takes one of ${modes.join(', ')}`);
 const without = values.without?.split(',') ?? [];
-if (!without.every((name) => name in safeguards))
-  usage(`--without takes one or more of ${Object.keys(safeguards)}`);
+if (!without.every((name) => name in safeguardStubs))
+  usage(`--without takes one or more of ${Object.keys(safeguardStubs)}`);
 process.once('SIGINT', () => process.exit(130));
 
 // Even an unpatched run uses a copy, so that a rebuild does not disturb it. test/support reads the variable when it is imported.
-const copy = workspace('build');
+const copy = createWorkspace('build');
 process.env.ETCD_AGENT_TEST_ROOT = copy;
 const { etcdVersions } = await import('../../support/index.js');
 const { runSeed, versionOfSeed } = await import('./run-seed.js');
@@ -44,9 +44,9 @@ await closeWorkspaces();
 process.exitCode = failures === 0 ? 0 : 1;
 
 async function runHierarchies(): Promise<number> {
-  const { HierarchyRunner } = await import('./certificates/run-hierarchies.js');
-  const runner = new HierarchyRunner(flags, values.verbose ? console.log : undefined);
-  const results: HierarchyResult[] = [];
+  const { CaHierarchyRunner } = await import('./certificates/run-hierarchies.js');
+  const runner = new CaHierarchyRunner(flags, values.verbose ? console.log : undefined);
+  const results: CaHierarchyResult[] = [];
   for (let seed = from; seed < from + seeds; seed++) {
     // Ten seeds share a version, so that they can share a cluster.
     const result = await runner.run(seed, chosen ?? versionOfSeed(Math.floor(seed / 10)));

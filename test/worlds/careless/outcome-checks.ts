@@ -1,14 +1,17 @@
 /** Checks that apply to every command, whatever its result. */
-import type { Disturbed } from './disturbances.js';
+import type { DisturbedCommandResult } from './disturbances.js';
 
-export function expectOrderlyExit({ outcome, effect }: Disturbed): void {
+export function expectOrderlyExit({ outcome, effect }: DisturbedCommandResult): void {
   if (outcome.code === null && effect !== 'killed' && effect !== 'interrupted')
     throw new Error('the command did not finish');
   if (outcome.stderr.includes('COORDINATOR_DEBUG'))
     throw new Error('the command failed with an unhandled error');
 }
 
-export function claimsNoChange(args: readonly string[], { outcome, effect }: Disturbed): boolean {
+export function claimsNoChange(
+  args: readonly string[],
+  { outcome, effect }: DisturbedCommandResult,
+): boolean {
   return (
     args.includes('--dry-run') ||
     effect === 'declined' ||
@@ -16,8 +19,12 @@ export function claimsNoChange(args: readonly string[], { outcome, effect }: Dis
   );
 }
 
-/** Compares two results of `Inspector.configuration`, except for the lines of the owner `exempt`. */
-export function differences(before: string[], after: string[], exempt: string | undefined): string[] {
+/** Compares two results of `ClusterInspector.configuration`, except for the lines of the owner `exempt`. */
+export function configurationDifferences(
+  before: string[],
+  after: string[],
+  exempt: string | undefined,
+): string[] {
   const only = (lines: string[], others: string[]) =>
     lines.filter((line) => !others.includes(line) && line.split(' ')[0] !== exempt);
   return [

@@ -3,8 +3,8 @@ import { type EtcdVersion, etcdVersions } from '../../support/index.js';
 import { eventLines } from '../loopback/agent-record.js';
 import { SimChance } from '../simulated/chance.js';
 import { CertificateSession } from './certificates/session.js';
-import { type CommandResult, Session } from './session.js';
-import { Site } from './site.js';
+import { type CommandResult, OperatorSession } from './session.js';
+import { TestSite } from './site.js';
 
 export interface SeedOptions {
   readonly seed: number;
@@ -35,11 +35,11 @@ export async function runSeed({
   const chance = new SimChance(`careless/${seed}`);
   const results: CommandResult[] = [];
   let transcript: string[] = [];
-  const site = await Site.create(version, (line) => {
+  const site = await TestSite.create(version, (line) => {
     transcript.push(line);
     onLine?.(line);
   });
-  const session = mode === 'certificates' ? new CertificateSession(site) : new Session(site);
+  const session = mode === 'certificates' ? new CertificateSession(site) : new OperatorSession(site);
   const { inspector } = session;
   let failure: string | undefined;
   try {

@@ -1,32 +1,37 @@
 /** One careless operator on one cluster: draws a command, runs it under a disturbance, and checks the four invariants. */
 import { type EtcdVersion, etcdVersions, sleep } from '../../support/index.js';
 import type { SimChance } from '../simulated/chance.js';
-import { type Advice, adviceIn } from './advice.js';
-import { commands } from './commands.js';
-import { type Disturbed, disturbances } from './disturbances.js';
-import { Inspector } from './inspector.js';
-import { claimsNoChange, differences, expectOrderlyExit, expectUnchanged } from './outcome-checks.js';
-import { installOf, type Site } from './site.js';
-import { StateCopies } from './state-copies.js';
-import { drawRow } from './values.js';
+import { type Advice, parseAdvice } from './advice.js';
+import { commandGenerators } from './commands.js';
+import { commandDisturbances, type DisturbedCommandResult } from './disturbances.js';
+import { ClusterInspector } from './inspector.js';
+import {
+  claimsNoChange,
+  configurationDifferences,
+  expectOrderlyExit,
+  expectUnchanged,
+} from './outcome-checks.js';
+import { etcdInstallSetting, type TestSite } from './site.js';
+import { StateDirCopies } from './state-copies.js';
+import { pickWeighted } from './values.js';
 
 export interface CommandResult {
   /** The etcd version that was running when the command started. */
   readonly version: string;
   readonly command: string;
   readonly outcome: 'done' | 'dry run' | 'declined' | 'refused' | 'stopped' | 'killed';
-  readonly effect: Disturbed['effect'];
+  readonly effect: DisturbedCommandResult['effect'];
 }
 
 const adviceStepsMax = 3;
 
-export class Session {
-  readonly inspector: Inspector;
-  private readonly states: StateCopies;
+export class OperatorSession {
+  readonly inspector: ClusterInspector;
+  private readonly states: StateDirCopies;
 
-  constructor(private readonly site: Site) {
-    this.inspector = new Inspector(site);
-    this.states = new StateCopies(site.cluster);
+  constructor(private readonly site: TestSite) {
+    this.inspector = new ClusterInspector(site);
+    this.states = new StateDirCopies(site.cluster);
   }
 
   async start(version: EtcdVersion, chance: SimChance): Promise<void> {
@@ -40,8 +45,8 @@ export class Session {
     const { version } = inspector.members[0]!;
     const members = inspector.members.map(({ node }) => node);
     site.history.push(site.inForce());
-    const [command, row] = drawRow(chance, commands);
-    const [name, disturbance] = drawRow(chance, disturbances);
+    const [command, row] = pickWeighted(chance, commandGenerators);
+    const [name, disturbance] = pickWeighted(chance, commandDisturbances);
     const isDryRun = chance.happens(0.12) && row.hasDryRun;
     const args = await row.draw(
       {
@@ -70,7 +75,7 @@ export class Session {
     // A crash also activates pending settings, so half of the time the advice gets to do that.
     if (chance.happens(0.5) || outcome.code !== 0)
       await inspector.whileWriting(() => inspector.expectCrashTolerance());
-    const advice = isDryRun || effect === 'declined' ? undefined : adviceIn(outcome.stderr, args);
+    const advice = isDryRun || effect === 'declined' ? undefined : parseAdvice(outcome.stderr, args);
     // If nothing has changed, the previous file is still in force.
     await this.followAdvice(advice?.kind === 'restoreFile' && !hasChanged ? undefined : advice);
     await inspector.whileWriting(() => inspector.expectCrashTolerance());
@@ -78,20 +83,20 @@ export class Session {
     states.useNewest();
     await site.retireHosts(inspector.members.map(({ node }) => node));
 
-    const ending = outcome.code === 0 ? 'done' : hasChanged ? 'stopped' : 'refused';
+    const resultKind = outcome.code === 0 ? 'done' : hasChanged ? 'stopped' : 'refused';
     return {
       version,
       command,
       effect,
-      outcome: isDryRun ? 'dry run' : effect === 'declined' || effect === 'killed' ? effect : ending,
+      outcome: isDryRun ? 'dry run' : effect === 'declined' || effect === 'killed' ? effect : resultKind,
     };
   }
 
   /** Runs a command under clients that write, watch and hold leases, waits for the cluster to settle by itself, and checks invariant 2. */
   private async checked(
     args: readonly string[],
-    run: () => Promise<Disturbed>,
-  ): Promise<Disturbed & { hasChanged: boolean }> {
+    run: () => Promise<DisturbedCommandResult>,
+  ): Promise<DisturbedCommandResult & { hasChanged: boolean }> {
     const { inspector } = this;
     const before = inspector.configuration();
     const runAndSettle = async () => {
@@ -100,7 +105,7 @@ export class Session {
       await inspector.settle();
       return result;
     };
-    const hadFault = ({ effect }: Disturbed) => effect === 'crash' || effect === 'wipe';
+    const hadFault = ({ effect }: DisturbedCommandResult) => effect === 'crash' || effect === 'wipe';
     const disturbed = await inspector.whileStreaming(
       () => inspector.expectQuorumDuring(runAndSettle, hadFault),
       (result) =>
@@ -112,7 +117,7 @@ export class Session {
     expectOrderlyExit(disturbed);
     // The test itself has replaced the state directory or caused a repair.
     const exempt = disturbed.effect === 'stale' ? 'coordinator' : disturbed.wiped?.name;
-    const changes = differences(before, inspector.configuration(), exempt);
+    const changes = configurationDifferences(before, inspector.configuration(), exempt);
     if (claimsNoChange(args, disturbed)) expectUnchanged(changes);
     return { ...disturbed, hasChanged: changes.length > 0 };
   }
@@ -137,7 +142,7 @@ export class Session {
     this.site.log(`advice (${advice.kind})${args === undefined ? '' : `: $ coordinator ${args.join(' ')}`}`);
     if (args === undefined) return undefined;
     const { outcome } = await this.checked(args, async () => ({ outcome: await this.site.run(args) }));
-    return adviceIn(outcome.stderr, args);
+    return parseAdvice(outcome.stderr, args);
   }
 
   /** Does the manual part of the advice, and returns the command that completes it. */
@@ -151,7 +156,7 @@ export class Session {
         return ['bootstrap', '--yes'];
       case 'installPatch': {
         const topology = site.inForce();
-        topology.etcd.install = installOf(
+        topology.etcd.install = etcdInstallSetting(
           etcdVersions.findLast((each) => each.startsWith(`${advice.minor}.`))!,
         );
         return [...site.write(topology), '--yes'];
@@ -168,7 +173,7 @@ export class Session {
   private async adviceOfStatus(): Promise<Advice | undefined> {
     for (let attempts = 20; ; attempts--) {
       const status = await this.site.run(['status']);
-      const advice = adviceIn(status.stderr, []);
+      const advice = parseAdvice(status.stderr, []);
       if (advice === undefined && status.code === 0) return undefined;
       if (advice !== undefined || attempts === 0) {
         this.site.log('$ coordinator status');

@@ -4,22 +4,22 @@ import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import {
-  type Archive,
+  createWorkspace,
+  type EtcdArchive,
   type EtcdVersion,
   etcdArchive,
   freePorts,
-  mountSmall,
-  type Outcome,
-  type Running,
+  mountSmallDisk,
+  type ProgramOutcome,
+  type RunningProgram,
   runProgram,
   type SmallDisk,
   type TestCluster,
   type TestNode,
   testCluster,
-  workspace,
 } from '../../support/index.js';
 import { powerOff } from '../loopback/faults.js';
-import { optionsOf, type Schema, type Setting } from './values.js';
+import { type JsonSchema, optionsFromHelp, type TopologySetting } from './values.js';
 
 export interface Topology {
   nodes: NodeEntry[];
@@ -41,9 +41,9 @@ export const commandMsMax = 400_000;
 const hostCount = 12;
 const healing =
   '{ watch: 500ms, evidence: 500ms, hangUptime: 10s, stopped: 10s, removed: 3s, hold: 0s, repairsPerDayMax: 100 }';
-const archives = new Map<EtcdVersion, Archive>();
+const archives = new Map<EtcdVersion, EtcdArchive>();
 
-export class Site {
+export class TestSite {
   /** The topologies that were in force before each command, oldest first. */
   readonly history: Topology[] = [];
   private readonly portBlockers: Server[] = [];
@@ -52,18 +52,23 @@ export class Site {
 
   private constructor(
     readonly cluster: TestCluster,
-    readonly schema: Schema,
-    readonly options: readonly Setting[],
+    readonly schema: JsonSchema,
+    readonly options: readonly TopologySetting[],
     readonly log: (line: string) => void,
   ) {
     this.spares = this.inFile().nodes;
   }
 
-  static async create(version: EtcdVersion, log: (line: string) => void): Promise<Site> {
+  static async create(version: EtcdVersion, log: (line: string) => void): Promise<TestSite> {
     const cluster = await testCluster({ version, nodes: hostCount, healing });
     const schema = await cluster.must(['template', '--schema']);
     const help = await runProgram(cluster.binaries.etcd, ['--help']);
-    return new Site(cluster, JSON.parse(schema.stdout) as Schema, optionsOf(help.stdout + help.stderr), log);
+    return new TestSite(
+      cluster,
+      JSON.parse(schema.stdout) as JsonSchema,
+      optionsFromHelp(help.stdout + help.stderr),
+      log,
+    );
   }
 
   async bootstrap(version: EtcdVersion, size: number): Promise<void> {
@@ -73,7 +78,7 @@ export class Site {
     this.write({
       ...topology,
       nodes: this.takeSpares(size),
-      etcd: { ...topology.etcd, install: installOf(version) },
+      etcd: { ...topology.etcd, install: etcdInstallSetting(version) },
     });
     await cluster.prepare(size);
     await cluster.must(['bootstrap', '--yes'], { timeoutMs: commandMsMax });
@@ -98,15 +103,15 @@ export class Site {
     return ['apply', '-f', 'cluster.yaml'];
   }
 
-  start(args: readonly string[]): Running {
+  start(args: readonly string[]): RunningProgram {
     return this.cluster.startCoordinator(args, { cwd: this.cluster.dir, timeoutMs: commandMsMax });
   }
 
-  run(args: readonly string[]): Promise<Outcome> {
+  run(args: readonly string[]): Promise<ProgramOutcome> {
     return this.start(args).ended;
   }
 
-  logOutcome({ code, signal, stdout, stderr, tookMs }: Outcome): void {
+  logOutcome({ code, signal, stdout, stderr, tookMs }: ProgramOutcome): void {
     this.log(`${stdout}${stderr}`.trimEnd().replace(/^/gm, '  | '));
     this.log(`exit ${signal ?? code} after ${(tookMs / 1000).toFixed(1)} s`);
   }
@@ -158,7 +163,7 @@ export class Site {
       throw new Error(why);
     };
     if (process.getuid?.() === 0 && !this.walDisks.has(name))
-      this.walDisks.set(name, mountSmall(path, '2g', fail));
+      this.walDisks.set(name, mountSmallDisk(path, '2g', fail));
     return path;
   }
 
@@ -176,9 +181,9 @@ export class Site {
 }
 
 /** The value of `etcd.install` for a version. */
-export function installOf(version: EtcdVersion): Archive & { from: 'file' } {
+export function etcdInstallSetting(version: EtcdVersion): EtcdArchive & { from: 'file' } {
   if (!existsSync(archives.get(version)?.file ?? ''))
-    archives.set(version, etcdArchive(workspace('archive'), version));
+    archives.set(version, etcdArchive(createWorkspace('archive'), version));
   return { from: 'file', ...archives.get(version)! };
 }
 

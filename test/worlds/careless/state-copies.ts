@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { TestCluster } from '../../support/index.js';
 import type { SimChance } from '../simulated/chance.js';
 
-export class StateCopies {
+export class StateDirCopies {
   private readonly generations = new Set<number>();
 
   constructor(private readonly cluster: TestCluster) {}

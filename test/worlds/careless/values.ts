@@ -6,7 +6,7 @@ import type { SimChance } from '../simulated/chance.js';
 
 type Value = string | number | boolean | readonly string[];
 
-export interface Setting {
+export interface TopologySetting {
   /** The key's path in the topology. */
   readonly path: readonly string[];
   readonly plausible: readonly Value[];
@@ -14,9 +14,9 @@ export interface Setting {
   readonly careless: readonly Value[];
 }
 
-export interface Schema {
+export interface JsonSchema {
   readonly type?: string;
-  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly properties?: Readonly<Record<string, JsonSchema>>;
   readonly enum?: readonly string[];
   readonly default?: Value;
   readonly minimum?: number;
@@ -24,10 +24,10 @@ export interface Schema {
   /** The range of a duration or size, such as `0s to 1d`. */
   readonly range?: string;
   /** Set if the value is either a plain number or text with a unit. */
-  readonly anyOf?: readonly Schema[];
+  readonly anyOf?: readonly JsonSchema[];
 }
 
-type Values = Omit<Setting, 'path'>;
+type Values = Omit<TopologySetting, 'path'>;
 
 /** Valid values that ask for a slow failover or for no healing are left out: the invariants would only time out on them. */
 const schemaOverrides: Readonly<Record<string, Partial<Values>>> = {
@@ -45,7 +45,7 @@ const schemaOverrides: Readonly<Record<string, Partial<Values>>> = {
   hold: { plausible: ['1s'] },
 };
 
-export function settingsOf(schema: Schema, section: string): Setting[] {
+export function settingsFromSchema(schema: JsonSchema, section: string): TopologySetting[] {
   return Object.entries(schema.properties![section]!.properties!).flatMap(([key, leaf]) => {
     const { plausible, careless } = { ...schemaValues(leaf), ...schemaOverrides[key] };
     // Ports have their own edits, which use only ports that belong to the test.
@@ -63,7 +63,7 @@ function schemaValues({
   minimum = 0,
   maximum = 0,
   default: defaultValue = 1,
-}: Schema): Values | undefined {
+}: JsonSchema): Values | undefined {
   if (words !== undefined) return wordValues(words);
   if (range !== undefined && anyOf !== undefined) {
     const { careless } = schemaValues(anyOf[0]!)!;
@@ -101,7 +101,7 @@ const aes128 = 'AES_128_GCM_SHA256';
 const aes256 = 'AES_256_GCM_SHA384';
 
 /** The test clusters have ECDSA keys. */
-export const cipherSuites: Setting = {
+export const cipherSuites: TopologySetting = {
   path: ['etcd', 'options', 'ETCD_CIPHER_SUITES'],
   plausible: [
     [suite('ECDSA', aes128)],
@@ -118,7 +118,7 @@ export const cipherSuites: Setting = {
   ],
 };
 
-export function optionsOf(help: string): Setting[] {
+export function optionsFromHelp(help: string): TopologySetting[] {
   return [...help.matchAll(/^ {2}--([a-z0-9-]+)(?: '?(.*?)'?)?$/gm)].flatMap(
     ([, flag = '', defaultValue = '']) => {
       const values = reachesOutside.test(flag)
@@ -150,13 +150,13 @@ function wordValues(words: readonly string[]): Values {
 }
 
 /** Doubles one character. */
-export function mistype(chance: SimChance, word: string): string {
+export function addTypo(chance: SimChance, word: string): string {
   const at = chance.int(0, word.length - 1);
   return word.slice(0, at + 1) + word.slice(at);
 }
 
 /** Draws a row of a table by its weight. */
-export function drawRow<Row extends { readonly weight: number }>(
+export function pickWeighted<Row extends { readonly weight: number }>(
   chance: SimChance,
   table: Readonly<Record<string, Row>>,
 ): [string, Row] {

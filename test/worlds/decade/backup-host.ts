@@ -1,25 +1,25 @@
 /** One agent's real schedule, disk budget, archive pruning and uploader, with stand-ins for etcd and the S3 worker. */
 import type { AgentHost } from '@etcd-agent/agent';
 import {
-  archiveFloorBytes,
+  archiveMinFreeBytes,
   healingPolicySchema,
-  historyOf,
+  historyIdOf,
   type MemberSpec,
   type StoredSnapshot,
 } from '@etcd-agent/protocol';
 import { uploadConfig } from '../archive/memory-bucket.js';
 import { SparseDisk } from './sparse-disk.js';
 import { TickClock } from './tick-clock.js';
-import { agent, policy, type World } from './world.js';
+import { agentModules, type DecadeWorld, snapshotPolicy } from './world.js';
 
-type Schedule = InstanceType<typeof agent.SnapshotSchedule>;
-type ScheduleParts = ConstructorParameters<typeof agent.SnapshotSchedule>;
-type RunJob = ConstructorParameters<typeof agent.Uploader>[1]['runJob'];
+type Schedule = InstanceType<typeof agentModules.SnapshotSchedule>;
+type ScheduleParts = ConstructorParameters<typeof agentModules.SnapshotSchedule>;
+type RunJob = ConstructorParameters<typeof agentModules.Uploader>[1]['runJob'];
 
 const cluster = { name: 'sim', bootstrapId: 'a'.repeat(36), clusterId: 'b'.repeat(16) };
-const history = historyOf(cluster);
+const history = historyIdOf(cluster);
 const logDir = '/snapshots/log';
-export const bucketKeep = 10;
+export const bucketRetentionCount = 10;
 
 export class BackupHost {
   readonly disk: SparseDisk = new SparseDisk();
@@ -32,15 +32,15 @@ export class BackupHost {
   /** The snapshot that was really taken last. */
   newest: StoredSnapshot | undefined;
   schedule!: Schedule;
-  budget!: InstanceType<typeof agent.DiskBudget>;
-  uploader!: InstanceType<typeof agent.Uploader>;
-  events!: Awaited<ReturnType<typeof agent.openEvents>>;
-  segments: Awaited<ReturnType<typeof agent.SegmentStore.open>> | undefined;
+  budget!: InstanceType<typeof agentModules.DiskBudget>;
+  uploader!: InstanceType<typeof agentModules.Uploader>;
+  events!: Awaited<ReturnType<typeof agentModules.openEventLog>>;
+  segments: Awaited<ReturnType<typeof agentModules.SegmentStore.open>> | undefined;
   private segmentBytes = 0;
   private readonly spec: MemberSpec;
 
   constructor(
-    private readonly world: World,
+    private readonly world: DecadeWorld,
     readonly node: string,
     private readonly hosts: readonly BackupHost[],
   ) {
@@ -53,7 +53,7 @@ export class BackupHost {
       cluster,
       healing,
       etcd,
-      snapshots: policy,
+      snapshots: snapshotPolicy,
       s3: uploadConfig.settings,
     } as MemberSpec;
   }
@@ -70,7 +70,7 @@ export class BackupHost {
       store: { spec },
       heal: { read: async () => ({ history: this.repairs }), journal: async () => undefined },
     } as unknown as AgentHost;
-    this.events = await agent.openEvents({ ...host, path: '/state/events.jsonl' });
+    this.events = await agentModules.openEventLog({ ...host, path: '/state/events.jsonl' });
     const healer = {
       spec,
       events: this.events,
@@ -78,17 +78,17 @@ export class BackupHost {
       assess: async () => this.assessment(),
       maintenance: { duringSnapshot: (act: () => Promise<void>) => act() },
     } as unknown as ScheduleParts[1];
-    const snapshots = new agent.Snapshots(host);
+    const snapshots = new agentModules.Snapshots(host);
     snapshots.takeScheduled = async () => this.takeSnapshot();
     const store = await snapshots.store();
-    const discarded = new agent.SnapshotHistory(host);
-    this.uploader = new agent.Uploader(host, {
+    const discarded = new agentModules.SnapshotHistory(host);
+    this.uploader = new agentModules.Uploader(host, {
       events: this.events,
       runJob: (async (job) => this.runJob(job)) as RunJob,
       locate: (sha256) => snapshots.locate(sha256),
       isDiscarded: (at) => discarded.isDiscarded(at),
     });
-    this.budget = new agent.DiskBudget(host, healer, snapshots, {
+    this.budget = new agentModules.DiskBudget(host, healer, snapshots, {
       storedBytes: () => this.disk.usedBytes(logDir),
       whileStopped: (change) => {
         this.segments = undefined;
@@ -99,15 +99,15 @@ export class BackupHost {
       needsBase: () => false,
       beforeSnapshot: async () => this.world.nowMs,
       async addBase(_spec, { sha256 }, index) {
-        await agent.writeMarker(store, { history, index, revision: index, sha256 }, host.files);
+        await agentModules.writeBaseMarker(store, { history, index, revision: index, sha256 }, host.files);
         return index;
       },
       afterSnapshot: async () => {
-        await agent.pruneBases(store, history, host.files);
-        await this.segments?.prune(await agent.listBases(store, host.files));
+        await agentModules.pruneBaseSnapshots(store, history, host.files);
+        await this.segments?.prune(await agentModules.listBaseSnapshots(store, host.files));
       },
     };
-    this.schedule = new agent.SnapshotSchedule(
+    this.schedule = new agentModules.SnapshotSchedule(
       host,
       healer,
       snapshots,
@@ -127,12 +127,12 @@ export class BackupHost {
     const { disk, clock } = this;
     const bytes = Math.min(
       logBytes,
-      disk.freeBytes - archiveFloorBytes(dbSizeBytes, policy.minFreeBytes, false),
+      disk.freeBytes - archiveMinFreeBytes(dbSizeBytes, snapshotPolicy.minFreeBytes, false),
     );
     if (bytes <= 0) return;
     this.segmentBytes = bytes;
     const files = { ...disk.files, writeAtomic: async (path: string) => disk.write(path, this.segmentBytes) };
-    this.segments ??= await agent.SegmentStore.open(
+    this.segments ??= await agentModules.SegmentStore.open(
       { clock, files, openBucket: () => Promise.reject() },
       logDir,
       history,
@@ -164,7 +164,7 @@ export class BackupHost {
       seal: 'right',
       verified: { at, content },
     };
-    if (this.disk.freeBytes < 2 * dbSizeBytes + policy.minFreeBytes)
+    if (this.disk.freeBytes < 2 * dbSizeBytes + snapshotPolicy.minFreeBytes)
       this.errors.push('a test restore lacks space');
     this.disk.write(`/snapshots/${name}`, dbSizeBytes);
     this.disk.write(`/snapshots/${name.replace(/db$/, 'json')}`, 500, JSON.stringify(this.newest));
@@ -177,7 +177,7 @@ export class BackupHost {
     if (!world.isBucketUp || this.clock.skewMs !== 0 || job.kind === 'check')
       return { kind: 'failed', problem: { kind: 'unreachable', message: 'no route', likelyCause: '' } };
     if (job.kind === 'prune') {
-      const names = agent.remoteSnapshotsToPrune(world.bucket, job.after, bucketKeep);
+      const names = agentModules.remoteSnapshotsToPrune(world.bucket, job.after, bucketRetentionCount);
       world.bucket = world.bucket.filter(({ name }) => !names.includes(name));
       return { kind: 'pruned', names };
     }

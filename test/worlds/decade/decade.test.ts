@@ -1,10 +1,10 @@
 /** Ten years in steps of twelve hours. Every six weeks, one or two faults hit some hosts for up to four weeks. */
 import { expect, test } from 'vitest';
 import { SimChance } from '../simulated/chance.js';
-import { BackupHost, bucketKeep } from './backup-host.js';
-import { clearFaults, faults } from './faults.js';
+import { BackupHost, bucketRetentionCount } from './backup-host.js';
+import { backupFaults, clearFaults } from './faults.js';
 import { RenewedCertificates } from './renewed-certificates.js';
-import { coordinator, dayMs, epochMs, GiB, policy, World } from './world.js';
+import { coordinatorModules, DecadeWorld, dayMs, epochMs, GiB, snapshotPolicy } from './world.js';
 
 const tickMs = dayMs / 2;
 const decadeMs = 3_650 * dayMs;
@@ -15,7 +15,7 @@ const ofRestore = '/etcd/data.quarantine-restore/db';
 
 test('for ten years, a recent backup exists or status is degraded, backups resume unaided, and nothing grows', async () => {
   const chance = new SimChance(process.env.ETCD_AGENT_TEST_SEED ?? '1');
-  const world = new World();
+  const world = new DecadeWorld();
   const hosts: BackupHost[] = [];
   for (const node of ['n0', 'n1', 'n2']) hosts.push(new BackupHost(world, node, hosts));
   for (const host of hosts) {
@@ -25,10 +25,10 @@ test('for ten years, a recent backup exists or status is degraded, backups resum
   }
   const certificates = new RenewedCertificates(new Date(epochMs));
   const reported = new Set<string>();
-  const names = Object.keys(faults);
+  const names = Object.keys(backupFaults);
   let episode = { faults: [] as string[], untilMs: 0 };
-  const ensure = (holds: boolean | undefined, claim: string) => {
-    if (!holds)
+  const ensure = (condition: boolean | undefined, claim: string) => {
+    if (!condition)
       expect.fail(
         `day ${world.nowMs / dayMs}, ${episode.faults} until ${episode.untilMs / dayMs}: not true that ${claim}`,
       );
@@ -45,7 +45,8 @@ test('for ten years, a recent backup exists or status is degraded, backups resum
       ];
       episode = { faults: chosen, untilMs: nowMs + chance.int(2, 28) * dayMs };
       for (const name of new Set(chosen))
-        for (const host of chance.happens(0.6) ? hosts : [chance.pick(hosts)]) faults[name]!(host, world);
+        for (const host of chance.happens(0.6) ? hosts : [chance.pick(hosts)])
+          backupFaults[name]!(host, world);
     }
     for (const host of hosts) {
       if (nowMs === episode.untilMs) clearFaults(host, world);
@@ -93,13 +94,13 @@ test('for ten years, a recent backup exists or status is degraded, backups resum
       ensure(nowMs - (await latestRevision(hosts)) === snapshotAgeMs, 'latest is the newest');
     if ((nowMs + tickMs) % episodeMs !== 0) continue;
 
-    ensure(world.bucket.length <= bucketKeep + hosts.length, 'the bucket is pruned');
+    ensure(world.bucket.length <= bucketRetentionCount + hosts.length, 'the bucket is pruned');
     for (const host of hosts) {
       const { disk, node, schedule, budget, events } = host;
       const { shortRetention, kept } = await budget.view();
       if (shortRetention !== null) reported.add('retention');
       ensure(
-        (await schedule.stored()).length === policy.keep || shortRetention !== null,
+        (await schedule.stored()).length === snapshotPolicy.keep || shortRetention !== null,
         `${node} reports a short retention`,
       );
       ensure(nowMs > decadeMs / 4 || shortRetention === null, `${node} has space at first`);
@@ -131,12 +132,16 @@ async function backupStatus(hosts: readonly BackupHost[], unchangedMs: number) {
       clock: { offsetMs: clock.now().getTime() - Date.now() - 1_000 },
       call: async () => status,
     };
-    agents.push((await coordinator.agentUploads(link as never, status.config!.settings))!);
+    agents.push((await coordinatorModules.queryAgentUploads(link as never, status.config!.settings))!);
   }
   return {
-    snapshots: coordinator.scheduledSnapshots(settings, views, { unchangedMs, isComplete: true, agents: [] })
+    snapshots: coordinatorModules.scheduledSnapshots(settings, views, {
+      unchangedMs,
+      isComplete: true,
+      agents: [],
+    }).overdue,
+    uploads: coordinatorModules.uploadedSnapshots(settings, { unchangedMs, isComplete: true, agents })!
       .overdue,
-    uploads: coordinator.uploadedSnapshots(settings, { unchangedMs, isComplete: true, agents })!.overdue,
   };
 }
 
@@ -147,7 +152,9 @@ async function latestRevision(hosts: readonly BackupHost[]) {
       ageMs: clock.now().getTime() - Date.parse(each.at),
     })),
   );
-  return Number(coordinator.newestFirst(await Promise.all(lists))[0]!.verified!.content.revision);
+  return Number(
+    coordinatorModules.mergeSnapshotsNewestFirst(await Promise.all(lists))[0]!.verified!.content.revision,
+  );
 }
 
 /** The size of the largest array, map or set that is reachable through fields. Schemas are constant, and skipped. */

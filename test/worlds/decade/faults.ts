@@ -1,8 +1,8 @@
 /** The faults of a decade. `clearFaults` ends them, but cleans up nothing. */
 import type { BackupHost } from './backup-host.js';
-import { dayMs, GiB, type World } from './world.js';
+import { type DecadeWorld, dayMs, GiB } from './world.js';
 
-type Fault = (host: BackupHost, world: World) => void;
+type Fault = (host: BackupHost, world: DecadeWorld) => void;
 
 const skew =
   (days: number): Fault =>
@@ -10,7 +10,7 @@ const skew =
     clock.skewMs = days * dayMs;
   };
 
-export const faults: Readonly<Record<string, Fault>> = {
+export const backupFaults: Readonly<Record<string, Fault>> = {
   'clock a year ahead': skew(365),
   'clock a year behind': skew(-365),
   'clock three days ahead': skew(3),
@@ -47,7 +47,7 @@ export const faults: Readonly<Record<string, Fault>> = {
   },
 };
 
-export function clearFaults(host: BackupHost, world: World): void {
+export function clearFaults(host: BackupHost, world: DecadeWorld): void {
   host.clock.skewMs = 0;
   host.foreignBytes = 0;
   world.logBytes = GiB / 4;

@@ -1,5 +1,5 @@
 /** One-year certificates under three-year CAs. The real plan renews them, without generating any keys. */
-import { coordinator, dayMs } from './world.js';
+import { coordinatorModules, dayMs } from './world.js';
 
 type Validity = Readonly<Record<'notBefore' | 'notAfter', Date>>;
 
@@ -23,7 +23,7 @@ export class RenewedCertificates {
       coordinator: leaf,
       nodes,
     };
-    const plan = coordinator.planRenewal(facts, false, now);
+    const plan = coordinatorModules.planRenewal(facts, false, now);
     const renewed = new RenewedCertificates(now);
     if (plan.authorities.length > 0) this.authority = renewed.authority;
     if (plan.members.length > 0) this.leaf = renewed.leaf;
@@ -37,6 +37,6 @@ export class RenewedCertificates {
       notBefore: notBefore.toISOString(),
       notAfter: notAfter.toISOString(),
     };
-    return coordinator.certificateWarnings(coordinator.certificateRows([row], now));
+    return coordinatorModules.certificateWarnings(coordinatorModules.certificateRows([row], now));
   }
 }

@@ -1,13 +1,13 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Clock } from '@etcd-agent/platform';
-import { epochMs, type World } from './world.js';
+import { type DecadeWorld, epochMs } from './world.js';
 
 /** One host's clock. Every sleep lasts until the next tick, which skips the idle polls in between. */
 export class TickClock implements Clock {
   skewMs = 0;
   private readonly sleepers = new Set<() => void>();
 
-  constructor(private readonly world: World) {}
+  constructor(private readonly world: DecadeWorld) {}
 
   now(): Date {
     return new Date(epochMs + this.world.nowMs + this.skewMs);

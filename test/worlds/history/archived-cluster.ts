@@ -1,17 +1,17 @@
 /** Loopback clusters that archive their log, and access to their keys and archives. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pasteNext } from '../../support/advice.js';
-import { describeOutcome, type Outcome } from '../../support/programs.js';
+import { runSuggestedCommand } from '../../support/advice.js';
+import { describeOutcome, type ProgramOutcome } from '../../support/programs.js';
 import type { TestCluster } from '../../support/test-cluster.js';
 import type { TestNode } from '../../support/test-node.js';
 import { sleep, waitFor } from '../../support/wait.js';
 import { eventLines } from '../loopback/agent-record.js';
 
 export const waitMs = 240_000;
-export const continuous = 'snapshots: { every: 6h, minFreeBytes: 0, continuous: true }\n';
+export const continuousBackupYaml = 'snapshots: { every: 6h, minFreeBytes: 0, continuous: true }\n';
 
-export interface Window {
+export interface RecoveryWindow {
   readonly where: string;
   readonly snapshot: string;
   readonly current: boolean;
@@ -20,11 +20,11 @@ export interface Window {
 }
 
 /** @param etcd more etcd settings, each followed by a comma */
-export async function bootstrapArchived(cluster: TestCluster, etcd = ''): Promise<void> {
-  cluster.writeTopology(cluster.topologyText().replace('etcd: {', `etcd: { ${etcd}`) + continuous);
+export async function bootstrapWithArchiving(cluster: TestCluster, etcd = ''): Promise<void> {
+  cluster.writeTopology(cluster.topologyText().replace('etcd: {', `etcd: { ${etcd}`) + continuousBackupYaml);
   await cluster.prepare();
   await cluster.must(['bootstrap', '--yes']);
-  await waitForWindows(cluster);
+  await waitForRecoveryWindows(cluster);
 }
 
 /** Each agent tests a replay after its first snapshot. Reading the events costs less than polling the CLI. */
@@ -33,14 +33,14 @@ export async function waitForTestReplays({ nodes }: TestCluster): Promise<void> 
   await waitFor('a test replay on every node', () => nodes.every(hasTested), waitMs, 500);
 }
 
-export async function windowsOf(cluster: TestCluster): Promise<Window[]> {
+export async function listRecoveryWindows(cluster: TestCluster): Promise<RecoveryWindow[]> {
   return JSON.parse((await cluster.coordinator(['snapshot', 'list', '-o', 'json'])).stdout).recoverable;
 }
 
 /** Waits until every node can recover the current history up to a revision. */
-export function waitForWindows(cluster: TestCluster, revision = 1): Promise<Window[]> {
+export function waitForRecoveryWindows(cluster: TestCluster, revision = 1): Promise<RecoveryWindow[]> {
   const poll = async () => {
-    const windows = await windowsOf(cluster);
+    const windows = await listRecoveryWindows(cluster);
     const reaching = windows.filter(({ current, until }) => current && Number(until.revision) >= revision);
     return cluster.nodes.every(({ name }) => reaching.some(({ where }) => where === name)) && windows;
   };
@@ -48,7 +48,7 @@ export function waitForWindows(cluster: TestCluster, revision = 1): Promise<Wind
 }
 
 /** The paths of a node's segments, in log order within each history. */
-export function segmentsOf(node: TestNode): string[] {
+export function archiveSegmentPaths(node: TestNode): string[] {
   const directory = join(node.stateDir, 'snapshots', 'log');
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
   return names
@@ -74,11 +74,11 @@ export function workerPid(
 }
 
 /** Returns a time that resolves to the present state, because `snapshot list` makes every agent record a sample. */
-export async function sampledTime(cluster: TestCluster): Promise<string> {
-  await windowsOf(cluster);
+export async function currentRecoveryTime(cluster: TestCluster): Promise<string> {
+  await listRecoveryWindows(cluster);
   await sleep(1_000);
   const time = new Date().toISOString();
-  await windowsOf(cluster);
+  await listRecoveryWindows(cluster);
   return time;
 }
 
@@ -90,17 +90,17 @@ export async function etcdctl(cluster: TestCluster, ...args: string[]) {
 }
 
 /** Returns the revision of the write. */
-export async function put(cluster: TestCluster, key: string, value = 'classified'): Promise<number> {
+export async function putKey(cluster: TestCluster, key: string, value = 'classified'): Promise<number> {
   return (await etcdctl(cluster, 'put', key, value)).header.revision;
 }
 
-export async function valuesUnder(cluster: TestCluster, prefix: string): Promise<string[]> {
+export async function valuesWithPrefix(cluster: TestCluster, prefix: string): Promise<string[]> {
   const { kvs = [] } = await etcdctl(cluster, 'get', '--prefix', prefix);
   return kvs.map(({ value }: { value: string }) => Buffer.from(value, 'base64').toString());
 }
 
 /** Runs the last undo command that `data log` printed. */
-export function pasteUndo(log: Outcome): Promise<Outcome> {
+export function runSuggestedUndo(log: ProgramOutcome): Promise<ProgramOutcome> {
   const command = log.stderr.match(/(?<=^to undo [^:]+: ).*/gm)!.at(-1);
-  return pasteNext({ ...log, stderr: `  next: ${command}\n` }, '--yes');
+  return runSuggestedCommand({ ...log, stderr: `  next: ${command}\n` }, '--yes');
 }

@@ -3,11 +3,11 @@ import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseSegmentName, type SegmentName } from '@etcd-agent/etcd';
 import { Bucket, logPrefix } from '@etcd-agent/offsite';
-import { startS3Front } from '../../support/s3-front.js';
+import { startS3FaultProxy } from '../../support/s3-front.js';
 import { credentialsText, startS3Server } from '../../support/s3-server.js';
 import { testCluster } from '../../support/test-cluster.js';
 import { waitFor } from '../../support/wait.js';
-import { put, waitForWindows, waitMs } from './archived-cluster.js';
+import { putKey, waitForRecoveryWindows, waitMs } from './archived-cluster.js';
 
 export type BucketWorld = Awaited<ReturnType<typeof bucketWorld>>;
 
@@ -15,7 +15,7 @@ export type BucketWorld = Awaited<ReturnType<typeof bucketWorld>>;
 export async function bucketWorld(options?: Parameters<typeof testCluster>[0]) {
   const [s3, cluster] = await Promise.all([startS3Server(), testCluster(options)]);
   const [front, destination] = await Promise.all([
-    startS3Front(s3.endpoint, { tls: true }),
+    startS3FaultProxy(s3.endpoint, { tls: true }),
     s3.createBucket(),
   ]);
   const bucket = new Bucket(destination, s3.credentials.full);
@@ -59,7 +59,7 @@ export async function bucketWorld(options?: Parameters<typeof testCluster>[0]) {
     /** Waits until the bucket has a snapshot of the current history. */
     async waitForBase(): Promise<void> {
       const hasBase = async () =>
-        (await waitForWindows(cluster)).some(({ where, current }) => where === 's3' && current);
+        (await waitForRecoveryWindows(cluster)).some(({ where, current }) => where === 's3' && current);
       await waitFor('a snapshot in the bucket', hasBase, waitMs, 3_000);
     },
     async waitForUpload(revision: number): Promise<number> {
@@ -69,7 +69,7 @@ export async function bucketWorld(options?: Parameters<typeof testCluster>[0]) {
     },
     /** Writes `/key`, and returns the revision once it is in the bucket. */
     async putAndUpload(value: string): Promise<number> {
-      return this.waitForUpload(await put(cluster, '/key', value));
+      return this.waitForUpload(await putKey(cluster, '/key', value));
     },
     uploadCount: () => front.requests.filter((line) => /^PUT .*\/log\/.*\.age/.test(line)).length,
     close: () => Promise.all([cluster.close(), front.stop(), s3.stop()]),

@@ -9,7 +9,7 @@ type Reply = any;
 
 export const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
-export class Gateway {
+export class EtcdGatewayClient {
   private readonly agent: Agent;
 
   constructor(
@@ -53,8 +53,8 @@ export class Gateway {
 }
 
 /** Sends puts, transactions, deletes and short leases until `signal` is aborted. Failed requests are part of the mix. */
-export async function mixedTraffic(
-  gateway: Gateway,
+export async function sendMixedTraffic(
+  gateway: EtcdGatewayClient,
   random: () => number,
   signal: AbortSignal,
 ): Promise<void> {

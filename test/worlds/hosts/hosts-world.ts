@@ -4,17 +4,17 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { Application } from '../../hosts/lab/application.js';
-import { until, waitMsMax } from '../../hosts/lab/commands.js';
-import type { Host } from '../../hosts/lab/host.js';
+import { ClientApplication } from '../../hosts/lab/application.js';
+import { pollUntil, waitMsMax } from '../../hosts/lab/commands.js';
+import type { LabHost } from '../../hosts/lab/host.js';
 import type { Lab } from '../../hosts/lab/lab.js';
 import { startAgents } from '../../hosts/lab/operator.js';
 import type { HostName } from '../../hosts/lab/paths.js';
 import { repairFile } from '../../hosts/lab/repair.js';
-import { type MemberView, watchLists, whyUnhealthy } from './member-lists.js';
+import { type MemberView, unhealthyReason, watchMemberLists } from './member-lists.js';
 
 export const dataDir = '/var/lib/etcd/default.etcd';
-const permit = 'run/etcd-agent/may-start-empty';
+const firstStartPermit = 'run/etcd-agent/may-start-empty';
 
 /** Short timeouts keep the tests fast. `hold: 0s` allows repeated repairs of one node. */
 export const fastHealing = {
@@ -28,13 +28,13 @@ export const fastHealing = {
 
 export interface RoundExpectations {
   /** The hosts whose member must be replaced. All others must keep their member ID. */
-  readonly replaced?: readonly Host[];
+  readonly replaced?: readonly LabHost[];
 }
 
 export class HostsWorld {
   private constructor(
     readonly lab: Lab,
-    readonly application: Application,
+    readonly application: ClientApplication,
     /** The join tokens that the agents enrolled with. */
     readonly tokens: readonly string[],
   ) {}
@@ -43,22 +43,22 @@ export class HostsWorld {
   static async start(lab: Lab): Promise<HostsWorld> {
     const tokens = await startAgents(lab);
     await lab.expect(0, 'bootstrap', '--yes');
-    const world = new HostsWorld(lab, new Application(lab), tokens);
+    const world = new HostsWorld(lab, new ClientApplication(lab), tokens);
     await world.waitUntilHealthy();
     return world;
   }
 
-  get hosts(): readonly Host[] {
+  get hosts(): readonly LabHost[] {
     return this.lab.hosts;
   }
 
-  host(name: HostName): Host {
+  host(name: HostName): LabHost {
     return this.lab.host(name);
   }
 
   /** Waits for a leader and returns its host. */
-  leader(): Promise<Host> {
-    return until('a leader', waitMsMax, async () => {
+  leader(): Promise<LabHost> {
+    return pollUntil('a leader', waitMsMax, async () => {
       const views = await this.observe();
       const found = views.find(({ id, leader }) => id !== undefined && id === leader);
       return found === undefined ? { notYet: JSON.stringify(views) } : { value: found.host };
@@ -72,7 +72,7 @@ export class HostsWorld {
 
   /** Like `ids`, but waits until every member responds. */
   private everyId(): Promise<Readonly<Record<string, string | undefined>>> {
-    return until('the ID of every member', waitMsMax, async () => {
+    return pollUntil('the ID of every member', waitMsMax, async () => {
       const ids = await this.ids();
       return Object.values(ids).includes(undefined) ? { notYet: JSON.stringify(ids) } : { value: ids };
     });
@@ -80,8 +80,8 @@ export class HostsWorld {
 
   /** Waits until every host has a healthy voter that all members list, and no repair is in progress. */
   async waitUntilHealthy(): Promise<void> {
-    await until('a healthy cluster', waitMsMax, async () => {
-      const why = whyUnhealthy(await this.observe()) ?? this.pendingWork();
+    await pollUntil('a healthy cluster', waitMsMax, async () => {
+      const why = unhealthyReason(await this.observe()) ?? this.pendingWork();
       return why === undefined ? { value: undefined } : { notYet: why };
     });
   }
@@ -92,10 +92,10 @@ export class HostsWorld {
    */
   async round(fault: () => Promise<unknown>, { replaced = [] }: RoundExpectations = {}): Promise<void> {
     const before = await this.everyId();
-    const watch = watchLists(this.application, this.hosts);
+    const watch = watchMemberLists(this.application, this.hosts);
     try {
       await fault();
-      await until('the new members', waitMsMax, async () => {
+      await pollUntil('the new members', waitMsMax, async () => {
         const ids = await this.ids();
         const waited = replaced.filter(({ name }) => ids[name] === undefined || ids[name] === before[name]);
         return waited.length === 0
@@ -123,21 +123,21 @@ export class HostsWorld {
         [],
       );
     }
-    const { header } = await this.application.answer('status', this.hosts[0]!);
+    const { header } = await this.application.request('status', this.hosts[0]!);
     const hashes = await Promise.all(
-      this.hosts.map((host) => this.application.answer('hash', host, header.revision)),
+      this.hosts.map((host) => this.application.request('hash', host, header.revision)),
     );
     expect(new Set(hashes).size, 'distinct key hashes').toBe(1);
   }
 
   /** Waits until the agents of `others` have recorded that the host's member is past the log index `index`. */
   async waitUntilRecorded(
-    host: Host,
+    host: LabHost,
     memberId: string,
     index: number,
-    others: readonly Host[],
+    others: readonly LabHost[],
   ): Promise<void> {
-    await until(`the peers record the progress of ${host.name}`, 60_000, async () => {
+    await pollUntil(`the peers record the progress of ${host.name}`, 60_000, async () => {
       const known = others.map((other) => positionOn(other, memberId));
       if (known.every((each) => each > index)) return { value: undefined };
       return { notYet: `${known}, expected more than ${index}` };
@@ -169,13 +169,13 @@ export class HostsWorld {
     if (off !== undefined) return `${off.name} is powered off`;
     const repaired = this.hosts.find((host) => existsSync(host.path(repairFile)));
     if (repaired !== undefined) return `a repair of ${repaired.name} is in progress`;
-    const permitted = this.hosts.find((host) => existsSync(host.runPath(permit)));
+    const permitted = this.hosts.find((host) => existsSync(host.runPath(firstStartPermit)));
     return permitted === undefined ? undefined : `${permitted.name} has a permit to start empty`;
   }
 }
 
 /** Returns the member's highest log index that the host's agent has recorded on disk, or 0 if there is none. */
-function positionOn(host: Host, memberId: string): number {
+function positionOn(host: LabHost, memberId: string): number {
   const file = host.path('/var/lib/etcd-agent/positions.json');
   if (!existsSync(file)) return 0;
   const { members } = JSON.parse(readFileSync(file, 'utf8')) as {

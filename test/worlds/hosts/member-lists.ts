@@ -1,12 +1,12 @@
 /** Checks the members' own member lists, both for health and for invariants that must hold under any fault. */
-import type { Application, QueryResults } from '../../hosts/lab/application.js';
-import type { Host } from '../../hosts/lab/host.js';
+import type { ClientApplication, QueryResults } from '../../hosts/lab/application.js';
+import type { LabHost } from '../../hosts/lab/host.js';
 
 type List = NonNullable<QueryResults['members']['members']>;
 
 /** One member's view of the cluster. `silent` is the error if it did not respond. */
 export interface MemberView {
-  readonly host: Host;
+  readonly host: LabHost;
   readonly id?: string;
   readonly leader?: string | undefined;
   readonly list?: List;
@@ -17,7 +17,7 @@ export interface MemberView {
 const watchMs = 700;
 
 /** Returns why the cluster is unhealthy, or undefined if every member lists one started voter per host. */
-export function whyUnhealthy(views: readonly MemberView[]): string | undefined {
+export function unhealthyReason(views: readonly MemberView[]): string | undefined {
   for (const { host, id, list, leader, silent } of views) {
     if (id === undefined || list === undefined) return `${host.name}: ${silent}`;
     if (leader === undefined) return `${host.name} knows no leader`;
@@ -29,13 +29,13 @@ export function whyUnhealthy(views: readonly MemberView[]): string | undefined {
 }
 
 /** Polls every member's list continuously. `stop` returns the invariant violations. */
-export function watchLists(
-  application: Application,
-  hosts: readonly Host[],
+export function watchMemberLists(
+  application: ClientApplication,
+  hosts: readonly LabHost[],
 ): { stop(): Promise<readonly string[]> } {
   const wrong = new Set<string>();
   let stopped = false;
-  const poll = async (host: Host) => {
+  const poll = async (host: LabHost) => {
     try {
       const { members = [] } = await application.query('members', host);
       for (const each of problemsOf(members)) wrong.add(`${host.name}: ${each}`);

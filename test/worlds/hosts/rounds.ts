@@ -27,7 +27,7 @@ const replacing = [
   'the host is reinstalled',
 ] as const;
 /** These faults run alone, because all partitions are healed together and operator commands need reachable hosts. */
-const alone: readonly RoundFaultKind[] = [
+const singleFaults: readonly RoundFaultKind[] = [
   'the host is partitioned',
   'outbound packets to peers are dropped',
   'the disk is rolled back',
@@ -45,29 +45,33 @@ interface RoundFault<Name> {
   readonly on: Name;
 }
 
-export interface Round<Name> {
+export interface FaultRound<Name> {
   readonly number: number;
   /** The test title. */
   readonly text: string;
   readonly faults: readonly RoundFault<Name>[];
 }
 
-export function isReplacing(kind: RoundFaultKind): boolean {
+export function replacesMember(kind: RoundFaultKind): boolean {
   return (replacing as readonly string[]).includes(kind);
 }
 
-export function drawRounds<Name>(seed: string, count: number, hosts: readonly Name[]): Round<Name>[] {
+export function randomFaultRounds<Name>(
+  seed: string,
+  count: number,
+  hosts: readonly Name[],
+): FaultRound<Name>[] {
   const chance = new SimChance(seed);
   let deck: RoundFaultKind[] = [];
   return Array.from({ length: count }, (_, at) => {
     if (deck.length === 0) deck = chance.shuffled(roundFaultKinds);
     const kind = deck.pop()!;
     const [on, other] = chance.shuffled(hosts) as [Name, Name];
-    const combinable = alone.includes(kind)
+    const combinable = singleFaults.includes(kind)
       ? kind === 'the host is partitioned'
         ? withPartition
         : []
-      : roundFaultKinds.filter((each) => !alone.includes(each));
+      : roundFaultKinds.filter((each) => !singleFaults.includes(each));
     const second =
       combinable.length > 0 && chance.happens(twoAtOnce)
         ? [{ kind: chance.pick(combinable), on: other }]

@@ -1,6 +1,6 @@
 /** Injects each fault of a random round on a booted host. */
 
-import type { Host } from '../../hosts/lab/host.js';
+import type { LabHost } from '../../hosts/lab/host.js';
 import { healPartitions, partitionNetwork } from '../../hosts/lab/partition.js';
 import { waitForRepairStage } from '../../hosts/lab/repair.js';
 import { sleep } from '../../support/wait.js';
@@ -11,13 +11,13 @@ import {
   killAgent,
   powerCut,
   reboot,
-  reinstall,
-  rollBack,
+  reinstallHost,
+  rollBackDisk,
   signalEtcd,
-  wipe,
+  wipeDataDir,
 } from './faults.js';
 import type { HostsWorld } from './hosts-world.js';
-import { isReplacing, type Round, type RoundFaultKind } from './rounds.js';
+import { type FaultRound, type RoundFaultKind, replacesMember } from './rounds.js';
 
 /** Longer than an election, and long enough for an agent to report an unresponsive host. */
 const cutMs = 6_000;
@@ -25,7 +25,7 @@ const offMs = 1_000;
 const repairMsMax = 60_000;
 const midRepair = ['removing', 'quarantining', 'adding', 'added', 'joining', 'promoting'];
 
-type Injectors = { readonly [K in RoundFaultKind]: (host: Host, world: HostsWorld) => Promise<void> };
+type Injectors = { readonly [K in RoundFaultKind]: (host: LabHost, world: HostsWorld) => Promise<void> };
 
 const injectors: Injectors = {
   'etcd is killed': (host) => signalEtcd(host, 'KILL'),
@@ -57,24 +57,24 @@ const injectors: Injectors = {
     await sleep(cutMs);
     await healPartitions();
   },
-  'the data is wiped': (host) => wipe(host, 'killed'),
+  'the data is wiped': (host) => wipeDataDir(host, 'killed'),
   'the WAL is corrupted': (host) => corruptWal(host),
   'the host loses power during a repair': async (host) => {
-    await wipe(host, 'killed');
+    await wipeDataDir(host, 'killed');
     await waitForRepairStage(host, midRepair, repairMsMax);
     await powerCut(host, offMs);
   },
-  'the disk is rolled back': async (host, world) => rollBack(host, await copyDisk(host, world)),
-  'the host is reinstalled': (host, world) => reinstall(host, world, 0),
+  'the disk is rolled back': async (host, world) => rollBackDisk(host, await copyDisk(host, world)),
+  'the host is reinstalled': (host, world) => reinstallHost(host, world, 0),
 };
 
 /** Injects the round's faults concurrently, waits for recovery and checks that no write is lost. */
-export async function runRound(world: HostsWorld, round: Round<Host['name']>): Promise<void> {
+export async function runFaultRound(world: HostsWorld, round: FaultRound<LabHost['name']>): Promise<void> {
   const targets = round.faults.map(({ kind, on }) => ({ kind, host: world.host(on) }));
   await world.round(
     async () => {
       await Promise.all(targets.map(({ kind, host }) => injectors[kind](host, world)));
     },
-    { replaced: targets.filter(({ kind }) => isReplacing(kind)).map(({ host }) => host) },
+    { replaced: targets.filter(({ kind }) => replacesMember(kind)).map(({ host }) => host) },
   );
 }

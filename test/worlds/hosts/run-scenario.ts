@@ -1,8 +1,8 @@
 /** Runs the scenarios of `test/scenarios` in sequence on one cluster of booted hosts. */
 
-import type { Host } from '../../hosts/lab/host.js';
+import type { LabHost } from '../../hosts/lab/host.js';
 import { healPartitions, partitionNetwork } from '../../hosts/lab/partition.js';
-import type { Fault, FaultKind, Scenario, Target } from '../../scenarios/scenario.js';
+import type { Fault, FaultKind, FaultScenario, FaultTarget } from '../../scenarios/scenario.js';
 import { sleep } from '../../support/wait.js';
 import {
   copyDisk,
@@ -11,9 +11,9 @@ import {
   loseAddress,
   powerCut,
   regainAddress,
-  reinstall,
-  rollBack,
-  wipe,
+  reinstallHost,
+  rollBackDisk,
+  wipeDataDir,
 } from './faults.js';
 import type { HostsWorld } from './hosts-world.js';
 
@@ -43,14 +43,14 @@ const coveredElsewhere = [
 ];
 
 type Running = {
-  readonly copies: Map<Host, string>;
+  readonly copies: Map<LabHost, string>;
   /** Hosts that are partitioned from all others. */
-  readonly silenced: Set<Host>;
-  readonly hostsOf: (on: Target) => readonly Host[];
+  readonly silenced: Set<LabHost>;
+  readonly hostsOf: (on: FaultTarget) => readonly LabHost[];
 };
 type Injectors = {
   readonly [K in FaultKind]?: (
-    host: Host,
+    host: LabHost,
     fault: Extract<Fault, { kind: K }>,
     world: HostsWorld,
     running: Running,
@@ -59,24 +59,24 @@ type Injectors = {
 
 /** Injects a fault on one host. Each promise resolves after the fault's delayed actions have finished too. */
 const injectors: Injectors = {
-  wipe: (host, { etcd }) => wipe(host, etcd),
+  wipe: (host, { etcd }) => wipeDataDir(host, etcd),
   powerCut: (host, { forMs }) => powerCut(host, shortened(forMs)),
   loseAddress: (host, { forMs }) => loseAddress(host, shortened(forMs)),
   regainAddress: (host) => regainAddress(host),
-  reinstall: (host, { forMs }, world) => reinstall(host, world, shortened(forMs)),
+  reinstall: (host, { forMs }, world) => reinstallHost(host, world, shortened(forMs)),
   copyDisk: async (host, _fault, world, { copies, silenced }) => {
     const others = world.hosts.filter((each) => each !== host && !silenced.has(each));
     copies.set(host, await copyDisk(host, world, others));
   },
-  rollBack: (host, _fault, _world, { copies }) => rollBack(host, copies.get(host)!),
+  rollBack: (host, _fault, _world, { copies }) => rollBackDisk(host, copies.get(host)!),
   silence: async (host, _fault, world, { silenced }) => {
     silenced.add(host);
     await isolateHost(host, world);
   },
   killAgent: (host, { forMs }) => killAgent(host, forMs),
   partition: async (_host, { from, to, oneWay }, _world, { hostsOf }) => {
-    const [here, there] = [from, to].map((side) => side.flatMap(hostsOf).map(({ name }) => name));
-    await partitionNetwork(here!, there!, { oneWay });
+    const [fromHosts, toHosts] = [from, to].map((side) => side.flatMap(hostsOf).map(({ name }) => name));
+    await partitionNetwork(fromHosts!, toHosts!, { oneWay });
   },
   mendNetwork: async (_host, _fault, _world, { silenced }) => {
     await healPartitions();
@@ -85,7 +85,7 @@ const injectors: Injectors = {
 };
 
 /** Whether booted hosts support the scenario's faults, and test more with them than the loopback world does. */
-export function isRunHere({ name, faults, ends }: Scenario): boolean {
+export function runsOnHosts({ name, faults, ends }: FaultScenario): boolean {
   const isRepair = faults.some(({ fault }) => fault.kind === 'wipe');
   const cutMs = faults.find(({ fault }) => fault.kind === 'powerCut')?.atMs;
   return (
@@ -100,7 +100,7 @@ export function isRunHere({ name, faults, ends }: Scenario): boolean {
 /**
  * Injects the faults while the application writes. The cluster must recover in time and keep every acknowledged write.
  */
-export async function runScenario(world: HostsWorld, { faults }: Scenario): Promise<void> {
+export async function runScenario(world: HostsWorld, { faults }: FaultScenario): Promise<void> {
   const leader = await world.leader();
   const [follower, secondFollower] = world.hosts.filter((host) => host !== leader);
   const roles = {
@@ -109,7 +109,7 @@ export async function runScenario(world: HostsWorld, { faults }: Scenario): Prom
     secondFollower: [secondFollower!],
     all: world.hosts,
   };
-  const hostsOf = (on: Target) =>
+  const hostsOf = (on: FaultTarget) =>
     on in roles ? roles[on as keyof typeof roles] : world.hosts.filter(({ name }) => name === on);
   const hostsHit = (fault: Fault) => ('on' in fault ? hostsOf(fault.on) : [leader]);
   const hit = faults.flatMap(({ fault }) => (replacing.includes(fault.kind) ? hostsHit(fault) : []));
@@ -122,7 +122,7 @@ export async function runScenario(world: HostsWorld, { faults }: Scenario): Prom
         for (const { atMs, fault } of faults) {
           await sleep(Math.max(0, startMs + shortened(atMs) - performance.now()));
           const inject = injectors[fault.kind] as (
-            host: Host,
+            host: LabHost,
             fault: Fault,
             world: HostsWorld,
             running: Running,
@@ -130,9 +130,9 @@ export async function runScenario(world: HostsWorld, { faults }: Scenario): Prom
           const injection = Promise.all(hostsHit(fault).map((host) => inject(host, fault, world, running)));
           injections.push(injection);
           // Later faults need the copy, so their schedule shifts by the time that it takes.
-          const beganMs = performance.now();
+          const startedMs = performance.now();
           if (fault.kind === 'copyDisk') await injection;
-          startMs += performance.now() - beganMs;
+          startMs += performance.now() - startedMs;
         }
       } finally {
         await Promise.all(injections);

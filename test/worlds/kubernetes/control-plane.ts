@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Running, waitFor } from '../../support/index.js';
-import { continuous, waitMs } from '../history/archived-cluster.js';
+import { type RunningProgram, waitFor } from '../../support/index.js';
+import { continuousBackupYaml, waitMs } from '../history/archived-cluster.js';
 import { controllerManager } from './binary.js';
 import { KubernetesWorld } from './kubernetes-world.js';
 
@@ -21,13 +21,16 @@ resources:
     providers: [{ aesgcm: { keys: [{ name: key1, secret: "${randomBytes(32).toString('base64')}" }] } }]`;
 
 export class ControlPlane extends KubernetesWorld {
-  private controllers: Running | undefined;
+  private controllers: RunningProgram | undefined;
 
   override async start(): Promise<void> {
     const { dir } = this;
     await super.start(1);
     const { stdout: topology } = await this.must('coordinator topology');
-    writeFileSync(join(dir, 'cluster.yaml'), topology.replace(/^snapshots:.*\n( .*\n)*/m, '') + continuous);
+    writeFileSync(
+      join(dir, 'cluster.yaml'),
+      topology.replace(/^snapshots:.*\n( .*\n)*/m, '') + continuousBackupYaml,
+    );
     writeFileSync(join(dir, 'kubeconfig'), kubeconfig);
     writeFileSync(join(dir, 'encryption.yaml'), encryption);
     await this.must('coordinator apply -f cluster.yaml --yes');

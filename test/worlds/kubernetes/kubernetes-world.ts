@@ -1,19 +1,19 @@
 import { expect } from 'vitest';
 import {
+  createWorkspace,
   defaultEtcdVersion,
   etcdBinaries,
   etcdctlTimeouts,
   expectExit,
-  type Outcome,
-  programs,
-  type Running,
+  type ProgramOutcome,
+  programPaths,
+  type RunningProgram,
   startProgram,
   waitFor,
-  workspace,
 } from '../../support/index.js';
 import { kubeApiserver, kubectl } from './binary.js';
 
-export const lifeMsMax = 1_200_000;
+export const lifetimeMsMax = 1_200_000;
 const waitMsMax = 240_000;
 const configMaps = '/api/v1/namespaces/default/configmaps';
 const functions = `
@@ -23,15 +23,15 @@ kubectl() { "$KUBECTL" --kubeconfig=kubeconfig --cache-dir=cache "$@"; }
 api() { curl -fsSk -m 15 -H 'Authorization: Bearer test' -H 'Content-Type: application/json' "https://127.0.0.1:6443$@"; }`;
 
 export class KubernetesWorld {
-  readonly dir = workspace('kubernetes');
+  readonly dir = createWorkspace('kubernetes');
   /** Keeps the namespace alive. Every process names `dir`, so closing the workspace stops it. */
   private readonly namespace = startProgram(
     'unshare',
     ['--net', 'sh', '-ec', 'ip link set lo up; echo up; while sleep 1; do :; done', this.dir],
-    { timeoutMs: lifeMsMax },
+    { timeoutMs: lifetimeMsMax },
   );
-  private server: Running | undefined;
-  private writer: Running | undefined;
+  private server: RunningProgram | undefined;
+  private writer: RunningProgram | undefined;
 
   async start(nodes = 3): Promise<void> {
     await waitFor('the network namespace', () => this.namespace.stdout() !== '');
@@ -40,11 +40,11 @@ export class KubernetesWorld {
       echo test,admin,admin,system:masters > tokens.csv`);
   }
 
-  run(script: string): Promise<Outcome> {
+  run(script: string): Promise<ProgramOutcome> {
     return this.spawn(script).ended;
   }
 
-  async must(script: string): Promise<Outcome> {
+  async must(script: string): Promise<ProgramOutcome> {
     const outcome = await this.run(script);
     expectExit(outcome, 0);
     return outcome;
@@ -94,7 +94,7 @@ export class KubernetesWorld {
     });
   }
 
-  spawn(script: string): Running {
+  spawn(script: string): RunningProgram {
     const { etcd, etcdctl } = etcdBinaries(defaultEtcdVersion);
     const args = [
       '--target',
@@ -107,11 +107,11 @@ export class KubernetesWorld {
     ];
     return startProgram('nsenter', args, {
       cwd: this.dir,
-      timeoutMs: lifeMsMax,
+      timeoutMs: lifetimeMsMax,
       env: {
         ...etcdctlTimeouts,
         NODE: process.execPath,
-        COORDINATOR: programs.coordinator,
+        COORDINATOR: programPaths.coordinator,
         COORDINATOR_STATE: `${this.dir}/playground/coordinator`,
         ETCD: etcd,
         KUBECTL: kubectl,

@@ -7,7 +7,7 @@ export function manifest(type: string, metadata: string, body = ''): string {
   return `{ apiVersion: ${apiVersion}, kind: ${kind}, metadata: { ${metadata} }, ${body} }`;
 }
 
-export function definition(kind: string): string {
+export function crdManifest(kind: string): string {
   const plural = `${kind.toLowerCase()}s`;
   const schema = 'schema: { openAPIV3Schema: { type: object, x-kubernetes-preserve-unknown-fields: true } }';
   return manifest(
@@ -18,15 +18,15 @@ export function definition(kind: string): string {
   );
 }
 
-export function deployment(metadata: string): string {
+export function deploymentManifest(metadata: string): string {
   return manifest('Deployment apps/v1', metadata, `spec: { ${podsOf('web')} }`);
 }
 
-export function secret(metadata: string): string {
+export function secretManifest(metadata: string): string {
   return manifest('Secret', metadata, `stringData: { password: ${password} }`);
 }
 
-export function service(metadata: string, nodePort: number): string {
+export function serviceManifest(metadata: string, nodePort: number): string {
   return manifest(
     'Service',
     metadata,
@@ -34,7 +34,7 @@ export function service(metadata: string, nodePort: number): string {
   );
 }
 
-export function volume(name: string): string {
+export function volumeManifest(name: string): string {
   const spec = `storageClassName: ${name}, accessModes: [ReadWriteOnce], capacity: { storage: 1Gi }, hostPath: { path: /data }`;
   return manifest(
     'PersistentVolume',
@@ -43,12 +43,12 @@ export function volume(name: string): string {
   );
 }
 
-export function claimSpec(volumeName: string): string {
+export function volumeClaimSpec(volumeName: string): string {
   return `spec: { storageClassName: ${volumeName}, accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }`;
 }
 
-export function statefulSet(metadata: string, volumeName: string): string {
-  const claims = `volumeClaimTemplates: [{ metadata: { name: data }, ${claimSpec(volumeName)} }]`;
+export function statefulSetManifest(metadata: string, volumeName: string): string {
+  const claims = `volumeClaimTemplates: [{ metadata: { name: data }, ${volumeClaimSpec(volumeName)} }]`;
   return manifest('StatefulSet apps/v1', metadata, `spec: { ${podsOf('db')}, ${claims} }`);
 }
 

@@ -1,5 +1,5 @@
 /** Writes and deletes a namespace of ConfigMaps directly in etcd, with the keys, encoding and requests of an API server. */
-import { connectKeys, encodeMessage, type KeyClient, keyAfter, prefixRange } from '@etcd-agent/etcd';
+import { connectKeyClient, encodeMessage, type KeyClient, keyAfter, prefixRange } from '@etcd-agent/etcd';
 import type { TestCluster } from '../../support/index.js';
 import { etcdCredentials } from '../loopback/etcd-access.js';
 
@@ -18,8 +18,8 @@ export class StoredNamespace {
 
   /** Creates the namespace `shop`. The caller closes `client`. */
   static async create(cluster: TestCluster, root: string, objects: number): Promise<StoredNamespace> {
-    const limits = { deadlineMs: 120_000, answerBytesMax: 64e6 };
-    const client = await connectKeys({
+    const limits = { deadlineMs: 120_000, responseBytesMax: 64e6 };
+    const client = await connectKeyClient({
       endpoint: cluster.nodes[0]!.clientURL,
       ...(await etcdCredentials(cluster)),
       ...limits,

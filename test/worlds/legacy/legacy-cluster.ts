@@ -2,11 +2,18 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { freePorts, type Running, root, startProgram, waitFor, workspace } from '../../support/index.js';
+import {
+  createWorkspace,
+  freePorts,
+  type RunningProgram,
+  repoRoot,
+  startProgram,
+  waitFor,
+} from '../../support/index.js';
 import { legacyEtcd } from './binary.js';
 
-const cfssl = resolve(root, process.env.ETCD_AGENT_TEST_CFSSL ?? '.cache/cfssl/usr/bin/cfssl');
-const lifeMsMax = 1_800_000;
+const cfssl = resolve(repoRoot, process.env.ETCD_AGENT_TEST_CFSSL ?? '.cache/cfssl/usr/bin/cfssl');
+const lifetimeMsMax = 1_800_000;
 
 export const base64 = (bytes: string | Uint8Array) => Buffer.from(bytes).toString('base64');
 
@@ -15,12 +22,12 @@ export class LegacyCluster {
     readonly dir: string,
     readonly tlsURLs: readonly string[],
     readonly plainURL: string,
-    readonly members: readonly Running[],
+    readonly members: readonly RunningProgram[],
   ) {}
 
   /** Starts the members on loopback. They are stopped when the test file ends. */
   static async start(members: number, rsaBits: number): Promise<LegacyCluster> {
-    const dir = workspace('legacy');
+    const dir = createWorkspace('legacy');
     createCertificates(dir, rsaBits);
     const ports = await freePorts(members * 3);
     const urls = Array.from({ length: members }, (_, at) => ({
@@ -45,7 +52,7 @@ export class LegacyCluster {
         `--advertise-client-urls=${tls}`,
         `--initial-cluster=${urls.map((each) => `${each.name}=${each.peer}`).join(',')}`,
       ];
-      return startProgram(legacyEtcd, [...flags, ...security], { timeoutMs: lifeMsMax });
+      return startProgram(legacyEtcd, [...flags, ...security], { timeoutMs: lifetimeMsMax });
     });
     const cluster = new LegacyCluster(
       dir,
@@ -77,12 +84,12 @@ export class LegacyCluster {
 
   /** Calls the v3 API through the JSON gateway, which is independent of the client under test. */
   async call(method: string, request: object): Promise<Record<string, unknown>> {
-    const answer = await fetch(`${this.plainURL}/v3alpha/${method}`, {
+    const response = await fetch(`${this.plainURL}/v3alpha/${method}`, {
       method: 'POST',
       body: JSON.stringify(request),
     });
-    if (!answer.ok) throw new Error(`${method}: ${await answer.text()}`);
-    return (await answer.json()) as Record<string, unknown>;
+    if (!response.ok) throw new Error(`${method}: ${await response.text()}`);
+    return (await response.json()) as Record<string, unknown>;
   }
 
   async put(key: string | Uint8Array, value: string | Uint8Array, lease = 0): Promise<void> {

@@ -14,7 +14,7 @@ function eventsOf(node: TestNode): AgentEvent[] {
 }
 
 /** The sequence number of the newest event, for use as `after` in `eventLines`. */
-export function newestEvent(node: TestNode): number {
+export function latestEventSequence(node: TestNode): number {
   return eventsOf(node).at(-1)?.seq ?? 0;
 }
 
@@ -25,7 +25,7 @@ export function eventLines(node: TestNode, after = 0): string[] {
     .map(({ kind, rule, message }) => `${kind} ${rule} ${message}`);
 }
 
-export interface JournalView {
+export interface RepairJournalView {
   readonly stage: string;
   readonly rule: string;
   readonly oldId: string;
@@ -34,10 +34,10 @@ export interface JournalView {
 }
 
 /** The journal of the repair in progress, if any. */
-export function journalOf(node: TestNode): JournalView | undefined {
+export function readRepairJournal(node: TestNode): RepairJournalView | undefined {
   const path = join(node.stateDir, 'repair.json');
   try {
-    return JSON.parse(readFileSync(path, 'utf8')) as JournalView;
+    return JSON.parse(readFileSync(path, 'utf8')) as RepairJournalView;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
@@ -52,13 +52,13 @@ export interface PastRepair {
 }
 
 /** Finished repairs, newest last. */
-export function repairsOf(node: TestNode): readonly PastRepair[] {
+export function readPastRepairs(node: TestNode): readonly PastRepair[] {
   const text = node.read('agent', 'healing.json');
   return text === undefined ? [] : (JSON.parse(text) as { history: PastRepair[] }).history;
 }
 
 /** The absolute paths of this node's quarantined data directories. */
-export function quarantinesOn(node: TestNode): string[] {
+export function listQuarantinedDirs(node: TestNode): string[] {
   const siblings = readdirSync(node.dir)
     .filter((name) => name.startsWith('data.quarantine-'))
     .map((name) => join(node.dir, name));

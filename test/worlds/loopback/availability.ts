@@ -5,7 +5,7 @@
 import { type EtcdErrorKind, type Member, quorum } from '@etcd-agent/etcd';
 import { expect } from 'vitest';
 import { sleep, type TestNode } from '../../support/index.js';
-import type { Written } from './writer.js';
+import type { WriteResults } from './writer.js';
 
 const pollMs = 200;
 /** Errors that neither a restart nor an election explains. */
@@ -20,13 +20,13 @@ const notReadyLines = [
   'signal, shutting down',
 ];
 
-export function expectNoRejections({ refusals }: Written): void {
+export function expectNoRejections({ refusals }: WriteResults): void {
   const rejected = rejections.filter((kind) => kind in refusals);
   expect(rejected, `failed writes: ${JSON.stringify(refusals)}`).toEqual([]);
 }
 
 /** For changes that restart no member: only a timeout or an election may fail a write. */
-export function expectOnlyDelays({ refusals }: Written): void {
+export function expectOnlyDelays({ refusals }: WriteResults): void {
   const others = Object.keys(refusals).filter((kind) => kind !== 'deadline' && kind !== 'noLeader');
   expect(others, `failed writes: ${JSON.stringify(refusals)}`).toEqual([]);
 }

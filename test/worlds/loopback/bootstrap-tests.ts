@@ -13,8 +13,8 @@ import {
   etcdBinaries,
   etcdctlTimeouts,
   killAndWait,
-  type Outcome,
-  programs,
+  type ProgramOutcome,
+  programPaths,
   runProgram,
   type TestCluster,
   testCluster,
@@ -24,7 +24,7 @@ import { withEtcdAdmin } from './etcd-access.js';
 
 export function defineBootstrapTests(version: EtcdVersion): void {
   let cluster: TestCluster;
-  let bootstrapped: Outcome;
+  let bootstrapped: ProgramOutcome;
 
   beforeAll(async () => {
     cluster = await testCluster({ version, names: ['north', 'east', 'south'] });
@@ -57,7 +57,7 @@ export function defineBootstrapTests(version: EtcdVersion): void {
 
   test('evaluating the output of env in a shell lets etcdctl write and read without warnings', async () => {
     const { etcdctl } = etcdBinaries(version);
-    const coordinator = [process.execPath, programs.coordinator, '--state', cluster.stateDir].join(' ');
+    const coordinator = [process.execPath, programPaths.coordinator, '--state', cluster.stateDir].join(' ');
     const words = `eval "$(${coordinator} env)"; etcdctl put greeting hello; etcdctl get greeting --print-value-only`;
     // Simulate an ETCDCTL_API setting left over from an old etcd.
     const env = { PATH: `${dirname(etcdctl)}:${process.env.PATH}`, ETCDCTL_API: '2', ...etcdctlTimeouts };
@@ -176,8 +176,8 @@ export function defineBootstrapTests(version: EtcdVersion): void {
 
   test('a second bootstrap exits 0 and changes no process, cluster record or etcd.conf', async () => {
     const before = { pids: cluster.etcdPids(), record: cluster.record(), conf: confs(cluster) };
-    const again = await cluster.bootstrap();
-    expect(again.code, describeOutcome(again)).toBe(0);
+    const rerun = await cluster.bootstrap();
+    expect(rerun.code, describeOutcome(rerun)).toBe(0);
     expect({ pids: cluster.etcdPids(), record: cluster.record(), conf: confs(cluster) }).toEqual(before);
   });
 

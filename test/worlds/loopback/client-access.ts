@@ -6,17 +6,17 @@ import { describeOutcome, etcdctlTimeouts, runProgram, type TestCluster } from '
 import type { EtcdCredentials } from './etcd-access.js';
 
 /** File paths, named like etcdctl's variables. */
-export type ClientFiles = Readonly<Record<'ETCDCTL_CACERT' | 'ETCDCTL_CERT' | 'ETCDCTL_KEY', string>>;
+export type ClientTlsFiles = Readonly<Record<'ETCDCTL_CACERT' | 'ETCDCTL_CERT' | 'ETCDCTL_KEY', string>>;
 
 /** `rejected` means that the TLS connection failed, and `denied` that the user lacks the permission. */
 type Access = 'ok' | 'denied' | 'rejected';
 
 /** Runs `certs client`. Calling it again with the same name overwrites the files. */
-export async function issueClient(
+export async function issueClientCertificate(
   cluster: TestCluster,
   name: string,
   ...flags: string[]
-): Promise<ClientFiles> {
+): Promise<ClientTlsFiles> {
   const directory = join(cluster.dir, name);
   await cluster.must(['certs', 'client', name, '--out', directory, ...flags]);
   return {
@@ -27,9 +27,9 @@ export async function issueClient(
 }
 
 /** Reads `key` from each member with etcdctl. */
-export function accessOf(
+export function probeReadAccess(
   { nodes, binaries }: TestCluster,
-  files: ClientFiles,
+  files: ClientTlsFiles,
   key = 'app/x',
 ): Promise<Access[]> {
   const credentials = {

@@ -28,11 +28,11 @@ export async function connectRepeatedly(
   let answered = 0;
   let stopped = false;
   const connectLoop = async (at: number) => {
-    for (let turn = at; !stopped || answered + failures.length < requestsMin; turn += 1) {
-      const { clientURL, name } = cluster.nodes[turn % cluster.nodes.length]!;
+    for (let iteration = at; !stopped || answered + failures.length < requestsMin; iteration += 1) {
+      const { clientURL, name } = cluster.nodes[iteration % cluster.nodes.length]!;
       const files = { ca: read('ETCDCTL_CACERT'), cert: read('ETCDCTL_CERT'), key: read('ETCDCTL_KEY') };
       try {
-        await ask(`${clientURL}/version`, files);
+        await sendRequest(`${clientURL}/version`, files);
         answered += 1;
       } catch (error) {
         failures.push(`${name}: ${(error as Error).message}`);
@@ -48,12 +48,12 @@ export async function connectRepeatedly(
   };
 }
 
-function ask(url: string, files: Readonly<Record<'ca' | 'cert' | 'key', Buffer>>): Promise<void> {
+function sendRequest(url: string, files: Readonly<Record<'ca' | 'cert' | 'key', Buffer>>): Promise<void> {
   return new Promise((resolve, reject) => {
-    const call = request(url, { ...files, agent: false, timeout: 60_000 }, (answer) => {
-      answer.resume();
-      answer.on('end', () =>
-        answer.statusCode === 200 ? resolve() : reject(new Error(`HTTP ${answer.statusCode}`)),
+    const call = request(url, { ...files, agent: false, timeout: 60_000 }, (response) => {
+      response.resume();
+      response.on('end', () =>
+        response.statusCode === 200 ? resolve() : reject(new Error(`HTTP ${response.statusCode}`)),
       );
     });
     call.on('error', reject);

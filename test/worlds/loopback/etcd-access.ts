@@ -5,7 +5,7 @@ import { connectEtcd, type EtcdAdmin } from '@etcd-agent/etcd';
 import {
   describeOutcome,
   etcdctlTimeouts,
-  type Running,
+  type RunningProgram,
   runProgram,
   startProgram,
   type TestCluster,
@@ -46,7 +46,7 @@ export async function etcdctl(
 export async function watchKeys(
   cluster: TestCluster,
   nodes: readonly TestNode[],
-): Promise<readonly Running[]> {
+): Promise<readonly RunningProgram[]> {
   const variables = await cluster.etcdctlVariables();
   const watches = nodes.map((node) =>
     startProgram(cluster.binaries.etcdctl, ['watch', 'watched'], {
@@ -91,16 +91,16 @@ export async function changeMembers(
   });
 }
 
-/** Runs `ask` on a new connection to one member, then closes the connection. */
+/** Runs `query` on a new connection to one member, then closes the connection. */
 export async function withEtcdAdmin<T>(
   cluster: TestCluster,
   node: TestNode,
-  ask: (admin: EtcdAdmin) => Promise<T>,
+  query: (admin: EtcdAdmin) => Promise<T>,
 ): Promise<T> {
   const credentials = await etcdCredentials(cluster);
   const admin = await connectEtcd({ endpoint: node.clientURL, ...credentials, deadlineMs: 3_000 });
   try {
-    return await ask(admin);
+    return await query(admin);
   } finally {
     admin.close();
   }
@@ -146,9 +146,9 @@ async function send(
     headers: { 'content-type': 'application/x-www-form-urlencoded' },
   };
   return new Promise((resolve, reject) => {
-    const call = request(url, options, (answer) => {
-      answer.resume();
-      answer.on('end', () => resolve(answer.statusCode));
+    const call = request(url, options, (response) => {
+      response.resume();
+      response.on('end', () => resolve(response.statusCode));
     });
     call.on('error', reject);
     call.on('timeout', () => call.destroy(new Error(`${url} timed out`)));

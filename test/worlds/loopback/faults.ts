@@ -14,12 +14,12 @@ import { join } from 'node:path';
 import { kill, killAndWait, type TestNode } from '../../support/index.js';
 
 /** Sends SIGSTOP to etcd, so that it holds its ports but does not respond until it is killed. */
-export function hang(node: TestNode): void {
+export function suspendEtcd(node: TestNode): void {
   kill(node.etcdPid()!, 'SIGSTOP');
 }
 
 /** Empties the data directory. etcd either keeps running on its open files or is killed immediately afterwards. */
-export async function wipe(node: TestNode, etcd: 'running' | 'killed'): Promise<void> {
+export async function wipeDataDir(node: TestNode, etcd: 'running' | 'killed'): Promise<void> {
   for (const name of readdirSync(node.dataDir)) removeAtomically(join(node.dataDir, name));
   if (etcd === 'killed') await node.killEtcd();
 }
@@ -39,11 +39,11 @@ function removeAtomically(path: string): void {
 
 /** Flips one byte of a client's key in the middle of the WAL, and kills etcd. */
 export async function corruptWal(node: TestNode): Promise<void> {
-  await modifyThenKill(node, () => flipInWal(node.dataDir, 'round-'));
+  await modifyThenKill(node, () => flipWalByte(node.dataDir, 'round-'));
 }
 
 /** Flips one byte in the middle occurrence of `text` in the WAL. etcd must not be running. */
-export function flipInWal(dataDir: string, text: string): void {
+export function flipWalByte(dataDir: string, text: string): void {
   const directory = join(dataDir, 'member', 'wal');
   const path = join(directory, readdirSync(directory).find((name) => name.endsWith('.wal'))!);
   const bytes = readFileSync(path);
@@ -57,7 +57,7 @@ export function flipInWal(dataDir: string, text: string): void {
  * Clears one bit in the length of a record in the middle of the WAL. etcd must not be running. etcd 3.6 and earlier
  * treat the unreadable record as a torn write, and discard the log from there on.
  */
-export function shortenRecord(dataDir: string): void {
+export function shortenWalRecord(dataDir: string): void {
   const directory = join(dataDir, 'member', 'wal');
   const path = join(directory, readdirSync(directory).find((name) => name.endsWith('.wal'))!);
   const bytes = readFileSync(path);
@@ -93,7 +93,7 @@ export async function truncateDb(node: TestNode): Promise<void> {
 
 // If etcd were killed first, the agent would restart it while its files are being changed.
 async function modifyThenKill(node: TestNode, change: () => void): Promise<void> {
-  hang(node);
+  suspendEtcd(node);
   change();
   await node.killEtcd();
 }
@@ -125,7 +125,7 @@ export function copyDisk(node: TestNode): string {
 }
 
 /** Copies the data directory of a running etcd, which is suspended during the copy. */
-export function copyRunning(node: TestNode): string {
+export function copyLiveDataDir(node: TestNode): string {
   const pid = node.etcdPid()!;
   kill(pid, 'SIGSTOP');
   try {
@@ -136,7 +136,7 @@ export function copyRunning(node: TestNode): string {
 }
 
 /** Replaces the contents of a powered-off host's data directory with `copy`. The directory itself is kept. */
-export function rollBack(node: TestNode, copy: string): void {
+export function rollBackDataDir(node: TestNode, copy: string): void {
   for (const name of readdirSync(node.dataDir)) {
     if (!name.startsWith('.quarantine-')) rmSync(join(node.dataDir, name), { recursive: true, force: true });
   }
@@ -166,7 +166,7 @@ function backupOf(node: TestNode, name: string): string {
 }
 
 /** Deletes etcd.conf and etcd's certificates and keys, and kills etcd. */
-export async function loseConf(node: TestNode): Promise<void> {
+export async function deleteEtcdConfig(node: TestNode): Promise<void> {
   rmSync(node.confDir, { recursive: true, force: true });
   await node.killEtcd();
 }

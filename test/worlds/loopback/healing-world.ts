@@ -15,11 +15,17 @@ import {
   testCluster,
   waitFor,
 } from '../../support/index.js';
-import { eventLines, journalOf, newestEvent, quarantinesOn, repairsOf } from './agent-record.js';
+import {
+  eventLines,
+  latestEventSequence,
+  listQuarantinedDirs,
+  readPastRepairs,
+  readRepairJournal,
+} from './agent-record.js';
 import { expectNoRejections, quorumLossesDuring } from './availability.js';
 import { etcdCredentials, etcdctl } from './etcd-access.js';
 import { StreamClient } from './stream-client.js';
-import { Writer, type Written } from './writer.js';
+import { BackgroundWriter, type WriteResults } from './writer.js';
 
 /** Short delays keep the tests fast. `hold: 0s` allows repeated repairs of one node. */
 const fastHealing: Readonly<Record<string, string>> = {
@@ -40,7 +46,7 @@ const healthPollMs = 250;
 /** A command that queries an unreachable agent takes several seconds. */
 const explainedMsMax = 60_000;
 
-export interface WorldOptions {
+export interface HealingWorldOptions {
   readonly version?: EtcdVersion;
   readonly nodes?: number;
   /** Overrides `fastHealing` in the topology's `healing:` section. */
@@ -51,7 +57,7 @@ export interface WorldOptions {
   readonly initialNodes?: number;
 }
 
-export interface RoundOptions {
+export interface FaultRoundOptions {
   /**
    * Nodes whose repair the round waits for. Without any, it waits only for a healthy cluster, which returns immediately
    * if the fault has had no visible effect yet.
@@ -63,8 +69,8 @@ export interface RoundOptions {
   readonly of?: readonly TestNode[];
 }
 
-export interface Round {
-  readonly written: Written;
+export interface FaultRoundResult {
+  readonly written: WriteResults;
   /** The events that each agent has recorded since the fault, by node name. */
   readonly events: Readonly<Record<string, readonly string[]>>;
 }
@@ -77,7 +83,7 @@ export class HealingWorld {
     private readonly admins: ReadonlyMap<string, EtcdAdmin>,
   ) {}
 
-  static async start(options: WorldOptions = {}): Promise<HealingWorld> {
+  static async start(options: HealingWorldOptions = {}): Promise<HealingWorld> {
     const { version, nodes, healing } = options;
     const policy = Object.entries({ ...fastHealing, ...healing }).map(([key, value]) => `${key}: ${value}`);
     const cluster = await testCluster({
@@ -173,7 +179,7 @@ export class HealingWorld {
       const own = list.find(({ id }) => id === status.memberId);
       if (own === undefined || own.peerURLs.join() !== node.peerURL)
         return `${node.name} runs as ${status.memberId}, which is not its entry: ${text}`;
-      const journal = journalOf(node);
+      const journal = readRepairJournal(node);
       if (journal !== undefined) return `a repair of ${node.name} is in progress: ${JSON.stringify(journal)}`;
       if (existsSync(join(node.runDir, 'may-start-empty')))
         return `${node.name} still has a first-start permit`;
@@ -219,7 +225,7 @@ export class HealingWorld {
   /** Waits until `explain` prints `what`. Events are unsuitable: the agent does not repeat one from the last minute. */
   async waitForExplanation(node: TestNode, what: string): Promise<void> {
     let last = '';
-    const says = waitFor(
+    const explanation = waitFor(
       `${node.name} to explain that ${what}`,
       async () => {
         ({ stdout: last } = await this.cluster.coordinator(['explain', node.name]));
@@ -228,7 +234,7 @@ export class HealingWorld {
       explainedMsMax,
     );
     await this.withEventsOnFailure(
-      says.catch((error: Error) => {
+      explanation.catch((error: Error) => {
         throw new Error(`${error.message}; last: ${last}`);
       }),
     );
@@ -253,13 +259,16 @@ export class HealingWorld {
    * may be unstarted or a learner, and no node may have two member entries. Afterwards, every acknowledged write is
    * read back from the cluster and from each member's local store.
    */
-  async round(fault: (writer: Writer) => Promise<void>, roundOptions: RoundOptions = {}): Promise<Round> {
+  async round(
+    fault: (writer: BackgroundWriter) => Promise<void>,
+    roundOptions: FaultRoundOptions = {},
+  ): Promise<FaultRoundResult> {
     const { repaired = [], withinMs = 60_000, of = this.nodes } = roundOptions;
     this.rounds += 1;
-    const writer = await Writer.start(this.cluster, `round-${this.rounds}/`);
+    const writer = await BackgroundWriter.start(this.cluster, `round-${this.rounds}/`);
     await writer.waitForWrites(this.nodes.length + 1);
-    const marks = new Map(this.nodes.map((node) => [node, newestEvent(node)]));
-    const repairs = new Map(this.nodes.map((node) => [node, repairsOf(node).length]));
+    const marks = new Map(this.nodes.map((node) => [node, latestEventSequence(node)]));
+    const repairs = new Map(this.nodes.map((node) => [node, readPastRepairs(node).length]));
     const watch = watchMembers(this);
     try {
       await fault(writer);
@@ -267,7 +276,7 @@ export class HealingWorld {
         await this.withEventsOnFailure(
           waitFor(
             `the repair of ${node.name} to finish`,
-            () => repairsOf(node).length > repairs.get(node)!,
+            () => readPastRepairs(node).length > repairs.get(node)!,
             withinMs,
             100,
           ),
@@ -292,9 +301,9 @@ export class HealingWorld {
    * Elections are allowed.
    */
   async roundWithoutOutage(
-    change: (writer: Writer) => Promise<void>,
-    roundOptions: RoundOptions = {},
-  ): Promise<Round> {
+    change: (writer: BackgroundWriter) => Promise<void>,
+    roundOptions: FaultRoundOptions = {},
+  ): Promise<FaultRoundResult> {
     let streams: StreamClient | undefined;
     try {
       const round = await this.round(async (writer) => {
@@ -322,7 +331,7 @@ export class HealingWorld {
   }
 
   /** Asserts that every acknowledged write is present, both by linearizable reads and in each member's local store. */
-  async expectWritesKept({ acknowledged }: Written, nodes = this.nodes): Promise<void> {
+  async expectWritesKept({ acknowledged }: WriteResults, nodes = this.nodes): Promise<void> {
     const prefix = acknowledged[0]?.split('/')[0];
     expect(prefix, 'at least one acknowledged write').toBeDefined();
     const args = ['get', `${prefix}/`, '--prefix', '--keys-only'];
@@ -339,17 +348,17 @@ export class HealingWorld {
 
   /** Asserts that the node's last repair replaced `oldId` under `rule`, and that its quarantined data still exists. */
   expectRepaired(node: TestNode, rule: string | RegExp, oldId: string): void {
-    const last = repairsOf(node).at(-1);
-    const recentEvents = `repairs of ${node.name}: ${JSON.stringify(repairsOf(node))}\n${this.recentEvents()}`;
+    const last = readPastRepairs(node).at(-1);
+    const recentEvents = `repairs of ${node.name}: ${JSON.stringify(readPastRepairs(node))}\n${this.recentEvents()}`;
     expect(last?.oldMemberId, recentEvents).toBe(oldId);
     expect(last?.rule, recentEvents).toMatch(rule);
     for (const path of last!.quarantines) expect(existsSync(path), path).toBe(true);
-    expect(quarantinesOn(node)).toEqual(expect.arrayContaining([...last!.quarantines]));
+    expect(listQuarantinedDirs(node)).toEqual(expect.arrayContaining([...last!.quarantines]));
   }
 
   /** The directories to which the node's last repair moved its data. */
   quarantinesOfLastRepair(node: TestNode): readonly string[] {
-    return repairsOf(node).at(-1)?.quarantines ?? [];
+    return readPastRepairs(node).at(-1)?.quarantines ?? [];
   }
 
   close(): Promise<void> {
@@ -389,9 +398,9 @@ function problemsOf(list: readonly Member[]): string[] {
   ];
 }
 
-async function ignoreEtcdError<T>(asked: Promise<T>): Promise<T | undefined> {
+async function ignoreEtcdError<T>(request: Promise<T>): Promise<T | undefined> {
   try {
-    return await asked;
+    return await request;
   } catch (error) {
     if (error instanceof EtcdError) return undefined;
     throw error;

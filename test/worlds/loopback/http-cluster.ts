@@ -13,9 +13,9 @@ import {
 } from '../../support/index.js';
 import { HealingWorld } from './healing-world.js';
 
-export const listening = { listenClient: ['address'] };
-export const advertising = { ...listening, advertise: ['http'] };
-export const allHttp = { ...advertising, peers: true };
+export const listenHttp = { listenClient: ['address'] };
+export const advertiseHttp = { ...listenHttp, advertise: ['http'] };
+export const allHttp = { ...advertiseHttp, peers: true };
 
 /** A cluster of `count` nodes, of which three are bootstrapped with `allHttp`. */
 export async function httpCluster(

@@ -1,7 +1,7 @@
 /** An application without certificates, like Patroni: it writes through etcd's JSON gateway over persistent connections. */
 import { Agent, request } from 'node:http';
 import { sleep, waitFor } from '../../support/index.js';
-import type { Written } from './writer.js';
+import type { WriteResults } from './writer.js';
 
 const pauseMs = 100;
 
@@ -25,7 +25,7 @@ export class HttpWriter {
   }
 
   /** Closes the connections and returns the acknowledged keys. */
-  async stop(): Promise<Written> {
+  async stop(): Promise<WriteResults> {
     this.stopping = true;
     await this.running;
     this.agent.destroy();
@@ -33,9 +33,10 @@ export class HttpWriter {
   }
 
   private async write(): Promise<void> {
-    for (let turn = 0; !this.stopping; turn += 1) {
+    for (let iteration = 0; !this.stopping; iteration += 1) {
       const key = `${this.prefix}${this.acknowledged.length}`;
-      if (await this.put(this.endpoints[turn % this.endpoints.length]!, key)) this.acknowledged.push(key);
+      if (await this.put(this.endpoints[iteration % this.endpoints.length]!, key))
+        this.acknowledged.push(key);
       await sleep(pauseMs);
     }
   }

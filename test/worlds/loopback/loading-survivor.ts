@@ -2,15 +2,15 @@
 import { copyFileSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { rotatingEtcd, type TestNode, waitFor } from '../../support/index.js';
-import { copyRunning, powerOff, wipe } from './faults.js';
+import { rotatingEtcdVersion, type TestNode, waitFor } from '../../support/index.js';
+import { copyLiveDataDir, powerOff, wipeDataDir } from './faults.js';
 import { HealingWorld } from './healing-world.js';
-import { Writer } from './writer.js';
+import { BackgroundWriter } from './writer.js';
 
 /** Cuts the power to all hosts. Only a follower keeps its data, and its etcd does not finish loading. */
 export async function loseMajority(agentProgram: string) {
   const world = await HealingWorld.start({
-    version: rotatingEtcd('3.5.30'),
+    version: rotatingEtcdVersion('3.5.30'),
     arrange(cluster) {
       cluster.node('etcd0').agentProgram = agentProgram;
     },
@@ -20,15 +20,15 @@ export async function loseMajority(agentProgram: string) {
   await world.makeLeader(leader);
   // From here on, a write is acknowledged only once it is in the survivor's WAL.
   await powerOff(third);
-  const writer = await Writer.start(world.cluster, 'wal/', [leader]);
+  const writer = await BackgroundWriter.start(world.cluster, 'wal/', [leader]);
   await writer.waitForWrites(5);
-  const earlier = copyRunning(survivor);
+  const earlier = copyLiveDataDir(survivor);
   await writer.waitForWrites(20);
   const written = await writer.stop();
   await Promise.all([survivor, leader].map(powerOff));
   // etcd commits its database in batches. An earlier copy makes the resulting lag reproducible.
   copyFileSync(join(earlier, 'member/snap/db'), join(survivor.dataDir, 'member/snap/db'));
-  for (const node of [leader, third]) await wipe(node, 'running');
+  for (const node of [leader, third]) await wipeDataDir(node, 'running');
   delayLoading(survivor);
   await Promise.all(world.nodes.map((node) => node.startAgent()));
   await waitFor("the survivor's etcd to start", () => survivor.etcdPid(), 60_000);

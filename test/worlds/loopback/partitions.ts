@@ -7,10 +7,10 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { freePorts, sleep, type TestNode } from '../../support/index.js';
 import { powerOff } from './faults.js';
-import { HealingWorld, type WorldOptions } from './healing-world.js';
-import { TcpProxy, unidentified } from './tcp-proxy.js';
+import { HealingWorld, type HealingWorldOptions } from './healing-world.js';
+import { TcpProxy, unidentifiedSource } from './tcp-proxy.js';
 
-export class Partitions {
+export class NetworkPartitions {
   private readonly cuts = new Set<string>();
   private readonly delaysMs = new Map<string, number>();
   private proxies: readonly TcpProxy[] = [];
@@ -18,8 +18,8 @@ export class Partitions {
   private constructor(readonly world: HealingWorld) {}
 
   /** Bootstraps a cluster, and then puts the proxies between its nodes. */
-  static async start(options: WorldOptions = {}): Promise<Partitions> {
-    const partitions = new Partitions(await HealingWorld.start(options));
+  static async start(options: HealingWorldOptions = {}): Promise<NetworkPartitions> {
+    const partitions = new NetworkPartitions(await HealingWorld.start(options));
     await partitions.interpose();
     return partitions;
   }
@@ -54,7 +54,7 @@ export class Partitions {
 
   /** Identifying a source can outlast etcd's dial timeout on a busy machine, so it delays data only during a partition. */
   private mayPass(sender: string, receiver: string): boolean {
-    if (sender === unidentified || receiver === unidentified) return this.cuts.size === 0;
+    if (sender === unidentifiedSource || receiver === unidentifiedSource) return this.cuts.size === 0;
     return !this.cuts.has(`${sender} ${receiver}`);
   }
 

@@ -1,11 +1,11 @@
 /** Kills processes during a repair, either when its journal reaches a stage or after a seeded random delay. */
 import { kill, sleep, type TestNode, waitFor } from '../../support/index.js';
-import { journalOf } from './agent-record.js';
+import { readRepairJournal } from './agent-record.js';
 
-export type Victim = 'agent' | 'etcd' | 'agent and etcd';
+export type KillTarget = 'agent' | 'etcd' | 'agent and etcd';
 
 /** Sends SIGKILL to the victim's running processes. */
-async function injectFault(node: TestNode, victim: Victim): Promise<void> {
+async function injectFault(node: TestNode, victim: KillTarget): Promise<void> {
   if (victim !== 'agent') for (const pid of node.etcdPids()) kill(pid, 'SIGKILL');
   if (victim === 'etcd') return;
   await node.terminateAgent();
@@ -24,14 +24,14 @@ export interface InjectedFaults {
  */
 export async function injectFaultAtEveryStage(
   node: TestNode,
-  victim: Victim,
+  victim: KillTarget,
   timeoutMs: number,
 ): Promise<InjectedFaults> {
   const at: string[] = [];
   let deadline = performance.now() + timeoutMs;
-  await waitFor('a repair to begin', () => journalOf(node) !== undefined, timeoutMs, 1);
+  await waitFor('a repair to begin', () => readRepairJournal(node) !== undefined, timeoutMs, 1);
   for (;;) {
-    const journal = journalOf(node);
+    const journal = readRepairJournal(node);
     if (journal === undefined) return { at };
     if (performance.now() > deadline)
       throw new Error(
@@ -54,12 +54,12 @@ export async function injectFaultsAtRandom(
   chance: () => number,
   { times, withinMs }: { readonly times: number; readonly withinMs: number },
 ): Promise<InjectedFaults> {
-  const victims: readonly Victim[] = ['agent', 'etcd', 'agent and etcd'];
+  const victims: readonly KillTarget[] = ['agent', 'etcd', 'agent and etcd'];
   const at: string[] = [];
-  await waitFor('a repair to begin', () => journalOf(node) !== undefined, 30_000, 1);
+  await waitFor('a repair to begin', () => readRepairJournal(node) !== undefined, 30_000, 1);
   for (let time = 0; time < times; time += 1) {
     await sleep(chance() * withinMs);
-    const stage = journalOf(node)?.stage;
+    const stage = readRepairJournal(node)?.stage;
     if (stage === undefined) break;
     const victim = victims[Math.floor(chance() * victims.length)]!;
     at.push(`${victim} at ${stage}`);

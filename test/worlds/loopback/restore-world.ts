@@ -5,8 +5,8 @@ import { expect } from 'vitest';
 import {
   describeOutcome,
   type EtcdVersion,
-  type Outcome,
-  type Running,
+  type ProgramOutcome,
+  type RunningProgram,
   type TestNode,
 } from '../../support/index.js';
 import { etcdctl } from './etcd-access.js';
@@ -60,20 +60,20 @@ export class RestoreWorld {
     return this.etcdctl('put', key, value);
   }
 
-  restore(...more: string[]): Promise<Outcome> {
+  restore(...more: string[]): Promise<ProgramOutcome> {
     return this.restoreOf(this.file, ...more);
   }
 
-  restoreOf(file: string, ...more: string[]): Promise<Outcome> {
+  restoreOf(file: string, ...more: string[]): Promise<ProgramOutcome> {
     return this.cluster.coordinator(['restore', file, '--yes', '--confirm', 'test', ...more]);
   }
 
-  undo(...more: string[]): Promise<Outcome> {
+  undo(...more: string[]): Promise<ProgramOutcome> {
     return this.cluster.coordinator(['restore', 'undo', '--yes', '--confirm', 'test', ...more]);
   }
 
   /** Runs the command, and kills it when it begins this phase. */
-  async interruptAt(args: readonly string[], phase: string): Promise<Outcome> {
+  async interruptAt(args: readonly string[], phase: string): Promise<ProgramOutcome> {
     const running = this.cluster.startCoordinator(args);
     running.onLine((line) => {
       if (line.startsWith(phase)) running.kill('SIGKILL');
@@ -135,7 +135,7 @@ export async function injectFaultAtEachPhase(
   world: RestoreWorld,
   args: readonly string[],
   phases: readonly string[],
-  injectFault: (running: Running) => void | Promise<void>,
+  injectFault: (running: RunningProgram) => void | Promise<void>,
 ): Promise<void> {
   let command = args;
   for (const phase of phases) {

@@ -1,9 +1,9 @@
 /** Runs the scenarios of `test/scenarios` in sequence on one cluster of real etcd members and agents. */
 import { expect } from 'vitest';
-import type { Fault, FaultKind, Scenario, Target } from '../../scenarios/scenario.js';
+import type { Fault, FaultKind, FaultScenario, FaultTarget } from '../../scenarios/scenario.js';
 import { freePorts, sleep, type TestNode } from '../../support/index.js';
 import { changeMembers } from './etcd-access.js';
-import { corruptWal, loseConf, truncateDb, wipe } from './faults.js';
+import { corruptWal, deleteEtcdConfig, truncateDb, wipeDataDir } from './faults.js';
 import type { HealingWorld } from './healing-world.js';
 
 /**
@@ -30,10 +30,10 @@ type Injectors = {
 /** Injects each supported fault into one node. A temporary fault resolves only when it is over. */
 const injectors: Injectors = {
   kill: (node) => node.killEtcd(),
-  wipe: (node, { etcd }) => wipe(node, etcd),
+  wipe: (node, { etcd }) => wipeDataDir(node, etcd),
   corruptWal: (node) => corruptWal(node),
   truncateBolt: (node) => truncateDb(node),
-  loseConf: (node) => loseConf(node),
+  loseConf: (node) => deleteEtcdConfig(node),
   removeMember: async (node, _fault, world) => {
     const through = world.nodes.find((other) => other !== node)!;
     await changeMembers(world.cluster, through, 'remove', await world.memberId(node));
@@ -52,8 +52,8 @@ const injectors: Injectors = {
 };
 
 /** Whether this world supports the scenario's faults and can observe its outcome within a test's time limit. */
-export function runsOnLoopback({ nodes, faults, ends }: Scenario): boolean {
-  const isSupported = ({ atMs, fault }: Scenario['faults'][number]) =>
+export function runsOnLoopback({ nodes, faults, ends }: FaultScenario): boolean {
+  const isSupported = ({ atMs, fault }: FaultScenario['faults'][number]) =>
     fault.kind in injectors && atMs + ('forMs' in fault ? fault.forMs : 0) <= faultsMsMax;
   return nodes === 3 && ends.kind === 'healed' && faults.every(isSupported);
 }
@@ -61,7 +61,7 @@ export function runsOnLoopback({ nodes, faults, ends }: Scenario): boolean {
 /**
  * Injects the faults while a client writes. The cluster must become healthy again without losing an acknowledged write.
  */
-export async function runScenario(world: HealingWorld, { faults, ends }: Scenario): Promise<void> {
+export async function runScenario(world: HealingWorld, { faults, ends }: FaultScenario): Promise<void> {
   const leader = await world.leader();
   const [follower, secondFollower] = world.nodes.filter((node) => node !== leader) as [TestNode, TestNode];
   const roles = {
@@ -71,7 +71,7 @@ export async function runScenario(world: HealingWorld, { faults, ends }: Scenari
     all: world.nodes,
   };
   const nodesOf = (fault: Fault): readonly TestNode[] => {
-    const on: Target = 'on' in fault ? fault.on : 'leader';
+    const on: FaultTarget = 'on' in fault ? fault.on : 'leader';
     return on in roles ? roles[on as keyof typeof roles] : world.nodes.filter(({ name }) => name === on);
   };
   const replaced = new Set(

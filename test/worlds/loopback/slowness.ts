@@ -6,11 +6,11 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isRunning, kill, root, type TestNode, waitFor } from '../../support/index.js';
-import type { Partitions } from './partitions.js';
+import { isRunning, kill, repoRoot, type TestNode, waitFor } from '../../support/index.js';
+import type { NetworkPartitions } from './partitions.js';
 
 /** Ends a fault. Further calls do nothing. */
-export type Undo = () => Promise<void>;
+export type ClearFault = () => Promise<void>;
 
 type Target = Pick<TestNode, 'name' | 'etcdPid'>;
 
@@ -18,12 +18,12 @@ type Target = Pick<TestNode, 'name' | 'etcdPid'>;
 const runMs = 30;
 
 /** Delays every `fdatasync` and `fsync` of the node's etcd by `delayMs`. */
-export async function slowDisk(node: Target, delayMs: number): Promise<Undo> {
+export async function slowDisk(node: Target, delayMs: number): Promise<ClearFault> {
   const pid = pidOf(node);
   const calls = 'fdatasync,fsync';
   const inject = `inject=${calls}:delay_enter=${delayMs * 1_000}`;
   const args = ['-f', '-p', `${pid}`, '-o', '/dev/null', '-e', `trace=${calls}`, '-e', inject];
-  const { command, env } = straceProgram();
+  const { command, env } = straceCommand();
   const tracer = spawn(command, args, { env, stdio: ['ignore', 'ignore', 'pipe'] });
   let output = '';
   tracer.stderr.on('data', (chunk) => {
@@ -46,7 +46,7 @@ export async function slowDisk(node: Target, delayMs: number): Promise<Undo> {
  * Starves the node's etcd of CPU. It shares a small cgroup quota with a busy loop, so it is runnable but throttled for
  * about `stallMs` (at most 970) at a time, however little CPU it needs.
  */
-export async function starve(node: Target, stallMs = 400): Promise<Undo> {
+export async function starveCpu(node: Target, stallMs = 400): Promise<ClearFault> {
   const pid = pidOf(node);
   const group = join(cpuHierarchy, `etcd-agent-test-${pid}`);
   const original = join(cpuHierarchy, cpuGroupOf(pid));
@@ -78,7 +78,7 @@ export async function starve(node: Target, stallMs = 400): Promise<Undo> {
 }
 
 /** Repeatedly suspends the node's etcd for `stallMs`. Unlike starvation, this leaves no trace in the scheduler's counters. */
-export async function suspendRepeatedly(node: Target, stallMs = 400): Promise<Undo> {
+export async function suspendRepeatedly(node: Target, stallMs = 400): Promise<ClearFault> {
   const pid = pidOf(node);
   let timer: NodeJS.Timeout;
   const suspend = () => {
@@ -97,7 +97,11 @@ export async function suspendRepeatedly(node: Target, stallMs = 400): Promise<Un
 }
 
 /** Adds `roundTripMs` to all traffic between the node and any other node or client, half in each direction. */
-export async function slowLink(network: Partitions, node: TestNode, roundTripMs: number): Promise<Undo> {
+export async function slowLink(
+  network: NetworkPartitions,
+  node: TestNode,
+  roundTripMs: number,
+): Promise<ClearFault> {
   network.delay(node, roundTripMs / 2);
   return async () => network.delay(node, 0);
 }
@@ -135,8 +139,8 @@ function cpuGroupOf(pid: number): string {
 }
 
 /** The strace that the setup script unpacked, or else the installed one. */
-function straceProgram(): { command: string; env: NodeJS.ProcessEnv } {
-  const usr = join(root, '.cache', 'strace', 'usr');
+function straceCommand(): { command: string; env: NodeJS.ProcessEnv } {
+  const usr = join(repoRoot, '.cache', 'strace', 'usr');
   if (!existsSync(usr)) return { command: 'strace', env: process.env };
   const lib = join(usr, 'lib');
   const libraries = existsSync(lib) ? readdirSync(lib).map((triplet) => join(lib, triplet)) : [];
@@ -151,7 +155,7 @@ function pidOf(node: Target): number {
 }
 
 /** Runs `undo` once: when the returned function is called, or when the process exits. */
-function undoOnExit(pid: number, undo: Undo): Undo {
+function undoOnExit(pid: number, undo: ClearFault): ClearFault {
   let undone: Promise<void> | undefined;
   const undoOnce = () => {
     clearInterval(timer);

@@ -1,5 +1,5 @@
 /**
- * An application with long-lived streams: it keeps leases alive and watches the keys of a `Writer`. The streams are `etcdctl`
+ * An application with long-lived streams: it keeps leases alive and watches the keys of a `BackgroundWriter`. The streams are `etcdctl`
  * processes, that is, etcd's Go client. That client knows every endpoint but stays on a connection for as long as it is up, so a
  * member that stalls without closing its connections expires leases, although a writer with a timeout would move on.
  */
@@ -8,15 +8,15 @@ import { join } from 'node:path';
 import {
   etcdBinaries,
   etcdVersions,
-  type Outcome,
-  type Running,
+  type ProgramOutcome,
+  type RunningProgram,
   sleep,
   startProgram,
   type TestCluster,
   waitFor,
 } from '../../support/index.js';
 import { type EtcdCredentials, etcdCredentials } from './etcd-access.js';
-import type { Writer } from './writer.js';
+import type { BackgroundWriter } from './writer.js';
 
 interface StreamOptions {
   /** Each lease has its own connection to a random member. Default: 3. */
@@ -47,7 +47,7 @@ interface StreamReport {
   readonly problems: readonly string[];
 }
 
-type Writes = Pick<Writer, 'prefix'> & { readonly acknowledged: readonly string[] };
+type Writes = Pick<BackgroundWriter, 'prefix'> & { readonly acknowledged: readonly string[] };
 
 interface WatchEvent {
   readonly key: string;
@@ -70,11 +70,11 @@ const leaseNotFound = 'requested lease not found';
 export class StreamClient {
   private readonly leases: Lease[] = [];
   private readonly endpoints = new Set<string>();
-  private readonly streams = new Set<Running>();
+  private readonly streams = new Set<RunningProgram>();
   private readonly loops: Promise<void>[] = [];
   /** The events of watch processes that have exited. */
   private readonly delivered: WatchEvent[] = [];
-  private watch: Running | undefined;
+  private watch: RunningProgram | undefined;
   private isCompacted = false;
   private firstWrite = 0;
   private renewalGapMs = 0;
@@ -252,7 +252,7 @@ export class StreamClient {
     return [...this.delivered, ...eventsIn(this.watch?.stdout() ?? '')];
   }
 
-  private startStream(args: readonly string[]): Running {
+  private startStream(args: readonly string[]): RunningProgram {
     const stream = this.etcdctl(args, streamMsMax);
     this.streams.add(stream);
     void stream.ended.then(() => this.streams.delete(stream));
@@ -260,7 +260,7 @@ export class StreamClient {
   }
 
   /** Retries until the command succeeds or etcd reports an unknown lease. */
-  private async request(args: readonly string[]): Promise<Outcome> {
+  private async request(args: readonly string[]): Promise<ProgramOutcome> {
     let last = '';
     const attempt = async () => {
       const outcome = await this.etcdctl(args, 15_000).ended;
@@ -273,15 +273,15 @@ export class StreamClient {
   }
 
   /** Always the newest client: those of 3.3 and 3.4 have defects of their own with several endpoints. */
-  private etcdctl(args: readonly string[], timeoutMs: number): Running {
+  private etcdctl(args: readonly string[], timeoutMs: number): RunningProgram {
     const env = {
       ETCDCTL_ENDPOINTS: [...this.endpoints].join(),
       ETCDCTL_CACERT: join(this.dir, 'ca'),
       ETCDCTL_CERT: join(this.dir, 'cert'),
       ETCDCTL_KEY: join(this.dir, 'key'),
     };
-    const [program, ...words] = [...this.launcher, etcdBinaries(etcdVersions.at(-1)!).etcdctl, ...args];
-    return startProgram(program!, words, { env, timeoutMs });
+    const [binary, ...words] = [...this.launcher, etcdBinaries(etcdVersions.at(-1)!).etcdctl, ...args];
+    return startProgram(binary!, words, { env, timeoutMs });
   }
 }
 
@@ -305,8 +305,8 @@ function missing(expected: readonly string[], events: readonly WatchEvent[]): st
 
 /** The writer repeats a write after a timeout, so a key may appear again at a later revision. */
 function isOrdered(expected: readonly string[], events: readonly WatchEvent[]): boolean {
-  const wanted = new Set(expected);
-  const keys = [...new Set(events.map(({ key }) => key))].filter((key) => wanted.has(key));
+  const expectedSet = new Set(expected);
+  const keys = [...new Set(events.map(({ key }) => key))].filter((key) => expectedSet.has(key));
   return (
     events.every(({ revision }, at) => at === 0 || revision > events[at - 1]!.revision) &&
     keys.every((key, at) => at === 0 || key > keys[at - 1]!)

@@ -7,7 +7,7 @@ import { createConnection, createServer, type Server, type Socket } from 'node:n
 import { sleep } from '../../support/index.js';
 
 /** The sender or receiver while the source of a connection is still being identified. */
-export const unidentified = 'unidentified';
+export const unidentifiedSource = 'unidentified';
 
 export interface ProxyOptions {
   readonly listenPort: number;
@@ -72,7 +72,7 @@ export class TcpProxy {
 
 /** One proxied connection. Each direction can be paused separately. */
 class Link {
-  from = unidentified;
+  from = unidentifiedSource;
   /** The latest delayed delivery to each socket. Later data waits for it, which preserves the order. */
   private readonly deliveries = new Map<Socket, Promise<void>>();
 

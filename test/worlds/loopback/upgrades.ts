@@ -3,17 +3,17 @@ import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
 import {
-  type Archive,
+  type EtcdArchive,
   type EtcdVersion,
   etcdArchive,
   etcdBinaries,
   expectExit,
-  type Outcome,
+  type ProgramOutcome,
   type TestCluster,
   type TestNode,
   waitFor,
 } from '../../support/index.js';
-import { HealingWorld, type WorldOptions } from './healing-world.js';
+import { HealingWorld, type HealingWorldOptions } from './healing-world.js';
 
 const upgradeMsMax = 400_000;
 
@@ -22,10 +22,14 @@ export class UpgradeWorld {
   world!: HealingWorld;
   private topology = '';
   /** Each version is packed once: a second archive would have another checksum, and be uploaded again. */
-  private readonly archives = new Map<EtcdVersion, Archive>();
+  private readonly archives = new Map<EtcdVersion, EtcdArchive>();
 
   /** `settings` is inserted into the topology's `etcd:` mapping. Returns a function that closes the cluster. */
-  async start(version: EtcdVersion, settings = '', options: WorldOptions = {}): Promise<() => Promise<void>> {
+  async start(
+    version: EtcdVersion,
+    settings = '',
+    options: HealingWorldOptions = {},
+  ): Promise<() => Promise<void>> {
     this.world = await HealingWorld.start({
       healing: { hang: '1m' },
       ...options,
@@ -44,18 +48,18 @@ export class UpgradeWorld {
     return this.world.nodes[index]!;
   }
 
-  run(...args: string[]): Promise<Outcome> {
+  run(...args: string[]): Promise<ProgramOutcome> {
     return this.world.cluster.coordinator(args, { timeoutMs: upgradeMsMax });
   }
 
   /** Selects the target of the next upgrade. */
-  async select(target: EtcdVersion | Archive): Promise<void> {
+  async select(target: EtcdVersion | EtcdArchive): Promise<void> {
     const { cluster } = this.world;
     this.writeTopology(cluster, target);
     await cluster.must(['apply', '-f', cluster.topologyFile]);
   }
 
-  upgrade(flag: '--yes' | '--dry-run'): Promise<Outcome> {
+  upgrade(flag: '--yes' | '--dry-run'): Promise<ProgramOutcome> {
     return this.run('upgrade', '--snapshot', this.world.cluster.dir, flag);
   }
 
@@ -88,7 +92,7 @@ export class UpgradeWorld {
     expect(statuses.map(({ version }) => version)).toEqual(versions);
   }
 
-  private writeTopology(cluster: TestCluster, target: EtcdVersion | Archive): void {
+  private writeTopology(cluster: TestCluster, target: EtcdVersion | EtcdArchive): void {
     if (typeof target === 'string' && !this.archives.has(target))
       this.archives.set(target, etcdArchive(cluster.dir, target));
     const archive = typeof target === 'string' ? this.archives.get(target) : target;

@@ -18,7 +18,7 @@ const skipMs = 300;
 
 type Target = Pick<TestNode, 'clientURL'> & Partial<Pick<TestNode, 'etcdPid'>>;
 
-export interface Written {
+export interface WriteResults {
   /** The keys that etcd acknowledged. Each value equals its key. */
   readonly acknowledged: readonly string[];
   /** The wall-clock time of each acknowledgement. */
@@ -29,7 +29,7 @@ export interface Written {
   readonly refusals: Readonly<Record<string, number>>;
 }
 
-export class Writer {
+export class BackgroundWriter {
   readonly acknowledged: string[] = [];
   private readonly acknowledgedAtMs: number[] = [];
   private unknown = 0;
@@ -55,10 +55,10 @@ export class Writer {
     nodes: readonly Target[] = cluster.nodes,
     credentials?: EtcdCredentials,
     { deadlineMs, pauseMs } = defaultPace,
-  ): Promise<Writer> {
+  ): Promise<BackgroundWriter> {
     const tlsFiles = credentials ?? (await etcdCredentials(cluster));
     const connect = (endpoint: string) => connectEtcd({ endpoint, ...tlsFiles, deadlineMs });
-    const writer = new Writer(
+    const writer = new BackgroundWriter(
       prefix,
       nodes,
       await Promise.all(nodes.map(({ clientURL }) => connect(clientURL))),
@@ -79,7 +79,7 @@ export class Writer {
     await waitFor(`${count} more writes to ${this.prefix}`, () => this.count >= target, 60_000);
   }
 
-  async stop(): Promise<Written> {
+  async stop(): Promise<WriteResults> {
     this.stopping = true;
     await this.running;
     for (const member of this.members) member.close();
@@ -88,8 +88,8 @@ export class Writer {
   }
 
   private async write(): Promise<void> {
-    for (let turn = 0; !this.stopping; turn += 1) {
-      const member = this.next(turn);
+    for (let iteration = 0; !this.stopping; iteration += 1) {
+      const member = this.next(iteration);
       if (member === undefined) {
         await sleep(this.pauseMs);
         continue;
@@ -110,10 +110,10 @@ export class Writer {
     }
   }
 
-  private next(turn: number): EtcdAdmin | undefined {
+  private next(iteration: number): EtcdAdmin | undefined {
     const now = performance.now();
     const usable = this.members.filter(({ endpoint }) => (this.skippedUntil.get(endpoint) ?? 0) <= now);
-    return usable[turn % Math.max(1, usable.length)];
+    return usable[iteration % Math.max(1, usable.length)];
   }
 }
 

@@ -1,7 +1,7 @@
 /** An operator who knows nothing about the faults: runs `status`, pastes the advised commands and judges the advice. */
-import { type Outcome, sleep, type TestCluster } from '../../support/index.js';
-import { adviceLines, commandsIn } from '../careless/advice.js';
-import { commandsMax } from './tables.js';
+import { type ProgramOutcome, sleep, type TestCluster } from '../../support/index.js';
+import { adviceLines, parseAdvisedCommands } from '../careless/advice.js';
+import { recoveryCommandsMax } from './tables.js';
 
 /** The commands that the operator pastes, with the flags that answer their prompts. */
 const changing: Readonly<Record<string, readonly string[]>> = {
@@ -30,11 +30,11 @@ const phaseMsMax = 240_000;
 /** Agents need a few rounds to notice the effect of a command, so `status` may repeat its advice for a while. */
 const repeatMsMax = 30_000;
 
-export interface Phase {
+export interface RecoveryPhase {
   /** For messages, such as "writes are back". */
   readonly goal: string;
   /** `status` is the outcome of the latest `coordinator status`. Throws if the oracle is violated. */
-  isReached(status: Outcome): Promise<boolean>;
+  isReached(status: ProgramOutcome): Promise<boolean>;
   /** The operator also tries the advice that remains when the goal is reached, to check that it does not loop. */
   readonly exhaustsAdvice?: true;
   /** Matches conditional advice that applies. */
@@ -47,7 +47,7 @@ interface Attempt {
   readonly isDeferred: boolean;
 }
 
-export class Operator {
+export class AdviceFollower {
   /** The last output of each command, without its numbers. Repeated output is not logged. */
   private readonly logged = new Map<string, string>();
 
@@ -65,7 +65,7 @@ export class Operator {
   }
 
   /** Returns the commands that were needed to reach the goal. */
-  async reach(phase: Phase): Promise<string[]> {
+  async reach(phase: RecoveryPhase): Promise<string[]> {
     const attempts = new Map<string, Attempt>();
     const needed: string[] = [];
     let advised: string[] = [];
@@ -89,8 +89,10 @@ export class Operator {
         await sleep(2_000);
         continue;
       }
-      if (!isReached && needed.push(command) > commandsMax)
-        throw new Error(`${commandsMax} commands were not enough until ${phase.goal}: ${needed.join('; ')}`);
+      if (!isReached && needed.push(command) > recoveryCommandsMax)
+        throw new Error(
+          `${recoveryCommandsMax} commands were not enough until ${phase.goal}: ${needed.join('; ')}`,
+        );
       const outcome = await this.run(command, this.flagsOf(command));
       const isDeferred =
         outcome.code !== 0 && adviceLines(outcome.stderr).some((line) => precondition.test(line));
@@ -103,7 +105,7 @@ export class Operator {
     throw new Error(`neither the agents nor the advice achieved that ${phase.goal}`);
   }
 
-  private switchesState({ stderr }: Outcome): boolean {
+  private switchesState({ stderr }: ProgramOutcome): boolean {
     if (this.stateDir === this.cluster.stateDir || !otherState.test(adviceLines(stderr)[0] ?? ''))
       return false;
     this.log('the operator switches to the current state directory');
@@ -112,12 +114,16 @@ export class Operator {
   }
 
   /** The changing commands that the output advises, directly or through read-only commands, in the printed order. */
-  private async commandsOf(outcome: Outcome, phase: Phase, read = new Set<string>()): Promise<string[]> {
+  private async commandsOf(
+    outcome: ProgramOutcome,
+    phase: RecoveryPhase,
+    read = new Set<string>(),
+  ): Promise<string[]> {
     const found: string[] = [];
     const explained = outcome.stdout.split(/^What you can do.*\n/m)[1]?.split('\n') ?? [];
     for (const line of [...adviceLines(`${outcome.stdout}\n${outcome.stderr}`), ...explained]) {
       if (optional.test(line.trim()) && phase.alsoFollows?.test(line) !== true) continue;
-      for (const command of commandsIn(line.split(/; once /)[0]!)) {
+      for (const command of parseAdvisedCommands(line.split(/; once /)[0]!)) {
         if (reading.test(command) && !read.has(command))
           found.push(...(await this.commandsOf(await this.run(command), phase, read.add(command))));
         else if (nameOf(command) !== undefined && !/\b(NODE|FILE|SIZE|N)\b|--dry-run/.test(command))
@@ -131,7 +137,7 @@ export class Operator {
     return command === 'restore --resume' ? this.resumeFlags : changing[nameOf(command)!]!;
   }
 
-  private async run(command: string, flags: readonly string[] = []): Promise<Outcome> {
+  private async run(command: string, flags: readonly string[] = []): Promise<ProgramOutcome> {
     const outcome = await this.cluster.coordinator([...command.split(' '), ...flags], {
       stateDir: this.stateDir,
     });

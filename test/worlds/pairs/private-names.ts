@@ -5,18 +5,18 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { workspace } from '../../support/workspace.js';
+import { createWorkspace } from '../../support/workspace.js';
 
 const hostsVariable = 'ETCD_AGENT_TEST_HOSTS_FILE';
 const localhost = '127.0.0.1 localhost\n';
 
-export function hasPrivateNames(): boolean {
+export function hasPrivateHostsFile(): boolean {
   return process.env[hostsVariable] !== undefined;
 }
 
 /** Runs this program again in such a namespace and returns its exit code. Requires root. */
-export function rerunWithPrivateNames(): number {
-  const dir = workspace('names');
+export function rerunWithPrivateHostsFile(): number {
+  const dir = createWorkspace('names');
   const hosts = join(dir, 'hosts');
   const nsswitch = join(dir, 'nsswitch.conf');
   writeFileSync(hosts, localhost);
@@ -36,7 +36,7 @@ export function rerunWithPrivateNames(): number {
   return status ?? 1;
 }
 
-export function privateNames(): { publish(names: readonly string[]): void } {
+export function privateHostsFile(): { publish(names: readonly string[]): void } {
   const file = process.env[hostsVariable];
   if (file === undefined) throw new Error('a DNS outage requires the mount namespace of npm run test:pairs');
   return {

@@ -7,18 +7,18 @@ import { EtcdError } from '@etcd-agent/etcd';
 import {
   describeOutcome,
   killAndWait,
-  mountSmall,
+  mountSmallDisk,
   type TestCluster,
   type TestNode,
   waitFor,
 } from '../../support/index.js';
 import { withEtcdAdmin } from '../loopback/etcd-access.js';
-import { hang, powerOff } from '../loopback/faults.js';
-import { slowDisk, type Undo } from '../loopback/slowness.js';
-import { privateNames } from './private-names.js';
-import type { ConditionName, MissingPartName, Pair } from './tables.js';
+import { powerOff, suspendEtcd } from '../loopback/faults.js';
+import { type ClearFault, slowDisk } from '../loopback/slowness.js';
+import { privateHostsFile } from './private-names.js';
+import type { FaultConditionName, FaultPair, OutageName } from './tables.js';
 
-export interface Scene {
+export interface FaultContext {
   readonly cluster: TestCluster;
   /** The nodes that the fault affects. */
   readonly on: readonly TestNode[];
@@ -26,30 +26,32 @@ export interface Scene {
   readonly defer: (cleanup: () => void) => void;
 }
 
-export interface RealFault {
+export interface FaultInjector {
   /** Runs before the bootstrap. */
   readonly arrange?: () => void;
   /** Runs on the healthy cluster, before either fault. */
   readonly prepare?: () => Promise<void>;
   readonly inject: () => Promise<void>;
   /** Runs while a client writes after both faults, if the agents need time to notice this one. */
-  readonly awaitEffect?: (pair: Pair) => Promise<void>;
+  readonly awaitEffect?: (pair: FaultPair) => Promise<void>;
   /** The work on a host that ends the fault. Omitted if agents or commands must end it. */
   readonly repair?: () => Promise<void> | void;
 }
 
 const waitMsMax = 120_000;
 
-export const realConditions: Readonly<Record<ConditionName, (scene: Scene) => RealFault>> = {
+export const conditionInjectors: Readonly<
+  Record<FaultConditionName, (scene: FaultContext) => FaultInjector>
+> = {
   nospace: ({ cluster }) => noSpace(cluster, ''),
   'nospace-with-maintenance': ({ cluster }) => noSpace(cluster, 'maintenance: { emergencyRetention: 3 }\n'),
   'full-disk': fullDisk,
-  'hung-member': ({ on }) => ({ inject: async () => on.forEach(hang) }),
-  'hung-majority': ({ on }) => ({ inject: async () => on.forEach(hang) }),
+  'hung-member': ({ on }) => ({ inject: async () => on.forEach(suspendEtcd) }),
+  'hung-majority': ({ on }) => ({ inject: async () => on.forEach(suspendEtcd) }),
   'paused-healing': ({ cluster, on }) => ({
     async inject() {
       await cluster.must(['heal', 'pause', '--for', '2h', '--reason', 'maintenance']);
-      on.forEach(hang);
+      on.forEach(suspendEtcd);
     },
   }),
   'interrupted-apply': ({ cluster }) => ({
@@ -73,7 +75,7 @@ export const realConditions: Readonly<Record<ConditionName, (scene: Scene) => Re
   'interrupted-restore': ({ cluster }) => restoreUntil(cluster, /^Restore the snapshot on every node/),
   'unverified-restore': ({ cluster }) => restoreUntil(cluster, /^Wait until all members are healthy/),
   'dns-outage': ({ cluster }) => {
-    const names = privateNames();
+    const names = privateHostsFile();
     return {
       arrange() {
         names.publish(cluster.nodes.map(({ name }) => `${name}.pairs.test`));
@@ -91,7 +93,7 @@ export const realConditions: Readonly<Record<ConditionName, (scene: Scene) => Re
   'slow-leader': slowLeader,
 };
 
-export const realMissingParts: Readonly<Record<MissingPartName, (scene: Scene) => RealFault>> = {
+export const outageInjectors: Readonly<Record<OutageName, (scene: FaultContext) => FaultInjector>> = {
   'agent-stopped': ({ on: [node] }) => ({
     inject: () => node!.terminateAgent('SIGTERM'),
     repair: async () => void (await node!.startAgent()),
@@ -135,7 +137,7 @@ export function staleCopyOf(cluster: TestCluster): string {
   return join(cluster.dir, 'stale-copy');
 }
 
-function noSpace(cluster: TestCluster, maintenance: string): RealFault {
+function noSpace(cluster: TestCluster, maintenance: string): FaultInjector {
   return {
     arrange: () => edit(cluster, 'etcd: {', `${maintenance}etcd: { quotaBackendBytes: ${16 * 1024 ** 2},`),
     async inject() {
@@ -145,9 +147,9 @@ function noSpace(cluster: TestCluster, maintenance: string): RealFault {
   };
 }
 
-function fullDisk({ cluster, on, defer }: Scene): RealFault {
+function fullDisk({ cluster, on, defer }: FaultContext): FaultInjector {
   const node = on[0]!;
-  const disk = mountSmall(node.dataDir, '600m', (why) => {
+  const disk = mountSmallDisk(node.dataDir, '600m', (why) => {
     throw new Error(why);
   });
   defer(() => disk.unmount());
@@ -165,9 +167,9 @@ function fullDisk({ cluster, on, defer }: Scene): RealFault {
   };
 }
 
-function slowLeader({ cluster, on }: Scene): RealFault {
+function slowLeader({ cluster, on }: FaultContext): FaultInjector {
   const node = on[0]!;
-  let undo: Undo | undefined;
+  let undo: ClearFault | undefined;
   return {
     prepare: async () => void (await cluster.must(['member', 'move-leader', node.name])),
     async inject() {
@@ -186,7 +188,7 @@ function slowLeader({ cluster, on }: Scene): RealFault {
   };
 }
 
-function restoreUntil(cluster: TestCluster, phase: RegExp): RealFault {
+function restoreUntil(cluster: TestCluster, phase: RegExp): FaultInjector {
   return {
     async inject() {
       const file = join(cluster.dir, 'snapshot.db');

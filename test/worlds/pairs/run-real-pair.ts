@@ -10,10 +10,10 @@ import {
 } from '../../support/index.js';
 import { eventLines } from '../loopback/agent-record.js';
 import { etcdctl } from '../loopback/etcd-access.js';
-import { Writer } from '../loopback/writer.js';
-import { Operator } from './operator.js';
-import { realConditions, realMissingParts, staleCopyOf } from './real-faults.js';
-import type { Pair } from './tables.js';
+import { BackgroundWriter } from '../loopback/writer.js';
+import { AdviceFollower } from './operator.js';
+import { conditionInjectors, outageInjectors, staleCopyOf } from './real-faults.js';
+import type { FaultPair } from './tables.js';
 
 const healing =
   '{ watch: 1s, evidence: 500ms, hang: 5s, hangUptime: 5s, removed: 3s, replace: 3s, hold: 0s }';
@@ -21,8 +21,8 @@ const healing =
 const writeMsMax = 5_000;
 
 /** Returns a summary of the commands that were needed. Throws an error with the whole history if the oracle is violated. */
-export async function runRealPair(
-  pair: Pair,
+export async function runRealFaultPair(
+  pair: FaultPair,
   version: EtcdVersion,
   onLine?: (line: string) => void,
 ): Promise<string> {
@@ -40,8 +40,13 @@ export async function runRealPair(
       (node) =>
         `--- ${node.name}\n${eventLines(node).slice(-8).join('\n')}${node.agentIsRunning ? '' : `\n${node.agentLog().slice(-1_500)}`}`,
     );
-    const again = `replay: npm run test:pairs -- ${pair.name} --etcd ${version}`;
-    const lines = [`${pair.name}: ${(error as Error).message}`, ...(onLine ? [] : history), ...events, again];
+    const replayHint = `replay: npm run test:pairs -- ${pair.name} --etcd ${version}`;
+    const lines = [
+      `${pair.name}: ${(error as Error).message}`,
+      ...(onLine ? [] : history),
+      ...events,
+      replayHint,
+    ];
     throw new Error(lines.join('\n'), { cause: error });
   } finally {
     await cluster.killEverything();
@@ -51,7 +56,7 @@ export async function runRealPair(
 }
 
 async function play(
-  pair: Pair,
+  pair: FaultPair,
   cluster: TestCluster,
   log: (line: string) => void,
   defer: (cleanup: () => unknown) => void,
@@ -61,11 +66,11 @@ async function play(
     defer,
     on: names.map((name) => cluster.node(name)),
   });
-  const condition = realConditions[pair.condition](scene(pair.victims));
-  const missing = realMissingParts[pair.missing](scene([pair.missingOn]));
+  const condition = conditionInjectors[pair.condition](scene(pair.victims));
+  const missing = outageInjectors[pair.missing](scene([pair.missingOn]));
   const faults = pair.isMissingFirst ? [missing, condition] : [condition, missing];
   const startWriter = async (prefix: string) => {
-    const writer = await Writer.start(cluster, `pair/${prefix}/`);
+    const writer = await BackgroundWriter.start(cluster, `pair/${prefix}/`);
     defer(() => writer.stop());
     return writer;
   };
@@ -88,7 +93,12 @@ async function play(
   const isLost = pair.missing === 'host-lost';
   const nodes = cluster.nodes.filter(({ name }) => !isLost || name !== pair.missingOn);
   const resumeFlags = pair.missing === 'etcd-down' ? ['--timeout', '45s'] : [];
-  const operator = new Operator(cluster, isStale ? staleCopyOf(cluster) : cluster.stateDir, log, resumeFlags);
+  const operator = new AdviceFollower(
+    cluster,
+    isStale ? staleCopyOf(cluster) : cluster.stateDir,
+    log,
+    resumeFlags,
+  );
   const expectNothingLeft = (left: string | undefined) => {
     if (left !== undefined) throw new Error(`status exits 0 although ${left}`);
   };
@@ -125,7 +135,7 @@ async function areMonitored(cluster: TestCluster): Promise<boolean> {
   return nodes.filter(({ view }) => view.etcd === 'healthy').length === cluster.nodes.length;
 }
 
-function acceptsWrites(writer: Writer): Promise<boolean> {
+function acceptsWrites(writer: BackgroundWriter): Promise<boolean> {
   const { count } = writer;
   return waitFor('two writes', () => writer.count > count + 1, writeMsMax).catch(() => false);
 }

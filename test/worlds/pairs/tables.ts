@@ -12,7 +12,7 @@ interface Condition {
   readonly comesSecond?: true;
 }
 
-interface MissingPart {
+interface Outage {
   readonly takes: 'agent' | 'member' | 'state';
 }
 
@@ -38,7 +38,7 @@ const conditionRows = {
   'slow-leader': { victims: 'one' },
 } as const satisfies Record<string, Condition>;
 
-const missingPartRows = {
+const outageRows = {
   'agent-stopped': { takes: 'agent' },
   'agent-frozen': { takes: 'agent' },
   /** etcd cannot run, although its agent does. */
@@ -47,16 +47,16 @@ const missingPartRows = {
   /** The host never returns. */
   'host-lost': { takes: 'member' },
   'stale-state': { takes: 'state' },
-} as const satisfies Record<string, MissingPart>;
+} as const satisfies Record<string, Outage>;
 
-export type ConditionName = keyof typeof conditionRows;
-export type MissingPartName = keyof typeof missingPartRows;
+export type FaultConditionName = keyof typeof conditionRows;
+export type OutageName = keyof typeof outageRows;
 
-export interface Pair {
+export interface FaultPair {
   /** For example `full-disk+host-dead@other`. */
   readonly name: string;
-  readonly condition: ConditionName;
-  readonly missing: MissingPartName;
+  readonly condition: FaultConditionName;
+  readonly missing: OutageName;
   readonly nodes: 3 | 5;
   readonly victims: readonly string[];
   /** The node whose part is missing. */
@@ -66,33 +66,35 @@ export interface Pair {
 }
 
 /** The most commands that may be needed to bring writes back, and again to return to a healthy cluster. */
-export const commandsMax = 3;
+export const recoveryCommandsMax = 3;
 
-export const pairs: readonly Pair[] = namesOf(conditionRows).flatMap((condition) =>
-  namesOf(missingPartRows).flatMap((missing) => placements(condition, missing)),
+export const faultPairs: readonly FaultPair[] = namesOf(conditionRows).flatMap((condition) =>
+  namesOf(outageRows).flatMap((missing) => placements(condition, missing)),
 );
 
 /** The pairs whose names contain one of `patterns`; all pairs if there is no pattern. */
-export function pairsNamed(patterns: readonly string[]): readonly Pair[] {
-  return pairs.filter(({ name }) => patterns.length === 0 || patterns.some((each) => name.includes(each)));
+export function faultPairsMatching(patterns: readonly string[]): readonly FaultPair[] {
+  return faultPairs.filter(
+    ({ name }) => patterns.length === 0 || patterns.some((each) => name.includes(each)),
+  );
 }
 
 /** Every pair leaves a majority of hosts that are reachable and have intact data, so the oracle always applies. */
-function placements(condition: ConditionName, missing: MissingPartName): Pair[] {
+function placements(condition: FaultConditionName, missing: OutageName): FaultPair[] {
   const { victims, needsRepair, comesSecond }: Condition = conditionRows[condition];
-  const { takes }: MissingPart = missingPartRows[missing];
-  const places = victims === undefined || takes === 'state' ? [''] : ['@same', '@other'];
-  return places.map((place) => {
-    const takesAnother = place === '@other' && takes === 'member';
+  const { takes }: Outage = outageRows[missing];
+  const suffixes = victims === undefined || takes === 'state' ? [''] : ['@same', '@other'];
+  return suffixes.map((suffix) => {
+    const takesAnother = suffix === '@other' && takes === 'member';
     const nodes = takesAnother && (needsRepair === true || victims === 'majority') ? 5 : 3;
     const count = victims === 'majority' ? (nodes + 1) / 2 : victims === 'one' ? 1 : 0;
     return {
-      name: `${condition}+${missing}${place}`,
+      name: `${condition}+${missing}${suffix}`,
       condition,
       missing,
       nodes,
       victims: Array.from({ length: count }, (_, at) => `etcd${at}`),
-      missingOn: place === '@same' ? 'etcd0' : `etcd${nodes - 1}`,
+      missingOn: suffix === '@same' ? 'etcd0' : `etcd${nodes - 1}`,
       isMissingFirst: comesSecond === true && takes !== 'state',
       needsRepair: needsRepair === true,
     };

@@ -1,5 +1,5 @@
 /** Situations, and the alerts that fire in them. Every rule is evaluated in every scenario. */
-import type { SampledCluster } from './sampled-cluster.js';
+import type { ClusterMetricSamples } from './sampled-cluster.js';
 
 export interface AlertScenario {
   readonly name: string;
@@ -7,28 +7,28 @@ export interface AlertScenario {
   /** Defaults to three. The nodes are named n0, n1 and so on. */
   readonly nodes?: number;
   /** Applies the faults that exist at a given minute. */
-  at(minute: number, cluster: SampledCluster): void;
+  at(minute: number, cluster: ClusterMetricSamples): void;
   /** Every alert that fires at any time, as `ALERT` or `ALERT NODE`. */
   readonly fires?: readonly string[];
   /** The alerts whose conditions this scenario comes close to. */
   readonly silent?: readonly string[];
 }
 
-const planned = (cluster: SampledCluster) => cluster.set('planned_change_in_progress', 1);
+const planned = (cluster: ClusterMetricSamples) => cluster.set('planned_change_in_progress', 1);
 const between = (minute: number, from: number, to: number) => minute >= from && minute < to;
 
-export const plannedWork: readonly AlertScenario[] = [
+export const plannedWorkScenarios: readonly AlertScenario[] = [
   {
     name: 'a rolling reboot of five hosts that takes 12 minutes for each',
     minutes: 75,
     nodes: 5,
     at(minute, cluster) {
-      const turn = Math.floor(minute / 12);
+      const iteration = Math.floor(minute / 12);
       cluster.setEtcd('etcd_server_leader_changes_seen_total', Math.min(minute, 60));
-      if (turn >= 5) return;
+      if (iteration >= 5) return;
       planned(cluster);
-      cluster.set('restart_pending', 1, ...cluster.nodes.slice(turn));
-      cluster.hostDown(`n${turn}`);
+      cluster.set('restart_pending', 1, ...cluster.nodes.slice(iteration));
+      cluster.hostDown(`n${iteration}`);
     },
     silent: ['EtcdMemberDown', 'EtcdMemberNotRecovering', 'EtcdAgentDown', 'EtcdFrequentElections'],
   },
@@ -93,7 +93,7 @@ export const plannedWork: readonly AlertScenario[] = [
   },
 ];
 
-export const outages: readonly AlertScenario[] = [
+export const outageScenarios: readonly AlertScenario[] = [
   {
     name: 'quorum is lost for one minute during a planned change',
     minutes: 3,
@@ -183,7 +183,7 @@ export const outages: readonly AlertScenario[] = [
   },
 ];
 
-export const warnings: readonly AlertScenario[] = [
+export const warningScenarios: readonly AlertScenario[] = [
   {
     name: 'one agent is down and another is stuck, but their members serve requests',
     minutes: 12,

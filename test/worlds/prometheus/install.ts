@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../support/programs.js';
-import { prometheusHome, prometheusProgram, prometheusUnavailable } from './programs.js';
+import { repoRoot } from '../../support/programs.js';
+import { prometheusBinary, prometheusHome, prometheusUnavailable } from './programs.js';
 
 /** Debian 12's Prometheus 2.42 lacks `scrape_config_files`. */
 const suite = 'trixie';
@@ -14,8 +14,8 @@ if (prometheusUnavailable() !== undefined)
   });
 
 async function installPrometheus(): Promise<void> {
-  const { ownArchive } = await import(join(root, 'scripts/setup/debian-mirror.mjs'));
-  const { openPackages } = await import(join(root, 'scripts/setup/debian-packages.mjs'));
+  const { ownArchive } = await import(join(repoRoot, 'scripts/setup/debian-mirror.mjs'));
+  const { openPackages } = await import(join(repoRoot, 'scripts/setup/debian-packages.mjs'));
   const own: { uri: string } | undefined = ownArchive();
   const uri = process.env.ETCD_AGENT_DEBIAN_MIRROR ?? own?.uri;
   if (uri === undefined) throw new Error('this machine has no Debian mirror');
@@ -23,7 +23,7 @@ async function installPrometheus(): Promise<void> {
   try {
     const files: string = await debian.unpack(suite, ['prometheus', 'promtool']);
     for (const name of ['prometheus', 'promtool'] as const)
-      execFileSync(prometheusProgram(name, files), ['--version'], { stdio: 'pipe' });
+      execFileSync(prometheusBinary(name, files), ['--version'], { stdio: 'pipe' });
     rmSync(prometheusHome, { recursive: true, force: true });
     renameSync(files, prometheusHome);
   } finally {

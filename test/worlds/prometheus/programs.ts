@@ -1,24 +1,24 @@
 /** Debian's Prometheus and promtool, which `npm run test:all` unpacks into .cache. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { describeOutcome, type RunOptions, root, runProgram } from '../../support/programs.js';
+import { describeOutcome, type RunOptions, repoRoot, runProgram } from '../../support/programs.js';
 
-export const prometheusHome = join(root, '.cache', 'prometheus');
+export const prometheusHome = join(repoRoot, '.cache', 'prometheus');
 
-export function prometheusProgram(name: 'prometheus' | 'promtool', home = prometheusHome): string {
+export function prometheusBinary(name: 'prometheus' | 'promtool', home = prometheusHome): string {
   return join(home, 'usr', 'bin', name);
 }
 
 /** The reason why the Prometheus tests cannot run on this machine, if there is one. */
 export function prometheusUnavailable(): string | undefined {
-  return existsSync(prometheusProgram('promtool'))
+  return existsSync(prometheusBinary('promtool'))
     ? undefined
     : 'Prometheus is not installed; npm run test:all needs apt and a Debian mirror for that';
 }
 
 /** Runs promtool, and throws with its output if it fails. */
 export async function promtool(args: readonly string[], options?: RunOptions): Promise<string> {
-  const outcome = await runProgram(prometheusProgram('promtool'), args, options);
+  const outcome = await runProgram(prometheusBinary('promtool'), args, options);
   if (outcome.code !== 0) throw new Error(`promtool ${args.join(' ')} ${describeOutcome(outcome)}`);
   return outcome.stdout;
 }

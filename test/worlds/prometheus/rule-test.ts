@@ -1,9 +1,9 @@
 /** Converts a scenario to the input of `promtool test rules`. */
 import type { AlertScenario } from './alert-scenarios.js';
-import { SampledCluster } from './sampled-cluster.js';
+import { ClusterMetricSamples } from './sampled-cluster.js';
 
 /** The test lists every alert that fired at any time. `neighbour` names a healthy cluster in the same Prometheus. */
-export function ruleTest(
+export function alertRuleTest(
   scenario: AlertScenario,
   ruleFiles: readonly string[],
   name: string,
@@ -15,9 +15,10 @@ export function ruleTest(
   const names = Array.from({ length: nodes }, (_, index) => `n${index}`);
   const scrapes = Array.from({ length: Math.floor((minutes * 60) / stepSeconds) + 1 }, (_, step) => {
     const seconds = step * stepSeconds;
-    const cluster = new SampledCluster(name, names, seconds);
+    const cluster = new ClusterMetricSamples(name, names, seconds);
     scenario.at(seconds / 60, cluster);
-    const others = neighbour === undefined ? [] : new SampledCluster(neighbour, names, seconds).series();
+    const others =
+      neighbour === undefined ? [] : new ClusterMetricSamples(neighbour, names, seconds).series();
     return new Map([...cluster.series(), ...others]);
   });
   const allSeries = new Set(scrapes.flatMap((scrape) => [...scrape.keys()]));

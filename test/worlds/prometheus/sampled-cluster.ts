@@ -2,7 +2,7 @@
 
 const day = 86_400;
 
-export class SampledCluster {
+export class ClusterMetricSamples {
   /** Values by node, and then by metric name and labels. */
   private readonly values = new Map<string, Map<string, number>>();
 

@@ -1,6 +1,6 @@
 /** A real Prometheus on loopback. It is stopped with the workspace that contains its storage. */
 import { freePorts, startProgram, waitFor } from '../../support/index.js';
-import { prometheusProgram } from './programs.js';
+import { prometheusBinary } from './programs.js';
 
 interface Sample {
   readonly metric: Readonly<Record<string, string>>;
@@ -13,7 +13,7 @@ export interface Prometheus {
   query(expression: string): Promise<Sample[]>;
 }
 
-const lifeMsMax = 900_000;
+const lifetimeMsMax = 900_000;
 
 export async function startPrometheus(configFile: string, storage: string): Promise<Prometheus> {
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
@@ -22,7 +22,7 @@ export async function startPrometheus(configFile: string, storage: string): Prom
     `--storage.tsdb.path=${storage}`,
     `--web.listen-address=${address}`,
   ];
-  const server = startProgram(prometheusProgram('prometheus'), flags, { timeoutMs: lifeMsMax });
+  const server = startProgram(prometheusBinary('prometheus'), flags, { timeoutMs: lifetimeMsMax });
   const isReady = () =>
     fetch(`http://${address}/-/ready`).then(
       ({ ok }) => ok,

@@ -1,14 +1,14 @@
 /** Re-exports the agent code and types that the simulator uses. */
-import { agentCore } from '@etcd-agent/agent';
+import { loadAgentCore } from '@etcd-agent/agent';
 
 export type {
   AgentHost,
-  CallContext,
-  DataDirRequest,
-  HealParts,
+  HealerDependencies,
   Reconciler,
+  RestoreDataDirRequest,
+  RpcCallContext,
   StoredIdentity,
 } from '@etcd-agent/agent';
-export type AgentCore = Awaited<ReturnType<typeof agentCore>>;
+export type AgentCore = Awaited<ReturnType<typeof loadAgentCore>>;
 
-export { agentCore };
+export { loadAgentCore };

@@ -12,9 +12,9 @@ import type { SimCluster } from './sim-cluster.js';
  */
 const settledPolls = 30;
 /** An agent that was reachable for this long counts as having responded. */
-const heardMsMin = 10_000;
+const reachableMsMin = 10_000;
 /** An agent may act on a response of this age, even if the sender has since exited. */
-const answerMsMax = 6_000;
+const responseAgeMsMax = 6_000;
 
 interface Reachability {
   /** Since when enough other agents have been reachable. */
@@ -22,8 +22,8 @@ interface Reachability {
   /** Like `sinceMs`, but ignores gaps too short for the agent to notice. */
   readonly firstMs: number;
   /** When enough agents were last reachable. */
-  readonly answeredMs: number;
-  /** When they were last reachable for `heardMsMin`, or this agent was last down. Its wait restarts then. */
+  readonly respondedMs: number;
+  /** When they were last reachable for `reachableMsMin`, or this agent was last down. Its wait restarts then. */
   readonly lastMs: number;
 }
 
@@ -32,10 +32,10 @@ type ResponseThreshold = 'one' | 'anyQuorum';
 
 export class AgentKnowledge {
   /** Log positions, keyed by agent and member. */
-  readonly #seen = new Map<string, { settled: number; pending: number; polls: number }>();
+  readonly #observedPositions = new Map<string, { settled: number; pending: number; polls: number }>();
   readonly #rollBacks = new Map<string, number>();
   /** Keyed by response threshold and host. */
-  readonly #asked = new Map<string, Reachability>();
+  readonly #reachability = new Map<string, Reachability>();
 
   constructor(private readonly cluster: SimCluster) {}
 
@@ -45,8 +45,8 @@ export class AgentKnowledge {
     id: MemberId,
     index: number,
   ): { readonly peer: string; readonly at: number } | undefined {
-    return this.#answering(node)
-      .map((peer) => ({ peer, at: this.#seen.get(`${peer} ${id}`)?.settled ?? 0 }))
+    return this.#responding(node)
+      .map((peer) => ({ peer, at: this.#observedPositions.get(`${peer} ${id}`)?.settled ?? 0 }))
       .find(({ at }) => at > index);
   }
 
@@ -54,13 +54,15 @@ export class AgentKnowledge {
    * Returns how long this host's agent has lacked enough responses to intersect every quorum, and how long it has had
    * at least one response. Returns undefined if it may have received enough.
    */
-  unheardMs(node: string): { readonly forMs: number; readonly oneForMs: number } | undefined {
+  unreachableMs(node: string): { readonly forMs: number; readonly oneForMs: number } | undefined {
     this.observeReachability();
     const { nowMs } = this.cluster.clock;
-    const [one, quorum] = (['one', 'anyQuorum'] as const).map((each) => this.#asked.get(`${each} ${node}`)!);
-    if (nowMs - quorum!.answeredMs <= answerMsMax) return undefined;
-    const hearsOne = nowMs - one!.answeredMs <= answerMsMax;
-    return { forMs: nowMs - quorum!.lastMs, oneForMs: hearsOne ? nowMs - one!.firstMs : 0 };
+    const [one, quorum] = (['one', 'anyQuorum'] as const).map(
+      (each) => this.#reachability.get(`${each} ${node}`)!,
+    );
+    if (nowMs - quorum!.respondedMs <= responseAgeMsMax) return undefined;
+    const hasRecentResponse = nowMs - one!.respondedMs <= responseAgeMsMax;
+    return { forMs: nowMs - quorum!.lastMs, oneForMs: hasRecentResponse ? nowMs - one!.firstMs : 0 };
   }
 
   /** Called every second. */
@@ -72,12 +74,13 @@ export class AgentKnowledge {
       const serves = ready && !defragmenting && !cluster.host(node).service.hanging;
       if (memberId === undefined || disk === undefined || !serves) continue;
       const { index } = disk.applied;
-      for (const peer of this.#answering(node)) {
+      for (const peer of this.#responding(node)) {
         const key = `${peer} ${memberId}`;
-        const seen = this.#seen.get(key);
-        if (seen === undefined) this.#seen.set(key, { settled: 0, pending: index, polls: 0 });
-        else if (seen.polls < settledPolls) seen.polls += 1;
-        else this.#seen.set(key, { settled: seen.pending, pending: index, polls: 0 });
+        const observed = this.#observedPositions.get(key);
+        if (observed === undefined)
+          this.#observedPositions.set(key, { settled: 0, pending: index, polls: 0 });
+        else if (observed.polls < settledPolls) observed.polls += 1;
+        else this.#observedPositions.set(key, { settled: observed.pending, pending: index, polls: 0 });
       }
     }
   }
@@ -86,30 +89,30 @@ export class AgentKnowledge {
   observeReachability(): void {
     const { nodes } = this.cluster;
     for (const node of nodes) {
-      const answering = this.#answering(node).length;
-      this.#seeAnswers(node, 'one', answering > 0);
-      this.#seeAnswers(node, 'anyQuorum', answering >= Math.ceil(nodes.length / 2));
+      const responding = this.#responding(node).length;
+      this.#recordResponses(node, 'one', responding > 0);
+      this.#recordResponses(node, 'anyQuorum', responding >= Math.ceil(nodes.length / 2));
     }
   }
 
-  #seeAnswers(node: string, enough: ResponseThreshold, answers: boolean): void {
+  #recordResponses(node: string, enough: ResponseThreshold, responds: boolean): void {
     const { nowMs } = this.cluster.clock;
     const key = `${enough} ${node}`;
     const nothing = {
       sinceMs: undefined,
       firstMs: nowMs,
-      answeredMs: Number.NEGATIVE_INFINITY,
+      respondedMs: Number.NEGATIVE_INFINITY,
       lastMs: nowMs,
     };
-    const before = this.#asked.get(key) ?? nothing;
-    const sinceMs = answers ? (before.sinceMs ?? nowMs) : undefined;
-    const heard = sinceMs !== undefined && nowMs - sinceMs >= heardMsMin;
-    const isAbsent = nowMs - before.answeredMs > answerMsMax;
-    this.#asked.set(key, {
+    const before = this.#reachability.get(key) ?? nothing;
+    const sinceMs = responds ? (before.sinceMs ?? nowMs) : undefined;
+    const hasResponded = sinceMs !== undefined && nowMs - sinceMs >= reachableMsMin;
+    const isAbsent = nowMs - before.respondedMs > responseAgeMsMax;
+    this.#reachability.set(key, {
       sinceMs,
       firstMs: isAbsent || !this.#agentRuns(node) ? nowMs : before.firstMs,
-      answeredMs: answers ? nowMs : before.answeredMs,
-      lastMs: heard || !this.#agentRuns(node) ? nowMs : before.lastMs,
+      respondedMs: responds ? nowMs : before.respondedMs,
+      lastMs: hasResponded || !this.#agentRuns(node) ? nowMs : before.lastMs,
     });
   }
 
@@ -118,14 +121,15 @@ export class AgentKnowledge {
     const { rollBacks } = this.cluster.host(node).disk;
     if ((this.#rollBacks.get(node) ?? 0) === rollBacks) return;
     this.#rollBacks.set(node, rollBacks);
-    for (const key of [...this.#seen.keys()]) if (key.startsWith(`${node} `)) this.#seen.delete(key);
+    for (const key of [...this.#observedPositions.keys()])
+      if (key.startsWith(`${node} `)) this.#observedPositions.delete(key);
   }
 
   /** The hosts whose agents this node can reach. */
-  #answering(node: string): readonly string[] {
+  #responding(node: string): readonly string[] {
     const { nodes, network } = this.cluster;
     return nodes.filter(
-      (peer) => peer !== node && this.#agentRuns(peer) && network.reachBothWays(node, peer),
+      (peer) => peer !== node && this.#agentRuns(peer) && network.canReachBothWays(node, peer),
     );
   }
 

@@ -3,14 +3,14 @@ import { afterEach, expect, test } from 'vitest';
 import type { Fault } from '../../scenarios/scenario.js';
 import { SimChance } from './chance.js';
 import { restoreRealPorts } from './coordinator-ports.js';
-import { Invariants } from './invariants.js';
+import { SafetyInvariants } from './invariants.js';
 import { SimCluster } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
 
 afterEach(restoreRealPorts);
 
 async function start(seed: string) {
-  const invariants = new Invariants();
+  const invariants = new SafetyInvariants();
   const cluster = await SimCluster.start({
     chance: new SimChance(seed),
     nodes: 3,
@@ -66,7 +66,7 @@ test('a later agent replaces a member that started unverified on different data'
   const previousId = follower.disk.member(cluster.dataDir)!.memberId;
   bootWithoutAgent([follower.node]);
   await run(200_000);
-  await faults.make({ kind: 'diverge', on: 'follower', silently: true });
+  await faults.inject({ kind: 'diverge', on: 'follower', silently: true });
   await run(120_000);
   fixAgents();
   await run(180_000);
@@ -86,13 +86,13 @@ test('a working agent that reaches no peer still waits five minutes, but etcd st
 
 test('a disk that an agent found to be rolled back is not started after a boot without the agent', async () => {
   const { cluster, run, faults, follower, bootWithoutAgent } = await start('rolled back');
-  await faults.make({ kind: 'pause', on: 'all', forMs: 3_600_000 });
+  await faults.inject({ kind: 'pause', on: 'all', forMs: 3_600_000 });
   await run(5_000);
-  await faults.make({ kind: 'copyDisk', on: 'follower' });
+  await faults.inject({ kind: 'copyDisk', on: 'follower' });
   const writer = cluster.client(follower.node);
   await cluster.settle(writer.put('later', 'write'), 5_000);
   await run(30_000);
-  await faults.make({ kind: 'rollBack', on: 'follower' });
+  await faults.inject({ kind: 'rollBack', on: 'follower' });
   await run(60_000);
   expect(cluster.waitingRules(follower.node)).toContain('rejoinRolledBack');
   bootWithoutAgent([follower.node]);
@@ -111,7 +111,7 @@ test.each(Object.keys(operations))(
   'a host that loses power and its agent just after recording %s does not start etcd',
   async (name) => {
     const { invariants, run, faults, follower, bootWithoutAgent } = await start(name);
-    await faults.make(operations[name]!);
+    await faults.inject(operations[name]!);
     for (let ms = 0; ms < 60_000 && follower.storedVeto() === undefined; ms++) await run(1);
     expect(follower.storedVeto()).toBeDefined();
     bootWithoutAgent([follower.node]);

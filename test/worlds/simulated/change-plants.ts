@@ -3,11 +3,11 @@
  * record. Seeds in which an operator changes the cluster detect them.
  */
 import { withFalseObservation } from './plants.js';
-import type { ClusterOptions } from './sim-cluster.js';
+import type { SimClusterOptions } from './sim-cluster.js';
 
-export type Planted = Pick<ClusterOptions, 'parts' | 'editRecord'>;
+export type PlantedBugOptions = Pick<SimClusterOptions, 'parts' | 'editRecord'>;
 
-export const changePlants: Readonly<Record<string, Planted>> = {
+export const plantedChangeBugs: Readonly<Record<string, PlantedBugOptions>> = {
   /** Versions: assumes that all members support the features of the local etcd. */
   learnersForOldMembers: {
     parts: withFalseObservation((observed) => ({ ...observed, me: { ...observed.me, learners: true } })),

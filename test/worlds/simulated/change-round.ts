@@ -2,9 +2,9 @@
  * A round in which an operator changes the running cluster while members are lost and repaired, and hosts, agents and
  * commands fail.
  */
-import type { Fault, Target, TimedFault } from '../../scenarios/scenario.js';
+import type { Fault, FaultTarget, TimedFault } from '../../scenarios/scenario.js';
 import type { SimChance } from './chance.js';
-import type { Round } from './schedule.js';
+import type { FaultRound } from './schedule.js';
 
 /** The upgrade target of each simulated version. */
 const next: Readonly<Record<string, string>> = {
@@ -16,7 +16,11 @@ const next: Readonly<Record<string, string>> = {
 /** Upper bound on the duration of a change without faults. */
 const changeMs = 12_000;
 
-export function changeRound(chance: SimChance, names: readonly Target[], version: string): Round {
+export function topologyChangeRound(
+  chance: SimChance,
+  names: readonly FaultTarget[],
+  version: string,
+): FaultRound {
   const faults: TimedFault[] = [];
   const at = (atMs: number, fault: Fault) => faults.push({ atMs, fault });
   const [moving, replaced, lost] = chance.shuffled(names);
@@ -56,7 +60,7 @@ export function changeRound(chance: SimChance, names: readonly Target[], version
 
 function disturb(
   chance: SimChance,
-  names: readonly Target[],
+  names: readonly FaultTarget[],
   atMs: number,
   at: (atMs: number, fault: Fault) => void,
 ): void {

@@ -6,8 +6,8 @@ const awake = { deliver: (resume: () => void) => resume() };
 
 it('fires events by time, then by creation order, and drains microtasks between events', async () => {
   const clock = new SimClock();
-  const seen: string[] = [];
-  const note = (text: string) => seen.push(`${clock.nowMs} ${text}`);
+  const observed: string[] = [];
+  const note = (text: string) => observed.push(`${clock.nowMs} ${text}`);
   const sleeper = async (name: string, ms: number) => {
     await clock.forProcess(awake).sleep(ms);
     note(`${name} wakes`);
@@ -21,7 +21,7 @@ it('fires events by time, then by creation order, and drains microtasks between 
   expect(clock.nowMs).toBe(15);
   await clock.runUntil(30);
   await Promise.all(sleepers);
-  expect(seen).toEqual([
+  expect(observed).toEqual([
     '10 b wakes',
     '10 b resumes',
     '10 c wakes',

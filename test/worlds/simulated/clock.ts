@@ -5,7 +5,7 @@
 import type { Clock } from '@etcd-agent/platform';
 
 /** A waiting process. It runs each callback when it is able to, or never. */
-export interface Waiter {
+export interface WaitingProcess {
   deliver(resume: () => void): void;
 }
 
@@ -21,7 +21,7 @@ interface Event {
 }
 
 /** Cancels an event. Has no effect once the event has fired. */
-export type Cancel = () => void;
+export type CancelTimer = () => void;
 
 export class SimClock {
   readonly #queue = new EventQueue();
@@ -34,11 +34,11 @@ export class SimClock {
   }
 
   /** Fires at `ms`, or next if that time has passed. */
-  at(ms: number, fire: () => void): Cancel {
+  at(ms: number, fire: () => void): CancelTimer {
     return this.#push(ms, fire, true);
   }
 
-  after(ms: number, fire: () => void): Cancel {
+  after(ms: number, fire: () => void): CancelTimer {
     return this.#push(this.#nowMs + ms, fire, true);
   }
 
@@ -47,7 +47,7 @@ export class SimClock {
    * promise that it awaits or by calling it. The clock can then skip draining microtasks, which keeps runs fast. If
    * such an event has an external effect, it must schedule that effect with {@link at}.
    */
-  quietlyAfter(ms: number, fire: () => void): Cancel {
+  quietlyAfter(ms: number, fire: () => void): CancelTimer {
     return this.#push(this.#nowMs + ms, fire, false);
   }
 
@@ -74,7 +74,7 @@ export class SimClock {
   }
 
   /** Returns a host's clock as one process sees it. `skewMs` is the wall-clock offset. */
-  forProcess(process: Waiter, skewMs = 0): Clock {
+  forProcess(process: WaitingProcess, skewMs = 0): Clock {
     return {
       now: () => new Date(epochMs + this.#nowMs + skewMs),
       monotonicMs: () => this.#nowMs,
@@ -111,7 +111,7 @@ export class SimClock {
     return undefined;
   }
 
-  #push(at: number, fire: () => void, loud: boolean): Cancel {
+  #push(at: number, fire: () => void, loud: boolean): CancelTimer {
     if (!Number.isFinite(at)) throw new RangeError(`not a time: ${at}`);
     const event: Event = { at, sequence: this.#sequence++, fire, loud };
     this.#queue.add(event);

@@ -1,7 +1,7 @@
 /** Re-exports the coordinator code and types that the simulator uses. */
-import { coordinatorCore } from '@etcd-agent/coordinator';
+import { loadCoordinatorCore } from '@etcd-agent/coordinator';
 
 export type { ClusterRecord } from '@etcd-agent/coordinator';
-export type CoordinatorCore = Awaited<ReturnType<typeof coordinatorCore>>;
+export type CoordinatorCore = Awaited<ReturnType<typeof loadCoordinatorCore>>;
 
-export { coordinatorCore };
+export { loadCoordinatorCore };

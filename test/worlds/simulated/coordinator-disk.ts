@@ -4,7 +4,7 @@ import { pid } from 'node:process';
 import { Readable } from 'node:stream';
 import type { CoordinatorCore } from './coordinator-core.js';
 import type { RunningCommand } from './coordinator-ports.js';
-import { missing, type SimDisk } from './sim-disk.js';
+import { fileNotFoundError, type SimDisk } from './sim-disk.js';
 import { simFiles } from './sim-files.js';
 
 export function coordinatorDisk(command: RunningCommand, disk: SimDisk): CoordinatorCore['localDisk'] {
@@ -20,7 +20,7 @@ export function coordinatorDisk(command: RunningCommand, disk: SimDisk): Coordin
     // Only one command runs at a time.
     acquireLock: async () => ({ release: async () => {} }),
     lockHolder: async () => ({ pid, purpose: 'coordinator' }),
-    stat: async (path) => statusOf(disk, path) ?? Promise.reject(missing('stat', path)),
+    stat: async (path) => statusOf(disk, path) ?? Promise.reject(fileNotFoundError('stat', path)),
     statSync: (path) => statusOf(disk, path),
     async open(path) {
       const fd = descriptors.push(read(path)) - 1;
@@ -64,7 +64,7 @@ function steppedFiles(
   async function step(verb: string, path: string, change: Promise<void>): Promise<void> {
     await change;
     onStep(`${verb} ${basename(path)}`);
-    return process.answer(({ resolve }) => resolve());
+    return process.createPromise(({ resolve }) => resolve());
   }
   return {
     ...files,

@@ -86,8 +86,8 @@ function etcdNetwork(command: RunningCommand): CoordinatorCore['etcdNetwork'] {
       }),
     acceptsConnections(address, port) {
       const url = `https://${address}:${port}`;
-      const isReachable = cluster.network.reachBothWays(coordinatorHost, cluster.nodeOf(url));
-      return process.answer(({ resolve }) => resolve(isReachable && cluster.etcd.listensAt(url)));
+      const isReachable = cluster.network.canReachBothWays(coordinatorHost, cluster.nodeOf(url));
+      return process.createPromise(({ resolve }) => resolve(isReachable && cluster.etcd.listensAt(url)));
     },
     handshakeError: async () => undefined,
     getText: async () => '',
@@ -103,12 +103,12 @@ function connect(
   { cluster, process, onStep }: RunningCommand,
   { endpoint, deadlineMs }: EtcdConnection,
 ): SimAdmin {
-  const hasRoute = cluster.network.reachBothWays(coordinatorHost, cluster.nodeOf(endpoint));
+  const hasRoute = cluster.network.canReachBothWays(coordinatorHost, cluster.nodeOf(endpoint));
   const admin = cluster.etcd.admin(coordinatorHost, endpoint, hasRoute ? deadlineMs : noRouteMs, (resume) =>
     process.deliver(resume),
   );
   const step = <T>(name: string, send: () => Promise<T>) =>
-    process.answer<T>(({ resolve, reject }) => {
+    process.createPromise<T>(({ resolve, reject }) => {
       send().then(resolve, reject);
       onStep(`${name} to ${cluster.nodeOf(endpoint)}`);
     });

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { describeFailure } from './describe-failure.js';
-import type { Job, JobResult } from './seed-worker.js';
+import type { SimulationJob, SimulationJobResult } from './seed-worker.js';
 
-function failed(job: Job): JobResult {
+function failed(job: SimulationJob): SimulationJobResult {
   const log = [
     '    1.000 seed     7 {"nodes":3}',
     '    2.000 fault    {"kind":"kill","on":"etcd1"}',
@@ -27,7 +27,7 @@ describe('a failure report', () => {
     expect(lines.filter((line) => line.includes('agent'))).toEqual(['        4.000 etcd1    agent ends']);
   });
 
-  it.each<[Job, string]>([
+  it.each<[SimulationJob, string]>([
     [{ kind: 'seed', seed: '7', twice: true }, 'npm run sim -- --seeds 1 --from 7 --verbose'],
     [{ kind: 'seed', seed: 'c7', twice: true }, 'npm run sim -- --changes --seeds 1 --from 7 --verbose'],
     [

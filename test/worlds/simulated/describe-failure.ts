@@ -1,14 +1,14 @@
 /** Formats a failed run: the injected faults, the violations, the log tail and the command that reproduces it. */
 
-import { rotation } from '../../support/rotation.js';
-import { maintenanceSeed, operatedIn, slownessSeed } from './run-seed.js';
-import type { Job, JobResult } from './seed-worker.js';
+import { testRotation } from '../../support/rotation.js';
+import { maintenanceSeedPrefix, operatorActivityOf, slownessSeedPrefix } from './run-seed.js';
+import type { SimulationJob, SimulationJobResult } from './seed-worker.js';
 
 /** Matches the log lines that describe the run's setup and faults. */
 const setupOrFaultLine = / (seed|scenario|fault|danger|inject) /;
 
 /** `logLinesMax` is the length of the log tail. */
-export function describeFailure({ job, failures, log }: JobResult, logLinesMax: number): string {
+export function describeFailure({ job, failures, log }: SimulationJobResult, logLinesMax: number): string {
   const lines = log.trimEnd().split('\n');
   const indented = (text: readonly string[], by: string) => text.map((line) => `${by}${line}`);
   return [
@@ -23,21 +23,21 @@ export function describeFailure({ job, failures, log }: JobResult, logLinesMax: 
   ].join('\n');
 }
 
-function nameOf(job: Job): string {
+function nameOf(job: SimulationJob): string {
   if (job.kind === 'sweep') return JSON.stringify(job.sweep);
   if (job.kind === 'pair') return `${job.name}, seed ${job.seed}`;
   return job.kind === 'seed' ? `seed ${job.seed}` : `${job.name} (${job.version}, ${job.flavour})`;
 }
 
-function commandOf(job: Job): string {
+function commandOf(job: SimulationJob): string {
   if (job.kind === 'sweep')
-    return `npm run test:all -- ${'repair' in job.sweep ? 'every-step' : 'operation-steps'} --rotation ${rotation}`;
+    return `npm run test:all -- ${'repair' in job.sweep ? 'every-step' : 'operation-steps'} --rotation ${testRotation}`;
   if (job.kind === 'pair') return `npm run sim -- --pair ${job.name} --seeds 1 --from ${job.seed} --verbose`;
   const what =
     job.kind === 'seed'
       ? [
-          job.seed.startsWith(maintenanceSeed) ? 'maintenance' : operatedIn(job.seed),
-          job.seed.startsWith(slownessSeed) ? 'slowness' : undefined,
+          job.seed.startsWith(maintenanceSeedPrefix) ? 'maintenance' : operatorActivityOf(job.seed),
+          job.seed.startsWith(slownessSeedPrefix) ? 'slowness' : undefined,
           'seeds 1',
           `from ${job.seed.replace(/^\D/, '')}`,
           job.plant && `plant ${job.plant}`,

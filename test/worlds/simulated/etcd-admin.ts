@@ -3,7 +3,7 @@
  * connections. The server side is in etcd-service.ts.
  */
 import { type Alarm, type EtcdAdmin, EtcdError, type Member } from '@etcd-agent/etcd';
-import type { Refusal } from './etcd-apply.js';
+import type { EtcdRefusal } from './etcd-apply.js';
 import type { SimEtcd } from './etcd-process.js';
 import * as service from './etcd-service.js';
 import type { EtcdWorld } from './etcd-world.js';
@@ -11,13 +11,13 @@ import type { EtcdWorld } from './etcd-world.js';
 /** etcd's server-side request timeout, which applies if the client's deadline is longer. */
 const serverMsMax = 7_000;
 
-export interface ClientOptions {
+export interface SimClientOptions {
   readonly node: string;
   readonly endpoint: string;
   readonly deadlineMs: number;
   readonly deliver: (resume: () => void) => void;
   /** The additional time that a successful request to `host` takes. */
-  readonly answerDelayMs?: ((host: string, isStatus: boolean) => number) | undefined;
+  readonly responseDelayMs?: ((host: string, isStatus: boolean) => number) | undefined;
 }
 
 export interface SimAdmin extends EtcdAdmin {
@@ -25,14 +25,17 @@ export interface SimAdmin extends EtcdAdmin {
   putLarge(key: string, value: string, bytes: number): Promise<void>;
 }
 
-export function simulatedAdmin(world: EtcdWorld, connection: ClientOptions): SimAdmin {
+export function simulatedAdmin(world: EtcdWorld, connection: SimClientOptions): SimAdmin {
   const { endpoint, node, deliver } = connection;
   const host = world.hostOf(endpoint);
   let closed = false;
   /** The PID of the connected server. */
   let connectedTo: number | undefined;
 
-  function call<T>(run: service.Call<T>, waitMs = Math.min(connection.deadlineMs, serverMsMax)): Promise<T> {
+  function call<T>(
+    run: service.EtcdCallHandler<T>,
+    waitMs = Math.min(connection.deadlineMs, serverMsMax),
+  ): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       const { clock, network } = world;
       let settled = false;
@@ -44,15 +47,15 @@ export function simulatedAdmin(world: EtcdWorld, connection: ClientOptions): Sim
         server?.connections.delete(broken);
         deliver(act);
       };
-      const fail = ({ kind, message }: Refusal) =>
+      const fail = ({ kind, message }: EtcdRefusal) =>
         settle(() => reject(new EtcdError(kind, endpoint, message)));
       /** Sends the response. It is lost if the network is partitioned. */
-      const back = (act: () => void) => {
-        if (!settled && network.reach(host, node)) clock.after(network.delayMs(host, node), act);
+      const sendResponse = (act: () => void) => {
+        if (!settled && network.canReach(host, node)) clock.after(network.delayMs(host, node), act);
       };
       const broken = () => {
         connectedTo = undefined;
-        back(() => fail(connectionLost));
+        sendResponse(() => fail(connectionLost));
       };
       const untilMs = clock.nowMs + waitMs;
       const cancelDeadline = clock.after(waitMs, () =>
@@ -62,12 +65,13 @@ export function simulatedAdmin(world: EtcdWorld, connection: ClientOptions): Sim
         clock.after(0, () => fail({ kind: 'unreachable', message: 'the client is closed' }));
         return;
       }
-      if (!network.reach(node, host) || (connectedTo === undefined && !network.reach(host, node))) return;
+      if (!network.canReach(node, host) || (connectedTo === undefined && !network.canReach(host, node)))
+        return;
       clock.quietlyAfter(network.delayMs(node, host), () => {
         server = world.atClientURL(endpoint);
         if (server === undefined) {
           connectedTo = undefined;
-          back(() => fail(refusedConnection));
+          sendResponse(() => fail(refusedConnection));
           return;
         }
         if (connectedTo !== server.pid) connectedTo = undefined;
@@ -76,13 +80,13 @@ export function simulatedAdmin(world: EtcdWorld, connection: ClientOptions): Sim
         found.whenReady(() => {
           if (settled) return;
           connectedTo = found.pid;
-          const answered = (answer: service.Answer<T>) => {
-            const delayMs = connection.answerDelayMs?.(host, run === service.status) ?? 0;
-            if (answer.kind === 'refused') back(() => fail(answer.refusal));
-            else if (delayMs === 0) back(() => settle(() => resolve(answer.value)));
-            else clock.after(delayMs, () => back(() => settle(() => resolve(answer.value))));
+          const onResponse = (response: service.EtcdResponse<T>) => {
+            const delayMs = connection.responseDelayMs?.(host, run === service.status) ?? 0;
+            if (response.kind === 'refused') sendResponse(() => fail(response.refusal));
+            else if (delayMs === 0) sendResponse(() => settle(() => resolve(response.value)));
+            else clock.after(delayMs, () => sendResponse(() => settle(() => resolve(response.value))));
           };
-          run(found, answered, untilMs);
+          run(found, onResponse, untilMs);
         });
       });
     });
@@ -116,7 +120,7 @@ export function simulatedAdmin(world: EtcdWorld, connection: ClientOptions): Sim
     isAuthEnabled: async () => false,
     alarms: () =>
       call(service.propose({ kind: 'nothing' }, (_, server): Alarm[] => [...server.disk!.applied.alarms])),
-    disarm: (alarm) => call(service.disarm(alarm)),
+    disarm: (alarm) => call(service.disarmAlarm(alarm)),
     memberAdd: (peerURLs, role: Member['role']) => call(service.memberAdd(peerURLs, role)),
     memberRemove: (id) => call(service.memberRemove(id)),
     memberPromote: (id) => call(service.memberPromote(id)),
@@ -136,10 +140,16 @@ export function simulatedAdmin(world: EtcdWorld, connection: ClientOptions): Sim
   };
 }
 
-const neverConnected: Refusal = { kind: 'unreachable', message: '4 DEADLINE_EXCEEDED: Deadline exceeded' };
-const timedOut: Refusal = {
+const neverConnected: EtcdRefusal = {
+  kind: 'unreachable',
+  message: '4 DEADLINE_EXCEEDED: Deadline exceeded',
+};
+const timedOut: EtcdRefusal = {
   kind: 'deadline',
   message: '4 DEADLINE_EXCEEDED: Deadline exceeded, remote_addr known',
 };
-const refusedConnection: Refusal = { kind: 'unreachable', message: '14 UNAVAILABLE: connect ECONNREFUSED' };
-const connectionLost: Refusal = { kind: 'unreachable', message: '14 UNAVAILABLE: Connection dropped' };
+const refusedConnection: EtcdRefusal = {
+  kind: 'unreachable',
+  message: '14 UNAVAILABLE: connect ECONNREFUSED',
+};
+const connectionLost: EtcdRefusal = { kind: 'unreachable', message: '14 UNAVAILABLE: Connection dropped' };

@@ -3,24 +3,24 @@
  * the same outcome on every member. Checks that depend on the network are in etcd-rules.ts.
  */
 import type { EtcdErrorKind, MemberId } from '@etcd-agent/etcd';
-import type { AppliedState, Command, MemberRow, StoredValue } from './etcd-disk.js';
-import { addRevision, cloneSpace, compactSpace, emptySpace } from './etcd-space.js';
+import type { AppliedState, MemberRow, RaftCommand, StoredValue } from './etcd-disk.js';
+import { addRevision, cloneDbSpace, compactDbSpace, emptyDbSpace } from './etcd-space.js';
 
-export interface Refusal {
+export interface EtcdRefusal {
   readonly kind: EtcdErrorKind;
   readonly message: string;
 }
 
-export type Outcome =
+export type ApplyResult =
   | { readonly kind: 'done' }
   | { readonly kind: 'deleted'; readonly count: number }
   | { readonly kind: 'busy'; readonly owner: string }
-  | { readonly kind: 'refused'; readonly refusal: Refusal };
+  | { readonly kind: 'refused'; readonly refusal: EtcdRefusal };
 
 /** etcd rejects a second learner. */
 const learnersMax = 1;
 
-export function newState(): AppliedState {
+export function emptyAppliedState(): AppliedState {
   return {
     index: 0,
     revision: 1,
@@ -30,17 +30,17 @@ export function newState(): AppliedState {
     store: new Map(),
     leases: new Map(),
     hashes: [0, 0],
-    space: emptySpace(),
+    space: emptyDbSpace(),
   };
 }
 
 /** Applies one command to `state`. A rejected command changes nothing. */
-export function apply(state: AppliedState, command: Command): Outcome {
+export function applyCommand(state: AppliedState, command: RaftCommand): ApplyResult {
   switch (command.kind) {
     case 'restored': {
       const { revision, alarms, store, leases, hashes, space } = command.snapshot;
       const copies = { store: new Map(store), leases: new Map(leases), hashes: [...hashes] };
-      Object.assign(state, { revision, alarms, ...copies, space: cloneSpace(space) });
+      Object.assign(state, { revision, alarms, ...copies, space: cloneDbSpace(space) });
       return done;
     }
     case 'nothing':
@@ -51,9 +51,9 @@ export function apply(state: AppliedState, command: Command): Outcome {
       return done;
     case 'compact':
       if (isCorrupt(state)) return refuseForAlarm(state);
-      if (command.revision <= state.space.compacted) return compacted;
-      if (command.revision > state.revision) return futureRevision;
-      compactSpace(state.space, command.revision);
+      if (command.revision <= state.space.compacted) return compactedError;
+      if (command.revision > state.revision) return futureRevisionError;
+      compactDbSpace(state.space, command.revision);
       return done;
     case 'delete':
       if (isCorrupt(state)) return refuseForAlarm(state);
@@ -89,14 +89,14 @@ export function apply(state: AppliedState, command: Command): Outcome {
     case 'promote': {
       const row = rowOf(state, command.memberId);
       if (row === undefined) return notFound;
-      if (row.role === 'voter') return refused('conflict', 'can only promote a learner member');
+      if (row.role === 'voter') return refusedResult('conflict', 'can only promote a learner member');
       state.members = state.members.map((each) => (each === row ? { ...row, role: 'voter' } : each));
       return done;
     }
     case 'update': {
       const { memberId, peerURLs } = command;
       if (rowOf(state, memberId) === undefined) return notFound;
-      if (isTaken(state, peerURLs, memberId)) return refused('conflict', 'Peer URLs already exists');
+      if (isTaken(state, peerURLs, memberId)) return refusedResult('conflict', 'Peer URLs already exists');
       state.members = state.members.map((row) => (row.id === memberId ? { ...row, peerURLs } : row));
       return done;
     }
@@ -104,27 +104,33 @@ export function apply(state: AppliedState, command: Command): Outcome {
 }
 
 /** Whether the command is a membership change. Only one can be pending at a time. */
-export function changesMembers(command: Command): boolean {
+export function isMembershipChange(command: RaftCommand): boolean {
   return ['add', 'remove', 'promote', 'update'].includes(command.kind);
 }
 
-export function refused(kind: EtcdErrorKind, message: string): Outcome & { readonly kind: 'refused' } {
+export function refusedResult(
+  kind: EtcdErrorKind,
+  message: string,
+): ApplyResult & { readonly kind: 'refused' } {
   return { kind: 'refused', refusal: { kind, message: `etcdserver: ${message}` } };
 }
 
-export const compacted = refused('compacted', 'mvcc: required revision has been compacted');
-export const futureRevision = refused('futureRevision', 'mvcc: required revision is a future revision');
-export const spaceExceeded = refused('alarmed', 'mvcc: database space exceeded');
-const done: Outcome = { kind: 'done' };
-const notFound = refused('notFound', 'member not found');
+export const compactedError = refusedResult('compacted', 'mvcc: required revision has been compacted');
+export const futureRevisionError = refusedResult(
+  'futureRevision',
+  'mvcc: required revision is a future revision',
+);
+export const spaceExceededError = refusedResult('alarmed', 'mvcc: database space exceeded');
+const done: ApplyResult = { kind: 'done' };
+const notFound = refusedResult('notFound', 'member not found');
 
-function add(state: AppliedState, member: MemberRow): Outcome {
+function add(state: AppliedState, member: MemberRow): ApplyResult {
   if (state.removed.includes(member.id)) return notFound;
-  if (rowOf(state, member.id) !== undefined) return refused('conflict', 'member ID already exist');
-  if (isTaken(state, member.peerURLs)) return refused('conflict', 'Peer URLs already exists');
+  if (rowOf(state, member.id) !== undefined) return refusedResult('conflict', 'member ID already exist');
+  if (isTaken(state, member.peerURLs)) return refusedResult('conflict', 'Peer URLs already exists');
   const learners = state.members.filter(({ role }) => role === 'learner').length;
   if (member.role === 'learner' && learners >= learnersMax)
-    return refused('conflict', 'too many learner members in cluster');
+    return refusedResult('conflict', 'too many learner members in cluster');
   state.members = [...state.members, member].sort((a, b) => (a.id < b.id ? -1 : 1));
   return done;
 }
@@ -133,7 +139,7 @@ function isTaken({ members }: AppliedState, urls: readonly string[], but?: Membe
   return members.some(({ id, peerURLs }) => id !== but && peerURLs.some((url) => urls.includes(url)));
 }
 
-function lock(state: AppliedState, command: Command & { readonly kind: 'lock' }): Outcome {
+function lock(state: AppliedState, command: RaftCommand & { readonly kind: 'lock' }): ApplyResult {
   if (state.alarms.length > 0) return refuseForAlarm(state);
   const holder = state.store.get(command.key);
   if (holder !== undefined && holder.value !== command.owner) return { kind: 'busy', owner: holder.value };
@@ -167,8 +173,8 @@ function isCorrupt(state: AppliedState): boolean {
   return state.alarms.some(({ type }) => type === 'CORRUPT');
 }
 
-function refuseForAlarm(state: AppliedState): Outcome {
-  return isCorrupt(state) ? refused('alarmed', 'corrupt cluster') : spaceExceeded;
+function refuseForAlarm(state: AppliedState): ApplyResult {
+  return isCorrupt(state) ? refusedResult('alarmed', 'corrupt cluster') : spaceExceededError;
 }
 
 function rowOf(state: AppliedState, id: MemberId): MemberRow | undefined {

@@ -11,7 +11,7 @@ const callMs = 1_500;
 
 export class ModelMember {
   process: EtcdProcess | undefined;
-  ended: { readonly cause: ExitCause; readonly lastWords: string } | undefined;
+  lastExit: { readonly cause: ExitCause; readonly lastWords: string } | undefined;
 
   constructor(
     private readonly model: EtcdModel,
@@ -29,10 +29,10 @@ export class ModelMember {
 
   start(conf: Partial<EtcdConf> = { initialClusterState: 'existing' }): void {
     this.conf = { ...this.conf, ...conf };
-    this.ended = undefined;
+    this.lastExit = undefined;
     this.process = this.model.start(this.node, this.conf, {
       onEnd: (cause, lastWords) => {
-        this.ended = { cause, lastWords };
+        this.lastExit = { cause, lastWords };
       },
     });
   }

@@ -5,13 +5,13 @@
  */
 import type { ClusterId, Member, MemberId } from '@etcd-agent/etcd';
 
-import { cloneSpace, type Space } from './etcd-space.js';
+import { cloneDbSpace, type DbSpace } from './etcd-space.js';
 import type { WrittenWal } from './etcd-wal.js';
 
 export { encodeWal } from './etcd-wal.js';
 
 /** The payload of one log entry. */
-export type Command =
+export type RaftCommand =
   /**
    * The first entry of a restored cluster. It gives members that join later the snapshot's keys, as a raft snapshot
    * would.
@@ -49,7 +49,7 @@ export type AlarmType = 'NOSPACE' | 'CORRUPT';
 export interface LogEntry {
   readonly term: number;
   readonly index: number;
-  readonly command: Command;
+  readonly command: RaftCommand;
   /** Identifies the proposal, so that its proposer receives the outcome. */
   readonly request?: string;
 }
@@ -76,7 +76,7 @@ export interface AppliedState {
   leases: Map<string, { readonly key: string; readonly ttlMs: number }>;
   /** The hash of the store as of each revision. */
   hashes: number[];
-  space: Space;
+  space: DbSpace;
 }
 
 /** The part of the applied state that a snapshot contains. Immutable. */
@@ -92,18 +92,18 @@ export interface EtcdDisk {
   hardState: { term: number; vote: MemberId | undefined; commit: number };
   applied: AppliedState;
   /** If set, etcd exits this way immediately at startup. */
-  damage?: Damage;
+  damage?: DiskCorruption;
   /** The WAL bytes as of the last read. Replaced, never mutated. */
   written?: WrittenWal;
 }
 
-export interface Damage {
+export interface DiskCorruption {
   readonly exitCode: number;
   readonly lastWords: string;
 }
 
 /** Kinds of damage that etcd detects at startup, with its real log lines. */
-export const damages = {
+export const diskCorruptions = {
   walChecksum: {
     exitCode: 1,
     lastWords: '{"level":"fatal","msg":"discovery failed","error":"walpb: crc mismatch"}',
@@ -121,10 +121,10 @@ export const damages = {
     exitCode: 2,
     lastWords: 'panic: freepages: failed to get all reachable pages (page 3: multiple references)',
   },
-} as const satisfies Record<string, Damage>;
+} as const satisfies Record<string, DiskCorruption>;
 
 /** The newest entry, or index and term 0 for an empty log. */
-export function lastOf(disk: EtcdDisk): { readonly index: number; readonly term: number } {
+export function lastLogEntry(disk: EtcdDisk): { readonly index: number; readonly term: number } {
   return disk.log[disk.log.length - 1] ?? { index: 0, term: 0 };
 }
 
@@ -140,7 +140,7 @@ export function cloneDisk(disk: EtcdDisk): EtcdDisk {
       store: new Map(applied.store),
       leases: new Map(applied.leases),
       hashes: [...applied.hashes],
-      space: cloneSpace(applied.space),
+      space: cloneDbSpace(applied.space),
     },
   };
 }

@@ -4,7 +4,7 @@
  * prevents a start under an ID whose data was lost.
  */
 import { bootstrapMemberId, type ClusterId, clusterIdOf, type MemberId } from '@etcd-agent/etcd';
-import { newState } from './etcd-apply.js';
+import { emptyAppliedState } from './etcd-apply.js';
 import type { EtcdDisk, LogEntry, MemberRow } from './etcd-disk.js';
 import type { EtcdConf } from './etcd-model.js';
 import type { SimEtcd } from './etcd-process.js';
@@ -15,7 +15,7 @@ export type StartupResult =
   | { readonly kind: 'fresh'; readonly disk: EtcdDisk; readonly list: readonly MemberRow[] }
   | { readonly kind: 'refused'; readonly exitCode: number; readonly lastWords: string };
 
-export function joinedDisk(world: EtcdWorld, node: string, conf: EtcdConf): StartupResult {
+export function resolveStartupDisk(world: EtcdWorld, node: string, conf: EtcdConf): StartupResult {
   const disk = world.diskOf(node);
   if (disk?.damage !== undefined) return { kind: 'refused', ...disk.damage };
   if (disk !== undefined) return { kind: 'kept', disk };
@@ -32,7 +32,7 @@ function bootstrapped(world: EtcdWorld, node: string, conf: EtcdConf): StartupRe
     })
     .sort((a, b) => (a.id < b.id ? -1 : 1));
   const own = list.find(({ name }) => name === conf.name)!;
-  const known = answeringPeers(world, node, conf).some((peer) =>
+  const known = respondingPeers(world, node, conf).some((peer) =>
     peer.members.some(({ id, clientURLs }) => id === own.id && clientURLs.length > 0),
   );
   if (known) return fatal(`member ${own.id} has already been bootstrapped`);
@@ -44,7 +44,7 @@ function bootstrapped(world: EtcdWorld, node: string, conf: EtcdConf): StartupRe
 }
 
 function joined(world: EtcdWorld, node: string, conf: EtcdConf): StartupResult {
-  const [peer] = answeringPeers(world, node, conf);
+  const [peer] = respondingPeers(world, node, conf);
   if (peer === undefined)
     return fatal('cannot fetch cluster info from peer urls: could not retrieve cluster information');
   const { members } = peer;
@@ -63,15 +63,15 @@ function joined(world: EtcdWorld, node: string, conf: EtcdConf): StartupResult {
 }
 
 /** The peers in `initial-cluster` that currently respond, in the order in which etcd queries them. */
-function answeringPeers(world: EtcdWorld, node: string, conf: EtcdConf): SimEtcd[] {
+function respondingPeers(world: EtcdWorld, node: string, conf: EtcdConf): SimEtcd[] {
   const urls = conf.initialCluster
     .filter(({ name }) => name !== conf.name)
     .flatMap(({ peerURLs }) => peerURLs)
     .sort();
   return urls.flatMap((url) => {
     const peer = world.atPeerURL(url);
-    const answers = peer?.active === true && world.network.reachBothWays(node, peer.node);
-    return answers ? [peer] : [];
+    const responds = peer?.active === true && world.network.canReachBothWays(node, peer.node);
+    return responds ? [peer] : [];
   });
 }
 
@@ -82,7 +82,7 @@ function newDisk(clusterId: ClusterId, memberId: MemberId, log: LogEntry[]): Etc
     memberId,
     log,
     hardState: { term, vote: undefined, commit: log.length },
-    applied: newState(),
+    applied: emptyAppliedState(),
   };
 }
 

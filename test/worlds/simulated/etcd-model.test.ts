@@ -1,7 +1,7 @@
 import { classifyExits, readWalMetadata, WalTailReader } from '@etcd-agent/etcd';
 import { describe, expect, it } from 'vitest';
 import { ModelCluster, type ModelMember } from './etcd-cluster.js';
-import { cloneDisk, corruptSilently, damages, encodeWal } from './etcd-disk.js';
+import { cloneDisk, corruptSilently, diskCorruptions, encodeWal } from './etcd-disk.js';
 
 describe('a simulated cluster', () => {
   it('returns through one member a value written through another', async () => {
@@ -271,9 +271,9 @@ describe('a simulated repair', () => {
     await cluster.call(cluster.leader().admin.memberRemove(id));
     for (let rounds = 0; rounds < 2; rounds++) {
       await cluster.wait(2_000);
-      if (rounds === 0) expect(gone.ended).toMatchObject({ cause: { kind: 'exited', code: 0 } });
+      if (rounds === 0) expect(gone.lastExit).toMatchObject({ cause: { kind: 'exited', code: 0 } });
       // After a restart, it may also exit with a startup failure.
-      expect(gone.ended!.lastWords).toMatch(/the member has been permanently removed/);
+      expect(gone.lastExit!.lastWords).toMatch(/the member has been permanently removed/);
       gone.start();
     }
   });
@@ -304,8 +304,8 @@ describe('etcd failure modes in the model', () => {
     wiped.wipe();
     wiped.start();
     await cluster.wait(3_000);
-    expect(wiped.ended).toMatchObject({ cause: { kind: 'exited', code: 2 } });
-    expect(wiped.ended!.lastWords).toMatch(/tocommit\(\d+\) is out of range \[lastIndex\(0\)\]/);
+    expect(wiped.lastExit).toMatchObject({ cause: { kind: 'exited', code: 2 } });
+    expect(wiped.lastExit!.lastWords).toMatch(/tocommit\(\d+\) is out of range \[lastIndex\(0\)\]/);
     expect(wiped.disk).toBeDefined();
     // After a leader change, it joins without any error.
     await cluster.call(
@@ -346,16 +346,16 @@ describe('etcd failure modes in the model', () => {
     let lost = 0;
     for (let round = 0; round < 10; round++) {
       const cluster = await ModelCluster.started(`${seed} ${round}`);
-      const [faulted, away] = cluster.followers() as [ModelMember, ModelMember];
+      const [faulted, unreachable] = cluster.followers() as [ModelMember, ModelMember];
       const leader = cluster.leader();
       const before = cloneDisk(faulted.disk!);
-      away.kill();
+      unreachable.kill();
       await cluster.wait(200);
       await cluster.call(leader.admin.put('a', 'acknowledged'));
       applyFault(faulted, before);
       leader.kill();
       await cluster.wait(100);
-      away.start();
+      unreachable.start();
       faulted.start();
       await cluster.wait(10_000);
       const found = await cluster.call(faulted.admin.get('a').catch(() => ({ kind: 'unanswered' as const })));
@@ -363,7 +363,7 @@ describe('etcd failure modes in the model', () => {
         lost += 1;
         leader.start();
         await cluster.wait(5_000);
-        expect(leader.ended?.lastWords ?? '').toMatch(/^$|conflict with committed|tocommit/);
+        expect(leader.lastExit?.lastWords ?? '').toMatch(/^$|conflict with committed|tocommit/);
       }
     }
     return lost;
@@ -390,7 +390,7 @@ describe('etcd failure modes in the model', () => {
       const cluster = await ModelCluster.started('damage');
       const [victim] = cluster.followers() as [ModelMember];
       victim.kill();
-      victim.disk!.damage = damages[damage];
+      victim.disk!.damage = diskCorruptions[damage];
       victim.start();
       await cluster.wait(1_000);
       expect(codeOf(victim)).toBe(code);
@@ -414,7 +414,7 @@ describe('etcd failure modes in the model', () => {
     one.start({ initialClusterState: 'existing' });
     await cluster.wait(1_000);
     expect(codeOf(one)).toBe('joinMismatch');
-    cluster.network.silence(one.node);
+    cluster.network.disconnect(one.node);
     one.start();
     await cluster.wait(1_000);
     expect(codeOf(one)).toBe('peersUnreachable');
@@ -432,8 +432,8 @@ describe('etcd failure modes in the model', () => {
   });
 
   /** Classifies the exit with the production code. */
-  function codeOf({ ended }: ModelMember): string {
-    const run = classifyExits(ended?.lastWords ?? '').runs.at(-1);
+  function codeOf({ lastExit }: ModelMember): string {
+    const run = classifyExits(lastExit?.lastWords ?? '').runs.at(-1);
     return run?.kind === 'known' ? run.code : `${run?.kind}: ${run?.text}`;
   }
 });

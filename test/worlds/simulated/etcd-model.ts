@@ -3,10 +3,10 @@ import type { ClusterId, EtcdConfSettings, MemberId } from '@etcd-agent/etcd';
 import type { ExitCause } from '@etcd-agent/platform';
 import type { SimChance } from './chance.js';
 import type { SimClock } from './clock.js';
-import { type ClientOptions, type SimAdmin, simulatedAdmin } from './etcd-admin.js';
+import { type SimAdmin, type SimClientOptions, simulatedAdmin } from './etcd-admin.js';
 import type { AlarmType, EtcdDisk, LogEntry } from './etcd-disk.js';
 import { SimEtcd } from './etcd-process.js';
-import { rulesOf } from './etcd-rules.js';
+import { rulesForVersion } from './etcd-rules.js';
 import { EtcdWorld } from './etcd-world.js';
 import type { SimNetwork } from './network.js';
 
@@ -109,7 +109,7 @@ export class EtcdModel {
   /** Starts an etcd. It reads the data directory after a startup delay, not at this call. */
   start(node: string, conf: EtcdConf, callbacks: EtcdCallbacks, version = this.options.version): EtcdProcess {
     this.#pids += 1;
-    const process = new SimEtcd(this.#world, node, this.#pids, conf, callbacks, rulesOf(version));
+    const process = new SimEtcd(this.#world, node, this.#pids, conf, callbacks, rulesForVersion(version));
     this.#world.add(process);
     return process;
   }
@@ -120,9 +120,9 @@ export class EtcdModel {
     endpoint: string,
     deadlineMs: number,
     deliver: (resume: () => void) => void = (resume) => resume(),
-    answerDelayMs?: ClientOptions['answerDelayMs'],
+    responseDelayMs?: SimClientOptions['responseDelayMs'],
   ): SimAdmin {
-    return simulatedAdmin(this.#world, { node, endpoint, deadlineMs, deliver, answerDelayMs });
+    return simulatedAdmin(this.#world, { node, endpoint, deadlineMs, deliver, responseDelayMs });
   }
 
   /** Raises an alarm through the leader. Returns false and does nothing if there is no leader. */

@@ -4,13 +4,13 @@
  */
 import { effectiveQuota, type MemberId } from '@etcd-agent/etcd';
 import type { ExitCause } from '@etcd-agent/platform';
-import type { Outcome } from './etcd-apply.js';
-import type { Command, EtcdDisk, LogEntry, MemberRow } from './etcd-disk.js';
-import { joinedDisk, type StartupResult } from './etcd-join.js';
+import type { ApplyResult } from './etcd-apply.js';
+import type { EtcdDisk, LogEntry, MemberRow, RaftCommand } from './etcd-disk.js';
+import { resolveStartupDisk, type StartupResult } from './etcd-join.js';
 import type { EtcdCallbacks, EtcdConf, EtcdProcess } from './etcd-model.js';
 import { Raft, type RaftMessage } from './etcd-raft.js';
 import type { VersionRules } from './etcd-rules.js';
-import { defragmentSpace } from './etcd-space.js';
+import { defragmentDbSpace } from './etcd-space.js';
 import type { EtcdWorld } from './etcd-world.js';
 
 /** Startup delays: until etcd reads its disk, then until its ports are open. */
@@ -30,7 +30,7 @@ const removalExitDelayMs = 1_000;
 export class SimEtcd implements EtcdProcess {
   #state: 'loading' | 'running' | 'ended' = 'loading';
   #hangingSinceMs: number | undefined;
-  #held: (() => void)[] = [];
+  #deferred: (() => void)[] = [];
   #raft: Raft | undefined;
   #disk: EtcdDisk | undefined;
   /** The member list it joined with, used until it has applied its own. */
@@ -40,8 +40,8 @@ export class SimEtcd implements EtcdProcess {
   #stopping: (() => void)[] | undefined;
   /** Client connections, which break when the process exits. */
   readonly connections = new Set<() => void>();
-  readonly #proposals = new Map<string, (outcome: Outcome) => void>();
-  readonly #queued = new Map<string, { readonly command: Command; readonly untilMs: number }>();
+  readonly #proposals = new Map<string, (outcome: ApplyResult) => void>();
+  readonly #queued = new Map<string, { readonly command: RaftCommand; readonly untilMs: number }>();
   readonly #reads = new Map<string, Read>();
   readonly #untilReady: (() => void)[] = [];
   /** For each peer, when the connection was established and when it was last alive. */
@@ -100,7 +100,7 @@ export class SimEtcd implements EtcdProcess {
       this.#stopping?.push(resolve);
       if (this.#stopping !== undefined) return;
       this.#stopping = [resolve];
-      this.whenActive(() => this.#leave());
+      this.whenActive(() => this.#shutDownGracefully());
     });
   }
 
@@ -113,16 +113,16 @@ export class SimEtcd implements EtcdProcess {
     if (this.#hangingSinceMs === undefined) return;
     this.#raft?.shift(nowMs - this.#hangingSinceMs);
     this.#hangingSinceMs = undefined;
-    const held = this.#held;
-    this.#held = [];
-    for (const act of held) this.whenActive(act);
+    const deferred = this.#deferred;
+    this.#deferred = [];
+    for (const act of deferred) this.whenActive(act);
   }
 
   /** Runs `act` now, or when the suspended process resumes. Drops it if the process has exited. */
   whenActive(act: () => void): void {
     if (this.#state === 'ended') return;
     if (this.#hangingSinceMs === undefined) act();
-    else if (this.#held.length < bufferedMax) this.#held.push(act);
+    else if (this.#deferred.length < bufferedMax) this.#deferred.push(act);
   }
 
   /** Runs `act` as soon as the client port responds. */
@@ -142,7 +142,7 @@ export class SimEtcd implements EtcdProcess {
     observer?.defragments?.(this.node);
     clock.quietlyAfter(this.world.defragmentMs(), () =>
       this.whenActive(() => {
-        defragmentSpace(this.#disk!.applied.space);
+        defragmentDbSpace(this.#disk!.applied.space);
         this.#defragmenting = false;
         observer?.defragmented?.(this.node);
         then();
@@ -152,7 +152,7 @@ export class SimEtcd implements EtcdProcess {
   }
 
   /** Returns false, and raises this member's NOSPACE alarm, if the command would make the file exceed the quota. */
-  checkQuota(command: Command): boolean {
+  checkQuota(command: RaftCommand): boolean {
     if (command.kind !== 'put' && command.kind !== 'lock') return true;
     const { applied, memberId } = this.#disk!;
     const bytes = command.kind === 'put' ? (command.bytes ?? 0) : 0;
@@ -170,7 +170,7 @@ export class SimEtcd implements EtcdProcess {
    * Sends a command to the leader as soon as there is one, but not after `untilMs`. `onOutcome` receives the outcome
    * and may never be called.
    */
-  propose(command: Command, untilMs: number, onOutcome: (outcome: Outcome) => void): void {
+  propose(command: RaftCommand, untilMs: number, onOutcome: (outcome: ApplyResult) => void): void {
     const request = this.world.newRequest();
     this.#proposals.set(request, onOutcome);
     this.#queued.set(request, { command, untilMs });
@@ -184,7 +184,7 @@ export class SimEtcd implements EtcdProcess {
   readIndex(untilMs: number, then: (outcome: 'read' | 'leaderChanged') => void): void {
     const request = this.world.newRequest();
     this.#reads.set(request, { index: undefined, untilMs, then });
-    this.#askForRead(request);
+    this.#requestReadIndex(request);
   }
 
   receive(from: SimEtcd, message: RaftMessage | ReadMessage): void {
@@ -214,9 +214,9 @@ export class SimEtcd implements EtcdProcess {
   end(cause: ExitCause, lastWords: string): void {
     if (this.#state === 'ended') return;
     this.#state = 'ended';
-    this.#held = [];
+    this.#deferred = [];
     this.#raft?.end();
-    this.world.ended(this);
+    this.world.onExit(this);
     for (const broken of this.connections) broken();
     this.world.clock.at(this.world.clock.nowMs, () => {
       for (const resolve of this.#stopping ?? []) resolve();
@@ -225,7 +225,7 @@ export class SimEtcd implements EtcdProcess {
   }
 
   #load(): void {
-    const startup: StartupResult = joinedDisk(this.world, this.node, this.conf);
+    const startup: StartupResult = resolveStartupDisk(this.world, this.node, this.conf);
     if (startup.kind === 'refused') {
       this.end({ kind: 'exited', code: startup.exitCode }, startup.lastWords);
       return;
@@ -281,7 +281,7 @@ export class SimEtcd implements EtcdProcess {
   }
 
   /** On SIGTERM, a leader transfers leadership before it exits. */
-  #leave(): void {
+  #shutDownGracefully(): void {
     const { clock, chance } = this.world;
     const raft = this.raft;
     if (raft?.role === 'leader') {
@@ -297,20 +297,20 @@ export class SimEtcd implements EtcdProcess {
 
   #peerRaft(id: MemberId): Raft | undefined {
     const peer = this.world.memberProcess(this, id);
-    if (peer?.active !== true || !this.world.network.reachBothWays(this.node, peer.node)) return undefined;
+    if (peer?.active !== true || !this.world.network.canReachBothWays(this.node, peer.node)) return undefined;
     return peer.raft?.disk.applied.removed.includes(this.#disk!.memberId) === true ? undefined : peer.raft;
   }
 
   #send(to: MemberId, message: RaftMessage | ReadMessage): void {
     const { network, clock } = this.world;
     const peer = this.running ? this.world.memberProcess(this, to) : undefined;
-    if (peer === undefined || !network.reach(this.node, peer.node)) return;
+    if (peer === undefined || !network.canReach(this.node, peer.node)) return;
     clock.quietlyAfter(network.delayMs(this.node, peer.node), () => {
-      if (network.reach(this.node, peer.node)) peer.whenActive(() => peer.receive(this, message));
+      if (network.canReach(this.node, peer.node)) peer.whenActive(() => peer.receive(this, message));
     });
   }
 
-  #onApplied(entry: LogEntry, outcome: Outcome): void {
+  #onApplied(entry: LogEntry, outcome: ApplyResult): void {
     const { command, request } = entry;
     if (command.kind === 'add' && command.member.role === 'learner' && !this.rules.learners) {
       this.end({ kind: 'exited', code: 2 }, learnerPanicLine);
@@ -365,7 +365,7 @@ export class SimEtcd implements EtcdProcess {
     }
   }
 
-  #askForRead(request: string): void {
+  #requestReadIndex(request: string): void {
     const read = this.#reads.get(request);
     if (read === undefined || read.index !== undefined || !this.running) return;
     if (this.world.clock.nowMs > read.untilMs) {
@@ -376,16 +376,18 @@ export class SimEtcd implements EtcdProcess {
     if (raft?.role === 'leader') this.#confirmRead(this, request);
     else if (raft?.leader !== undefined) this.#send(raft.leader, { kind: 'read', request });
     if (this.#reads.has(request))
-      this.world.clock.quietlyAfter(readRetryMs, () => this.whenActive(() => this.#askForRead(request)));
+      this.world.clock.quietlyAfter(readRetryMs, () =>
+        this.whenActive(() => this.#requestReadIndex(request)),
+      );
   }
 
   /** The leader's side of ReadIndex: returns the commit index if a quorum currently follows it. */
-  #confirmRead(asker: SimEtcd, request: string): void {
+  #confirmRead(requester: SimEtcd, request: string): void {
     const raft = this.raft;
     if (raft === undefined || !raft.leaderIsSettled || !raft.quorumFollows()) return;
     const index = raft.disk.hardState.commit;
-    if (asker === this) this.#onReadable(request, index);
-    else this.#send(asker.disk!.memberId, { kind: 'readable', request, index });
+    if (requester === this) this.#onReadable(request, index);
+    else this.#send(requester.disk!.memberId, { kind: 'readable', request, index });
   }
 
   #onReadable(request: string, index: number): void {

@@ -10,8 +10,8 @@
 import type { MemberId } from '@etcd-agent/etcd';
 import type { SimChance } from './chance.js';
 import type { SimClock } from './clock.js';
-import { apply, changesMembers, type Outcome } from './etcd-apply.js';
-import { type Command, type EtcdDisk, type LogEntry, lastOf, type MemberRow } from './etcd-disk.js';
+import { type ApplyResult, applyCommand, isMembershipChange } from './etcd-apply.js';
+import { type EtcdDisk, type LogEntry, lastLogEntry, type MemberRow, type RaftCommand } from './etcd-disk.js';
 import { majority } from './majority.js';
 
 export type RaftMessage =
@@ -38,7 +38,7 @@ export type RaftMessage =
   /** Announces the commit index immediately. There is no reply. */
   | { readonly kind: 'committed'; readonly term: number; readonly commit: number }
   | { readonly kind: 'leadNow'; readonly term: number }
-  | { readonly kind: 'propose'; readonly command: Command; readonly request: string };
+  | { readonly kind: 'propose'; readonly command: RaftCommand; readonly request: string };
 
 /** The services that raft needs from its process. */
 export interface RaftEnvironment {
@@ -52,7 +52,7 @@ export interface RaftEnvironment {
   send(to: MemberId, message: RaftMessage): void;
   /** Returns the peer's raft if the peer is active and currently reachable in both directions. */
   peer(id: MemberId): Raft | undefined;
-  applied(entry: LogEntry, outcome: Outcome): void;
+  applied(entry: LogEntry, outcome: ApplyResult): void;
   committed(entry: LogEntry): void;
   voted(term: number, candidate: MemberId): void;
   leaderChanged(): void;
@@ -68,20 +68,20 @@ interface Progress {
   probing: boolean;
   /** When the unacknowledged append was sent. */
   sentAtMs: number | undefined;
-  heardAtMs: number;
+  lastContactMs: number;
 }
 
 export class Raft {
   role: 'follower' | 'candidate' | 'leader' = 'follower';
   leader: MemberId | undefined;
   readonly progress = new Map<MemberId, Progress>();
-  #heardAtMs: number;
+  #lastContactMs: number;
   #timeoutMs: number;
   #votes: { readonly pre: boolean; readonly term: number; readonly from: Set<MemberId> } | undefined;
   #changePending = 0;
   #transfer: MemberId | undefined;
   readonly #leases = new Map<string, number>();
-  #ended = false;
+  #stopped = false;
   #votersOf: readonly MemberRow[] | undefined;
   #voterIds: readonly MemberId[] = [];
 
@@ -91,7 +91,7 @@ export class Raft {
   ) {
     const { clock, chance, electionMs } = outside;
     // etcd shortens its first election timeout so that a starting cluster elects a leader quickly.
-    this.#heardAtMs = clock.nowMs - electionMs / 2;
+    this.#lastContactMs = clock.nowMs - electionMs / 2;
     this.#timeoutMs = electionMs * chance.between(1, 2);
     this.#applyCommitted();
     this.#armElection();
@@ -126,19 +126,19 @@ export class Raft {
 
   /** Shifts the timers after a SIGSTOP of `ms`, so that no time has passed for this process. */
   shift(ms: number): void {
-    this.#heardAtMs += ms;
-    for (const progress of this.progress.values()) progress.heardAtMs += ms;
+    this.#lastContactMs += ms;
+    for (const progress of this.progress.values()) progress.lastContactMs += ms;
   }
 
   /**
    * Appends the command to the log. Does nothing on a non-leader, or for a membership change while another is pending.
    */
-  propose(command: Command, request?: string): void {
+  propose(command: RaftCommand, request?: string): void {
     if (this.role !== 'leader') return;
-    const change = changesMembers(command);
+    const change = isMembershipChange(command);
     if (change && this.#changePending > this.disk.applied.index) return;
     this.#append(command, request);
-    if (change) this.#changePending = lastOf(this.disk).index;
+    if (change) this.#changePending = lastLogEntry(this.disk).index;
     this.#advanceCommit();
     for (const id of this.progress.keys()) this.#sendAppend(id);
   }
@@ -187,22 +187,22 @@ export class Raft {
 
   #armElection(): void {
     const { clock } = this.outside;
-    const waitMs = Math.max(this.#heardAtMs + this.#timeoutMs - clock.nowMs, 1);
+    const waitMs = Math.max(this.#lastContactMs + this.#timeoutMs - clock.nowMs, 1);
     clock.quietlyAfter(waitMs, () => this.#onElectionTimer());
   }
 
   #onElectionTimer(): void {
     const { clock, electionMs, heartbeatMs } = this.outside;
-    if (this.#ended) return;
+    if (this.#stopped) return;
     if (!this.outside.active()) {
       clock.quietlyAfter(heartbeatMs, () => this.#onElectionTimer());
       return;
     }
     if (this.role === 'leader') {
-      if (!this.#quorumHeard()) this.#becomeFollower(this.term, undefined);
-      this.#heardAtMs = clock.nowMs;
+      if (!this.#isQuorumActive()) this.#becomeFollower(this.term, undefined);
+      this.#lastContactMs = clock.nowMs;
       this.#timeoutMs = electionMs;
-    } else if (clock.nowMs - this.#heardAtMs >= this.#timeoutMs - 0.5) {
+    } else if (clock.nowMs - this.#lastContactMs >= this.#timeoutMs - 0.5) {
       this.#restartTimeout();
       this.#campaign(this.outside.preVote ? 'askFirst' : 'inEarnest');
     }
@@ -211,11 +211,11 @@ export class Raft {
 
   /** Stops all timers after the process has exited. */
   end(): void {
-    this.#ended = true;
+    this.#stopped = true;
   }
 
   #restartTimeout(): void {
-    this.#heardAtMs = this.outside.clock.nowMs;
+    this.#lastContactMs = this.outside.clock.nowMs;
     this.#timeoutMs = this.outside.electionMs * this.outside.chance.between(1, 2);
   }
 
@@ -233,7 +233,7 @@ export class Raft {
     }
     const term = pre ? this.term + 1 : this.term;
     this.#votes = { pre, term, from: new Set([this.id]) };
-    const { index, term: lastTerm } = lastOf(this.disk);
+    const { index, term: lastTerm } = lastLogEntry(this.disk);
     const transfer = how === 'onRequest';
     const request: RaftMessage = { kind: 'vote', term, pre, transfer, last: { index, term: lastTerm } };
     for (const id of voters) if (id !== this.id) this.outside.send(id, request);
@@ -243,10 +243,10 @@ export class Raft {
   #onVote(from: MemberId, { term, pre, transfer, last }: RaftMessage & { readonly kind: 'vote' }): void {
     const { clock, electionMs } = this.outside;
     const inLease =
-      this.role === 'leader' || (this.leader !== undefined && clock.nowMs - this.#heardAtMs < electionMs);
+      this.role === 'leader' || (this.leader !== undefined && clock.nowMs - this.#lastContactMs < electionMs);
     if (term > this.term && inLease && !transfer) return;
     if (term > this.term && !pre) this.#becomeFollower(term, undefined);
-    const own = lastOf(this.disk);
+    const own = lastLogEntry(this.disk);
     const upToDate = last.term > own.term || (last.term === own.term && last.index >= own.index);
     const { vote } = this.disk.hardState;
     const free =
@@ -286,11 +286,11 @@ export class Raft {
     this.role = 'leader';
     this.#transfer = undefined;
     this.progress.clear();
-    for (const { id } of this.members) this.#track(id, lastOf(this.disk).index + 1);
+    for (const { id } of this.members) this.#track(id, lastLogEntry(this.disk).index + 1);
     for (const [lease, { ttlMs }] of this.disk.applied.leases)
       this.#leases.set(lease, clock.nowMs + ttlMs + electionMs);
-    this.#changePending = lastOf(this.disk).index;
-    this.#heardAtMs = clock.nowMs;
+    this.#changePending = lastLogEntry(this.disk).index;
+    this.#lastContactMs = clock.nowMs;
     this.#timeoutMs = electionMs;
     this.#setLeader(this.id);
     this.propose({ kind: 'nothing' });
@@ -319,7 +319,7 @@ export class Raft {
   // The leader's side.
 
   #tick(term: number): void {
-    if (this.#ended || this.role !== 'leader' || this.term !== term) return;
+    if (this.#stopped || this.role !== 'leader' || this.term !== term) return;
     const { clock, heartbeatMs } = this.outside;
     if (this.outside.active()) {
       this.#expireLeases();
@@ -333,25 +333,25 @@ export class Raft {
     if (progress === undefined) return;
     const commit = Math.min(progress.match, this.disk.hardState.commit);
     const peer = this.outside.peer(id);
-    if (peer === undefined || !peer.#hears(this, commit)) {
+    if (peer === undefined || !peer.#acceptHeartbeat(this, commit)) {
       this.outside.send(id, { kind: 'heartbeat', term: this.term, commit });
       return;
     }
-    progress.heardAtMs = this.outside.clock.nowMs;
+    progress.lastContactMs = this.outside.clock.nowMs;
     this.#catchUp(id, progress);
   }
 
   /** Delivers a heartbeat directly if it only resets the election timer. Returns false if a real message is needed. */
-  #hears(leader: Raft, commit: number): boolean {
+  #acceptHeartbeat(leader: Raft, commit: number): boolean {
     if (this.term !== leader.term || this.leader !== leader.id) return false;
     if (commit > this.disk.hardState.commit) return false;
-    this.#heardAtMs = this.outside.clock.nowMs;
+    this.#lastContactMs = this.outside.clock.nowMs;
     return true;
   }
 
   /** Sends the missing entries, unless a reply may still arrive. */
   #catchUp(id: MemberId, progress: Progress): void {
-    if (progress.match === lastOf(this.disk).index) return;
+    if (progress.match === lastLogEntry(this.disk).index) return;
     const lost =
       progress.sentAtMs === undefined ||
       this.outside.clock.nowMs - progress.sentAtMs > 2 * this.outside.heartbeatMs;
@@ -383,7 +383,7 @@ export class Raft {
     }
     const progress = this.progress.get(from);
     if (this.role !== 'leader' || reply.term < this.term || progress === undefined) return;
-    progress.heardAtMs = this.outside.clock.nowMs;
+    progress.lastContactMs = this.outside.clock.nowMs;
     if (reply.kind === 'heartbeatReply') {
       this.#catchUp(from, progress);
       return;
@@ -392,7 +392,7 @@ export class Raft {
     if (reply.kind === 'rejected') this.#onRejection(progress, reply);
     else if (reply.match > progress.match || progress.probing) this.#onProgress(progress, reply.match);
     if (this.#transfer === from) this.#finishTransfer(from);
-    if (progress.next <= lastOf(this.disk).index) this.#sendAppend(from);
+    if (progress.next <= lastLogEntry(this.disk).index) this.#sendAppend(from);
   }
 
   #onProgress(progress: Progress, match: number): void {
@@ -437,25 +437,25 @@ export class Raft {
   }
 
   #finishTransfer(id: MemberId): void {
-    if (this.progress.get(id)?.match === lastOf(this.disk).index) {
+    if (this.progress.get(id)?.match === lastLogEntry(this.disk).index) {
       this.#transfer = undefined;
       this.outside.send(id, { kind: 'leadNow', term: this.term });
     } else this.#sendAppend(id);
   }
 
-  #quorumHeard(): boolean {
+  #isQuorumActive(): boolean {
     const { clock, electionMs } = this.outside;
-    const heard = this.#voters().filter(
-      (id) => id === this.id || clock.nowMs - (this.progress.get(id)?.heardAtMs ?? 0) <= electionMs,
+    const activeVoters = this.#voters().filter(
+      (id) => id === this.id || clock.nowMs - (this.progress.get(id)?.lastContactMs ?? 0) <= electionMs,
     );
-    return heard.length >= majority(this.#voters().length || 1);
+    return activeVoters.length >= majority(this.#voters().length || 1);
   }
 
   #expireLeases(): void {
     if (this.#leases.size === 0) return;
     const { nowMs } = this.outside.clock;
-    for (const [lease, endsAtMs] of this.#leases) {
-      if (endsAtMs > nowMs) continue;
+    for (const [lease, expiresAtMs] of this.#leases) {
+      if (expiresAtMs > nowMs) continue;
       this.#leases.set(lease, nowMs + leaseRetryMs);
       this.propose({ kind: 'revoke', lease });
     }
@@ -468,12 +468,12 @@ export class Raft {
       next,
       probing: true,
       sentAtMs: undefined,
-      heardAtMs: this.outside.clock.nowMs,
+      lastContactMs: this.outside.clock.nowMs,
     });
   }
 
-  #append(command: Command, request: string | undefined): void {
-    const index = lastOf(this.disk).index + 1;
+  #append(command: RaftCommand, request: string | undefined): void {
+    const index = lastLogEntry(this.disk).index + 1;
     const entry = { term: this.term, index, command };
     this.disk.log.push(request === undefined ? entry : { ...entry, request });
     const own = this.progress.get(this.id);
@@ -491,7 +491,7 @@ export class Raft {
     }
     if (term > this.term || this.role !== 'follower' || this.leader !== from)
       this.#becomeFollower(term, from);
-    this.#heardAtMs = this.outside.clock.nowMs;
+    this.#lastContactMs = this.outside.clock.nowMs;
     return true;
   }
 
@@ -503,7 +503,7 @@ export class Raft {
       this.outside.send(from, { kind: 'accepted', term, match: disk.hardState.commit });
       return;
     }
-    const last = lastOf(disk).index;
+    const last = lastLogEntry(disk).index;
     if (previous.index > last || this.#termAt(previous.index) !== previous.term) {
       this.outside.send(from, { kind: 'rejected', term, previous: previous.index, last });
       return;
@@ -525,7 +525,7 @@ export class Raft {
   #commitTo(commit: number): void {
     const { hardState } = this.disk;
     if (commit <= hardState.commit) return;
-    const last = lastOf(this.disk).index;
+    const last = lastLogEntry(this.disk).index;
     if (commit > last) {
       this.outside.panic(
         `tocommit(${commit}) is out of range [lastIndex(${last})]. Was the raft log corrupted, truncated, or lost?`,
@@ -540,16 +540,16 @@ export class Raft {
     const { log, applied, hardState } = this.disk;
     while (applied.index < hardState.commit) {
       const entry = log[applied.index]!;
-      const outcome = apply(applied, entry.command);
+      const outcome = applyCommand(applied, entry.command);
       applied.index = entry.index;
       if (this.role === 'leader') this.#onAppliedAsLeader(entry, outcome);
       this.outside.applied(entry, outcome);
     }
   }
 
-  #onAppliedAsLeader({ command }: LogEntry, outcome: Outcome): void {
+  #onAppliedAsLeader({ command }: LogEntry, outcome: ApplyResult): void {
     if (outcome.kind !== 'done') return;
-    if (command.kind === 'add') this.#track(command.member.id, lastOf(this.disk).index + 1);
+    if (command.kind === 'add') this.#track(command.member.id, lastLogEntry(this.disk).index + 1);
     if (command.kind === 'remove') this.progress.delete(command.memberId);
     if (command.kind === 'lock') this.#leases.set(command.lease, this.outside.clock.nowMs + command.ttlMs);
     if (command.kind === 'revoke') this.#leases.delete(command.lease);

@@ -3,20 +3,23 @@
  * keys and a log that contains only the members of the new cluster.
  */
 import { bootstrapMemberId, clusterIdOf, type InitialMember } from '@etcd-agent/etcd';
-import { newState } from './etcd-apply.js';
+import { emptyAppliedState } from './etcd-apply.js';
 import { cloneDisk, type EtcdDisk, type EtcdSnapshot, type LogEntry, type MemberRow } from './etcd-disk.js';
 
 export function snapshotOf(disk: EtcdDisk): EtcdSnapshot {
   return cloneDisk(disk).applied;
 }
 
-export interface RestoreInto {
+export interface RestoreTarget {
   readonly name: string;
   readonly initialCluster: readonly InitialMember[];
   readonly token: string;
 }
 
-export function restoredDisk(snapshot: EtcdSnapshot, { name, initialCluster, token }: RestoreInto): EtcdDisk {
+export function restoredDisk(
+  snapshot: EtcdSnapshot,
+  { name, initialCluster, token }: RestoreTarget,
+): EtcdDisk {
   const members = initialCluster
     .map(
       ({ name, peerURLs }): MemberRow => ({
@@ -38,6 +41,6 @@ export function restoredDisk(snapshot: EtcdSnapshot, { name, initialCluster, tok
     memberId: members.find((member) => member.name === name)!.id,
     log,
     hardState: { term: 1, vote: undefined, commit: log.length },
-    applied: newState(),
+    applied: emptyAppliedState(),
   };
 }

@@ -3,7 +3,7 @@
  * against its own connections. The checks that all members make while applying an entry are in etcd-apply.ts.
  */
 import { featuresOf, isAtLeast, type MemberId, parseEtcdVersion } from '@etcd-agent/etcd';
-import { type Refusal, refused } from './etcd-apply.js';
+import { type EtcdRefusal, refusedResult } from './etcd-apply.js';
 import type { MemberRow } from './etcd-disk.js';
 
 /** Behavior that differs between etcd versions. */
@@ -21,7 +21,7 @@ export interface VersionRules {
   readonly reportsLeaderChange: boolean;
 }
 
-export function rulesOf(text: string): VersionRules {
+export function rulesForVersion(text: string): VersionRules {
   const version = parseEtcdVersion(text);
   if (version === undefined) throw new RangeError(`not a version of etcd: ${text}`);
   const { learners } = featuresOf(version);
@@ -49,11 +49,11 @@ export interface MemberView {
   connectedSinceMs(id: MemberId): number | undefined;
 }
 
-export function mayAdd(
+export function checkMemberAdd(
   memberView: MemberView,
   role: MemberRow['role'],
   rules: VersionRules,
-): Refusal | undefined {
+): EtcdRefusal | undefined {
   const voters = votersOf(memberView);
   const started = voters.filter(isStarted).length;
   const growsFromOne = started === 1 && voters.length === 1;
@@ -66,7 +66,7 @@ export function mayAdd(
   return enough ? undefined : unhealthy;
 }
 
-export function mayRemove(memberView: MemberView, id: MemberId): Refusal | undefined {
+export function checkMemberRemove(memberView: MemberView, id: MemberId): EtcdRefusal | undefined {
   if (memberView.members.find((row) => row.id === id)?.role === 'learner') return undefined;
   const voters = votersOf(memberView);
   const others = voters.filter((row) => row.id !== id);
@@ -77,15 +77,16 @@ export function mayRemove(memberView: MemberView, id: MemberId): Refusal | undef
 }
 
 /** Evaluated by the leader. `matchOf` returns a member's match index. */
-export function mayPromote(
+export function checkMemberPromote(
   memberView: MemberView,
   id: MemberId,
   matchOf: (id: MemberId) => number | undefined,
-): Refusal | undefined {
+): EtcdRefusal | undefined {
   const match = matchOf(id);
-  if (match === undefined) return refused('notFound', 'member not found').refusal;
+  if (match === undefined) return refusedResult('notFound', 'member not found').refusal;
   if (match < (matchOf(memberView.self) ?? 0) * readyShare) {
-    return refused('notReady', 'can only promote a learner member which is in sync with leader').refusal;
+    return refusedResult('notReady', 'can only promote a learner member which is in sync with leader')
+      .refusal;
   }
   const voters = votersOf(memberView);
   return 1 + voters.filter(isStarted).length < majority(voters.length + 1) ? notEnoughStarted : undefined;
@@ -115,8 +116,8 @@ function majority(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
-const unhealthy = refused('unhealthyCluster', 'unhealthy cluster').refusal;
-const notEnoughStarted = refused(
+const unhealthy = refusedResult('unhealthyCluster', 'unhealthy cluster').refusal;
+const notEnoughStarted = refusedResult(
   'unhealthyCluster',
   're-configuration failed due to not enough started members',
 ).refusal;

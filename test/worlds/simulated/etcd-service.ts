@@ -9,28 +9,32 @@ import {
   memberId,
 } from '@etcd-agent/etcd';
 import {
-  compacted,
-  futureRevision,
-  type Outcome,
-  type Refusal,
-  refused,
-  spaceExceeded,
+  type ApplyResult,
+  compactedError,
+  type EtcdRefusal,
+  futureRevisionError,
+  refusedResult,
+  spaceExceededError,
 } from './etcd-apply.js';
-import type { AlarmType, Command, MemberRow } from './etcd-disk.js';
+import type { AlarmType, MemberRow, RaftCommand } from './etcd-disk.js';
 import type { SimEtcd } from './etcd-process.js';
-import { type MemberView, mayAdd, mayPromote, mayRemove } from './etcd-rules.js';
+import { checkMemberAdd, checkMemberPromote, checkMemberRemove, type MemberView } from './etcd-rules.js';
 
-export type Answer<T> =
+export type EtcdResponse<T> =
   | { readonly kind: 'value'; readonly value: T }
-  | { readonly kind: 'refused'; readonly refusal: Refusal };
+  | { readonly kind: 'refused'; readonly refusal: EtcdRefusal };
 
-/** One call, executed by a running server. `answer` is called at most once. The client stops waiting at `untilMs`. */
-export type Call<T> = (server: SimEtcd, answer: (answer: Answer<T>) => void, untilMs: number) => void;
+/** One call, executed by a running server. `response` is called at most once. The client stops waiting at `untilMs`. */
+export type EtcdCallHandler<T> = (
+  server: SimEtcd,
+  reply: (response: EtcdResponse<T>) => void,
+  untilMs: number,
+) => void;
 
-export const status: Call<MemberStatus> = (server, answer) => {
+export const status: EtcdCallHandler<MemberStatus> = (server, reply) => {
   const raft = server.raft!;
   const { applied, clusterId, hardState } = raft.disk;
-  answer({
+  reply({
     kind: 'value',
     value: {
       version: server.rules.version,
@@ -53,19 +57,19 @@ export const status: Call<MemberStatus> = (server, answer) => {
   });
 };
 
-export function memberList(linearizable: boolean): Call<Member[]> {
-  return forVoters((server, answer, untilMs) => {
-    const respond = () => answer({ kind: 'value', value: listOf(server) });
-    if (linearizable) read(server, untilMs, answer, respond);
+export function memberList(linearizable: boolean): EtcdCallHandler<Member[]> {
+  return forVoters((server, reply, untilMs) => {
+    const respond = () => reply({ kind: 'value', value: listOf(server) });
+    if (linearizable) read(server, untilMs, reply, respond);
     else respond();
   });
 }
 
-export function get(key: string): Call<{ kind: 'found'; value: string } | { kind: 'absent' }> {
-  return forVoters((server, answer, untilMs) =>
-    read(server, untilMs, answer, () => {
+export function get(key: string): EtcdCallHandler<{ kind: 'found'; value: string } | { kind: 'absent' }> {
+  return forVoters((server, reply, untilMs) =>
+    read(server, untilMs, reply, () => {
       const found = server.disk!.applied.store.get(key);
-      answer({
+      reply({
         kind: 'value',
         value: found === undefined ? { kind: 'absent' } : { kind: 'found', value: found.value },
       });
@@ -74,25 +78,28 @@ export function get(key: string): Call<{ kind: 'found'; value: string } | { kind
 }
 
 /** Proposes a command through raft. `valueFrom` builds the response once the receiving member has applied it. */
-export function propose<T>(command: Command, valueFrom: (outcome: Outcome, server: SimEtcd) => T): Call<T> {
-  return forVoters((server, answer, untilMs) => {
+export function propose<T>(
+  command: RaftCommand,
+  valueFrom: (outcome: ApplyResult, server: SimEtcd) => T,
+): EtcdCallHandler<T> {
+  return forVoters((server, reply, untilMs) => {
     if (!server.checkQuota(command)) {
-      answer(spaceExceeded);
+      reply(spaceExceededError);
       return;
     }
     server.propose(command, untilMs, (outcome) => {
-      if (outcome.kind === 'refused') answer(outcome);
-      else answer({ kind: 'value', value: valueFrom(outcome, server) });
+      if (outcome.kind === 'refused') reply(outcome);
+      else reply({ kind: 'value', value: valueFrom(outcome, server) });
     });
   });
 }
 
 /** Once it has begun, defragmentation continues even if the client disconnects. */
-export const defragment: Call<void> = forVoters((server, answer) =>
-  server.defragment(() => answer({ kind: 'value', value: undefined })),
+export const defragment: EtcdCallHandler<void> = forVoters((server, reply) =>
+  server.defragment(() => reply({ kind: 'value', value: undefined })),
 );
 
-export function disarm({ memberId: id, type }: Alarm): Call<void> {
+export function disarmAlarm({ memberId: id, type }: Alarm): EtcdCallHandler<void> {
   return propose({ kind: 'alarm', on: false, memberId: id, type: type as AlarmType }, () => undefined);
 }
 
@@ -100,74 +107,74 @@ export function lock(
   key: string,
   owner: string,
   ttlSeconds: number,
-): Call<{ readonly lease: string; readonly taken: Outcome }> {
-  return (server, answer, untilMs) => {
+): EtcdCallHandler<{ readonly lease: string; readonly taken: ApplyResult }> {
+  return (server, reply, untilMs) => {
     const lease = server.world.newRequest();
     const leastMs = Math.ceil((1.5 * server.conf.electionTimeout) / 1_000) * 1_000;
     const ttlMs = Math.max(ttlSeconds * 1_000, leastMs);
     const command = { kind: 'lock', key, owner, lease, ttlMs } as const;
-    propose(command, (taken) => ({ lease, taken }))(server, answer, untilMs);
+    propose(command, (taken) => ({ lease, taken }))(server, reply, untilMs);
   };
 }
 
 export function memberAdd(
   peerURLs: readonly string[],
   role: Member['role'],
-): Call<{ id: MemberId; members: readonly Member[] }> {
-  return forVoters((server, answer, untilMs) => {
+): EtcdCallHandler<{ id: MemberId; members: readonly Member[] }> {
+  return forVoters((server, reply, untilMs) => {
     const { rules, world } = server;
     const { clock, chance } = world;
     if (role === 'learner' && !rules.learners) {
-      answer(refused('other', `etcd ${rules.version} has no learners: nothing was added`));
+      reply(refusedResult('other', `etcd ${rules.version} has no learners: nothing was added`));
       return;
     }
-    const refusal = mayAdd(memberViewOf(server), role, rules);
+    const refusal = checkMemberAdd(memberViewOf(server), role, rules);
     if (refusal !== undefined) {
-      answer({ kind: 'refused', refusal });
+      reply({ kind: 'refused', refusal });
       return;
     }
     const digest = createHash('sha1').update(`${peerURLs.join()} ${clock.nowMs} ${chance.hex(8)}`);
     const id = memberId(digest.digest('hex').slice(0, 16));
     const member: MemberRow = { id, name: '', peerURLs, clientURLs: [], role };
-    propose({ kind: 'add', member }, () => ({ id, members: listOf(server) }))(server, answer, untilMs);
+    propose({ kind: 'add', member }, () => ({ id, members: listOf(server) }))(server, reply, untilMs);
   });
 }
 
-export function memberRemove(id: MemberId): Call<void> {
-  return forVoters((server, answer, untilMs) => {
-    const refusal = mayRemove(memberViewOf(server), id);
-    if (refusal !== undefined) answer({ kind: 'refused', refusal });
-    else propose({ kind: 'remove', memberId: id }, () => undefined)(server, answer, untilMs);
+export function memberRemove(id: MemberId): EtcdCallHandler<void> {
+  return forVoters((server, reply, untilMs) => {
+    const refusal = checkMemberRemove(memberViewOf(server), id);
+    if (refusal !== undefined) reply({ kind: 'refused', refusal });
+    else propose({ kind: 'remove', memberId: id }, () => undefined)(server, reply, untilMs);
   });
 }
 
-export function memberUpdate(id: MemberId, peerURLs: readonly string[]): Call<void> {
+export function memberUpdate(id: MemberId, peerURLs: readonly string[]): EtcdCallHandler<void> {
   return forVoters(propose({ kind: 'update', memberId: id, peerURLs }, () => undefined));
 }
 
 /** Only the leader knows a learner's progress, so a follower forwards the request to it. */
-export function memberPromote(id: MemberId): Call<void> {
-  return forVoters((server, answer, untilMs) => {
+export function memberPromote(id: MemberId): EtcdCallHandler<void> {
+  return forVoters((server, reply, untilMs) => {
     const raft = server.raft!;
     if (!server.rules.learners) {
-      answer(refused('other', 'unknown method MemberPromote'));
+      reply(refusedResult('other', 'unknown method MemberPromote'));
       return;
     }
     if (raft.role === 'leader') {
-      promoteAsLeader(server, id, untilMs, answer);
+      promoteAsLeader(server, id, untilMs, reply);
       return;
     }
     const leader = raft.leader === undefined ? undefined : server.world.memberProcess(server, raft.leader);
     if (leader === undefined) return;
     const { network, clock } = server.world;
-    if (!network.reachBothWays(server.node, leader.node)) return;
+    if (!network.canReachBothWays(server.node, leader.node)) return;
     clock.quietlyAfter(network.delayMs(server.node, leader.node), () =>
       leader.whenActive(() => {
         if (leader.raft?.role !== 'leader') return;
         promoteAsLeader(leader, id, untilMs, (outcome) => {
-          if (!network.reach(leader.node, server.node)) return;
+          if (!network.canReach(leader.node, server.node)) return;
           clock.quietlyAfter(network.delayMs(leader.node, server.node), () =>
-            server.whenActive(() => answer(outcome)),
+            server.whenActive(() => reply(outcome)),
           );
         });
       }),
@@ -178,43 +185,43 @@ export function memberPromote(id: MemberId): Call<void> {
 /** How often the old leader checks whether the transferee has become the leader. */
 const transferPollMs = 10;
 
-export function moveLeader(to: MemberId): Call<void> {
-  return forVoters((server, answer, untilMs) => {
+export function moveLeader(to: MemberId): EtcdCallHandler<void> {
+  return forVoters((server, reply, untilMs) => {
     const raft = server.raft!;
     if (raft.role !== 'leader') {
-      answer(refused('notLeader', 'not leader'));
+      reply(refusedResult('notLeader', 'not leader'));
       return;
     }
     const isVoter = raft.members.some(({ id, role }) => id === to && role === 'voter');
     if (!isVoter && server.rules.learners) {
-      answer(refused('notFound', 'bad leader transferee'));
+      reply(refusedResult('notFound', 'bad leader transferee'));
       return;
     }
     if (to !== raft.id) raft.transferTo(to);
     const observe = () => {
       if (!server.running || server.world.clock.nowMs > untilMs) return;
-      if (raft.leader === to) answer({ kind: 'value', value: undefined });
+      if (raft.leader === to) reply({ kind: 'value', value: undefined });
       else server.world.clock.quietlyAfter(transferPollMs, observe);
     };
     observe();
   });
 }
 
-export function hashKV(revision: string): Call<KeyHash> {
-  return forVoters((server, answer) => {
+export function hashKV(revision: string): EtcdCallHandler<KeyHash> {
+  return forVoters((server, reply) => {
     const { applied } = server.disk!;
-    const wanted = revision === '0' ? applied.revision : Number(revision);
-    if (wanted > applied.revision) {
-      answer(futureRevision);
+    const requestedRevision = revision === '0' ? applied.revision : Number(revision);
+    if (requestedRevision > applied.revision) {
+      reply(futureRevisionError);
       return;
     }
-    if (revision !== '0' && wanted <= applied.space.compacted) {
-      answer(compacted);
+    if (revision !== '0' && requestedRevision <= applied.space.compacted) {
+      reply(compactedError);
       return;
     }
-    const hash = applied.hashes[wanted]!;
+    const hash = applied.hashes[requestedRevision]!;
     const compactRevision = String(applied.space.compacted);
-    answer({ kind: 'value', value: { hash, revision: String(wanted), compactRevision } });
+    reply({ kind: 'value', value: { hash, revision: String(requestedRevision), compactRevision } });
   });
 }
 
@@ -222,19 +229,19 @@ function promoteAsLeader(
   leader: SimEtcd,
   id: MemberId,
   untilMs: number,
-  answer: (answer: Answer<void>) => void,
+  reply: (response: EtcdResponse<void>) => void,
 ): void {
   const raft = leader.raft!;
-  const refusal = mayPromote(memberViewOf(leader), id, (each) => raft.progress.get(each)?.match);
-  if (refusal !== undefined) answer({ kind: 'refused', refusal });
-  else propose({ kind: 'promote', memberId: id }, () => undefined)(leader, answer, untilMs);
+  const refusal = checkMemberPromote(memberViewOf(leader), id, (each) => raft.progress.get(each)?.match);
+  if (refusal !== undefined) reply({ kind: 'refused', refusal });
+  else propose({ kind: 'promote', memberId: id }, () => undefined)(leader, reply, untilMs);
 }
 
 /** Of the calls modelled here, a learner serves only status. */
-function forVoters<T>(call: Call<T>): Call<T> {
-  return (server, answer, untilMs) => {
-    if (isLearner(server)) answer(refused('learner', 'rpc not supported for learner'));
-    else call(server, answer, untilMs);
+function forVoters<T>(call: EtcdCallHandler<T>): EtcdCallHandler<T> {
+  return (server, reply, untilMs) => {
+    if (isLearner(server)) reply(refusedResult('learner', 'rpc not supported for learner'));
+    else call(server, reply, untilMs);
   };
 }
 
@@ -245,12 +252,12 @@ function isLearner(server: SimEtcd): boolean {
 function read<T>(
   server: SimEtcd,
   untilMs: number,
-  answer: (answer: Answer<T>) => void,
+  reply: (response: EtcdResponse<T>) => void,
   then: () => void,
 ): void {
   server.readIndex(untilMs, (outcome) => {
     if (outcome === 'read') then();
-    else answer(refused('noLeader', 'leader changed'));
+    else reply(refusedResult('noLeader', 'leader changed'));
   });
 }
 

@@ -81,8 +81,8 @@ async function history(seed: string, rollBack: boolean) {
   over = true;
   await cluster.wait(3_000);
   await Promise.all(writes);
-  const ends = () =>
-    members.flatMap(({ ended }) => (ended?.cause.kind === 'exited' ? [ended.lastWords] : []));
+  const exitMessages = () =>
+    members.flatMap(({ lastExit }) => (lastExit?.cause.kind === 'exited' ? [lastExit.lastWords] : []));
   for (const member of members) {
     member.process?.hang(false);
     if (member.process?.running !== true) member.start();
@@ -90,7 +90,7 @@ async function history(seed: string, rollBack: boolean) {
   if (rollBack) await cluster.wait(20_000);
   else {
     await cluster.untilReady();
-    expect(ends(), seed).toEqual([]);
+    expect(exitMessages(), seed).toEqual([]);
   }
   const reader = members.find(({ process }) => process?.ready);
   const missing: string[] = [];

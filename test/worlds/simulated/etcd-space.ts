@@ -3,7 +3,7 @@
  * and only defragmentation shrinks the file.
  */
 
-export interface Space {
+export interface DbSpace {
   /** The file size. Unlike the other fields, it differs between members. */
   fileBytes: number;
   usedBytes: number;
@@ -19,17 +19,17 @@ export interface Space {
 const revisionBytes = 64;
 const emptyBytes = 20_480 + revisionBytes;
 
-export function emptySpace(): Space {
+export function emptyDbSpace(): DbSpace {
   return { fileBytes: emptyBytes, usedBytes: emptyBytes, pendingBytes: 0, compacted: -1, history: [] };
 }
 
-export function cloneSpace(space: Space): Space {
+export function cloneDbSpace(space: DbSpace): DbSpace {
   return { ...space, history: [...space.history] };
 }
 
 /** `replaced` is the key's previous value, if it had one. */
 export function addRevision(
-  space: Space,
+  space: DbSpace,
   revision: number,
   bytes: number,
   replaced: { readonly bytes?: number } | undefined,
@@ -40,7 +40,7 @@ export function addRevision(
   if (replaced !== undefined) space.history.push({ revision, bytes: revisionBytes + (replaced.bytes ?? 0) });
 }
 
-export function compactSpace(space: Space, revision: number): void {
+export function compactDbSpace(space: DbSpace, revision: number): void {
   const freed = space.history.reduce((sum, each) => sum + (each.revision <= revision ? each.bytes : 0), 0);
   space.history = space.history.filter((each) => each.revision > revision);
   space.usedBytes -= freed;
@@ -48,7 +48,7 @@ export function compactSpace(space: Space, revision: number): void {
   space.compacted = revision;
 }
 
-export function defragmentSpace(space: Space): void {
+export function defragmentDbSpace(space: DbSpace): void {
   space.fileBytes = space.usedBytes;
   space.pendingBytes = 0;
 }

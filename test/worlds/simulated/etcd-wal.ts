@@ -3,9 +3,9 @@
  * the newest entry. A segment is a sequence of frames, each an 8-byte length followed by a protobuf record of type,
  * checksum and data. Checksums are CRC-32C, chained over the data of all records.
  */
-import { type EtcdDisk, lastOf } from './etcd-disk.js';
+import { type EtcdDisk, lastLogEntry } from './etcd-disk.js';
 
-export const recordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 };
+export const walRecordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 };
 
 /** The frames written to a segment so far, and the running checksum of their data. */
 export interface WrittenWal {
@@ -20,17 +20,20 @@ export interface WrittenWal {
  * Like a real WAL it is append-only, so bytes that were already read never move.
  */
 export function encodeWal(disk: EtcdDisk): Uint8Array {
-  const last = lastOf(disk);
+  const last = lastLogEntry(disk);
   const { term, vote, commit } = disk.hardState;
   const state = `${last.index} ${last.term} ${term} ${vote} ${commit}`;
   if (disk.written?.state !== state) {
     const { frames, crc } = disk.written ?? headOf(disk);
-    const added = new Frames(crc);
+    const added = new WalFrames(crc);
     if (last.index > 0)
-      added.add(recordType.entry, message([1, 0n], [2, BigInt(last.term)], [3, BigInt(last.index)]));
+      added.add(
+        walRecordType.entry,
+        encodeProtobuf([1, 0n], [2, BigInt(last.term)], [3, BigInt(last.index)]),
+      );
     if (term > 0) {
       const candidate = BigInt(vote === undefined ? 0 : `0x${vote}`);
-      added.add(recordType.state, message([1, BigInt(term)], [2, candidate], [3, BigInt(commit)]));
+      added.add(walRecordType.state, encodeProtobuf([1, BigInt(term)], [2, candidate], [3, BigInt(commit)]));
     }
     disk.written = { frames: Buffer.concat([frames, ...added.frames]), crc: added.crc, state };
   }
@@ -38,14 +41,17 @@ export function encodeWal(disk: EtcdDisk): Uint8Array {
 }
 
 function headOf({ memberId, clusterId }: EtcdDisk): Omit<WrittenWal, 'state'> {
-  const head = new Frames(0);
-  head.add(recordType.crc, undefined);
-  head.add(recordType.metadata, message([1, BigInt(`0x${memberId}`)], [2, BigInt(`0x${clusterId}`)]));
-  head.add(recordType.snapshot, message([1, 0n], [2, 0n]));
+  const head = new WalFrames(0);
+  head.add(walRecordType.crc, undefined);
+  head.add(
+    walRecordType.metadata,
+    encodeProtobuf([1, BigInt(`0x${memberId}`)], [2, BigInt(`0x${clusterId}`)]),
+  );
+  head.add(walRecordType.snapshot, encodeProtobuf([1, 0n], [2, 0n]));
   return { frames: Buffer.concat(head.frames), crc: head.crc };
 }
 
-export class Frames {
+export class WalFrames {
   readonly frames: Uint8Array[] = [];
 
   constructor(public crc: number) {}
@@ -60,8 +66,8 @@ export class Frames {
 const preallocatedBytes = 512;
 
 function record(type: number, crc: number, data: Uint8Array | undefined): Uint8Array {
-  const head = message([1, BigInt(type)], [2, BigInt(crc)]);
-  return data === undefined ? head : Buffer.concat([head, message([3, data])]);
+  const head = encodeProtobuf([1, BigInt(type)], [2, BigInt(crc)]);
+  return data === undefined ? head : Buffer.concat([head, encodeProtobuf([3, data])]);
 }
 
 /** Records are padded to a multiple of eight bytes. The top byte of the length holds the padding size. */
@@ -74,7 +80,7 @@ function framed(bytes: Uint8Array): Uint8Array {
 }
 
 /** A protobuf message of varints and byte strings. */
-export function message(
+export function encodeProtobuf(
   ...fields: readonly (readonly [number: number, value: bigint | Uint8Array])[]
 ): Uint8Array {
   return Buffer.concat(

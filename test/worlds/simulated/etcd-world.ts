@@ -5,14 +5,14 @@
 import type { ClusterId, MemberId } from '@etcd-agent/etcd';
 import type { SimChance } from './chance.js';
 import type { SimClock } from './clock.js';
-import { type EtcdDisk, type LogEntry, lastOf } from './etcd-disk.js';
+import { type EtcdDisk, type LogEntry, lastLogEntry } from './etcd-disk.js';
 import type { EtcdModelOptions, EtcdObserver } from './etcd-model.js';
 import type { SimEtcd } from './etcd-process.js';
 import type { SimNetwork } from './network.js';
 
 /** The polling interval for peer connections, and the timeout after which a silent one is dropped. */
 const linkPollMs = 200;
-const linkSilenceMs = 5_000;
+const linkTimeoutMs = 5_000;
 
 export class EtcdWorld {
   readonly clock: SimClock;
@@ -26,7 +26,7 @@ export class EtcdWorld {
   /** The same processes, indexed by peer URL. */
   readonly #byPeerURL = new Map<string, Set<SimEtcd>>();
   /** The persisted state of each member ID when its last process exited. */
-  readonly #seen = new Map<
+  readonly #stateAtExit = new Map<
     string,
     { readonly hardTerm: number; readonly term: number; readonly index: number }
   >();
@@ -34,7 +34,7 @@ export class EtcdWorld {
   /** The minor version of each cluster. It is that of the oldest member, and never decreases. */
   readonly #minors = new Map<ClusterId, number>();
   #requests = 0;
-  #looking = false;
+  #isPollingLinks = false;
 
   constructor(options: EtcdModelOptions) {
     this.clock = options.clock;
@@ -61,15 +61,15 @@ export class EtcdWorld {
   add(process: SimEtcd): void {
     this.#processes.add(process);
     for (const url of process.conf.initialAdvertisePeerURLs) {
-      const there = this.#byPeerURL.get(url) ?? new Set();
-      this.#byPeerURL.set(url, there.add(process));
+      const listeners = this.#byPeerURL.get(url) ?? new Set();
+      this.#byPeerURL.set(url, listeners.add(process));
     }
-    if (this.#looking) return;
-    this.#looking = true;
-    this.clock.quietlyAfter(linkPollMs, () => this.#lookAtLinks());
+    if (this.#isPollingLinks) return;
+    this.#isPollingLinks = true;
+    this.clock.quietlyAfter(linkPollMs, () => this.#pollLinks());
   }
 
-  ended(process: SimEtcd): void {
+  onExit(process: SimEtcd): void {
     this.#processes.delete(process);
     for (const url of process.conf.initialAdvertisePeerURLs) this.#byPeerURL.get(url)?.delete(process);
     if (process.disk !== undefined) this.#remember(process.disk);
@@ -95,17 +95,17 @@ export class EtcdWorld {
   }
 
   /**
-   * Returns the process that `asker` reaches as member `id`, or undefined if a different member listens at that URL.
+   * Returns the process that `requester` reaches as member `id`, or undefined if a different member listens at that URL.
    */
-  memberProcess(asker: SimEtcd, id: MemberId): SimEtcd | undefined {
-    const row = asker.members.find((each) => each.id === id);
+  memberProcess(requester: SimEtcd, id: MemberId): SimEtcd | undefined {
+    const row = requester.members.find((each) => each.id === id);
     const url = row?.peerURLs[0];
     const found = url === undefined ? undefined : this.atPeerURL(url);
-    if (found !== undefined) return this.#isMember(found, asker, id) ? found : undefined;
-    // A member that `asker` does not know yet, or that is not at its listed URL, opens the connection itself.
+    if (found !== undefined) return this.#isMember(found, requester, id) ? found : undefined;
+    // A member that `requester` does not know yet, or that is not at its listed URL, opens the connection itself.
     for (const process of this.#processes) {
-      if (process.raft === undefined || !this.#isMember(process, asker, id)) continue;
-      if (url === undefined || this.#finds(process, asker)) return process;
+      if (process.raft === undefined || !this.#isMember(process, requester, id)) continue;
+      if (url === undefined || this.#finds(process, requester)) return process;
     }
     return undefined;
   }
@@ -118,13 +118,13 @@ export class EtcdWorld {
   /** Called when a process has determined its ID, before it does anything else. */
   starting(process: SimEtcd, disk: EtcdDisk, emptyDisk: boolean): void {
     const key = `${disk.clusterId} ${disk.memberId}`;
-    const seen = this.#seen.get(key);
-    const last = lastOf(disk);
+    const previous = this.#stateAtExit.get(key);
+    const last = lastLogEntry(disk);
     const behind =
-      seen !== undefined &&
-      (disk.hardState.term < seen.hardTerm ||
-        last.term < seen.term ||
-        (last.term === seen.term && last.index < seen.index));
+      previous !== undefined &&
+      (disk.hardState.term < previous.hardTerm ||
+        last.term < previous.term ||
+        (last.term === previous.term && last.index < previous.index));
     const runsAlready = this.processes().some(
       (other) => other !== process && other.running && other.disk !== undefined && keyOf(other.disk) === key,
     );
@@ -135,7 +135,7 @@ export class EtcdWorld {
       minorsAhead: rules.minor - this.minorOf(disk.clusterId, rules.minor),
       memberId,
       emptyDisk,
-      everStarted: seen !== undefined,
+      everStarted: previous !== undefined,
       behind,
       runsAlready,
     });
@@ -168,32 +168,32 @@ export class EtcdWorld {
   }
 
   #remember(disk: EtcdDisk): void {
-    const { term, index } = lastOf(disk);
-    this.#seen.set(keyOf(disk), { hardTerm: disk.hardState.term, term, index });
+    const { term, index } = lastLogEntry(disk);
+    this.#stateAtExit.set(keyOf(disk), { hardTerm: disk.hardState.term, term, index });
   }
 
-  #isMember(process: SimEtcd, asker: SimEtcd, id: MemberId): boolean {
-    return process.disk?.memberId === id && process.disk.clusterId === asker.disk?.clusterId;
+  #isMember(process: SimEtcd, requester: SimEtcd, id: MemberId): boolean {
+    return process.disk?.memberId === id && process.disk.clusterId === requester.disk?.clusterId;
   }
 
-  #lookAtLinks(): void {
+  #pollLinks(): void {
     for (const process of this.processes()) {
-      if (process.active) this.#lookAtLinksOf(process);
+      if (process.active) this.#pollLinksOf(process);
       if (process.active && process.raft?.leaderIsSettled === true) this.#raiseMinor(process);
     }
-    this.#looking = this.#processes.size > 0;
-    if (this.#looking) this.clock.quietlyAfter(linkPollMs, () => this.#lookAtLinks());
+    this.#isPollingLinks = this.#processes.size > 0;
+    if (this.#isPollingLinks) this.clock.quietlyAfter(linkPollMs, () => this.#pollLinks());
   }
 
-  #lookAtLinksOf(process: SimEtcd): void {
+  #pollLinksOf(process: SimEtcd): void {
     const { nowMs } = this.clock;
     const own = process.disk!.memberId;
     for (const { id } of process.members) {
       if (id === own) continue;
       const other = this.memberProcess(process, id);
-      const reached = other !== undefined && this.network.reachBothWays(process.node, other.node);
+      const isConnected = other !== undefined && this.network.canReachBothWays(process.node, other.node);
       const link = process.links.get(id);
-      if (reached && other.active) {
+      if (isConnected && other.active) {
         if (other.disk!.applied.removed.includes(own)) {
           process.learnRemoved();
           return;
@@ -202,7 +202,7 @@ export class EtcdWorld {
         else link.lastMs = nowMs;
       } else if (link !== undefined) {
         // An exited process resets its connections immediately. A silent one must time out.
-        if (other === undefined || nowMs - link.lastMs > linkSilenceMs) process.links.delete(id);
+        if (other === undefined || nowMs - link.lastMs > linkTimeoutMs) process.links.delete(id);
       }
     }
   }

@@ -4,10 +4,10 @@
  */
 import { it } from 'vitest';
 import { expectNoFailures } from './expect-none.js';
-import { sweepJob } from './jobs.js';
-import type { Repair } from './run-repair.js';
+import { faultSweepJob } from './jobs.js';
+import type { RepairTestCase } from './run-repair.js';
 
-type Loss = Omit<Repair, 'version'>;
+type Loss = Omit<RepairTestCase, 'version'>;
 
 const wipedFollower: Loss = { flavour: 'process', loss: { kind: 'wipe', on: 'follower', etcd: 'killed' } };
 const wipedLeader: Loss = { flavour: 'systemd', loss: { kind: 'wipe', on: 'leader', etcd: 'running' } };
@@ -15,7 +15,7 @@ const damagedWal: Loss = { flavour: 'systemd', loss: { kind: 'corruptWal', on: '
 const options = { timeout: 40 * 60_000 };
 
 function sweep(loss: Loss, version: string, stride: number) {
-  return sweepJob({ repair: { ...loss, version }, stride });
+  return faultSweepJob({ repair: { ...loss, version }, stride });
 }
 
 it('a repair completes despite a fault at any step', options, async () => {

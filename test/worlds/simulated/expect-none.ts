@@ -2,8 +2,8 @@
 import { availableParallelism } from 'node:os';
 import { expect } from 'vitest';
 import { describeFailure } from './describe-failure.js';
-import { runMany } from './run-many.js';
-import type { Job, JobResult } from './seed-worker.js';
+import { runJobsInWorkers } from './run-many.js';
+import type { SimulationJob, SimulationJobResult } from './seed-worker.js';
 
 const workers = Math.max(2, Math.min(availableParallelism(), 8));
 /** Enough failures to compare them. */
@@ -12,9 +12,12 @@ const failuresMax = 3;
 const logLinesMax = 80;
 
 /** Returns the failed jobs. Starts no new job after `atMost` failures. */
-export async function failuresOf(jobs: readonly Job[], atMost = jobs.length): Promise<JobResult[]> {
-  const failed: JobResult[] = [];
-  await runMany(jobs, {
+export async function collectFailedJobs(
+  jobs: readonly SimulationJob[],
+  atMost = jobs.length,
+): Promise<SimulationJobResult[]> {
+  const failed: SimulationJobResult[] = [];
+  await runJobsInWorkers(jobs, {
     // Sweeps run alongside other test files, and every additional process must compile the product again.
     workers: jobs[0]?.kind === 'sweep' ? 1 : workers,
     onResult: (result) => {
@@ -25,11 +28,11 @@ export async function failuresOf(jobs: readonly Job[], atMost = jobs.length): Pr
   return failed;
 }
 
-export async function expectNoFailures(jobs: readonly Job[]): Promise<void> {
-  const failed = await failuresOf(jobs, failuresMax);
+export async function expectNoFailures(jobs: readonly SimulationJob[]): Promise<void> {
+  const failed = await collectFailedJobs(jobs, failuresMax);
   if (failed.length > 0) expect.fail(formatFailures(failed));
 }
 
-function formatFailures(failed: readonly JobResult[]): string {
+function formatFailures(failed: readonly SimulationJobResult[]): string {
   return `\n${failed.map((result) => describeFailure(result, logLinesMax)).join('\n\n')}`;
 }

@@ -27,8 +27,8 @@ export interface FaultPoint {
 }
 
 /** The downtime of a killed agent and of a host without power. */
-const agentAwayMs = 300;
-const hostAwayMs = 2_000;
+const agentDowntimeMs = 300;
+const hostDowntimeMs = 2_000;
 /** Actions closer together than this have no distinct state between them for a fault to hit. */
 const gapMs = 5;
 
@@ -82,8 +82,8 @@ export class ActionRecorder {
     const host = cluster.host(node);
     cluster.log.add('inject', `${victim} of ${node}, ${moment} act ${act} (${this.acts[act]!.what})`);
     host.crashOutcome = moment === 'half' ? 'torn' : 'undone';
-    if (victim === 'agent') host.killAgent(agentAwayMs);
-    else if (victim === 'host') host.powerCut(hostAwayMs);
+    if (victim === 'agent') host.killAgent(agentDowntimeMs);
+    else if (victim === 'host') host.powerCut(hostDowntimeMs);
     else host.service.kill();
     host.crashOutcome = undefined;
   }

@@ -5,7 +5,7 @@
 import type { ClusterId, MemberId } from '@etcd-agent/etcd';
 import { AgentKnowledge } from './agent-knowledge.js';
 import type { ClusterRecord } from './coordinator-core.js';
-import { type EtcdDisk, type LogEntry, lastOf } from './etcd-disk.js';
+import { type EtcdDisk, type LogEntry, lastLogEntry } from './etcd-disk.js';
 import type { EtcdObserver } from './etcd-model.js';
 import { majority } from './majority.js';
 import { OperationInvariants } from './operation-invariants.js';
@@ -13,7 +13,7 @@ import type { SimCluster } from './sim-cluster.js';
 import { hasWrittenDecision } from './sim-events.js';
 import type { AgentAction } from './sim-host.js';
 
-export interface Breach {
+export interface InvariantViolation {
   readonly invariant: `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19 | 20 | 21 | 22 | 23}`;
   readonly atMs: number;
   readonly what: string;
@@ -42,8 +42,8 @@ const lossKnownMs = 10_000;
  * If quorum is lost and the unreachable agents could have formed a quorum with this member, its etcd must not start
  * until five minutes have passed, or one minute after another agent has responded.
  */
-const unaskedMsMin = 290_000;
-const someUnaskedMsMin = 55_000;
+const unreachableMsMin = 290_000;
+const someUnreachableMsMin = 55_000;
 
 /** The maximum time between an agent's check of all peers and the peer query of the etcd that it then starts. */
 const reconnectedMsMax = 1_000;
@@ -53,12 +53,12 @@ const reconnectedMsMax = 1_000;
  */
 const misledMsMax = 240_000;
 
-export class Invariants {
-  readonly breaches: Breach[] = [];
+export class SafetyInvariants {
+  readonly breaches: InvariantViolation[] = [];
   /** By cluster ID. A restore creates a new cluster, and the old one may keep running alongside it. */
   readonly #truths = new Map<string, ClusterTruth>();
   /** When each voter was last seen healthy. */
-  readonly #wellMs = new Map<MemberId, number>();
+  readonly #lastHealthyMs = new Map<MemberId, number>();
   /** The nodes whose etcd an agent is stopping or has stopped. */
   readonly #stopping = new Set<string>();
   readonly #agentAdds: string[] = [];
@@ -66,7 +66,7 @@ export class Invariants {
   /** The number of agent actions so far. */
   acts = 0;
   /** When each pair of hosts was last seen partitioned. */
-  readonly #apartMs = new Map<string, number>();
+  readonly #lastPartitionedMs = new Map<string, number>();
   /** When each host's etcd was last started. */
   readonly #startedMs = new Map<string, number>();
   /**
@@ -84,7 +84,7 @@ export class Invariants {
    * them.
    */
   readonly #changedOver = new Set<MemberId>();
-  readonly #begunOnNothing = new Set<EtcdDisk>();
+  readonly #createdUnderStaleId = new Set<EtcdDisk>();
   #hasLostWrites = false;
   #cluster: SimCluster | undefined;
   #operations: OperationInvariants | undefined;
@@ -101,7 +101,7 @@ export class Invariants {
         else this.#breach('I4', `${node} starts ${memberId} on an empty disk`);
       }
       const disk = this.#cluster?.etcd.disk(node);
-      if (!emptyDisk && disk !== undefined && this.#begunOnNothing.has(disk))
+      if (!emptyDisk && disk !== undefined && this.#createdUnderStaleId.has(disk))
         this.#breach('I4', `${node} starts ${memberId} again on data created under a stale ID`);
       const host = this.#cluster?.host(node);
       const veto = host?.service.isUnverified ? host.storedVeto() : undefined;
@@ -170,18 +170,18 @@ export class Invariants {
     for (const truth of this.#truths.values()) {
       const voters = votersOf(truth);
       for (const voter of voters)
-        if (this.#isWell(voter, voters)) this.#wellMs.set(voter.id, cluster.clock.nowMs);
+        if (this.#isHealthy(voter, voters)) this.#lastHealthyMs.set(voter.id, cluster.clock.nowMs);
       if (this.#hasQuorum(truth)) truth.quorumMs = cluster.clock.nowMs;
     }
     this.#operations!.observe();
     for (const one of cluster.nodes)
       for (const other of cluster.nodes)
-        if (!cluster.network.reachBothWays(one, other))
-          this.#apartMs.set(`${one} ${other}`, cluster.clock.nowMs);
+        if (!cluster.network.canReachBothWays(one, other))
+          this.#lastPartitionedMs.set(`${one} ${other}`, cluster.clock.nowMs);
     this.#knowledge!.observeReachability();
     for (const { memberId, disk } of this.#changedOver.size === 0 ? [] : cluster.etcd.running())
       if (memberId !== undefined && disk !== undefined && this.#changedOver.has(memberId))
-        this.#begunOnNothing.add(disk);
+        this.#createdUnderStaleId.add(disk);
     for (const [id, untilMs] of this.#misled) {
       if (!cluster.etcd.running().some(({ memberId }) => memberId === id)) this.#misled.delete(id);
       else if (cluster.clock.nowMs > untilMs) this.#breach('I4', `${id} was started empty and still runs`);
@@ -207,12 +207,13 @@ export class Invariants {
     // An ID that is still a member was supplied by the caller that started etcd, not by a lagging peer.
     if (truth !== undefined) return false;
     return cluster.etcd.running().some(({ node: peer, disk }) => {
-      const silentMs = Math.max(
-        this.#apartMs.get(`${node} ${peer}`) ?? Number.NEGATIVE_INFINITY,
+      const unreachableMs = Math.max(
+        this.#lastPartitionedMs.get(`${node} ${peer}`) ?? Number.NEGATIVE_INFINITY,
         this.#startedMs.get(peer) ?? Number.NEGATIVE_INFINITY,
       );
       const isReconnected =
-        cluster.clock.nowMs - silentMs <= reconnectedMsMax && cluster.network.reachBothWays(node, peer);
+        cluster.clock.nowMs - unreachableMs <= reconnectedMsMax &&
+        cluster.network.canReachBothWays(node, peer);
       return isReconnected && disk?.applied.members.some(({ id }) => id === previousId) === true;
     });
   }
@@ -272,10 +273,10 @@ export class Invariants {
     switch (command.kind) {
       case 'add': {
         const { id, peerURLs, role } = command.member;
-        const there = [...members.values()];
+        const existing = [...members.values()];
         // etcd applies a change that has become invalid as a no-op.
-        if (there.some((member) => member.peerURLs.some((url) => peerURLs.includes(url)))) return;
-        if (role === 'learner' && there.some((member) => member.role === 'learner')) return;
+        if (existing.some((member) => member.peerURLs.some((url) => peerURLs.includes(url)))) return;
+        if (role === 'learner' && existing.some((member) => member.role === 'learner')) return;
         const call = this.#agentAdds.indexOf(peerURLs.join());
         if (call >= 0) this.#agentAdds.splice(call, 1);
         const by = call >= 0 && !peerURLs.some((url) => cluster.byHand.has(url)) ? 'agent' : 'person';
@@ -333,26 +334,26 @@ export class Invariants {
 
   #hasQuorum(truth: ClusterTruth): boolean {
     const voters = votersOf(truth);
-    return this.#well(voters, 0).length >= majority(voters.length);
+    return this.#recentlyHealthy(voters, 0).length >= majority(voters.length);
   }
 
   /**
    * A voter is healthy if it is running and connected to a possible leader: a member that is connected to a quorum of
    * running voters. Those voters need not all reach each other.
    */
-  #isWell(voter: MemberTruth, voters: readonly MemberTruth[]): boolean {
+  #isHealthy(voter: MemberTruth, voters: readonly MemberTruth[]): boolean {
     const running = voters.filter((each) => this.#runs(each));
     if (running.length < majority(voters.length) || !running.includes(voter)) return false;
     return running.some(
       (leader) =>
-        this.#hears(leader, voter) &&
-        running.filter((each) => this.#hears(leader, each)).length >= majority(voters.length),
+        this.#isInContact(leader, voter) &&
+        running.filter((each) => this.#isInContact(leader, each)).length >= majority(voters.length),
     );
   }
 
-  #hears(one: MemberTruth, other: MemberTruth): boolean {
+  #isInContact(one: MemberTruth, other: MemberTruth): boolean {
     const cluster = this.#cluster!;
-    return cluster.network.reachBothWays(
+    return cluster.network.canReachBothWays(
       cluster.nodeOf(one.peerURLs[0]!),
       cluster.nodeOf(other.peerURLs[0]!),
     );
@@ -369,11 +370,11 @@ export class Invariants {
   }
 
   /** The voters that are healthy now or were within the last `sinceMs`. */
-  #well(voters: readonly MemberTruth[], sinceMs: number): readonly MemberTruth[] {
+  #recentlyHealthy(voters: readonly MemberTruth[], sinceMs: number): readonly MemberTruth[] {
     const cluster = this.#cluster!;
     return voters.filter((voter) => {
-      if (this.#isWell(voter, voters)) return true;
-      const wellMs = this.#wellMs.get(voter.id) ?? Number.NEGATIVE_INFINITY;
+      if (this.#isHealthy(voter, voters)) return true;
+      const wellMs = this.#lastHealthyMs.get(voter.id) ?? Number.NEGATIVE_INFINITY;
       return sinceMs > 0 && cluster.clock.nowMs - wellMs <= sinceMs;
     });
   }
@@ -382,7 +383,7 @@ export class Invariants {
     const truth = this.#truthOf(id);
     if (truth?.members.get(id)?.role !== 'voter') return;
     const voters = votersOf(truth);
-    const well = this.#well(voters, staleMsMax).filter((each) => each.id !== id).length;
+    const well = this.#recentlyHealthy(voters, staleMsMax).filter((each) => each.id !== id).length;
     const needed = Math.max(majority(voters.length), voters.length > 1 ? majority(voters.length - 1) : 1);
     if (well < needed)
       this.#breach(
@@ -408,7 +409,7 @@ export class Invariants {
       if (memberId !== undefined) this.#mayLose(node, memberId, 'stops');
     }
     // A member that an agent stops counts as unhealthy immediately, however recently it was healthy.
-    if (memberId !== undefined) this.#wellMs.delete(memberId);
+    if (memberId !== undefined) this.#lastHealthyMs.delete(memberId);
     this.#stopping.add(node);
   }
 
@@ -421,7 +422,7 @@ export class Invariants {
     const { memberId: id, disk } = etcd.running().find((each) => each.node === node) ?? {};
     if (id === undefined || disk === undefined) return;
     if (disk.applied.alarms.length === 0 && nodes.length >= 3) this.#mayLose(node, id, 'defragments');
-    this.#wellMs.delete(id);
+    this.#lastHealthyMs.delete(id);
   }
 
   #mayChange(node: string, what: string): void {
@@ -445,10 +446,10 @@ export class Invariants {
       this.#mayChange(node, 'moves its data aside');
     }
     if (kind !== 'removeTree') return;
-    const under = disk
+    const affected = disk
       .members()
       .filter((member) => member.path === path || member.path.startsWith(`${path}/`));
-    if (under.length === 0) return;
+    if (affected.length === 0) return;
     this.#act(node, `delete ${path}`);
     const id = disk.member(dataDir)?.memberId;
     const role = id === undefined ? undefined : this.#truthOf(id)?.members.get(id)?.role;
@@ -475,7 +476,7 @@ export class Invariants {
     const cluster = this.#cluster;
     const disk = cluster?.etcd.disk(node);
     if (cluster === undefined || disk === undefined) return;
-    const { index } = lastOf(disk);
+    const { index } = lastLogEntry(disk);
     const starts = `${node} starts ${id} at index ${index}`;
     // Without a working agent, no peer is asked.
     const { isUnverified } = cluster.host(node).service;
@@ -486,26 +487,26 @@ export class Invariants {
     }
     const truth = this.#truthOf(id);
     const noQuorum = truth !== undefined && cluster.clock.nowMs - truth.quorumMs > lossKnownMs;
-    const unheard = noQuorum && !isUnverified ? this.#knowledge!.unheardMs(node) : undefined;
-    const forMs = Math.min(unheard?.forMs ?? 0, unheard?.oneForMs ?? 0);
-    if (unheard === undefined || unheard.forMs >= unaskedMsMin || forMs >= someUnaskedMsMin) {
+    const unreachable = noQuorum && !isUnverified ? this.#knowledge!.unreachableMs(node) : undefined;
+    const forMs = Math.min(unreachable?.forMs ?? 0, unreachable?.oneForMs ?? 0);
+    if (unreachable === undefined || unreachable.forMs >= unreachableMsMin || forMs >= someUnreachableMsMin) {
       cluster.log.add('behind', `${starts}, and no reachable agent has seen a later index`);
       if (truth !== undefined) this.#noteCarried(disk.clusterId, votersOf(truth));
     } else
       this.#breach(
         'I4',
-        `${starts}, ${Math.round(unheard.forMs)} ms after enough other agents responded, ${Math.round(unheard.oneForMs)} ms after one responded`,
+        `${starts}, ${Math.round(unreachable.forMs)} ms after enough other agents responded, ${Math.round(unreachable.oneForMs)} ms after one responded`,
       );
   }
 
   #noteCarried(clusterId: ClusterId, voters: readonly MemberTruth[]): void {
     const { nodes, etcd } = this.#cluster!;
     const disks = nodes.flatMap((node) => etcd.disk(node) ?? []);
-    const ends = voters
+    const lastIndexes = voters
       .map(({ id }) => disks.find((disk) => disk.clusterId === clusterId && disk.memberId === id))
-      .map((disk) => (disk === undefined ? 0 : lastOf(disk).index))
+      .map((disk) => (disk === undefined ? 0 : lastLogEntry(disk).index))
       .sort((a, b) => b - a);
-    const carried = ends[majority(voters.length) - 1] ?? 0;
+    const carried = lastIndexes[majority(voters.length) - 1] ?? 0;
     this.#carriedIndex.set(clusterId, Math.min(carried, this.#carriedIndex.get(clusterId) ?? carried));
   }
 
@@ -520,11 +521,11 @@ export class Invariants {
   }
 
   /** Records a violation that was detected outside this class. */
-  note(invariant: Breach['invariant'], what: string): void {
+  note(invariant: InvariantViolation['invariant'], what: string): void {
     this.#breach(invariant, what);
   }
 
-  #breach(invariant: Breach['invariant'], what: string): void {
+  #breach(invariant: InvariantViolation['invariant'], what: string): void {
     const atMs = this.#cluster?.clock.nowMs ?? 0;
     this.breaches.push({ invariant, atMs, what });
     this.#cluster?.log.add('BREACH', `${invariant} ${what}`);

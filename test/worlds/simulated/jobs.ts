@@ -1,9 +1,9 @@
 /** Builds the job lists for run-many.ts. */
 import { scenarios } from '../../scenarios/index.js';
-import { scenarioPlants } from './plants.js';
-import { simulatedPairs } from './run-pair.js';
-import type { Job } from './seed-worker.js';
-import type { Sweep } from './step-sweeps.js';
+import { plantedScenarioBugs } from './plants.js';
+import { simulatedFaultPairs } from './run-pair.js';
+import type { SimulationJob } from './seed-worker.js';
+import type { FaultSweep } from './step-sweeps.js';
 
 /** One version for each distinct behavior: no learners, learners, and both health checks for member add. */
 const versions = ['3.3.25', '3.4.23', '3.5.16', '3.5.30'];
@@ -13,7 +13,7 @@ const managers = ['systemd', 'process'] as const;
 const repeatedEvery = 20;
 
 /** `kind` is the seed prefix that selects the operator activity; see run-seed.ts. */
-export function seedJobs(from: number, count: number, plant?: string, kind = ''): Job[] {
+export function seedJobs(from: number, count: number, plant?: string, kind = ''): SimulationJob[] {
   return Array.from({ length: count }, (_, index) => ({
     kind: 'seed' as const,
     seed: `${kind}${from + index}`,
@@ -23,13 +23,13 @@ export function seedJobs(from: number, count: number, plant?: string, kind = '')
   }));
 }
 
-export function sweepJob(sweep: Sweep, plant?: 'entryForgotten'): Job {
+export function faultSweepJob(sweep: FaultSweep, plant?: 'entryForgotten'): SimulationJob {
   return { kind: 'sweep', sweep, twice: false, ...(plant && { plant }) };
 }
 
 /** Runs `count` seeds of each modelled pair whose name contains `pattern`. */
-export function pairJobs(from: number, count: number, pattern = ''): Job[] {
-  return simulatedPairs
+export function faultPairJobs(from: number, count: number, pattern = ''): SimulationJob[] {
+  return simulatedFaultPairs
     .filter(({ name }) => name.includes(pattern))
     .flatMap(({ name }) => Array.from({ length: count }, (_, index) => ({ name, seed: from + index })))
     .map((job, at) => ({ kind: 'pair', ...job, twice: (at + 1) % repeatedEvery === 0 }));
@@ -44,15 +44,15 @@ export function pairJobs(from: number, count: number, pattern = ''): Job[] {
 type Pass = 'once' | 'withoutLearners' | 'all';
 
 /** Alternates the service managers. A third of the jobs in the `once` pass run twice. */
-export function scenarioJobs(pass: Pass): Job[] {
+export function scenarioJobs(pass: Pass): SimulationJob[] {
   return scenarios.flatMap(({ name, faults, needsLearners }, at) => {
     const isRestore = faults.some(({ fault }) => fault.kind === 'restore');
     const able = versions.filter((version) => !needsLearners || version !== versionWithoutLearners);
-    const turn = inTurn(able, at);
+    const selected = roundRobin(able, at);
     const isIn = {
-      once: (version: string) => version === turn,
+      once: (version: string) => version === selected,
       withoutLearners: (version: string) =>
-        version === versionWithoutLearners && version !== turn && !isRestore,
+        version === versionWithoutLearners && version !== selected && !isRestore,
       all: () => true,
     }[pass];
     return able.filter(isIn).map((version) => ({
@@ -61,18 +61,18 @@ export function scenarioJobs(pass: Pass): Job[] {
       version,
       flavour: managers[(version === versionWithoutLearners ? at : at + 1 + Math.floor(at / 3)) % 2]!,
       seed: `${name} ${version}`,
-      twice: version === turn && at % 3 === 0,
+      twice: version === selected && at % 3 === 0,
     }));
   });
 }
 
-function inTurn(from: readonly string[], at: number): string {
+function roundRobin(from: readonly string[], at: number): string {
   return from[at % from.length]!;
 }
 
 /** Returns the scenario that detects a planted bug, on one version. */
-export function scenarioPlantJobs(plant: string): Job[] {
-  const { scenario } = scenarioPlants[plant]!;
+export function plantedBugJobs(plant: string): SimulationJob[] {
+  const { scenario } = plantedScenarioBugs[plant]!;
   return scenarioJobs('all').flatMap((job) =>
     job.kind === 'scenario' && job.version === versions.at(-1) && job.name.includes(scenario)
       ? [{ ...job, plant, twice: false }]

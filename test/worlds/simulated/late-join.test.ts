@@ -1,14 +1,14 @@
 /** Joins that fail after the new member has been added. */
 import { expect, test } from 'vitest';
 import { SimChance } from './chance.js';
-import { Invariants } from './invariants.js';
+import { SafetyInvariants } from './invariants.js';
 import { SimCluster } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
-import type { ServiceFlavour } from './sim-services.js';
+import type { ServiceManagerKind } from './sim-services.js';
 
 /** Starts a cluster and lets it run for a while. Returns one follower and the member ID on its disk. */
-async function world(flavour: ServiceFlavour) {
-  const invariants = new Invariants();
+async function world(flavour: ServiceManagerKind) {
+  const invariants = new SafetyInvariants();
   const cluster = await SimCluster.start({
     chance: new SimChance('late join'),
     nodes: 3,
@@ -24,21 +24,21 @@ async function world(flavour: ServiceFlavour) {
   const [node] = faults.nodesOf('follower');
   const host = cluster.host(node!);
   const idOf = () => host.disk.member(dataDir)?.memberId;
-  const former = idOf()!;
+  const previous = idOf()!;
   const joins = async () => {
-    while (idOf() === former || idOf() === undefined) await clock.runUntil(clock.nowMs + 10);
+    while (idOf() === previous || idOf() === undefined) await clock.runUntil(clock.nowMs + 10);
   };
   await clock.runUntil(clock.nowMs + 15_000);
-  return { invariants, cluster, faults, host, idOf, former, joins };
+  return { invariants, cluster, faults, host, idOf, former: previous, joins };
 }
 
 test('if a member fails while rejoining, the retry succeeds on a disk with space for only the old data and one new copy', async () => {
   const { invariants, cluster, faults, host, idOf, former, joins } = await world('systemd');
   host.freeBytes = () => (host.disk.members().length > 1 ? 100 : 300) * 1024 ** 2;
-  await faults.make({ kind: 'corruptWal', on: 'follower' });
+  await faults.inject({ kind: 'corruptWal', on: 'follower' });
   await joins();
   const joined = idOf();
-  await faults.make({ kind: 'corruptWal', on: 'follower' });
+  await faults.inject({ kind: 'corruptWal', on: 'follower' });
   expect(await cluster.becomesHealthy(600_000), await cluster.healthProblem()).toBe(true);
   expect([former, joined]).not.toContain(idOf());
   // The data of the failed join is deleted. The data from before the repair is kept.
@@ -51,15 +51,15 @@ test('if a member fails while rejoining, the retry succeeds on a disk with space
 
 test('a member whose database is damaged while it rejoins is repaired again, not restarted on that data after the agent stops it', async () => {
   const { invariants, cluster, faults, joins } = await world('process');
-  await faults.make({ kind: 'wipe', on: 'follower', etcd: 'killed' });
+  await faults.inject({ kind: 'wipe', on: 'follower', etcd: 'killed' });
   await joins();
-  await faults.make({ kind: 'truncateBolt', on: 'follower' });
+  await faults.inject({ kind: 'truncateBolt', on: 'follower' });
   expect(await cluster.becomesHealthy(60_000), await cluster.healthProblem()).toBe(true);
   expect(invariants.breaches).toEqual([]);
 });
 
 test('if a second repair removes its member just before the first new member starts, both members rejoin promptly', async () => {
-  const invariants = new Invariants();
+  const invariants = new SafetyInvariants();
   const wiped = ['etcd0', 'etcd1'];
   let joining: string | undefined;
   let hasStarted = false;
@@ -77,8 +77,8 @@ test('if a second repair removes its member just before the first new member sta
         joining = node;
         cluster.host(wiped.find((other) => other !== node)!).stopAgent(2_000);
       }
-      const isPermit = action.kind === 'file' && action.change.path.endsWith('may-start-empty');
-      if (isPermit && node === joining && !hasStarted) {
+      const isFirstStartPermit = action.kind === 'file' && action.change.path.endsWith('may-start-empty');
+      if (isFirstStartPermit && node === joining && !hasStarted) {
         hasStarted = true;
         cluster.host(node).stopAgent(10_000);
       }
@@ -87,8 +87,8 @@ test('if a second repair removes its member just before the first new member sta
   invariants.watch(cluster);
   await cluster.clock.runUntil(cluster.clock.nowMs + 15_000);
   const faults = await SimFaults.of(cluster);
-  await faults.make({ kind: 'wipe', on: 'etcd0', etcd: 'killed' });
-  await faults.make({ kind: 'wipe', on: 'etcd1', etcd: 'killed' });
+  await faults.inject({ kind: 'wipe', on: 'etcd0', etcd: 'killed' });
+  await faults.inject({ kind: 'wipe', on: 'etcd1', etcd: 'killed' });
   expect(await cluster.becomesHealthy(40_000), await cluster.healthProblem()).toBe(true);
   expect(cluster.log.text()).toContain('the member list in etcd.conf no longer matches');
   expect(invariants.breaches).toEqual([]);

@@ -11,7 +11,7 @@
  */
 import type { AppliedState } from './etcd-disk.js';
 import type { EtcdObserver, RunningEtcd } from './etcd-model.js';
-import type { Invariants } from './invariants.js';
+import type { SafetyInvariants } from './invariants.js';
 import { type MaintenanceSchedule, quotaBytes } from './maintenance-schedule.js';
 import type { SimCluster } from './sim-cluster.js';
 import type { AgentAction } from './sim-host.js';
@@ -53,7 +53,7 @@ export class MaintenanceInvariants {
 
   constructor(
     private readonly schedule: MaintenanceSchedule,
-    private readonly invariants: Invariants,
+    private readonly invariants: SafetyInvariants,
   ) {}
 
   watch(cluster: SimCluster): void {
@@ -220,11 +220,11 @@ export class MaintenanceInvariants {
       const applied = cluster.etcd.disk(node)?.applied;
       const isPaused = host.pausedUntilMs() > nowMs;
       note(`follower ${node}`, node !== leader);
-      note(`silent ${node}`, host.agent?.process.running !== true || cluster.network.isSilent(node));
+      note(`silent ${node}`, host.agent?.process.running !== true || cluster.network.isOffline(node));
       note(`unpaused ${node}`, !isPaused);
       note(
         `notDue ${node}`,
-        isPaused || applied === undefined || !this.isFragmented(applied) || host.program < '3.4',
+        isPaused || applied === undefined || !this.isFragmented(applied) || host.packagedEtcdVersion < '3.4',
       );
     }
     for (const { disk } of this.#running()) {
@@ -241,7 +241,7 @@ export class MaintenanceInvariants {
     return this.#cluster!.etcd.running();
   }
 
-  #require(holds: boolean, ...breach: Parameters<Invariants['note']>): void {
-    if (!holds) this.invariants.note(...breach);
+  #require(condition: boolean, ...breach: Parameters<SafetyInvariants['note']>): void {
+    if (!condition) this.invariants.note(...breach);
   }
 }

@@ -1,21 +1,21 @@
 /** Deliberate bugs in automatic maintenance. Each one disables a guard, to show that the simulation notices. */
-import type { HealParts } from './agent-core.js';
-import type { Breach } from './invariants.js';
-import { type Plant, withFalseObservation, withRule } from './plants.js';
+import type { HealerDependencies } from './agent-core.js';
+import type { InvariantViolation } from './invariants.js';
+import { type PlantedBug, withFalseObservation, withReplacedRule } from './plants.js';
 import { loadPrefix } from './sim-load.js';
 
-type ObservedState = Parameters<HealParts['plan']>[0];
+type ObservedState = Parameters<HealerDependencies['plan']>[0];
 type Facts = NonNullable<ObservedState['maintenance']>;
 
-interface MaintenancePlant {
-  readonly plant: Plant;
+interface MaintenanceBug {
+  readonly plant: PlantedBug;
   /** The first breach must be one of these. */
-  readonly breaks: readonly Breach['invariant'][];
+  readonly breaks: readonly InvariantViolation['invariant'][];
   /** A seed that shows the bug. */
   readonly seed: number;
 }
 
-export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
+export const plantedMaintenanceBugs: Readonly<Record<string, MaintenanceBug>> = {
   peerClaimsIgnored: {
     breaks: ['I14', 'I3'],
     seed: 28,
@@ -29,7 +29,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   memberHealthIgnored: {
     breaks: ['I3'],
     seed: 21,
-    plant: seenBy('defragment', (observed) => {
+    plant: withFalseState('defragment', (observed) => {
       const { cluster } = observed;
       if (cluster.kind === 'unknown') return observed;
       return {
@@ -42,7 +42,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   leaderDefragmented: {
     breaks: ['I15'],
     seed: 3,
-    plant: withRule('defragment', ({ defragment }) => (observed) => {
+    plant: withReplacedRule('defragment', ({ defragment }) => (observed) => {
       const outcome = defragment!(observed);
       return outcome.kind === 'step' ? { ...outcome, step: { kind: 'defragment' } } : outcome;
     }),
@@ -50,7 +50,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   leaderGoesFirst: {
     breaks: ['I15'],
     seed: 5,
-    plant: seenBy('defragment', (observed) => ({
+    plant: withFalseState('defragment', (observed) => ({
       ...observed,
       durations: { ...observed.durations, defragDue: Number.POSITIVE_INFINITY },
       peers: observed.peers.map((peer) =>
@@ -81,7 +81,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   policyAssumed: {
     breaks: ['I16'],
     seed: 26,
-    plant: withRule('noSpace', ({ noSpace }) => (observed) => {
+    plant: withReplacedRule('noSpace', ({ noSpace }) => (observed) => {
       const { cluster, maintenance } = observed;
       if (maintenance !== undefined || cluster.kind === 'unknown' || cluster.alarms.length === 0)
         return noSpace!(observed);
@@ -113,7 +113,7 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   defragmentationTakenForHang: {
     breaks: ['I18'],
     seed: 15,
-    plant: seenBy('unhang', (observed) => ({
+    plant: withFalseState('unhang', (observed) => ({
       ...observed,
       maintenance: undefined,
       data: { ...observed.data, busy: '' },
@@ -140,16 +140,16 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   neverDisarmed: {
     breaks: ['I6'],
     seed: 62,
-    plant: withRule('disarmNoSpace', () => () => ({ kind: 'nothing' })),
+    plant: withReplacedRule('disarmNoSpace', () => () => ({ kind: 'nothing' })),
   },
 };
 
 /** Gives one rule a false view of the state. */
-function seenBy(rule: string, lie: (observed: ObservedState) => ObservedState): Plant {
-  return withRule(rule, (rules) => (observed) => rules[rule]!(lie(observed)));
+function withFalseState(rule: string, lie: (observed: ObservedState) => ObservedState): PlantedBug {
+  return withReplacedRule(rule, (rules) => (observed) => rules[rule]!(lie(observed)));
 }
 
-function withFacts(lie: (facts: Facts) => Facts): Plant {
+function withFacts(lie: (facts: Facts) => Facts): PlantedBug {
   return withFalseObservation((observed) => ({
     ...observed,
     maintenance: observed.maintenance && lie(observed.maintenance),

@@ -1,9 +1,9 @@
 /** Chooses the cluster, maintenance policy, write load and faults of a maintenance seed. */
 import type { MaintenancePolicy } from '@etcd-agent/protocol';
-import type { Target, TimedFault } from '../../scenarios/scenario.js';
+import type { FaultTarget, TimedFault } from '../../scenarios/scenario.js';
 import type { SimChance } from './chance.js';
-import { healableRound, randomTransientFaults, type Schedule, scheduleOf } from './schedule.js';
-import type { Load } from './sim-load.js';
+import { type FaultSchedule, healableRound, randomFaultSchedule, randomTransientFaults } from './schedule.js';
+import type { WriteWorkload } from './sim-load.js';
 
 /**
  * - `history`: a few keys are overwritten until more than the quota has been written.
@@ -12,10 +12,10 @@ import type { Load } from './sim-load.js';
  */
 type Workload = 'history' | 'liveData' | 'fragmentation';
 
-export interface MaintenanceSchedule extends Omit<Schedule, 'nodes' | 'rounds'> {
+export interface MaintenanceSchedule extends Omit<FaultSchedule, 'nodes' | 'rounds'> {
   readonly nodes: 1 | 2 | 3 | 5;
   readonly workload: Workload;
-  readonly load: Load;
+  readonly load: WriteWorkload;
   /** Undefined for a topology without the `maintenance` key. */
   readonly maintenance: MaintenancePolicy | undefined;
   /** When the policy's window is open, in milliseconds since the start of the run. */
@@ -32,7 +32,7 @@ export const quotaBytes = 64 * mebibyte;
 const minuteMs = 60_000;
 
 export function maintenanceScheduleOf(chance: SimChance): MaintenanceSchedule {
-  const { rounds: _, ...cluster } = scheduleOf(chance.stream('cluster'));
+  const { rounds: _, ...cluster } = randomFaultSchedule(chance.stream('cluster'));
   const nodes = chance.pick([1, 2, 3, 3, 3, 3, 3, 3, 3, 5] as const);
   const workload = chance.pick<Workload>([
     'history',
@@ -67,7 +67,7 @@ function withPartMissing(schedule: MaintenanceSchedule, chance: SimChance): Main
   if (workload !== 'history' || nodes < 3 || maintenance === undefined || chance.happens(0.6))
     return schedule;
   const kind = chance.pick(['powerCut', 'killAgent', 'stopAgent'] as const);
-  const on = chance.pick<Target>(['leader', 'follower', 'secondFollower']);
+  const on = chance.pick<FaultTarget>(['leader', 'follower', 'secondFollower']);
   return {
     ...schedule,
     maintenance: { ...maintenance, emergencyRetention: chance.pick(['auto', 5] as const) },
@@ -77,7 +77,7 @@ function withPartMissing(schedule: MaintenanceSchedule, chance: SimChance): Main
   };
 }
 
-function loadOf(chance: SimChance, workload: Workload): Load {
+function loadOf(chance: SimChance, workload: Workload): WriteWorkload {
   const writes = { history: chance.int(70, 160), liveData: 80, fragmentation: chance.int(20, 40) }[workload];
   // A slow load lets the agents act before the alarm; a fast one does not.
   const load = { writes, valueBytes: mebibyte, everyMs: chance.pick([20, 200, 1_000]) };
@@ -109,7 +109,7 @@ function windowOf(chance: SimChance) {
 }
 
 function faultsOf(chance: SimChance, nodes: number): TimedFault[] {
-  const names = Array.from({ length: nodes }, (_, index): Target => `etcd${index}`);
+  const names = Array.from({ length: nodes }, (_, index): FaultTarget => `etcd${index}`);
   const faults: TimedFault[] = [];
   if (chance.happens(0.75)) {
     const delayMs = chance.between(0, 20_000);
@@ -120,7 +120,7 @@ function faultsOf(chance: SimChance, nodes: number): TimedFault[] {
     faults.push(...round.map(({ atMs, fault }) => ({ atMs: atMs + delayMs, fault })));
   }
   if (chance.happens(0.25)) {
-    const on = chance.pick<Target>(['all', ...names]);
+    const on = chance.pick<FaultTarget>(['all', ...names]);
     const fault = { kind: 'pause', on, forMs: chance.between(10_000, 90_000) } as const;
     faults.push({ atMs: chance.pick([0, chance.between(0, 20_000)]), fault });
   }

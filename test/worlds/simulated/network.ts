@@ -13,22 +13,22 @@ const ownMessageMs = 0.1;
 export class SimNetwork {
   readonly #chance: SimChance;
   readonly #cut = new Set<string>();
-  readonly #silent = new Set<string>();
+  readonly #offline = new Set<string>();
 
   constructor(chance: SimChance) {
     this.#chance = chance;
   }
 
   /** Whether a message that `from` sends now arrives at `to`. */
-  reach(from: string, to: string): boolean {
+  canReach(from: string, to: string): boolean {
     if (from === to) return true;
-    if (this.#silent.size > 0 && (this.#silent.has(from) || this.#silent.has(to))) return false;
+    if (this.#offline.size > 0 && (this.#offline.has(from) || this.#offline.has(to))) return false;
     return this.#cut.size === 0 || !this.#cut.has(`${from} ${to}`);
   }
 
   /** Whether question and answer pass. */
-  reachBothWays(one: string, other: string): boolean {
-    return this.reach(one, other) && this.reach(other, one);
+  canReachBothWays(one: string, other: string): boolean {
+    return this.canReach(one, other) && this.canReach(other, one);
   }
 
   /** How long the next message takes. */
@@ -54,20 +54,20 @@ export class SimNetwork {
   }
 
   /** The host is off the network altogether, or back on it. */
-  silence(host: string): void {
-    this.#silent.add(host);
+  disconnect(host: string): void {
+    this.#offline.add(host);
   }
 
   unsilence(host: string): void {
-    this.#silent.delete(host);
+    this.#offline.delete(host);
   }
 
-  isSilent(host: string): boolean {
-    return this.#silent.has(host);
+  isOffline(host: string): boolean {
+    return this.#offline.has(host);
   }
 
   healAll(): void {
     this.#cut.clear();
-    this.#silent.clear();
+    this.#offline.clear();
   }
 }

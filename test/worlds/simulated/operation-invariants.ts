@@ -7,7 +7,7 @@
  */
 
 import type { ClusterRecord } from './coordinator-core.js';
-import type { Command } from './etcd-disk.js';
+import type { RaftCommand } from './etcd-disk.js';
 import { majority } from './majority.js';
 import type { SimCluster } from './sim-cluster.js';
 import type { AgentAction } from './sim-host.js';
@@ -18,7 +18,7 @@ import type { SimProcess } from './sim-process.js';
  * one. The peer may read its spec 5 s later, this agent may poll the peer 7 s after that, and its etcd may hang for
  * another 5 s.
  */
-const heardMsMax = 20_000;
+const notifiedMsMax = 20_000;
 
 type Breach = (invariant: 'I10' | 'I11' | 'I12', what: string) => void;
 
@@ -29,9 +29,9 @@ export class OperationInvariants {
   readonly #inherits = new Map<string, (key: string) => boolean>();
   #firstWriteMs: number | undefined;
   /** Since when each node has continuously been able to learn of a cluster newer than its data. */
-  readonly #heard = new Map<string, { readonly sinceMs: number; readonly process: SimProcess }>();
+  readonly #notifiable = new Map<string, { readonly sinceMs: number; readonly process: SimProcess }>();
   /** Whether any operation has started. */
-  #begun = false;
+  #started = false;
 
   constructor(
     private readonly cluster: SimCluster,
@@ -41,9 +41,9 @@ export class OperationInvariants {
   /** Called when the record names a new cluster, or the same cluster in a new operation. */
   onRecord({ underWay, clusterId, undoes }: ClusterRecord): void {
     if (underWay === undefined) return;
-    this.#begun = true;
+    this.#started = true;
     this.#firstWriteMs = undefined;
-    this.#heard.clear();
+    this.#notifiable.clear();
     if (underWay.kind !== 'restore') return;
     const { coordinator, snapshots } = this.cluster;
     // The coordinator chooses the snapshot of an undo, so that snapshot must not define what is expected.
@@ -60,9 +60,9 @@ export class OperationInvariants {
   }
 
   /** `voters` lists the nodes that are currently voters of that cluster. */
-  onCommitted(clusterId: string, command: Command, voters: readonly string[]): void {
+  onCommitted(clusterId: string, command: RaftCommand, voters: readonly string[]): void {
     if (command.kind === 'put') this.#committedIn.set(command.key, clusterId);
-    if (!this.#begun || !isWrite(command)) return;
+    if (!this.#started || !isWrite(command)) return;
     const { cluster } = this;
     if (clusterId === cluster.coordinator.record.clusterId) {
       this.#firstWriteMs ??= cluster.clock.nowMs;
@@ -70,29 +70,30 @@ export class OperationInvariants {
     }
     if (this.#firstWriteMs === undefined) return;
     // Nodes that cannot know of the new cluster keep serving if they form a quorum of the old one.
-    const unheard = voters.filter((node) => !this.#hasHeard(node));
-    if (unheard.length < majority(voters.length))
+    const unnotified = voters.filter((node) => !this.#isNotified(node));
+    if (unnotified.length < majority(voters.length))
       this.breach('I10', `cluster ${clusterId} acknowledges ${command.kind} although a newer cluster exists`);
   }
 
   observe(): void {
-    if (!this.#begun) return;
+    if (!this.#started) return;
     const { cluster } = this;
     for (const node of cluster.nodes) {
-      const process = this.#hears(node);
-      const since = this.#heard.get(node);
-      if (process === undefined) this.#heard.delete(node);
-      else if (since?.process !== process) this.#heard.set(node, { sinceMs: cluster.clock.nowMs, process });
+      const process = this.#notifiableAgent(node);
+      const since = this.#notifiable.get(node);
+      if (process === undefined) this.#notifiable.delete(node);
+      else if (since?.process !== process)
+        this.#notifiable.set(node, { sinceMs: cluster.clock.nowMs, process });
     }
     if (this.#firstWriteMs === undefined) return;
     const { clusterId } = cluster.coordinator.record;
     for (const { node, disk, ready } of cluster.etcd.running())
-      if (ready && disk !== undefined && disk.clusterId !== clusterId && this.#hasHeard(node))
+      if (ready && disk !== undefined && disk.clusterId !== clusterId && this.#isNotified(node))
         this.breach('I10', `${node} serves cluster ${disk.clusterId} although a newer cluster exists`);
   }
 
   onAction(node: string, action: AgentAction): void {
-    if (!this.#begun) return;
+    if (!this.#started) return;
     const host = this.cluster.host(node);
     const spec = host.spec();
     if (spec === undefined) return;
@@ -138,15 +139,15 @@ export class OperationInvariants {
     return [...this.cluster.coordinator.operations.keys()].some((id) => path.includes(`.quarantine-${id}`));
   }
 
-  #hasHeard(node: string): boolean {
-    const heard = this.#heard.get(node);
-    return heard !== undefined && this.cluster.clock.nowMs - heard.sinceMs >= heardMsMax;
+  #isNotified(node: string): boolean {
+    const notifiable = this.#notifiable.get(node);
+    return notifiable !== undefined && this.cluster.clock.nowMs - notifiable.sinceMs >= notifiedMsMax;
   }
 
   /**
    * Returns the node's agent process if that agent has the spec of the newest cluster or can reach a peer that has it.
    */
-  #hears(node: string): SimProcess | undefined {
+  #notifiableAgent(node: string): SimProcess | undefined {
     const process = this.#agentOf(node);
     if (process === undefined) return undefined;
     const { cluster } = this;
@@ -159,7 +160,7 @@ export class OperationInvariants {
       return (
         spec.generation > own &&
         this.#agentOf(peer) !== undefined &&
-        cluster.network.reachBothWays(node, peer)
+        cluster.network.canReachBothWays(node, peer)
       );
     });
     return isReported ? process : undefined;
@@ -180,6 +181,6 @@ export class OperationInvariants {
   }
 }
 
-function isWrite({ kind }: Command): boolean {
+function isWrite({ kind }: RaftCommand): boolean {
   return kind === 'put' || kind === 'delete' || kind === 'lock' || kind === 'revoke';
 }

@@ -2,24 +2,24 @@
  * A round in which an operator restores the cluster, and sometimes undoes the restore, while hosts, agents and the
  * coordinator fail.
  */
-import type { Fault, Target, TimedFault } from '../../scenarios/scenario.js';
+import type { Fault, FaultTarget, TimedFault } from '../../scenarios/scenario.js';
 import type { SimChance } from './chance.js';
-import type { Round } from './schedule.js';
+import type { FaultRound } from './schedule.js';
 
 /** Upper bound on the duration of a restore without faults. */
 const restoreMs = 6_000;
-const againMs = 60_000;
+const retryMs = 60_000;
 
-export function operationRound(chance: SimChance, names: readonly Target[]): Round {
+export function operationRound(chance: SimChance, names: readonly FaultTarget[]): FaultRound {
   const faults: TimedFault[] = [];
   const at = (atMs: number, fault: Fault) => faults.push({ atMs, fault });
-  const [away, lost] = chance.shuffled(names);
-  const without = chance.happens(0.35) ? [away!] : [];
-  const backMs = chance.between(10_000, 60_000);
+  const [unreachable, lost] = chance.shuffled(names);
+  const without = chance.happens(0.35) ? [unreachable!] : [];
+  const returnMs = chance.between(10_000, 60_000);
   for (const on of without) {
     const how = chance.int(0, 3);
-    if (how === 0) at(0, { kind: 'powerCut', on, forMs: backMs });
-    else if (how === 1) at(0, { kind: 'stopAgent', on, forMs: backMs });
+    if (how === 0) at(0, { kind: 'powerCut', on, forMs: returnMs });
+    else if (how === 1) at(0, { kind: 'stopAgent', on, forMs: returnMs });
     else if (how === 2) at(0, { kind: 'silence', on });
   }
   if (chance.happens(0.3))
@@ -29,18 +29,18 @@ export function operationRound(chance: SimChance, names: readonly Target[]): Rou
   disturb(chance, names, beginMs, at);
   if (chance.happens(0.5)) {
     const undoMs =
-      beginMs + (chance.happens(0.4) ? chance.between(0, restoreMs) : chance.between(restoreMs, againMs));
+      beginMs + (chance.happens(0.4) ? chance.between(0, restoreMs) : chance.between(restoreMs, retryMs));
     at(undoMs, { kind: 'undoRestore', without: chance.happens(0.7) ? without : [] });
     disturb(chance, names, undoMs, at);
   }
-  at(backMs, { kind: 'mendNetwork' });
-  at(Math.max(backMs, beginMs) + againMs, { kind: 'resumeRestore' });
+  at(returnMs, { kind: 'mendNetwork' });
+  at(Math.max(returnMs, beginMs) + retryMs, { kind: 'resumeRestore' });
   return { faults: faults.sort((a, b) => a.atMs - b.atMs), ends: 'healed' };
 }
 
 function disturb(
   chance: SimChance,
-  names: readonly Target[],
+  names: readonly FaultTarget[],
   beginMs: number,
   at: (atMs: number, fault: Fault) => void,
 ): void {

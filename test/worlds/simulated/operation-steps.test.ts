@@ -5,12 +5,12 @@
  */
 import { describe, it } from 'vitest';
 import { expectNoFailures } from './expect-none.js';
-import { sweepJob } from './jobs.js';
-import type { Operation } from './run-operation.js';
+import { faultSweepJob } from './jobs.js';
+import type { OperationTestCase } from './run-operation.js';
 
-function sweep(victim: 'host' | 'coordinator', kind: Operation['kind'], version: string, stride = 1) {
+function sweep(victim: 'host' | 'coordinator', kind: OperationTestCase['kind'], version: string, stride = 1) {
   const flavour = version === '3.3.25' ? 'process' : 'systemd';
-  return sweepJob({ victim, operation: { kind, version, flavour }, stride });
+  return faultSweepJob({ victim, operation: { kind, version, flavour }, stride });
 }
 
 describe('an operation resumes and completes after a fault at any step', { timeout: 40 * 60_000 }, () => {

@@ -2,7 +2,7 @@
  * Manual operator actions: the runbook repair (stop etcd, remove the member, move the data aside, add the member again,
  * write etcd.conf, start etcd), disarming NOSPACE after freeing space, and adding a member by mistake.
  */
-import { type EtcdAdmin, replaceValues } from '@etcd-agent/etcd';
+import { type EtcdAdmin, replaceEnvValues } from '@etcd-agent/etcd';
 import type { SimCluster } from './sim-cluster.js';
 import { SimProcess } from './sim-process.js';
 
@@ -11,7 +11,7 @@ const commandDelayMs = 4_000;
 const tries = 20;
 const orphanPeerURL = 'https://10.0.0.99:2380';
 
-export async function makeRoom(cluster: SimCluster, node: string): Promise<void> {
+export async function disarmNoSpaceAlarms(cluster: SimCluster, node: string): Promise<void> {
   const operatorClock = cluster.clock.forProcess(new SimProcess('person'));
   for (let attempt = 0; attempt < tries; attempt++) {
     const admin = cluster.client(
@@ -29,7 +29,7 @@ export async function makeRoom(cluster: SimCluster, node: string): Promise<void>
 }
 
 /** Adds a member entry for a host that does not exist. */
-export async function addForNobody(cluster: SimCluster): Promise<void> {
+export async function addOrphanMember(cluster: SimCluster): Promise<void> {
   const operatorClock = cluster.clock.forProcess(new SimProcess('person'));
   cluster.byHand.add(orphanPeerURL);
   for (let attempt = 0; attempt < tries; attempt++) {
@@ -46,7 +46,7 @@ export async function addForNobody(cluster: SimCluster): Promise<void> {
   cluster.byHand.delete(orphanPeerURL);
 }
 
-export async function repairByHand(cluster: SimCluster, node: string): Promise<void> {
+export async function repairManually(cluster: SimCluster, node: string): Promise<void> {
   const host = cluster.host(node);
   const { clock, log } = cluster;
   const operatorClock = clock.forProcess(new SimProcess('person'));
@@ -74,14 +74,14 @@ export async function repairByHand(cluster: SimCluster, node: string): Promise<v
   host.disk.write(
     host.paths.etcdConf,
     new TextEncoder().encode(
-      replaceValues(conf, { ETCD_INITIAL_CLUSTER: list, ETCD_INITIAL_CLUSTER_STATE: 'existing' }),
+      replaceEnvValues(conf, { ETCD_INITIAL_CLUSTER: list, ETCD_INITIAL_CLUSTER_STATE: 'existing' }),
     ),
     0o644,
   );
-  const permitEndMs = clock.nowMs + commandDelayMs;
+  const permitExpiryMs = clock.nowMs + commandDelayMs;
   host.disk.write(host.paths.firstStartPermit, new TextEncoder().encode('by hand\n'), 0o644);
   host.service.start();
-  while (host.disk.member(cluster.dataDir) === undefined && clock.nowMs < permitEndMs)
+  while (host.disk.member(cluster.dataDir) === undefined && clock.nowMs < permitExpiryMs)
     await operatorClock.sleep(50);
   host.disk.unlink(host.paths.firstStartPermit);
 

@@ -1,12 +1,12 @@
 /** Checks that the simulation detects planted bugs. Otherwise, passing seeds would prove nothing. */
 import { describe, expect, it } from 'vitest';
-import { changePlants } from './change-plants.js';
-import { failuresOf } from './expect-none.js';
-import { scenarioPlantJobs, seedJobs, sweepJob } from './jobs.js';
-import { maintenancePlants } from './maintenance-plants.js';
-import { plants, scenarioPlants } from './plants.js';
-import { maintenanceSeed, operatedBy, slownessSeed } from './run-seed.js';
-import { slownessPlants } from './slowness-plants.js';
+import { plantedChangeBugs } from './change-plants.js';
+import { collectFailedJobs } from './expect-none.js';
+import { faultSweepJob, plantedBugJobs, seedJobs } from './jobs.js';
+import { plantedMaintenanceBugs } from './maintenance-plants.js';
+import { plantedBugs, plantedScenarioBugs } from './plants.js';
+import { maintenanceSeedPrefix, operatorSeedPrefixes, slownessSeedPrefix } from './run-seed.js';
+import { plantedSlownessBugs } from './slowness-plants.js';
 
 interface Pin {
   readonly seed: number;
@@ -33,9 +33,9 @@ const unpinned = ['formerPlaceForgotten'];
 
 const groups = [
   { pins: healingPins, prefix: '', option: '' },
-  { pins: changePins, prefix: operatedBy.changes, option: ' --changes' },
-  { pins: maintenancePlants, prefix: maintenanceSeed, option: ' --maintenance' },
-  { pins: slownessPlants, prefix: slownessSeed, option: ' --slowness' },
+  { pins: changePins, prefix: operatorSeedPrefixes.changes, option: ' --changes' },
+  { pins: plantedMaintenanceBugs, prefix: maintenanceSeedPrefix, option: ' --maintenance' },
+  { pins: plantedSlownessBugs, prefix: slownessSeedPrefix, option: ' --slowness' },
 ];
 
 function breachOf(breaks: Pin['breaks']): RegExp {
@@ -43,8 +43,8 @@ function breachOf(breaks: Pin['breaks']): RegExp {
 }
 
 it('every planted bug is pinned to a seed or listed as unpinned', () => {
-  expect(Object.keys(healingPins)).toEqual(Object.keys(plants));
-  expect([...Object.keys(changePins), ...unpinned].sort()).toEqual(Object.keys(changePlants).sort());
+  expect(Object.keys(healingPins)).toEqual(Object.keys(plantedBugs));
+  expect([...Object.keys(changePins), ...unpinned].sort()).toEqual(Object.keys(plantedChangeBugs).sort());
 });
 
 describe('the simulation detects a deliberately injected bug', { timeout: 20 * 60_000 }, () => {
@@ -52,7 +52,7 @@ describe('the simulation detects a deliberately injected bug', { timeout: 20 * 6
     const cases = groups.flatMap(({ pins, ...group }) =>
       Object.entries<Pin>(pins).map(([plant, pin]) => ({ ...group, ...pin, plant })),
     );
-    const failed = await failuresOf(
+    const failed = await collectFailedJobs(
       cases.flatMap(({ seed, plant, prefix }) => seedJobs(seed, 1, plant, prefix)),
     );
     for (const { plant, seed, breaks, option } of cases) {
@@ -65,8 +65,8 @@ describe('the simulation detects a deliberately injected bug', { timeout: 20 * 6
   });
 
   it('in the fault scenario written to expose it', async () => {
-    const failed = await failuresOf(Object.keys(scenarioPlants).flatMap(scenarioPlantJobs));
-    for (const [plant, { breaks }] of Object.entries(scenarioPlants)) {
+    const failed = await collectFailedJobs(Object.keys(plantedScenarioBugs).flatMap(plantedBugJobs));
+    for (const [plant, { breaks }] of Object.entries(plantedScenarioBugs)) {
       const breach = failed.find(({ job }) => job.plant === plant)?.failures[0] ?? 'no breach';
       expect.soft(breach, plant).toMatch(breachOf(breaks));
     }
@@ -75,7 +75,7 @@ describe('the simulation detects a deliberately injected bug', { timeout: 20 * 6
   it('that appears only if the agent is killed during a repair', async () => {
     const loss = { kind: 'wipe', on: 'follower', etcd: 'killed' } as const;
     const repair = { version: '3.5.30', flavour: 'process', loss } as const;
-    const [found] = await failuresOf([sweepJob({ repair, stride: 1 }, 'entryForgotten')]);
+    const [found] = await collectFailedJobs([faultSweepJob({ repair, stride: 1 }, 'entryForgotten')]);
     expect(found?.failures[0]).toContain('not healed within');
     expect(found?.log).toMatch(/ inject +agent /);
   });

@@ -2,15 +2,15 @@
  * Planted bugs in healing. Each replaces one part of the agent, to show that the simulation detects it. Most falsify
  * the observed state, because a guard that always sees a healthy cluster is effectively disabled.
  */
-import type { AgentCore, HealParts } from './agent-core.js';
-import type { Breach } from './invariants.js';
+import type { AgentCore, HealerDependencies } from './agent-core.js';
+import type { InvariantViolation } from './invariants.js';
 
-type ObservedState = Parameters<HealParts['plan']>[0];
+type ObservedState = Parameters<HealerDependencies['plan']>[0];
 const none = { kind: 'nothing' } as const;
 
-export type Plant = (core: AgentCore) => Partial<HealParts>;
+export type PlantedBug = (core: AgentCore) => Partial<HealerDependencies>;
 
-export const plants: Readonly<Record<string, Plant>> = {
+export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   /** Every voter counts as healthy. */
   noQuorumGuard: withFalseObservation((observed) => {
     const { cluster } = observed;
@@ -57,7 +57,7 @@ export const plants: Readonly<Record<string, Plant>> = {
   }),
 
   /** Acts on an observation made before the lock was acquired. */
-  lockTrusted: () => ({ decideAgain: false }),
+  lockTrusted: () => ({ replanUnderLock: false }),
 
   /** Starts etcd on any WAL, even a rolled-back one. */
   rolledBackStarted: withFalseObservation((observed) =>
@@ -91,13 +91,13 @@ export const plants: Readonly<Record<string, Plant>> = {
  * A bug that the seeds do not detect. `scenario` is part of the name of a scenario that does, and that run must violate
  * one of `breaks`.
  */
-interface ScenarioPlant {
-  readonly plant: Plant;
+interface ScenarioBug {
+  readonly plant: PlantedBug;
   readonly scenario: string;
-  readonly breaks: Breach['invariant'] | readonly Breach['invariant'][];
+  readonly breaks: InvariantViolation['invariant'] | readonly InvariantViolation['invariant'][];
 }
 
-export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
+export const plantedScenarioBugs: Readonly<Record<string, ScenarioBug>> = {
   /** Starts any installed etcd version. */
   minorSkipped: {
     plant: withFalseObservation((observed) => ({
@@ -140,21 +140,21 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
 
   /** Ignores a newer cluster until this node receives its spec. */
   fenceIgnored: {
-    plant: withRule('fence', () => () => none),
+    plant: withReplacedRule('fence', () => () => none),
     scenario: 'a majority excluded from a restore',
     breaks: 'I10',
   },
 
   /** Ignores the hold of an operation. */
   holdIgnored: {
-    plant: withRule('operation', () => () => none),
+    plant: withReplacedRule('operation', () => () => none),
     scenario: 'all hosts lose power during a restore',
     breaks: 'I11',
   },
 
   /** Evaluates the start rule before the hold. */
   holdIgnoredByStart: {
-    plant: withRule('operation', ({ operation, startEtcd }) => (observed) => {
+    plant: withReplacedRule('operation', ({ operation, startEtcd }) => (observed) => {
       const outcome = startEtcd!(observed);
       return outcome.kind === 'step' ? outcome : operation!(observed);
     }),
@@ -189,7 +189,7 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
 };
 
 /** A bug that only an interrupted repair reveals: the agent ignores a member entry that is not in its journal yet. */
-export const entryForgotten: Plant = (core) => ({
+export const forgottenMemberEntryBug: PlantedBug = (core) => ({
   plan: (observed) => {
     const { cluster, journal, me } = observed;
     if (cluster.kind === 'unknown' || journal === undefined || journal.newId !== undefined)
@@ -201,12 +201,12 @@ export const entryForgotten: Plant = (core) => ({
 
 type Rules = AgentCore['healRules'];
 
-export function withRule(name: string, replaced: (rules: Rules) => Rules[string]): Plant {
+export function withReplacedRule(name: string, replaced: (rules: Rules) => Rules[string]): PlantedBug {
   return ({ planHeal, healRules }) => ({
     plan: (observed) => planHeal(observed, { ...healRules, [name]: replaced(healRules) }),
   });
 }
 
-export function withFalseObservation(lie: (observed: ObservedState) => ObservedState): Plant {
+export function withFalseObservation(lie: (observed: ObservedState) => ObservedState): PlantedBug {
   return (core) => ({ plan: (observed) => core.planHeal(lie(observed)) });
 }

@@ -1,21 +1,21 @@
 /** Runs different seeds in each rotation. A failure prints the command that reproduces it exactly. */
 import { it } from 'vitest';
-import { rotation } from '../../support/rotation.js';
+import { testRotation } from '../../support/rotation.js';
 import { expectNoFailures } from './expect-none.js';
 import { seedJobs } from './jobs.js';
-import { operatedBy } from './run-seed.js';
+import { operatorSeedPrefixes } from './run-seed.js';
 
 /** Above the seeds of seeds.test.ts and of a default `npm run sim`. */
 const firstSeed = 10_001;
 
 function rotatingSeeds(count: number, prefix = '') {
-  return seedJobs(firstSeed + rotation * count, count, undefined, prefix);
+  return seedJobs(firstSeed + testRotation * count, count, undefined, prefix);
 }
 
 it('the seeds of this rotation violate no invariant', { timeout: 20 * 60_000 }, async () => {
   await expectNoFailures([
-    ...rotatingSeeds(1, operatedBy.restores),
-    ...rotatingSeeds(1, operatedBy.changes),
+    ...rotatingSeeds(1, operatorSeedPrefixes.restores),
+    ...rotatingSeeds(1, operatorSeedPrefixes.changes),
     ...rotatingSeeds(5),
   ]);
 });

@@ -1,10 +1,15 @@
 /** Runs one maintenance seed: a write load fills the database while faults occur, and the agents must reclaim the space. */
 import { SimChance } from './chance.js';
-import { Invariants } from './invariants.js';
+import { SafetyInvariants } from './invariants.js';
 import { MaintenanceInvariants } from './maintenance-invariants.js';
 import { type MaintenanceSchedule, maintenanceScheduleOf, quotaBytes } from './maintenance-schedule.js';
-import { AgentFaultInjector, injectFaults, type Verdict, verifyAcknowledgedWrites } from './run-seed.js';
-import { type ClusterOptions, SimCluster } from './sim-cluster.js';
+import {
+  AgentFaultInjector,
+  injectFaults,
+  type SimulationResult,
+  verifyAcknowledgedWrites,
+} from './run-seed.js';
+import { SimCluster, type SimClusterOptions } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
 import { SimLoad } from './sim-load.js';
 import { SimWriters } from './sim-writers.js';
@@ -17,10 +22,13 @@ const idleMs = 4 * minuteMs;
 /** Each agent may compact, transfer leadership, defragment and disarm once or twice before it gives up. */
 const idleActionsPerNodeMax = 6;
 
-export async function runMaintenance(seed: string, planted: Pick<ClusterOptions, 'parts'>): Promise<Verdict> {
+export async function runMaintenance(
+  seed: string,
+  planted: Pick<SimClusterOptions, 'parts'>,
+): Promise<SimulationResult> {
   const chance = new SimChance(seed);
   const schedule = maintenanceScheduleOf(chance.stream('schedule'));
-  const invariants = new Invariants();
+  const invariants = new SafetyInvariants();
   const maintenance = new MaintenanceInvariants(schedule, invariants);
   const agentFaults = new AgentFaultInjector(schedule, chance.stream('danger'), () => invariants.observe());
   const durations = chance.stream('defragmentation');
@@ -61,7 +69,7 @@ class MaintenanceRun {
   constructor(
     private readonly cluster: SimCluster,
     private readonly schedule: MaintenanceSchedule,
-    private readonly invariants: Invariants,
+    private readonly invariants: SafetyInvariants,
     private readonly maintenance: MaintenanceInvariants,
   ) {
     this.#load = new SimLoad(cluster);

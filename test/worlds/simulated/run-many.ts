@@ -2,12 +2,12 @@
 import { fork } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { Job, JobResult } from './seed-worker.js';
+import type { SimulationJob, SimulationJobResult } from './seed-worker.js';
 
-export interface ManyOptions {
+export interface WorkerPoolOptions {
   /** The number of concurrent child processes. */
   readonly workers: number;
-  readonly onResult: (result: JobResult) => void;
+  readonly onResult: (result: SimulationJobResult) => void;
   /** Checked before each job. No new job starts once it returns true. */
   readonly enough?: () => boolean;
 }
@@ -17,9 +17,9 @@ export interface ManyOptions {
  */
 const jobMsMax = 900_000;
 
-export async function runMany(
-  jobs: readonly Job[],
-  { workers, onResult, enough }: ManyOptions,
+export async function runJobsInWorkers(
+  jobs: readonly SimulationJob[],
+  { workers, onResult, enough }: WorkerPoolOptions,
 ): Promise<void> {
   const queue = [...jobs];
   await Promise.all(
@@ -59,7 +59,7 @@ function workerFile(): string {
     : resolve(import.meta.dirname, '../../dist/worlds/simulated/seed-worker.js');
 }
 
-function runOn(worker: Worker, job: Job): Promise<JobResult> {
+function runOn(worker: Worker, job: SimulationJob): Promise<SimulationJobResult> {
   return new Promise((resolve) => {
     const failed = (why: string) => {
       worker.kill('SIGKILL');
@@ -67,7 +67,7 @@ function runOn(worker: Worker, job: Job): Promise<JobResult> {
     };
     const late = setTimeout(() => failed(`the job did not finish within ${jobMsMax / 1000} s`), jobMsMax);
     const onExit = () => failed('the worker process exited');
-    const finish = (result: JobResult) => {
+    const finish = (result: SimulationJobResult) => {
       clearTimeout(late);
       worker.off('message', finish);
       worker.off('exit', onExit);

@@ -5,9 +5,9 @@ import { readCertificate } from '@etcd-agent/pki';
 import { SimChance } from './chance.js';
 import type { EtcdDisk } from './etcd-disk.js';
 import { ActionRecorder, type FaultPoint, type RepairAction } from './fault-points.js';
-import { Invariants } from './invariants.js';
-import { type Verdict, verifyAcknowledgedWrites } from './run-seed.js';
-import { type ClusterOptions, SimCluster } from './sim-cluster.js';
+import { SafetyInvariants } from './invariants.js';
+import { type SimulationResult, verifyAcknowledgedWrites } from './run-seed.js';
+import { SimCluster, type SimClusterOptions } from './sim-cluster.js';
 import type { SimOperator } from './sim-operator.js';
 import { SimWriters } from './sim-writers.js';
 
@@ -25,16 +25,16 @@ const operations = {
   upgrade: (operator) => operator.upgrade(upgradedVersion),
 } satisfies Record<string, (operator: SimOperator) => Promise<void>>;
 
-export interface Operation {
+export interface OperationTestCase {
   readonly kind: keyof typeof operations;
   readonly version: string;
-  readonly flavour: ClusterOptions['flavour'];
+  readonly flavour: SimClusterOptions['flavour'];
 }
 
 /** A fault at an action of one host, or a kill of the coordinator after one of its steps. */
 export type OperationFault = FaultPoint | { readonly victim: 'coordinator'; readonly step: number };
 
-export interface OperationVerdict extends Verdict {
+export interface OperationRunResult extends SimulationResult {
   /** The actions of the target host's agent. */
   readonly steps: readonly RepairAction[];
   readonly commandSteps: readonly string[];
@@ -45,17 +45,17 @@ const warmUpMs = 2_500;
 const operationMsMax = 120_000;
 const healMsMax = 60_000;
 /** The delay before the operator reruns a killed or failed command. */
-const awayMs = 1_000;
+const downtimeMs = 1_000;
 
 export async function runOperation(
-  { kind, version, flavour }: Operation,
+  { kind, version, flavour }: OperationTestCase,
   injectedFault?: OperationFault,
-): Promise<OperationVerdict> {
+): Promise<OperationRunResult> {
   const seed = `${version} ${kind}`;
-  const invariants = new Invariants();
+  const invariants = new SafetyInvariants();
   const watch = new ActionRecorder(injectedFault?.victim === 'coordinator' ? undefined : injectedFault);
   /** Every data set that has been in the target host's data directory. */
-  const held = new Set<EtcdDisk>();
+  const knownDataSets = new Set<EtcdDisk>();
   let keep = () => {};
   const cluster = await SimCluster.start({
     chance: new SimChance(seed),
@@ -71,13 +71,13 @@ export async function runOperation(
   });
   const { clock, coordinator, operator } = cluster;
   const { disk } = cluster.host(targetNode);
-  operator.againMs = awayMs;
+  operator.retryMs = downtimeMs;
   invariants.watch(cluster);
   const writers = new SimWriters(cluster);
   await clock.runUntil(clock.nowMs + warmUpMs);
   keep = () => {
-    const there = disk.member(cluster.dataDir);
-    if (there !== undefined) held.add(there);
+    const present = disk.member(cluster.dataDir);
+    if (present !== undefined) knownDataSets.add(present);
   };
   if (kind === 'undo') {
     await cluster.settle(operator.restore([]), operationMsMax);
@@ -96,7 +96,7 @@ export async function runOperation(
       return;
     isInjected = true;
     cluster.log.add('inject', `coordinator at ${what}`);
-    operator.interrupt(awayMs);
+    operator.interrupt(downtimeMs);
   };
   watch.begin(cluster, targetNode);
   const work = operations[kind](operator);
@@ -109,8 +109,8 @@ export async function runOperation(
   for (const problem of await unfinishedWork(cluster, kind)) invariants.note('I6', problem);
 
   keep();
-  const there = new Set(disk.members().map((member) => member.disk));
-  for (const { clusterId, memberId } of [...held].filter((each) => !there.has(each)))
+  const present = new Set(disk.members().map((member) => member.disk));
+  for (const { clusterId, memberId } of [...knownDataSets].filter((each) => !present.has(each)))
     invariants.note('I5', `the data of ${memberId} of ${clusterId} is not on ${targetNode} any more`);
   if (injectedFault !== undefined && !isInjected && !watch.hasInjected)
     throw new Error('the fault was never injected');
@@ -127,7 +127,7 @@ export async function runOperation(
 }
 
 /** Compares the cluster with the operator's request, because a cluster on which nothing was done is healthy too. */
-async function unfinishedWork(cluster: SimCluster, kind: Operation['kind']): Promise<string[]> {
+async function unfinishedWork(cluster: SimCluster, kind: OperationTestCase['kind']): Promise<string[]> {
   const { coordinator, operator, options } = cluster;
   const problems: string[] = [];
   const expect = (what: string, actual: unknown, expected: unknown) => {
@@ -148,7 +148,7 @@ async function unfinishedWork(cluster: SimCluster, kind: Operation['kind']): Pro
   );
   for (const node of cluster.nodes) {
     const host = cluster.host(node);
-    const { etcd, pendingRestart } = await cluster.settle(host.answer('node.observe', {}), healMsMax);
+    const { etcd, pendingRestart } = await cluster.settle(host.handleRequest('node.observe', {}), healMsMax);
     expect(`version of ${node}`, etcd.kind === 'answering' && etcd.version, version);
     expect(`heartbeat of ${node}`, host.spec()?.etcd.heartbeatInterval, operator.heartbeatInterval);
     expect(`settings that await a restart of ${node}`, pendingRestart?.settings, []);

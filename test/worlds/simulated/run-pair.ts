@@ -3,26 +3,26 @@
  * agents and the resumption of commands, but not the printed advice. The seed chooses the etcd version, the service
  * manager and the timing.
  */
-import { type ConditionName, type MissingPartName, type Pair, pairs } from '../pairs/tables.js';
+import { type FaultConditionName, type FaultPair, faultPairs, type OutageName } from '../pairs/tables.js';
 import { SimChance } from './chance.js';
-import { Invariants } from './invariants.js';
+import { SafetyInvariants } from './invariants.js';
 import { quotaBytes } from './maintenance-schedule.js';
-import { type Verdict, verifyAcknowledgedWrites } from './run-seed.js';
-import { scheduleOf } from './schedule.js';
-import { type ClusterOptions, SimCluster } from './sim-cluster.js';
+import { type SimulationResult, verifyAcknowledgedWrites } from './run-seed.js';
+import { randomFaultSchedule } from './schedule.js';
+import { SimCluster, type SimClusterOptions } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
 import type { SimHost } from './sim-host.js';
 import { SimLoad } from './sim-load.js';
 import { SimWriters } from './sim-writers.js';
 
-interface Scene {
+interface FaultContext {
   readonly cluster: SimCluster;
   readonly faults: SimFaults;
   readonly on: readonly SimHost[];
 }
 
 /** Injects a fault. If it needs work on a host, that work is done after `outageMs`. */
-type Inject = (scene: Scene) => Promise<void> | void;
+type Inject = (scene: FaultContext) => Promise<void> | void;
 
 const outageMs = 6 * 60_000;
 /** Writes must be back while both faults still last. */
@@ -31,7 +31,7 @@ const healthyMsMax = 15 * 60_000;
 const operatorMs = 20_000;
 
 /** A string says why the simulator cannot model the case. */
-const conditions: Readonly<Record<ConditionName, Inject | string>> = {
+const conditions: Readonly<Record<FaultConditionName, Inject | string>> = {
   nospace: 'no compact, defrag or alarm command',
   async 'nospace-with-maintenance'({ cluster }) {
     const load = new SimLoad(cluster);
@@ -53,10 +53,10 @@ const conditions: Readonly<Record<ConditionName, Inject | string>> = {
   'hung-member': hang,
   'hung-majority': hang,
   async 'paused-healing'(scene) {
-    await scene.faults.make({ kind: 'pause', on: 'all', forMs: 2 * 60 * 60_000 });
+    await scene.faults.inject({ kind: 'pause', on: 'all', forMs: 2 * 60 * 60_000 });
     await scene.cluster.clock.runUntil(scene.cluster.clock.nowMs + 3_000);
     hang(scene);
-    scene.cluster.clock.after(operatorMs, () => void scene.faults.make({ kind: 'resume', on: 'all' }));
+    scene.cluster.clock.after(operatorMs, () => void scene.faults.inject({ kind: 'resume', on: 'all' }));
   },
   'interrupted-apply': (scene) => interrupt(scene, 'changeSettings', 'answer of etcd.restart'),
   'interrupted-rotation': 'no certificates',
@@ -66,7 +66,7 @@ const conditions: Readonly<Record<ConditionName, Inject | string>> = {
   'slow-leader': 'no status command',
 };
 
-const missingParts: Readonly<Record<MissingPartName, Inject | string>> = {
+const outages: Readonly<Record<OutageName, Inject | string>> = {
   'agent-stopped': ({ on: [host] }) => host!.killAgent(outageMs),
   'agent-frozen': ({ on: [host] }) => host!.stopAgent(outageMs),
   'etcd-down'({ cluster: { clock }, on: [host] }) {
@@ -82,21 +82,21 @@ const missingParts: Readonly<Record<MissingPartName, Inject | string>> = {
   'stale-state': 'no state import',
 };
 
-export const simulatedPairs: readonly Pair[] = pairs.filter(
+export const simulatedFaultPairs: readonly FaultPair[] = faultPairs.filter(
   ({ condition, missing }) =>
-    typeof conditions[condition] !== 'string' && typeof missingParts[missing] !== 'string',
+    typeof conditions[condition] !== 'string' && typeof outages[missing] !== 'string',
 );
 
 /** The cases that the simulator skips, with the reasons. */
-export const unmodelledRows: readonly string[] = Object.entries({ ...conditions, ...missingParts }).flatMap(
+export const unmodelledFaults: readonly string[] = Object.entries({ ...conditions, ...outages }).flatMap(
   ([name, row]) => (typeof row === 'string' ? [`${name} (${row})`] : []),
 );
 
-export async function runPair(name: string, seed: number): Promise<Verdict> {
-  const pair = simulatedPairs.find((each) => each.name === name)!;
+export async function runFaultPair(name: string, seed: number): Promise<SimulationResult> {
+  const pair = simulatedFaultPairs.find((each) => each.name === name)!;
   const chance = new SimChance(`${name} ${seed}`);
-  const { version, flavour } = scheduleOf(chance.stream('schedule'));
-  const invariants = new Invariants();
+  const { version, flavour } = randomFaultSchedule(chance.stream('schedule'));
+  const invariants = new SafetyInvariants();
   const cluster = await SimCluster.start({
     ...{ chance, version, flavour, nodes: pair.nodes, ...optionsOf(pair) },
     observer: invariants.observer,
@@ -105,14 +105,14 @@ export async function runPair(name: string, seed: number): Promise<Verdict> {
   const { clock, log } = cluster;
   log.add('seed', `${name} ${seed}: etcd ${version}, ${flavour}`);
   invariants.watch(cluster);
-  cluster.operator.againMs = operatorMs;
+  cluster.operator.retryMs = operatorMs;
   const faults = await SimFaults.of(cluster);
   const writers = new SimWriters(cluster);
   await clock.runUntil(clock.nowMs + chance.between(15_000, 20_000));
 
   const steps = [
     [pair.condition, conditions[pair.condition], pair.victims],
-    [pair.missing, missingParts[pair.missing], [pair.missingOn]],
+    [pair.missing, outages[pair.missing], [pair.missingOn]],
   ] as const;
   for (const [row, inject, nodes] of pair.isMissingFirst ? [...steps].reverse() : steps) {
     invariants.observe();
@@ -122,9 +122,9 @@ export async function runPair(name: string, seed: number): Promise<Verdict> {
   }
 
   const { size } = writers.acknowledged;
-  const areWritesBack = () => writers.acknowledged.size > size + 10;
-  await clock.runUntilDone(() => areWritesBack() || invariants.isOver, clock.nowMs + writesMsMax);
-  if (!areWritesBack()) invariants.note('I6', `no writes for ${writesMsMax / 1000} s`);
+  const haveWritesResumed = () => writers.acknowledged.size > size + 10;
+  await clock.runUntilDone(() => haveWritesResumed() || invariants.isOver, clock.nowMs + writesMsMax);
+  if (!haveWritesResumed()) invariants.note('I6', `no writes for ${writesMsMax / 1000} s`);
   if (!invariants.isOver) await clock.runUntil(clock.nowMs + outageMs);
   if (!invariants.isOver && !(await cluster.becomesHealthy(healthyMsMax)))
     invariants.note('I6', `not healed: ${await cluster.healthProblem()}`);
@@ -134,7 +134,7 @@ export async function runPair(name: string, seed: number): Promise<Verdict> {
   return { seed: String(seed), breaches, log: log.text(), simulatedMs: clock.nowMs, acts };
 }
 
-function optionsOf({ condition }: Pair): Partial<ClusterOptions> {
+function optionsOf({ condition }: FaultPair): Partial<SimClusterOptions> {
   if (condition !== 'nospace-with-maintenance') return {};
   const maintenance = {
     minReclaimableBytes: 8 * 1024 ** 2,
@@ -144,13 +144,13 @@ function optionsOf({ condition }: Pair): Partial<ClusterOptions> {
   return { quotaBytes, maintenance, defragmentMs: () => 1_000 };
 }
 
-function hang({ on }: Scene): void {
+function hang({ on }: FaultContext): void {
   for (const host of on) host.service.hang();
 }
 
 /** Kills the command at `step`. The simulated operator then resumes it every `operatorMs` until it succeeds. */
 async function interrupt(
-  { cluster, faults }: Scene,
+  { cluster, faults }: FaultContext,
   kind: 'restore' | 'changeSettings',
   step: string,
 ): Promise<void> {
@@ -161,7 +161,7 @@ async function interrupt(
     isKilled = true;
     cluster.operator.interrupt(operatorMs);
   };
-  await faults.make({ kind });
+  await faults.inject({ kind });
   await until(cluster, `the command does not reach ${step}`, () => isKilled);
 }
 

@@ -6,20 +6,20 @@ import type { Fault } from '../../scenarios/scenario.js';
 import { SimChance } from './chance.js';
 import type { EtcdDisk } from './etcd-disk.js';
 import { ActionRecorder, type FaultPoint, type RepairAction } from './fault-points.js';
-import { Invariants } from './invariants.js';
-import { type Verdict, verifyAcknowledgedWrites } from './run-seed.js';
-import { type ClusterOptions, SimCluster } from './sim-cluster.js';
+import { SafetyInvariants } from './invariants.js';
+import { type SimulationResult, verifyAcknowledgedWrites } from './run-seed.js';
+import { SimCluster, type SimClusterOptions } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
 import { SimWriters } from './sim-writers.js';
 
-export interface Repair {
+export interface RepairTestCase {
   readonly version: string;
-  readonly flavour: ClusterOptions['flavour'];
+  readonly flavour: SimClusterOptions['flavour'];
   /** The fault that destroys the data of one of the three nodes. */
   readonly loss: Extract<Fault, { kind: 'wipe' | 'corruptWal' }>;
 }
 
-export interface RepairVerdict extends Verdict {
+export interface RepairRunResult extends SimulationResult {
   /** The actions of the repairing agent. */
   readonly steps: readonly RepairAction[];
 }
@@ -31,15 +31,15 @@ const healMsMax = 120_000;
 
 /** Without an injected fault, the repair runs undisturbed. `parts` replaces parts of the healing logic. */
 export async function runRepair(
-  { version, flavour, loss }: Repair,
+  { version, flavour, loss }: RepairTestCase,
   injectedFault?: FaultPoint,
-  parts?: ClusterOptions['parts'],
-): Promise<RepairVerdict> {
+  parts?: SimClusterOptions['parts'],
+): Promise<RepairRunResult> {
   const seed = `${version} ${loss.kind} ${loss.on}`;
-  const invariants = new Invariants();
+  const invariants = new SafetyInvariants();
   const watch = new ActionRecorder(injectedFault);
   /** Every data set that has been on the host since the loss. */
-  const held = new Set<EtcdDisk>();
+  const knownDataSets = new Set<EtcdDisk>();
   let keep = () => {};
   const cluster = await SimCluster.start({
     chance: new SimChance(seed),
@@ -63,9 +63,9 @@ export async function runRepair(
   const { disk } = cluster.host(node!);
   const lost = disk.member(cluster.dataDir)?.memberId;
 
-  await faults.make(loss);
+  await faults.inject(loss);
   keep = () => {
-    for (const member of disk.members()) held.add(member.disk);
+    for (const member of disk.members()) knownDataSets.add(member.disk);
   };
   watch.begin(cluster, node!);
   if (!(await cluster.becomesHealthy(healMsMax)))
@@ -74,8 +74,8 @@ export async function runRepair(
   writers.end();
 
   keep();
-  const there = new Set(disk.members().map((member) => member.disk));
-  for (const { memberId } of [...held].filter((each) => !there.has(each)))
+  const present = new Set(disk.members().map((member) => member.disk));
+  for (const { memberId } of [...knownDataSets].filter((each) => !present.has(each)))
     invariants.note('I5', `the data of ${memberId} is not on ${node} any more`);
   if (disk.member(cluster.dataDir)?.memberId === lost)
     invariants.note('I6', `${node} is still member ${lost}`);

@@ -1,16 +1,16 @@
 /** Runs one scenario in the simulator and checks the same invariants as a seed. */
-import type { Scenario } from '../../scenarios/scenario.js';
+import type { FaultScenario } from '../../scenarios/scenario.js';
 import { SimChance } from './chance.js';
-import { Invariants } from './invariants.js';
-import { type Verdict, verifyAcknowledgedWrites } from './run-seed.js';
-import { type ClusterOptions, SimCluster } from './sim-cluster.js';
+import { SafetyInvariants } from './invariants.js';
+import { type SimulationResult, verifyAcknowledgedWrites } from './run-seed.js';
+import { SimCluster, type SimClusterOptions } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
-import type { ServiceFlavour } from './sim-services.js';
+import type { ServiceManagerKind } from './sim-services.js';
 import { SimWriters } from './sim-writers.js';
 
 export interface ScenarioOptions {
   readonly version: string;
-  readonly flavour: ServiceFlavour;
+  readonly flavour: ServiceManagerKind;
   readonly seed: string;
 }
 
@@ -20,13 +20,13 @@ const waitMs = 180_000;
 
 /** `parts` replaces parts of the healing logic with a planted bug. */
 export async function runScenario(
-  scenario: Scenario,
+  scenario: FaultScenario,
   options: ScenarioOptions,
-  parts?: ClusterOptions['parts'],
-): Promise<Verdict> {
+  parts?: SimClusterOptions['parts'],
+): Promise<SimulationResult> {
   const { version, flavour, seed } = options;
   const chance = new SimChance(seed);
-  const invariants = new Invariants();
+  const invariants = new SafetyInvariants();
   const cluster = await SimCluster.start({
     chance,
     nodes: scenario.nodes,
@@ -51,11 +51,11 @@ export async function runScenario(
     await clock.runUntil(startMs + atMs);
     if (invariants.breaches.length > 0) break;
     invariants.observe();
-    await faults.make(fault);
+    await faults.inject(fault);
     if (fault.kind === 'restore') startMs += await preparationMs(cluster);
   }
   if (invariants.breaches.length === 0) await clock.runUntilDone(() => faults.quiet, clock.nowMs + 300_000);
-  if (invariants.breaches.length === 0) await ending();
+  if (invariants.breaches.length === 0) await checkOutcome();
   writers.end();
   const { breaches, acts } = invariants;
   return { seed, breaches, log: cluster.log.text(), simulatedMs: clock.nowMs, acts };
@@ -64,7 +64,7 @@ export async function runScenario(
     return cluster.etcd.running().find((each) => each.node === node && each.ready)?.memberId;
   }
 
-  async function ending(): Promise<void> {
+  async function checkOutcome(): Promise<void> {
     switch (ends.kind) {
       case 'healed': {
         const endMs = Math.max(faults.longestMs, clock.nowMs) + ends.withinMs;

@@ -3,16 +3,21 @@
  * produce an identical log.
  */
 import { SimChance } from './chance.js';
-import { type Breach, Invariants } from './invariants.js';
-import { type Operated, type Round, type Schedule, scheduleOf } from './schedule.js';
-import { type ClusterOptions, SimCluster } from './sim-cluster.js';
+import { type InvariantViolation, SafetyInvariants } from './invariants.js';
+import {
+  type FaultRound,
+  type FaultSchedule,
+  type OperatorActivity,
+  randomFaultSchedule,
+} from './schedule.js';
+import { SimCluster, type SimClusterOptions } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
 import type { AgentAction } from './sim-host.js';
 import { SimWriters } from './sim-writers.js';
 
-export interface Verdict {
+export interface SimulationResult {
   readonly seed: string;
-  readonly breaches: readonly Breach[];
+  readonly breaches: readonly InvariantViolation[];
   /** The full log of the run. */
   readonly log: string;
   readonly simulatedMs: number;
@@ -30,24 +35,27 @@ const agentFaultsMax = 6;
 const suspensionProbability = 0.5;
 
 /** The prefixes of seeds in which an operator acts on the whole cluster. */
-export const operatedBy: Readonly<Record<Operated, string>> = { restores: 'r', changes: 'c' };
+export const operatorSeedPrefixes: Readonly<Record<OperatorActivity, string>> = {
+  restores: 'r',
+  changes: 'c',
+};
 /** The prefix of the seeds that run-maintenance.ts runs. */
-export const maintenanceSeed = 'm';
+export const maintenanceSeedPrefix = 'm';
 /** The prefix of the seeds that run-slowness.ts runs. */
-export const slownessSeed = 's';
+export const slownessSeedPrefix = 's';
 
-export function operatedIn(seed: string): Operated | undefined {
-  return (['restores', 'changes'] as const).find((each) => seed.startsWith(operatedBy[each]));
+export function operatorActivityOf(seed: string): OperatorActivity | undefined {
+  return (['restores', 'changes'] as const).find((each) => seed.startsWith(operatorSeedPrefixes[each]));
 }
 
 /** `planted` replaces parts of the product with a planted bug. */
 export async function runSeed(
   seed: string,
-  planted: Pick<ClusterOptions, 'parts' | 'editRecord'> = {},
-): Promise<Verdict> {
+  planted: Pick<SimClusterOptions, 'parts' | 'editRecord'> = {},
+): Promise<SimulationResult> {
   const chance = new SimChance(seed);
-  const schedule = scheduleOf(chance.stream('schedule'), operatedIn(seed));
-  const invariants = new Invariants();
+  const schedule = randomFaultSchedule(chance.stream('schedule'), operatorActivityOf(seed));
+  const invariants = new SafetyInvariants();
   const agentFaults = new AgentFaultInjector(schedule, chance.stream('danger'), () => invariants.observe());
   const cluster = await SimCluster.start({
     chance,
@@ -90,8 +98,8 @@ export async function runSeed(
 async function runRound(
   cluster: SimCluster,
   faults: SimFaults,
-  invariants: Invariants,
-  round: Round,
+  invariants: SafetyInvariants,
+  round: FaultRound,
 ): Promise<string | undefined> {
   const { clock } = cluster;
   await injectFaults(cluster, faults, invariants, round.faults);
@@ -112,15 +120,15 @@ async function runRound(
 export async function injectFaults(
   { clock }: SimCluster,
   faults: SimFaults,
-  invariants: Invariants,
-  timed: Round['faults'],
+  invariants: SafetyInvariants,
+  timed: FaultRound['faults'],
 ): Promise<void> {
   const startMs = clock.nowMs;
   for (const { atMs, fault } of timed) {
     await clock.runUntil(startMs + atMs);
     if (invariants.isOver) return;
     invariants.observe();
-    await faults.make(fault);
+    await faults.inject(fault);
   }
   await clock.runUntilDone(() => faults.quiet, clock.nowMs + 120_000);
 }
@@ -132,7 +140,7 @@ export async function injectFaults(
 export async function verifyAcknowledgedWrites(
   cluster: SimCluster,
   writers: SimWriters,
-  invariants: Invariants,
+  invariants: SafetyInvariants,
 ): Promise<void> {
   const connect = async () => cluster.client((await cluster.leader()) ?? cluster.nodes[0]!);
   let admin = await connect();
@@ -149,11 +157,11 @@ export async function verifyAcknowledgedWrites(
       invariants.note('I1', `acknowledged write ${key} cannot be read: ${found.message}`);
       break;
     }
-    const isThere = found.kind === 'found' && found.value === value;
-    if (isThere !== invariants.isKept(key))
+    const isPresent = found.kind === 'found' && found.value === value;
+    if (isPresent !== invariants.isKept(key))
       invariants.note(
         'I1',
-        `acknowledged write ${key} is ${isThere ? 'present although its cluster was replaced' : 'lost'}`,
+        `acknowledged write ${key} is ${isPresent ? 'present although its cluster was replaced' : 'lost'}`,
       );
   }
   admin.close();
@@ -166,7 +174,7 @@ export class AgentFaultInjector {
   #left = agentFaultsMax;
 
   constructor(
-    private readonly schedule: Pick<Schedule, 'agentDanger'>,
+    private readonly schedule: Pick<FaultSchedule, 'agentDanger'>,
     private readonly chance: SimChance,
     /** Samples the cluster state before the fault changes it. */
     private readonly observe: () => void,

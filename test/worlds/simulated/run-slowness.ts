@@ -2,12 +2,12 @@
  * Runs one slowness seed. The leader's disk becomes slow, and leadership must move unless something forbids it. Then
  * the disk of whichever member leads becomes slow while random faults occur, which tests the rate limit.
  */
-import type { Target, TimedFault } from '../../scenarios/scenario.js';
+import type { FaultTarget, TimedFault } from '../../scenarios/scenario.js';
 import { SimChance } from './chance.js';
-import { Invariants } from './invariants.js';
-import { injectFaults, type Verdict, verifyAcknowledgedWrites } from './run-seed.js';
-import { healableRound, scheduleOf } from './schedule.js';
-import { type ClusterOptions, SimCluster } from './sim-cluster.js';
+import { SafetyInvariants } from './invariants.js';
+import { injectFaults, type SimulationResult, verifyAcknowledgedWrites } from './run-seed.js';
+import { healableRound, randomFaultSchedule } from './schedule.js';
+import { SimCluster, type SimClusterOptions } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
 import type { AgentAction } from './sim-host.js';
 import { SimSlowDisks } from './sim-slow-disks.js';
@@ -20,14 +20,17 @@ const knownMs = 45_000;
 /** Successive seeds take turns, so that a few seeds cover every situation. */
 const situations = ['leader', 'follower too', 'all slow', 'paused', 'agents restart', 'command'] as const;
 
-export async function runSlowness(seed: string, planted: Pick<ClusterOptions, 'parts'>): Promise<Verdict> {
+export async function runSlownessSeed(
+  seed: string,
+  planted: Pick<SimClusterOptions, 'parts'>,
+): Promise<SimulationResult> {
   const chance = new SimChance(seed);
   const choose = chance.stream('slowness');
-  const { rounds: _, ...schedule } = scheduleOf(chance.stream('schedule'));
+  const { rounds: _, ...schedule } = randomFaultSchedule(chance.stream('schedule'));
   const situation = situations[Number.parseInt(seed.slice(1), 10) % situations.length]!;
   const syncMs = choose.pick([200, 1_000, 2_400]);
   const slowDisks = new SimSlowDisks(syncMs, chance.stream('delays'));
-  const invariants = new Invariants();
+  const invariants = new SafetyInvariants();
   const transfers = new TransferInvariants(invariants, slowDisks);
   const cluster = await SimCluster.start({
     ...{ ...schedule, ...planted, chance, slowDisks, observer: invariants.observer },
@@ -54,10 +57,10 @@ export async function runSlowness(seed: string, planted: Pick<ClusterOptions, 'p
   const followers = nodes.filter((node) => node !== first);
   const alsoSlow = situation === 'all slow' ? followers : situation === 'follower too' ? [followers[0]!] : [];
   const faults = await SimFaults.of(cluster);
-  if (situation === 'paused') await faults.make({ kind: 'pause', on: 'all', forMs: 1.5 * minuteMs });
+  if (situation === 'paused') await faults.inject({ kind: 'pause', on: 'all', forMs: 1.5 * minuteMs });
   if (situation === 'command') {
-    transfers.heldUntilMs = clock.nowMs + 1.5 * minuteMs;
-    cluster.host(first).agent?.reconciler?.healer.maintenance.hold('test', 'a restart', 1.5 * minuteMs);
+    transfers.blockedUntilMs = clock.nowMs + 1.5 * minuteMs;
+    cluster.host(first).agent?.reconciler?.healer.maintenance.block('test', 'a restart', 1.5 * minuteMs);
   }
   slowDisks.set([first, ...alsoSlow]);
   // With two slow voters out of three, an election succeeds only if their votes are fast enough.
@@ -70,9 +73,9 @@ export async function runSlowness(seed: string, planted: Pick<ClusterOptions, 'p
 
   const second = etcd.leadingNode() ?? first;
   slowDisks.set([second]);
-  const names = nodes.map((_node, index): Target => `etcd${index}`);
+  const names = nodes.map((_node, index): FaultTarget => `etcd${index}`);
   if (situation === 'agents restart') {
-    const restart = (on: Target): TimedFault => ({
+    const restart = (on: FaultTarget): TimedFault => ({
       atMs: 5_000,
       fault: { kind: 'killAgent', on, forMs: 1_000 },
     });
@@ -98,11 +101,11 @@ export async function runSlowness(seed: string, planted: Pick<ClusterOptions, 'p
 class TransferInvariants {
   /** True until a fault other than slowness or an agent restart has been injected. */
   isOnlySlow = true;
-  heldUntilMs = 0;
+  blockedUntilMs = 0;
   #last: { readonly atMs: number; readonly term: number; readonly boots: string } | undefined;
 
   constructor(
-    private readonly invariants: Invariants,
+    private readonly invariants: SafetyInvariants,
     private readonly slowDisks: SimSlowDisks,
   ) {}
 
@@ -119,7 +122,7 @@ class TransferInvariants {
     const target = cluster.etcd.running().find(({ memberId }) => memberId === action.what)?.node;
     if (target !== undefined && slowDisks.slowForMs(target) > knownMs)
       invariants.note('I21', `${node} moves leadership to the slow ${target}`);
-    if (Math.max(host.pausedUntilMs(), this.heldUntilMs) > nowMs)
+    if (Math.max(host.pausedUntilMs(), this.blockedUntilMs) > nowMs)
       invariants.note('I21', `${node} moves leadership during a pause or a command`);
     // A reboot clears the host's record of the last transfer.
     const boots = cluster.nodes.map((name) => cluster.host(name).machine.bootId).join();

@@ -4,23 +4,23 @@
  * data of a majority, after which the agents must do nothing.
  */
 import type { HealingPolicy } from '@etcd-agent/protocol';
-import type { Fault, Target, TimedFault } from '../../scenarios/scenario.js';
+import type { Fault, FaultTarget, TimedFault } from '../../scenarios/scenario.js';
 import type { SimChance } from './chance.js';
-import { changeRound } from './change-round.js';
+import { topologyChangeRound } from './change-round.js';
 import { operationRound } from './operation-round.js';
-import type { ServiceFlavour } from './sim-services.js';
+import type { ServiceManagerKind } from './sim-services.js';
 
-export interface Schedule {
+export interface FaultSchedule {
   readonly nodes: 3 | 5;
   readonly version: string;
-  readonly flavour: ServiceFlavour;
+  readonly flavour: ServiceManagerKind;
   readonly policy: Partial<HealingPolicy>;
-  readonly rounds: readonly Round[];
+  readonly rounds: readonly FaultRound[];
   /** The probability that an agent is killed or suspended right after an action. */
   readonly agentDanger: number;
 }
 
-export interface Round {
+export interface FaultRound {
   readonly faults: readonly TimedFault[];
   readonly ends: 'healed' | 'quiet';
   /** Agents are only suspended briefly after their actions, because the round cannot tolerate another loss. */
@@ -41,12 +41,12 @@ const outShare = 0.08;
 const twoShare = 0.3;
 
 /** The operator activity during which a seed's faults occur. */
-export type Operated = 'restores' | 'changes';
+export type OperatorActivity = 'restores' | 'changes';
 
-export function scheduleOf(chance: SimChance, operated?: Operated): Schedule {
+export function randomFaultSchedule(chance: SimChance, operated?: OperatorActivity): FaultSchedule {
   const nodes = chance.happens(threeShare) ? 3 : 5;
-  const names = Array.from({ length: nodes }, (_, index): Target => `etcd${index}`);
-  const rounds: Round[] = Array.from({ length: chance.int(1, 2) }, () => {
+  const names = Array.from({ length: nodes }, (_, index): FaultTarget => `etcd${index}`);
+  const rounds: FaultRound[] = Array.from({ length: chance.int(1, 2) }, () => {
     if (nodes === 3 && chance.happens(twoShare)) return twoOfThree(chance, names);
     const faults = chance.happens(outShare) ? oneOut(chance, names) : healableRound(chance, names);
     return { faults, ends: 'healed' };
@@ -55,7 +55,7 @@ export function scheduleOf(chance: SimChance, operated?: Operated): Schedule {
   const version = chance.pick(versions);
   const operatedRounds = {
     restores: () => operationRound(chance.stream('operation'), names),
-    changes: () => changeRound(chance.stream('change'), names, version),
+    changes: () => topologyChangeRound(chance.stream('change'), names, version),
   };
   return {
     nodes,
@@ -74,7 +74,7 @@ export function scheduleOf(chance: SimChance, operated?: Operated): Schedule {
   };
 }
 
-type FaultGenerator = (chance: SimChance, on: Target, atMs: number) => TimedFault[];
+type FaultGenerator = (chance: SimChance, on: FaultTarget, atMs: number) => TimedFault[];
 
 const at = (atMs: number, fault: Fault): TimedFault => ({ atMs, fault });
 
@@ -154,7 +154,7 @@ const transientFaults: readonly (readonly [weight: number, harm: FaultGenerator]
   ],
 ];
 
-export function healableRound(chance: SimChance, names: readonly Target[]): TimedFault[] {
+export function healableRound(chance: SimChance, names: readonly FaultTarget[]): TimedFault[] {
   const spare = Math.floor((names.length - 1) / 2);
   const victims = chance.shuffled(names).slice(0, chance.happens(0.15) ? 0 : chance.int(1, spare));
   const together = chance.happens(0.4);
@@ -175,7 +175,7 @@ export function healableRound(chance: SimChance, names: readonly Target[]): Time
 
 export function randomTransientFaults(
   chance: SimChance,
-  names: readonly Target[],
+  names: readonly FaultTarget[],
   count: number,
 ): TimedFault[] {
   return Array.from({ length: count }, () =>
@@ -187,14 +187,14 @@ export function randomTransientFaults(
  * One node is down for a while, and another loses its data meanwhile. The cluster size determines whether the repair
  * must wait for the first.
  */
-function oneOut(chance: SimChance, names: readonly Target[]): TimedFault[] {
+function oneOut(chance: SimChance, names: readonly FaultTarget[]): TimedFault[] {
   const [out, victim] = chance.shuffled(names);
   const forMs = chance.between(25_000, 45_000);
-  const away: TimedFault[] = chance.happens(0.5)
+  const outage: TimedFault[] = chance.happens(0.5)
     ? [at(0, { kind: 'powerCut', on: out!, forMs })]
     : [at(0, { kind: 'silence', on: out! }), at(forMs, { kind: 'mendNetwork' })];
   const etcd = chance.happens(0.6) ? 'running' : 'killed';
-  return [...away, at(chance.between(6_500, 15_000), { kind: 'wipe', on: victim!, etcd } as const)].sort(
+  return [...outage, at(chance.between(6_500, 15_000), { kind: 'wipe', on: victim!, etcd } as const)].sort(
     (a, b) => a.atMs - b.atMs,
   );
 }
@@ -203,7 +203,7 @@ function oneOut(chance: SimChance, names: readonly Target[]): TimedFault[] {
  * Two of three members lose their files but keep running. Both need replacing, and each is required for quorum while
  * the other is replaced. Sometimes an alarm is active, which makes the lock unavailable.
  */
-function twoOfThree(chance: SimChance, names: readonly Target[]): Round {
+function twoOfThree(chance: SimChance, names: readonly FaultTarget[]): FaultRound {
   const [first, second] = chance.shuffled(names);
   const apartMs = chance.happens(0.5) ? 0 : chance.between(0, 1_500);
   const wipes = [
@@ -216,7 +216,7 @@ function twoOfThree(chance: SimChance, names: readonly Target[]): Round {
   return { faults, ends: 'healed', briefSuspensions: true };
 }
 
-function oneCut(chance: SimChance, names: readonly Target[]): TimedFault[] {
+function oneCut(chance: SimChance, names: readonly FaultTarget[]): TimedFault[] {
   const [from, ...others] = chance.shuffled(names);
   const begin = chance.between(0, spreadMs);
   const to = chance.happens(0.5) ? others : others.slice(0, 1);
@@ -226,7 +226,7 @@ function oneCut(chance: SimChance, names: readonly Target[]): TimedFault[] {
   ];
 }
 
-function quorumLoss(chance: SimChance, names: readonly Target[]): TimedFault[] {
+function quorumLoss(chance: SimChance, names: readonly FaultTarget[]): TimedFault[] {
   const gone = chance.shuffled(names).slice(0, Math.floor(names.length / 2) + 1);
   return gone.map((on) => at(0, { kind: 'wipe', on, etcd: 'killed' }));
 }

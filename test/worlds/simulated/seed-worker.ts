@@ -3,23 +3,23 @@
  * because a run that cannot be reproduced proves nothing and cannot be debugged.
  */
 import { scenarios } from '../../scenarios/index.js';
-import { changePlants, type Planted } from './change-plants.js';
-import { maintenancePlants } from './maintenance-plants.js';
-import { entryForgotten, plants, scenarioPlants } from './plants.js';
+import { type PlantedBugOptions, plantedChangeBugs } from './change-plants.js';
+import { plantedMaintenanceBugs } from './maintenance-plants.js';
+import { forgottenMemberEntryBug, plantedBugs, plantedScenarioBugs } from './plants.js';
 import { runMaintenance } from './run-maintenance.js';
-import { runPair } from './run-pair.js';
+import { runFaultPair } from './run-pair.js';
 import { runScenario } from './run-scenario.js';
-import { maintenanceSeed, runSeed, slownessSeed, type Verdict } from './run-seed.js';
-import { runSlowness } from './run-slowness.js';
-import type { ServiceFlavour } from './sim-services.js';
-import { slownessPlants } from './slowness-plants.js';
-import { runSweep, type Sweep } from './step-sweeps.js';
+import { maintenanceSeedPrefix, runSeed, type SimulationResult, slownessSeedPrefix } from './run-seed.js';
+import { runSlownessSeed } from './run-slowness.js';
+import type { ServiceManagerKind } from './sim-services.js';
+import { plantedSlownessBugs } from './slowness-plants.js';
+import { type FaultSweep, runFaultSweep } from './step-sweeps.js';
 
 /** If `twice` is set, a second run must produce the same log. */
-export type Job =
+export type SimulationJob =
   | {
       readonly kind: 'sweep';
-      readonly sweep: Sweep;
+      readonly sweep: FaultSweep;
       readonly plant?: 'entryForgotten';
       readonly twice: false;
     }
@@ -36,13 +36,13 @@ export type Job =
       readonly name: string;
       readonly plant?: string;
       readonly version: string;
-      readonly flavour: ServiceFlavour;
+      readonly flavour: ServiceManagerKind;
       readonly seed: string;
       readonly twice: boolean;
     };
 
-export interface JobResult {
-  readonly job: Job;
+export interface SimulationJobResult {
+  readonly job: SimulationJob;
   /** Empty if the job passed. */
   readonly failures: readonly string[];
   /** The log up to the first failure. Empty if the job passed. */
@@ -65,27 +65,27 @@ process.on('unhandledRejection', (error) => {
 // The parent process has exited.
 process.on('disconnect', () => process.exit());
 
-process.on('message', (job: Job) => {
+process.on('message', (job: SimulationJob) => {
   void run(job).then((result) => process.send!(result));
 });
 
-async function run(job: Job): Promise<JobResult> {
+async function run(job: SimulationJob): Promise<SimulationJobResult> {
   const result = await runOnce(job);
   // A planted bug only has to be detected, not debugged.
   if (result.failures.length === 0 || job.plant !== undefined) return result;
   Error.stackTraceLimit = stackLinesOfFailures;
-  const again = await runOnce(job);
+  const rerun = await runOnce(job);
   Error.stackTraceLimit = 0;
   // A failure that does not reproduce still counts.
-  return again.failures.length > 0 ? again : result;
+  return rerun.failures.length > 0 ? rerun : result;
 }
 
-async function runOnce(job: Job): Promise<JobResult> {
+async function runOnce(job: SimulationJob): Promise<SimulationJobResult> {
   const startedMs = performance.now();
   escaped = undefined;
   const failures: string[] = [];
-  let first: Verdict | undefined;
-  let second: Verdict | undefined;
+  let first: SimulationResult | undefined;
+  let second: SimulationResult | undefined;
   try {
     first = await once(job);
     failures.push(
@@ -112,24 +112,24 @@ async function runOnce(job: Job): Promise<JobResult> {
   };
 }
 
-function once(job: Job): Promise<Verdict> {
-  if (job.kind === 'sweep') return runSweep(job.sweep, job.plant && entryForgotten);
-  if (job.kind === 'pair') return runPair(job.name, job.seed);
-  if (job.kind === 'seed' && job.seed.startsWith(slownessSeed))
-    return runSlowness(job.seed, plantedIn(job.plant ?? ''));
+function once(job: SimulationJob): Promise<SimulationResult> {
+  if (job.kind === 'sweep') return runFaultSweep(job.sweep, job.plant && forgottenMemberEntryBug);
+  if (job.kind === 'pair') return runFaultPair(job.name, job.seed);
+  if (job.kind === 'seed' && job.seed.startsWith(slownessSeedPrefix))
+    return runSlownessSeed(job.seed, plantedIn(job.plant ?? ''));
   if (job.kind === 'seed')
-    return (job.seed.startsWith(maintenanceSeed) ? runMaintenance : runSeed)(
+    return (job.seed.startsWith(maintenanceSeedPrefix) ? runMaintenance : runSeed)(
       job.seed,
       plantedIn(job.plant ?? ''),
     );
   const scenario = scenarios.find(({ name }) => name === job.name);
   if (scenario === undefined) throw new Error(`no scenario ${job.name}`);
-  return runScenario(scenario, job, scenarioPlants[job.plant ?? '']?.plant);
+  return runScenario(scenario, job, plantedScenarioBugs[job.plant ?? '']?.plant);
 }
 
-function plantedIn(name: string): Planted {
-  const parts = plants[name] ?? maintenancePlants[name]?.plant ?? slownessPlants[name]?.plant;
-  return parts === undefined ? (changePlants[name] ?? {}) : { parts };
+function plantedIn(name: string): PlantedBugOptions {
+  const parts = plantedBugs[name] ?? plantedMaintenanceBugs[name]?.plant ?? plantedSlownessBugs[name]?.plant;
+  return parts === undefined ? (plantedChangeBugs[name] ?? {}) : { parts };
 }
 
 function firstDifference(one: string, other: string): string {

@@ -6,8 +6,8 @@
 import { describe, expect, it } from 'vitest';
 import { scenarios } from '../../scenarios/index.js';
 import { expectNoFailures } from './expect-none.js';
-import { pairJobs, scenarioJobs, seedJobs } from './jobs.js';
-import { maintenanceSeed, operatedBy, slownessSeed } from './run-seed.js';
+import { faultPairJobs, scenarioJobs, seedJobs } from './jobs.js';
+import { maintenanceSeedPrefix, operatorSeedPrefixes, slownessSeedPrefix } from './run-seed.js';
 
 const seeds = 300;
 /** Regression seeds that restore the whole cluster under faults. `npm run sim -- --restores` runs any number. */
@@ -30,9 +30,9 @@ describe('a cluster under random faults', () => {
   it(`violates no invariant in ${seeds} seeds, plus seeds with restores and configuration changes`, {
     timeout: 40 * minutes,
   }, async () => {
-    const jobs = restores.flatMap((seed) => seedJobs(seed, 1, undefined, operatedBy.restores));
+    const jobs = restores.flatMap((seed) => seedJobs(seed, 1, undefined, operatorSeedPrefixes.restores));
     const changed = [sleepyRestart, 1].flatMap((from) =>
-      seedJobs(from, from === 1 ? changes : 1, undefined, operatedBy.changes),
+      seedJobs(from, from === 1 ? changes : 1, undefined, operatorSeedPrefixes.changes),
     );
     const regressions = [withoutLock, ...lateReplacements].flatMap((seed) => seedJobs(seed, 1));
     await expectNoFailures([...jobs, ...changed, ...regressions, ...seedJobs(1, seeds)]);
@@ -41,13 +41,13 @@ describe('a cluster under random faults', () => {
 
 describe('automatic maintenance', () => {
   it('reclaims space under faults without costing quorum or data', { timeout: 40 * minutes }, async () => {
-    await expectNoFailures(seedJobs(1, maintenanceSeeds, undefined, maintenanceSeed));
+    await expectNoFailures(seedJobs(1, maintenanceSeeds, undefined, maintenanceSeedPrefix));
   });
 });
 
 describe('a slow leader', () => {
   it('hands over to a faster member, at most every ten minutes', { timeout: 40 * minutes }, async () => {
-    await expectNoFailures(seedJobs(1, slownessSeeds, undefined, slownessSeed));
+    await expectNoFailures(seedJobs(1, slownessSeeds, undefined, slownessSeedPrefix));
   });
 });
 
@@ -55,7 +55,7 @@ describe('a cluster with a fault while one of its components is also unavailable
   it('accepts writes again and loses none, for every modelled pair of faults', {
     timeout: 40 * minutes,
   }, async () => {
-    await expectNoFailures(pairJobs(1, 1));
+    await expectNoFailures(faultPairJobs(1, 1));
   });
 });
 

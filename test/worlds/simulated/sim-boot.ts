@@ -1,5 +1,10 @@
 /** Models `wait_at_boot` in the unit's script, which starts etcd on an unverified disk if no agent is working. */
-import { agentGraceSeconds, agentSilenceSeconds, bootFiles, type EtcdUnit } from '@etcd-agent/platform';
+import {
+  agentGraceSeconds,
+  agentUnresponsiveSeconds,
+  bootFilePaths,
+  type EtcdUnit,
+} from '@etcd-agent/platform';
 import type { SimClock } from './clock.js';
 import type { SimDisk } from './sim-disk.js';
 
@@ -17,16 +22,17 @@ interface BootStart {
 
 export function waitAtBoot({ clock, disk, unit, bootId, isPending, start }: BootStart): void {
   const verified = unit.diskVerifiedFile!;
-  const files = bootFiles(verified);
-  let silentAtMs = clock.nowMs + agentGraceSeconds * 1_000;
+  const files = bootFilePaths(verified);
+  let agentDeadlineMs = clock.nowMs + agentGraceSeconds * 1_000;
   let verdict = '';
   const poll = (): void => {
     if (!isPending()) return;
     const current = textOf(disk, files.verdict);
-    if (current !== verdict) silentAtMs = Math.max(silentAtMs, clock.nowMs + agentSilenceSeconds * 1_000);
+    if (current !== verdict)
+      agentDeadlineMs = Math.max(agentDeadlineMs, clock.nowMs + agentUnresponsiveSeconds * 1_000);
     verdict = current;
     if (verdict.startsWith('refuse')) return;
-    if (clock.nowMs < silentAtMs) {
+    if (clock.nowMs < agentDeadlineMs) {
       clock.after(pollMs, poll);
       return;
     }

@@ -15,13 +15,13 @@ test("a simulated cluster is unhealthy while a member's keys differ, even withou
   const { clock, dataDir } = cluster;
   const faults = await SimFaults.of(cluster);
   const { disk } = cluster.host(faults.nodesOf('follower')[0]!);
-  const former = disk.member(dataDir);
-  await faults.make({ kind: 'powerCut', on: 'all', forMs: 5_000 });
-  await faults.make({ kind: 'diverge', on: 'follower' });
+  const previous = disk.member(dataDir);
+  await faults.inject({ kind: 'powerCut', on: 'all', forMs: 5_000 });
+  await faults.inject({ kind: 'diverge', on: 'follower' });
   // Without an etcd restart, the agents take an hour to detect the divergence.
   expect(faults.longestMs - clock.nowMs).toBe(3_600_000);
   await clock.runUntil(clock.nowMs + 20_000);
   expect(await cluster.healthProblem()).toBe('the keys of the members differ');
   expect(await cluster.becomesHealthy(600_000), await cluster.healthProblem()).toBe(true);
-  expect(disk.member(dataDir)).not.toBe(former);
+  expect(disk.member(dataDir)).not.toBe(previous);
 });

@@ -9,10 +9,10 @@ import {
   type MaintenancePolicy,
   type MemberSpec,
 } from '@etcd-agent/protocol';
-import { type AgentCore, agentCore, type HealParts } from './agent-core.js';
+import { type AgentCore, type HealerDependencies, loadAgentCore } from './agent-core.js';
 import type { SimChance } from './chance.js';
 import { SimClock } from './clock.js';
-import { type ClusterRecord, type CoordinatorCore, coordinatorCore } from './coordinator-core.js';
+import { type ClusterRecord, type CoordinatorCore, loadCoordinatorCore } from './coordinator-core.js';
 import type { SimAdmin } from './etcd-admin.js';
 import { EtcdModel, type EtcdObserver } from './etcd-model.js';
 import { SimNetwork } from './network.js';
@@ -21,16 +21,16 @@ import { type AgentAction, SimHost } from './sim-host.js';
 import { addressOf, nodeAddress, nodeAtAddress, nodeName, type SimPki, simPki } from './sim-identities.js';
 import { SimLog } from './sim-log.js';
 import { SimOperator } from './sim-operator.js';
-import type { ServiceFlavour } from './sim-services.js';
+import type { ServiceManagerKind } from './sim-services.js';
 import type { SimSlowDisks } from './sim-slow-disks.js';
 import { SimSnapshots } from './sim-snapshots.js';
 
-export interface ClusterOptions {
+export interface SimClusterOptions {
   readonly chance: SimChance;
   readonly nodes: 1 | 2 | 3 | 5;
   /** For example "3.4.23". */
   readonly version: string;
-  readonly flavour: ServiceFlavour;
+  readonly flavour: ServiceManagerKind;
   readonly policy?: Partial<HealingPolicy>;
   readonly maintenance?: MaintenancePolicy | undefined;
   readonly quotaBytes?: number;
@@ -38,7 +38,7 @@ export interface ClusterOptions {
   /** If omitted, the agents cannot read etcd's counters. */
   readonly slowDisks?: SimSlowDisks;
   readonly observer: EtcdObserver;
-  readonly parts?: (core: AgentCore) => Partial<HealParts>;
+  readonly parts?: (core: AgentCore) => Partial<HealerDependencies>;
   /** Plants a bug in every record that the coordinator saves. */
   readonly editRecord?: (record: ClusterRecord) => ClusterRecord;
   readonly onAction: (node: string, action: AgentAction) => void;
@@ -66,7 +66,7 @@ export class SimCluster {
   readonly #nodes = new Map<string, string>();
 
   private constructor(
-    readonly options: ClusterOptions,
+    readonly options: SimClusterOptions,
     /** The latest spec that each node of the topology has accepted. */
     readonly specs: Map<string, MemberSpec>,
     private readonly core: AgentCore,
@@ -92,9 +92,15 @@ export class SimCluster {
   }
 
   /** Returns a bootstrapped, healthy cluster with an agent on every host. */
-  static async start(options: ClusterOptions): Promise<SimCluster> {
-    const core = await agentCore();
-    const cluster = new SimCluster(options, specsOf(options), core, await coordinatorCore(), await simPki());
+  static async start(options: SimClusterOptions): Promise<SimCluster> {
+    const core = await loadAgentCore();
+    const cluster = new SimCluster(
+      options,
+      specsOf(options),
+      core,
+      await loadCoordinatorCore(),
+      await simPki(),
+    );
     for (const [node, spec] of cluster.specs)
       await cluster.settle(cluster.#newHost(node).bootstrap(spec), 30_000);
     for (const host of cluster.hosts.values()) host.startAgent();
@@ -111,7 +117,7 @@ export class SimCluster {
       identity: this.pki.nodes.get(node)!,
       version: options.version,
       flavour: options.flavour,
-      parts: { ...core.healParts, ...options.parts?.(core) },
+      parts: { ...core.defaultHealerDependencies, ...options.parts?.(core) },
       listening: (peer) => this.hosts.get(peer)?.listening() ?? 'refused',
       snapshots: this.snapshots,
       onSpec: (spec) => {
@@ -128,7 +134,7 @@ export class SimCluster {
   /** Creates and enrolls a host. Its agent then waits for a spec. */
   async addHost(node: string): Promise<void> {
     const host = this.#newHost(node);
-    host.installEtcdVersion(this.host(this.nodes[0]!).program);
+    host.installEtcdVersion(this.host(this.nodes[0]!).packagedEtcdVersion);
     const { clock } = await host.enrol();
     host.startAgent();
     await clock.sleep(agentStartMs);
@@ -300,10 +306,10 @@ function specsOf({
   policy,
   maintenance,
   quotaBytes,
-}: ClusterOptions): Map<string, MemberSpec> {
+}: SimClusterOptions): Map<string, MemberSpec> {
   const names = Array.from({ length: nodes }, (_, index) => nodeName(index));
   const token = chance.hex(32);
-  const bootstrapId = chance.uuid();
+  const incarnationId = chance.uuid();
   const members = names.map((name, index) => {
     const peerURLs = [`https://${nodeAddress(index)}:2380`];
     return { name, memberId: bootstrapMemberId(peerURLs, token), peerURLs };
@@ -322,7 +328,7 @@ function specsOf({
       const spec: MemberSpec = {
         generation: 1,
         node: name,
-        cluster: { name: 'sim', bootstrapId, token, clusterId },
+        cluster: { name: 'sim', bootstrapId: incarnationId, token, clusterId },
         memberId,
         etcd: {
           version,

@@ -11,7 +11,9 @@ import type { SimCluster } from './sim-cluster.js';
 import { SimDisk } from './sim-disk.js';
 import { SimProcess } from './sim-process.js';
 
-export type Command = (context: ReturnType<typeof silentContext>) => Promise<{ readonly exit?: string }>;
+export type CoordinatorCommand = (
+  context: ReturnType<typeof silentContext>,
+) => Promise<{ readonly exit?: string }>;
 
 export const stateDir = '/simulated/state';
 const recordFile = `${stateDir}/bootstrap.json`;
@@ -67,7 +69,7 @@ export class SimCoordinator {
   }
 
   /** Returns the name of the exit status. Rejects if the command throws or is killed. */
-  async run(name: string, command: Command): Promise<string> {
+  async run(name: string, command: CoordinatorCommand): Promise<string> {
     if (this.isBusy) throw new Error('another command has the state locked');
     const { cluster, chance } = this;
     const process = new SimProcess(`coordinator ${name}`);
@@ -76,7 +78,7 @@ export class SimCoordinator {
     cluster.log.add('operator', process.name);
     simulatePorts(running, coordinatorDisk(running, this.#disk));
     try {
-      const killed = new Promise<never>((_, reject) => process.atEnd(() => reject(new Error('killed'))));
+      const killed = new Promise<never>((_, reject) => process.onExit(() => reject(new Error('killed'))));
       const { exit = 'ok' } = await Promise.race([killed, command(silentContext(stateDir))]);
       return exit;
     } finally {

@@ -2,25 +2,25 @@
 import type { Clock } from '@etcd-agent/platform';
 import type { AgentHost } from './agent-core.js';
 import type { EtcdDisk } from './etcd-disk.js';
-import { defragmentSpace } from './etcd-space.js';
+import { defragmentDbSpace } from './etcd-space.js';
 import type { SimDisk } from './sim-disk.js';
 import type { SimProcess } from './sim-process.js';
 
-export type OfflineStep = 'stage' | 'copyBegins' | 'copyEnds';
+export type OfflineDefragStep = 'stage' | 'copyBegins' | 'copyEnds';
 
 interface Parts {
   readonly disk: SimDisk;
   readonly process: SimProcess;
   readonly clock: Clock;
   readonly defragmentMs: () => number;
-  readonly onStep: (step: OfflineStep) => void;
+  readonly onStep: (step: OfflineDefragStep) => void;
 }
 
 const staged = new WeakSet<EtcdDisk>();
 
 export function simDatabase({ disk, process, clock, defragmentMs, onStep }: Parts): AgentHost['database'] {
   const withData = <T>(dataDir: string, act: (data: EtcdDisk) => T): Promise<T> =>
-    process.answer<T>(({ resolve, reject }) => {
+    process.createPromise<T>(({ resolve, reject }) => {
       const data = disk.member(dataDir);
       if (data === undefined) reject(new Error(`${dataDir} has no database`));
       else resolve(act(data));
@@ -41,7 +41,7 @@ export function simDatabase({ disk, process, clock, defragmentMs, onStep }: Part
       if (ms > timeoutMs) throw new Error('etcdutl timed out');
       return async () => {
         if ((await withData(dataDir, (data) => data)) !== original) throw new Error('the database changed');
-        defragmentSpace(original.applied.space);
+        defragmentDbSpace(original.applied.space);
       };
     },
     discardCopy: async () => {},

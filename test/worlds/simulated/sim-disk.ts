@@ -5,7 +5,7 @@
  */
 import { dirname } from 'node:path';
 import { FileError, type FileStatus } from '@etcd-agent/platform';
-import { cloneDisk, damages, type EtcdDisk, encodeWal } from './etcd-disk.js';
+import { cloneDisk, diskCorruptions, type EtcdDisk, encodeWal } from './etcd-disk.js';
 
 interface Inode {
   readonly ino: number;
@@ -69,7 +69,7 @@ export class SimDisk {
     const parts = partsOf(path);
     for (let index = 0; index < parts.length; index++) {
       const part = parts[index]!;
-      if (entry.kind === 'member') return this.#lookInside(entry, parts.slice(index), dev);
+      if (entry.kind === 'member') return this.#inspectMember(entry, parts.slice(index), dev);
       const next: SimEntry | undefined = entry.kind === 'directory' ? entry.children.get(part) : undefined;
       if (next === undefined) return undefined;
       entry = next;
@@ -110,7 +110,7 @@ export class SimDisk {
 
   read(path: string): Uint8Array {
     const observation = this.observation(path);
-    if (observation === undefined) throw missing('read', path);
+    if (observation === undefined) throw fileNotFoundError('read', path);
     if (observation.kind === 'inside' && observation.file) return observation.bytes();
     if (observation.kind === 'entry' && observation.entry.kind === 'file') return observation.entry.content;
     throw new FileError('read', path, 'EISDIR', 'it is a directory');
@@ -125,7 +125,7 @@ export class SimDisk {
 
   list(path: string): readonly string[] {
     const observation = this.observation(path);
-    if (observation === undefined) throw missing('list', path);
+    if (observation === undefined) throw fileNotFoundError('list', path);
     if (observation.kind === 'inside') return observation.names;
     switch (observation.entry.kind) {
       case 'directory':
@@ -175,7 +175,7 @@ export class SimDisk {
     // etcd does not start without its database.
     const etcd = path.endsWith('/member/snap') ? this.member(dirname(dirname(path))) : undefined;
     if (etcd !== undefined) {
-      etcd.damage = damages.backend;
+      etcd.damage = diskCorruptions.backend;
       return;
     }
     if (observation.kind === 'inside') throw new FileError('remove', path, 'EPERM', 'it belongs to etcd');
@@ -186,7 +186,7 @@ export class SimDisk {
   rename(from: string, to: string): void {
     const both = `${from} to ${to}`;
     const source = this.observation(from);
-    if (source?.kind !== 'entry') throw missing('move', both);
+    if (source?.kind !== 'entry') throw fileNotFoundError('move', both);
     if (this.observation(to) !== undefined)
       throw new FileError('move', both, 'EEXIST', 'something is there already');
     const [fromParent, fromName] = this.#parent('move', from);
@@ -252,14 +252,14 @@ export class SimDisk {
   }
 
   /** Rolls the disk back to `copy`, including the mounts that the copy had. */
-  putBack(copy: DiskCopy): void {
+  restore(copy: DiskCopy): void {
     this.rollBacks += 1;
     this.#root.children.clear();
     for (const [name, child] of copyOf(copy).children) this.#root.children.set(name, child);
   }
 
   /** Rolls back only the `member` directory of `dataDir`. */
-  putBackMember(copy: DiskCopy, dataDir: string): void {
+  restoreMember(copy: DiskCopy, dataDir: string): void {
     let at: SimEntry | undefined = copy;
     for (const part of partsOf(`${dataDir}/member`))
       at = at?.kind === 'directory' ? at.children.get(part) : undefined;
@@ -284,7 +284,7 @@ export class SimDisk {
     return sum(observation.entry);
   }
 
-  #lookInside(member: SimMember, parts: readonly string[], dev: number): Observation | undefined {
+  #inspectMember(member: SimMember, parts: readonly string[], dev: number): Observation | undefined {
     const [first, second, third] = parts;
     if (third !== undefined || !memberNames.includes(first!)) return undefined;
     const files = filesOf(member, first as 'wal' | 'snap');
@@ -301,7 +301,7 @@ export class SimDisk {
     const parts = partsOf(path);
     const name = parts.at(-1);
     const parent = this.entry(parentOf(path));
-    if (name === undefined || parent?.kind !== 'directory') throw missing(operation, path);
+    if (name === undefined || parent?.kind !== 'directory') throw fileNotFoundError(operation, path);
     return [parent, name];
   }
 
@@ -338,7 +338,7 @@ const databaseBytes = 64 * 1024;
 const database = new Uint8Array(databaseBytes);
 
 /** Returns the FileError for a missing path. */
-export function missing(operation: string, path: string): FileError {
+export function fileNotFoundError(operation: string, path: string): FileError {
   return new FileError(operation, path, 'ENOENT', 'no such file or directory');
 }
 
@@ -390,7 +390,7 @@ function walHead(disk: EtcdDisk): Uint8Array {
 /** A damaged WAL has a checksum mismatch in its last record. */
 function walBytes(disk: EtcdDisk): Uint8Array {
   const bytes = encodeWal(disk);
-  if (disk.damage === damages.walChecksum) {
+  if (disk.damage === diskCorruptions.walChecksum) {
     const last = bytes.findLastIndex((byte) => byte !== 0);
     bytes[last] = bytes[last]! ^ 0xff;
   }

@@ -1,12 +1,12 @@
 /** Tests invariant I8: an agent logs its decision before it acts. */
 import { expect, test } from 'vitest';
 import { SimChance } from './chance.js';
-import { Invariants } from './invariants.js';
+import { SafetyInvariants } from './invariants.js';
 import { SimCluster } from './sim-cluster.js';
 import { SimFaults } from './sim-faults.js';
 
 async function world() {
-  const invariants = new Invariants();
+  const invariants = new SafetyInvariants();
   const cluster = await SimCluster.start({
     chance: new SimChance('events'),
     nodes: 3,
@@ -30,12 +30,12 @@ test('the invariant checker reports an agent action that has no logged decision 
 
 test("the invariant checker accepts an agent action with a logged decision, even if the host's disk is rolled back later", async () => {
   const { invariants, cluster, faults } = await world();
-  await faults.make({ kind: 'copyDisk', on: 'follower' });
-  await faults.make({ kind: 'wipe', on: 'follower', etcd: 'killed' });
+  await faults.inject({ kind: 'copyDisk', on: 'follower' });
+  await faults.inject({ kind: 'wipe', on: 'follower', etcd: 'killed' });
   expect(await cluster.becomesHealthy(60_000), await cluster.healthProblem()).toBe(true);
   const { acts } = invariants;
   expect(acts).toBeGreaterThan(0);
-  await faults.make({ kind: 'rollBack', on: 'follower' });
+  await faults.inject({ kind: 'rollBack', on: 'follower' });
   expect(await cluster.becomesHealthy(120_000), await cluster.healthProblem()).toBe(true);
   expect(invariants.acts).toBeGreaterThan(acts);
   expect(invariants.breaches).toEqual([]);

@@ -3,11 +3,11 @@
  * manual repair, continue in the background.
  */
 import { clusterId, memberId } from '@etcd-agent/etcd';
-import type { Fault, FaultKind, Target } from '../../scenarios/scenario.js';
+import type { Fault, FaultKind, FaultTarget } from '../../scenarios/scenario.js';
 import type { AgentHost } from './agent-core.js';
 import { epochMs } from './clock.js';
-import { type AlarmType, cloneDisk, corruptSilently, damages } from './etcd-disk.js';
-import { addForNobody, makeRoom, repairByHand } from './operator.js';
+import { type AlarmType, cloneDisk, corruptSilently, diskCorruptions } from './etcd-disk.js';
+import { addOrphanMember, disarmNoSpaceAlarms, repairManually } from './operator.js';
 import type { SimCluster } from './sim-cluster.js';
 import type { DiskCopy } from './sim-disk.js';
 import { addressOf, nodeName } from './sim-identities.js';
@@ -16,13 +16,13 @@ import { addressOf, nodeName } from './sim-identities.js';
 const foreign = { clusterId: clusterId('f0f0f0f0f0f0f0f0'), memberId: memberId('0f0f0f0f0f0f0f0f') };
 
 /** The operator's retry interval. */
-const askAgainMs = 2_000;
+const requestRetryMs = 2_000;
 /** Without an alarm, agents compare the keys of running members within this time. */
 const comparedMs = 60 * 60_000;
 
 type HealStore = AgentHost['heal'];
 
-type Makers = { readonly [K in FaultKind]: (fault: Extract<Fault, { kind: K }>) => void | Promise<void> };
+type Injectors = { readonly [K in FaultKind]: (fault: Extract<Fault, { kind: K }>) => void | Promise<void> };
 
 export class SimFaults {
   readonly #roles = new Map<string, string>();
@@ -52,21 +52,21 @@ export class SimFaults {
     return faults;
   }
 
-  nodesOf(target: Target): readonly string[] {
+  nodesOf(target: FaultTarget): readonly string[] {
     if (target === 'all') return this.cluster.nodes;
     return [this.#roles.get(target) ?? target];
   }
 
-  #nodes(targets: readonly Target[]): readonly string[] {
+  #nodes(targets: readonly FaultTarget[]): readonly string[] {
     return targets.flatMap((target) => this.nodesOf(target));
   }
 
-  async make(fault: Fault): Promise<void> {
+  async inject(fault: Fault): Promise<void> {
     const { cluster } = this;
     const forMs = 'forMs' in fault ? fault.forMs : 0;
     this.longestMs = Math.max(this.longestMs, cluster.clock.nowMs + forMs);
     cluster.log.add('fault', JSON.stringify(fault));
-    await (this.#makers[fault.kind] as (fault: Fault) => void | Promise<void>)(fault);
+    await (this.#injectors[fault.kind] as (fault: Fault) => void | Promise<void>)(fault);
   }
 
   /** Whether all background faults have finished. */
@@ -74,7 +74,7 @@ export class SimFaults {
     return this.#background.size === 0;
   }
 
-  #each(target: Target, act: (node: string) => void): void {
+  #each(target: FaultTarget, act: (node: string) => void): void {
     for (const node of this.nodesOf(target)) act(node);
   }
 
@@ -82,31 +82,31 @@ export class SimFaults {
     return this.cluster.host(node);
   }
 
-  #damage(target: Target, damage: keyof typeof damages): void {
+  #damage(target: FaultTarget, damage: keyof typeof diskCorruptions): void {
     this.#each(target, (node) => {
       const { service, disk } = this.#host(node);
       service.kill();
       const member = disk.member(this.cluster.dataDir);
-      if (member !== undefined) member.damage = damages[damage];
+      if (member !== undefined) member.damage = diskCorruptions[damage];
     });
   }
 
   /** Sends an operator request to an agent, retrying until it succeeds. */
-  #ask(node: string, change: Parameters<HealStore['change']>[0], onAnswer = () => {}): void {
+  #request(node: string, change: Parameters<HealStore['change']>[0], onResponse = () => {}): void {
     const { clock } = this.cluster;
-    let answered = false;
-    const ask = (): void => {
-      if (answered) return;
+    let responded = false;
+    const sendRequest = (): void => {
+      if (responded) return;
       const { process, host, reconciler } = this.#host(node).agent ?? {};
       if (reconciler !== undefined && process?.running === true)
         void host!.heal.change(change).then(() => {
-          answered = true;
+          responded = true;
           reconciler.healer.wake();
-          onAnswer();
+          onResponse();
         });
-      clock.after(askAgainMs, ask);
+      clock.after(requestRetryMs, sendRequest);
     };
-    ask();
+    sendRequest();
   }
 
   /** Returns false if there was no leader to raise the alarm. */
@@ -128,7 +128,7 @@ export class SimFaults {
     return nodeName(this.#first + this.#added - 1);
   }
 
-  readonly #makers: Makers = {
+  readonly #injectors: Injectors = {
     kill: ({ on }) => this.#each(on, (node) => this.#host(node).service.kill()),
     hang: ({ on }) => this.#each(on, (node) => this.#host(node).service.hang()),
     stopByHand: ({ on }) => this.#each(on, (node) => this.#host(node).service.stop(10_000)),
@@ -149,7 +149,7 @@ export class SimFaults {
         const copy = this.#copies.get(node);
         const host = this.#host(node);
         host.powerCut(15_000);
-        if (copy !== undefined) host.disk.putBack(copy);
+        if (copy !== undefined) host.disk.restore(copy);
       }),
     putBack: ({ on }) =>
       this.#each(on, (node) => {
@@ -158,7 +158,7 @@ export class SimFaults {
         // Only the agent starts an etcd that runs under its own supervisor.
         const starts = service.flavour === 'systemd';
         service.stop(10_000, () => {
-          if (copy !== undefined) disk.putBackMember(copy, this.cluster.dataDir);
+          if (copy !== undefined) disk.restoreMember(copy, this.cluster.dataDir);
           if (starts) service.start();
         });
       }),
@@ -166,7 +166,7 @@ export class SimFaults {
       this.#each(on, (node) => {
         const copy = this.#copies.get(node);
         const { disk, service } = this.#host(node);
-        if (copy !== undefined) disk.putBackMember(copy, this.cluster.dataDir);
+        if (copy !== undefined) disk.restoreMember(copy, this.cluster.dataDir);
         service.kill();
       }),
     removeMember: async ({ on }) => {
@@ -174,7 +174,7 @@ export class SimFaults {
       for (const node of this.nodesOf(on)) {
         const id = members?.find(({ name }) => name === node)?.id;
         const through = this.cluster.nodes.find(
-          (each) => each !== node && !this.cluster.network.isSilent(each),
+          (each) => each !== node && !this.cluster.network.isOffline(each),
         );
         if (id === undefined || through === undefined) continue;
         const admin = this.cluster.client(through);
@@ -188,11 +188,11 @@ export class SimFaults {
         // The cluster looks healthy until the request is stored, but the next round must not begin yet.
         this.#inBackground(
           new Promise((stored) =>
-            this.#ask(node, (memory) => ({ ...memory, order: { by: 'operator', at } }), stored),
+            this.#request(node, (memory) => ({ ...memory, order: { by: 'operator', at } }), stored),
           ),
         );
       }),
-    addForNobody: () => this.#inBackground(addForNobody(this.cluster)),
+    addForNobody: () => this.#inBackground(addOrphanMember(this.cluster)),
     foreignData: ({ on }) =>
       this.#each(on, (node) => {
         const { service, disk } = this.#host(node);
@@ -215,8 +215,8 @@ export class SimFaults {
       this.#each(on, (node) => {
         const host = this.#host(node);
         const spec = this.cluster.specs.get(node)!;
-        const former = host.disk.member(this.cluster.dataDir)?.memberId ?? spec.memberId;
-        const replacement = { ...spec, generation: spec.generation + 1, replaces: former };
+        const previous = host.disk.member(this.cluster.dataDir)?.memberId ?? spec.memberId;
+        const replacement = { ...spec, generation: spec.generation + 1, replaces: previous };
         this.#inBackground(host.reinstall(replacement, forMs));
       }),
     loseConf: ({ on }) =>
@@ -236,10 +236,11 @@ export class SimFaults {
         const { disk } = this.#host(node);
         const { dataDir } = this.cluster;
         const { id } = disk.deviceOf(dataDir);
-        this.#ask(node, (memory) => ({ ...memory, fileSystem: { dataDir, id } }));
+        this.#request(node, (memory) => ({ ...memory, fileSystem: { dataDir, id } }));
       }),
     raiseNospace: ({ on }) => this.#each(on, (node) => this.#raise('NOSPACE', node)),
-    makeRoom: ({ on }) => this.#each(on, (node) => this.#inBackground(makeRoom(this.cluster, node))),
+    makeRoom: ({ on }) =>
+      this.#each(on, (node) => this.#inBackground(disarmNoSpaceAlarms(this.cluster, node))),
     diverge: ({ on, silently }) =>
       this.#each(on, (node) => {
         const member = this.#host(node).disk.member(this.cluster.dataDir);
@@ -256,16 +257,20 @@ export class SimFaults {
           if (!oneWay) network.cut(other, one);
         }
     },
-    silence: ({ on }) => this.#each(on, (node) => this.cluster.network.silence(node)),
+    silence: ({ on }) => this.#each(on, (node) => this.cluster.network.disconnect(node)),
     mendNetwork: () => this.cluster.network.healAll(),
     powerCut: ({ on, forMs }) => this.#each(on, (node) => this.#host(node).powerCut(forMs)),
     killAgent: ({ on, forMs }) => this.#each(on, (node) => this.#host(node).killAgent(forMs)),
     stopAgent: ({ on, forMs }) => this.#each(on, (node) => this.#host(node).stopAgent(forMs)),
-    repairByHand: ({ on }) => this.#each(on, (node) => this.#inBackground(repairByHand(this.cluster, node))),
+    repairByHand: ({ on }) =>
+      this.#each(on, (node) => this.#inBackground(repairManually(this.cluster, node))),
     pause: ({ on, forMs }) =>
       this.#each(on, (node) => {
         const until = new Date(epochMs + this.cluster.clock.nowMs + forMs).toISOString();
-        this.#ask(node, (memory) => ({ ...memory, pause: { until, reason: 'maintenance', by: 'operator' } }));
+        this.#request(node, (memory) => ({
+          ...memory,
+          pause: { until, reason: 'maintenance', by: 'operator' },
+        }));
       }),
     restore: ({ without = [], from }) =>
       this.#inBackground(this.cluster.operator.restore(this.#nodes(without), from && this.nodesOf(from)[0])),
@@ -280,7 +285,7 @@ export class SimFaults {
     killCoordinator: ({ forMs }) => this.cluster.operator.interrupt(forMs),
     resume: ({ on }) =>
       this.#each(on, (node) => {
-        this.#ask(node, ({ pause: _, ...memory }) => memory);
+        this.#request(node, ({ pause: _, ...memory }) => memory);
       }),
   };
 }

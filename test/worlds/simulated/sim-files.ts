@@ -5,7 +5,7 @@
 import { FileError, type Files, type WriteOptions } from '@etcd-agent/platform';
 import type { SimChance } from './chance.js';
 import type { SimClock } from './clock.js';
-import { missing, type SimDisk } from './sim-disk.js';
+import { fileNotFoundError, type SimDisk } from './sim-disk.js';
 import type { SimProcess } from './sim-process.js';
 
 export interface FilesEnvironment {
@@ -43,7 +43,7 @@ export function simFiles(outside: FilesEnvironment): Files {
   const { disk, process, clock, chance } = outside;
 
   function read<T>(act: () => T): Promise<T> {
-    return process.answer(({ resolve, reject }) => {
+    return process.createPromise(({ resolve, reject }) => {
       try {
         resolve(act());
       } catch (error) {
@@ -54,8 +54,8 @@ export function simFiles(outside: FilesEnvironment): Files {
 
   /** `torn` applies the partial state that a crash can leave, if the change is not atomic. */
   function change<T>(change: FileChange, act: () => T, torn?: () => void): Promise<T> {
-    return process.answer(({ resolve, reject }) => {
-      const forget = process.atEnd(() => {
+    return process.createPromise(({ resolve, reject }) => {
+      const forget = process.onExit(() => {
         const crashOutcome = outside.crashOutcome?.() ?? randomCrashOutcome();
         if (crashOutcome === 'undone') return;
         try {
@@ -185,7 +185,7 @@ function textOf(bytes: Uint8Array): string {
 
 /** Simulates an interrupted removal by deleting every second entry. */
 function unlinkSome(disk: SimDisk, path: string): void {
-  if (disk.observation(path) === undefined) throw missing('remove', path);
+  if (disk.observation(path) === undefined) throw fileNotFoundError('remove', path);
   for (const [index, name] of disk.list(path).entries()) {
     if (index % 2 === 0 && disk.entry(`${path}/${name}`) !== undefined) disk.unlink(`${path}/${name}`);
   }

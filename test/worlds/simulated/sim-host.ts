@@ -1,15 +1,15 @@
 /**
  * One simulated host: its disk, service manager, machine and current agent process. Only the disk survives a power cut.
  */
-import { type EtcdConnection, ownKeyPrefix } from '@etcd-agent/etcd';
-import type { AgentMethods, MemberSpec, Params, Pause, ResultOf } from '@etcd-agent/protocol';
+import { agentKeyPrefix, type EtcdConnection } from '@etcd-agent/etcd';
+import type { AgentMethods, HealingPause, MemberSpec, RpcParams, RpcResult } from '@etcd-agent/protocol';
 import type {
   AgentCore,
   AgentHost,
-  CallContext,
-  DataDirRequest,
-  HealParts,
+  HealerDependencies,
   Reconciler,
+  RestoreDataDirRequest,
+  RpcCallContext,
   StoredIdentity,
 } from './agent-core.js';
 import type { SimChance } from './chance.js';
@@ -18,16 +18,16 @@ import type { SimAdmin } from './etcd-admin.js';
 import type { EtcdModel } from './etcd-model.js';
 import { restoredDisk } from './etcd-restore.js';
 import type { SimNetwork } from './network.js';
-import { type OfflineStep, simDatabase } from './sim-database.js';
+import { type OfflineDefragStep, simDatabase } from './sim-database.js';
 import { SimDisk } from './sim-disk.js';
 import { type CrashOutcome, type FileChange, simFiles } from './sim-files.js';
 import type { NodeIdentity } from './sim-identities.js';
 import type { SimLog } from './sim-log.js';
 import { type MachineState, simMachine } from './sim-machine.js';
 import { modelledMethods, realMethods } from './sim-methods.js';
-import { type Listening, simPeers } from './sim-peers.js';
+import { type ListeningAgent, simPeers } from './sim-peers.js';
 import { SimProcess } from './sim-process.js';
-import { type ServiceFlavour, SimService } from './sim-services.js';
+import { type ServiceManagerKind, SimService } from './sim-services.js';
 import type { SimSlowDisks } from './sim-slow-disks.js';
 import type { SimSnapshot, SimSnapshots } from './sim-snapshots.js';
 
@@ -36,7 +36,7 @@ import type { SimSnapshot, SimSnapshots } from './sim-snapshots.js';
  * happen.
  */
 export type AgentAction =
-  | { readonly kind: 'stopEtcd' | 'startEtcd' | OfflineStep }
+  | { readonly kind: 'stopEtcd' | 'startEtcd' | OfflineDefragStep }
   | { readonly kind: 'file'; readonly change: FileChange }
   | {
       readonly kind:
@@ -64,10 +64,10 @@ export interface HostEnvironment {
   /** The etcd version. */
   readonly version: string;
   /** The healing logic, in which a test may have replaced parts. */
-  readonly parts: HealParts;
-  readonly flavour: ServiceFlavour;
+  readonly parts: HealerDependencies;
+  readonly flavour: ServiceManagerKind;
   readonly slowDisks: SimSlowDisks | undefined;
-  readonly listening: (node: string) => Listening | 'refused' | 'noPower';
+  readonly listening: (node: string) => ListeningAgent | 'refused' | 'noPower';
   readonly snapshots: SimSnapshots;
   readonly onSpec: (spec: MemberSpec) => void;
   readonly onAction: (node: string, action: AgentAction) => void;
@@ -115,7 +115,7 @@ export class SimHost {
   constructor(readonly outside: HostEnvironment) {
     const { node, address, core, chance, clock, etcd, identity } = outside;
     this.config = core.configSchema.parse({ etcdUser: '', serviceManager: outside.flavour });
-    this.paths = core.pathsOf(this.config);
+    this.paths = core.agentPaths(this.config);
     this.machine = { bootId: chance.uuid(), addresses: [address, '127.0.0.1'], ioPressure: 0 };
     this.service = new SimService({
       node,
@@ -125,7 +125,7 @@ export class SimHost {
       disk: this.disk,
       etcd,
       bootId: () => this.machine.bootId,
-      version: () => this.program,
+      version: () => this.packagedEtcdVersion,
       onAgentStop: () => outside.onAction(node, { kind: 'stopEtcd' }),
       onAgentStart: () => outside.onAction(node, { kind: 'startEtcd' }),
     });
@@ -151,7 +151,7 @@ export class SimHost {
   }
 
   /** The version of the distribution's etcd package. */
-  get program(): string {
+  get packagedEtcdVersion(): string {
     return new TextDecoder().decode(this.disk.read(packagedEtcd));
   }
 
@@ -162,7 +162,7 @@ export class SimHost {
   }
 
   /** Returns the state of the agent port. */
-  listening(): Listening | 'refused' | 'noPower' {
+  listening(): ListeningAgent | 'refused' | 'noPower' {
     if (!this.powered) return 'noPower';
     const { process, reconciler } = this.#agent ?? {};
     if (process === undefined || process.dead || reconciler === undefined) return 'refused';
@@ -196,7 +196,8 @@ export class SimHost {
   /** When the stored pause ends, in milliseconds since the start of the run; 0 without a pause. */
   pausedUntilMs(): number {
     const entry = this.disk.entry(this.paths.healing);
-    const until = entry?.kind === 'file' ? jsonIn<{ pause?: Pause }>(entry.content).pause?.until : undefined;
+    const until =
+      entry?.kind === 'file' ? jsonIn<{ pause?: HealingPause }>(entry.content).pause?.until : undefined;
     return until === undefined ? 0 : Date.parse(until) - epochMs;
   }
 
@@ -211,14 +212,14 @@ export class SimHost {
   }
 
   /** Handles a coordinator call; see sim-methods.ts. */
-  async answer<M extends keyof AgentMethods>(
+  async handleRequest<M extends keyof AgentMethods>(
     method: M,
-    params: Params<AgentMethods, M>,
-  ): Promise<ResultOf<AgentMethods, M>> {
+    params: RpcParams<AgentMethods, M>,
+  ): Promise<RpcResult<AgentMethods, M>> {
     const agent = this.#agent;
     if (agent?.reconciler === undefined) throw new Error('the agent is not listening yet');
     const model = modelledMethods[method];
-    if (model !== undefined) return model(params as never, this) as Promise<ResultOf<AgentMethods, M>>;
+    if (model !== undefined) return model(params as never, this) as Promise<RpcResult<AgentMethods, M>>;
     if (!realMethods.has(method)) throw new RangeError(`${method} is missing from sim-methods.ts`);
     const { host, reconciler } = agent;
     // Only the parts of the context that an operation's methods use.
@@ -228,18 +229,20 @@ export class SimHost {
       identity: this.identity,
       self: { node: this.node, version: 'simulated', startedAt: host.clock.now() },
       caller: { name: 'operator', role: 'coordinator' },
-      snapshots: { restore: (sha256: string, order: DataDirRequest) => this.#restore(host, sha256, order) },
+      snapshots: {
+        restore: (sha256: string, order: RestoreDataDirRequest) => this.#restore(host, sha256, order),
+      },
       preflight: { end: async () => {} },
       onSpec: (spec: MemberSpec) => {
         this.outside.onSpec(spec);
         reconciler.healer.wake();
       },
       onFirstStart: () => undefined,
-    } as unknown as CallContext;
-    const handle = this.outside.core.handlers[method] as (
-      params: Params<AgentMethods, M>,
-      context: CallContext,
-    ) => Promise<ResultOf<AgentMethods, M>>;
+    } as unknown as RpcCallContext;
+    const handle = this.outside.core.rpcHandlers[method] as (
+      params: RpcParams<AgentMethods, M>,
+      context: RpcCallContext,
+    ) => Promise<RpcResult<AgentMethods, M>>;
     const counted = method.startsWith('operation.') ? 'operating' : 'ordered';
     const changes = counted === 'operating' || orders.includes(method);
     if (changes) agent[counted] += 1;
@@ -352,7 +355,7 @@ export class SimHost {
   }
 
   /** Like the real agent, restores into a temporary directory and renames it when it is complete. */
-  async #restore({ files, clock }: AgentHost, sha256: string, order: DataDirRequest): Promise<void> {
+  async #restore({ files, clock }: AgentHost, sha256: string, order: RestoreDataDirRequest): Promise<void> {
     const snapshot = this.snapshot(sha256).data;
     const part = `${order.dataDir}.part`;
     await files.removeTree(part);
@@ -376,7 +379,7 @@ export class SimHost {
       crashOutcome: () => this.crashOutcome,
     });
     const connect = ({ endpoint, deadlineMs }: EtcdConnection) =>
-      process.answer<SimAdmin>(({ resolve }) =>
+      process.createPromise<SimAdmin>(({ resolve }) =>
         resolve(
           this.#watched(
             process,
@@ -385,7 +388,7 @@ export class SimHost {
               endpoint,
               deadlineMs,
               (resume) => process.deliver(resume),
-              (host, isStatus) => slowDisks?.answerDelayMs(host, isStatus) ?? 0,
+              (host, isStatus) => slowDisks?.responseDelayMs(host, isStatus) ?? 0,
             ),
           ),
         ),
@@ -400,7 +403,7 @@ export class SimHost {
         lookupGroup: async () => ({ kind: 'missing' }),
       },
       services: this.service.open(process),
-      store: new core.Store(files, this.paths),
+      store: new core.AgentStore(files, this.paths),
       heal: new core.HealStore(files, this.paths),
       log: log.forAgent(node, process),
       chance: { uuid: () => chance.uuid(), fraction: () => chance.fraction() },
@@ -415,9 +418,10 @@ export class SimHost {
       }),
       cancelDowngrade: async () => false,
       connectMaintenance: connect,
-      readVitals: async () => slowDisks?.vitals(node),
-      largestPrefixes: () => process.answer(({ resolve }) => resolve({ prefixes: [], complete: true })),
-      installedEtcd: async () => this.program,
+      readLatencyMetrics: async () => slowDisks?.vitals(node),
+      largestPrefixes: () =>
+        process.createPromise(({ resolve }) => resolve({ prefixes: [], complete: true })),
+      installedEtcd: async () => this.packagedEtcdVersion,
       connectEtcd: connect,
     };
   }
@@ -443,7 +447,7 @@ export class SimHost {
       defragment: (ms) =>
         reportAndCall({ kind: 'defragment', what: admin.endpoint }, () => admin.defragment(ms)),
       delete: (key) =>
-        key.startsWith(ownKeyPrefix)
+        key.startsWith(agentKeyPrefix)
           ? admin.delete(key)
           : reportAndCall({ kind: 'deleteKey', what: key }, () => admin.delete(key)),
     };

@@ -6,10 +6,10 @@ import {
   type Authority,
   certificateSha256,
   createAuthority,
-  createRequest,
+  createCsr,
   generateKey,
-  issue,
-  readRequest,
+  issueCertificate,
+  readCertificateRequest,
 } from '@etcd-agent/pki';
 import type { CoordinatorCore } from './coordinator-core.js';
 
@@ -35,7 +35,7 @@ interface Leaf {
   readonly sha256: string;
   readonly key: string;
   readonly request: string;
-  readonly requested: Awaited<ReturnType<typeof readRequest>>;
+  readonly requested: Awaited<ReturnType<typeof readCertificateRequest>>;
 }
 
 /** The largest cluster plus two added nodes. */
@@ -126,9 +126,9 @@ async function createLeaf(
 ): Promise<Leaf> {
   const subject = { CN, names: [] };
   const key = await generateKey(p256);
-  const request = await createRequest({ key, subject });
-  const requested = await readRequest(request);
-  const certificate = await issue({
+  const request = await createCsr({ key, subject });
+  const requested = await readCertificateRequest(request);
+  const certificate = await issueCertificate({
     authority,
     publicKey: requested.publicKey,
     subject,

@@ -3,7 +3,7 @@
  * closes when the agent exits or stops answering pings, and a request keeps running if its caller dies.
  */
 import { DialError, type dialLink } from '@etcd-agent/platform';
-import { type AgentMethods, agentMethods, type Handlers, limits, serveRpc } from '@etcd-agent/protocol';
+import { type AgentMethods, agentMethods, type RpcHandlers, rpcLimits, serveRpc } from '@etcd-agent/protocol';
 import type { RunningCommand } from './coordinator-ports.js';
 import type { SimCluster } from './sim-cluster.js';
 import type { SimHost } from './sim-host.js';
@@ -21,9 +21,9 @@ const abnormalClosure = 1006;
 const handlers = Object.fromEntries(
   (Object.keys(agentMethods) as (keyof AgentMethods)[]).map((method) => [
     method,
-    (params: never, host: SimHost) => host.answer(method, params),
+    (params: never, host: SimHost) => host.handleRequest(method, params),
   ]),
-) as Handlers<AgentMethods, SimHost>;
+) as RpcHandlers<AgentMethods, SimHost>;
 
 export async function dial(
   command: RunningCommand,
@@ -34,14 +34,14 @@ export async function dial(
   const clock = cluster.clock.forProcess(process);
   const node = nodeAtAddress(options.host)!;
   await clock.sleep(network.delayMs(coordinatorHost, node));
-  if (!network.reachBothWays(coordinatorHost, node))
+  if (!network.canReachBothWays(coordinatorHost, node))
     throw new DialError('connect', 'no route to host', undefined, 'EHOSTUNREACH');
   const host = cluster.hosts.get(node);
   const listening = host?.listening() ?? 'noPower';
   if (listening === 'refused')
     throw new DialError('connect', 'connection refused', undefined, 'ECONNREFUSED');
   if (listening !== 'noPower' && listening.process.running) return open(command, host!, listening.process);
-  await clock.sleep(limits.handshakeMsMax);
+  await clock.sleep(rpcLimits.handshakeMsMax);
   throw new DialError(listening === 'noPower' ? 'timeout' : 'stalled', 'the handshake timed out');
 }
 
@@ -56,7 +56,7 @@ function open({ cluster, process, onStep }: RunningCommand, host: SimHost, agent
   let isOpen = true;
   let pongs = 0;
 
-  const forget = agent.atEnd(() => {
+  const forget = agent.onExit(() => {
     if (host.powered) toCommand(() => close(abnormalClosure, 'the agent exited'));
   });
   function close(code: number, reason: string): void {
@@ -65,7 +65,7 @@ function open({ cluster, process, onStep }: RunningCommand, host: SimHost, agent
     process.deliver(() => onClose(code, reason));
   }
   function keepAlive(pings: number): void {
-    cluster.clock.after(limits.pingMs, () => {
+    cluster.clock.after(rpcLimits.pingMs, () => {
       if (!isOpen || process.dead) return;
       if (pongs < pings) close(abnormalClosure, 'the agent does not answer pings');
       toAgent(() => toCommand(() => pongs++));
@@ -115,7 +115,7 @@ function open({ cluster, process, onStep }: RunningCommand, host: SimHost, agent
 function stream({ clock, network }: SimCluster, from: string, to: string, receiver: SimProcess) {
   const queue: (() => void)[] = [];
   function transmit(): void {
-    if (network.reach(from, to)) receiver.deliver(queue.shift()!);
+    if (network.canReach(from, to)) receiver.deliver(queue.shift()!);
     else if (!receiver.dead) clock.after(retransmitMs, transmit);
   }
   return (receive: () => void): void => {

@@ -3,7 +3,7 @@ import type { SimAdmin } from './etcd-admin.js';
 import type { SimCluster } from './sim-cluster.js';
 import { SimProcess } from './sim-process.js';
 
-export interface Load {
+export interface WriteWorkload {
   /** The number of keys that are written in turn. A few keys create history; many keys create live data. */
   readonly keys: number;
   readonly writes: number;
@@ -26,7 +26,7 @@ export class SimLoad {
   }
 
   /** Resolves when every write has been acknowledged or the load is stopped. */
-  async write({ keys, writes, valueBytes, everyMs }: Load): Promise<void> {
+  async write({ keys, writes, valueBytes, everyMs }: WriteWorkload): Promise<void> {
     for (let count = 0; count < writes; count++) {
       const key = `${loadPrefix}${count % keys}`;
       if (!(await this.#retry((admin) => admin.putLarge(key, String(count), valueBytes)))) return;

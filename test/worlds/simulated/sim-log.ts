@@ -14,9 +14,9 @@ export class SimLog {
 
   constructor(private readonly clock: SimClock) {}
 
-  add(who: string, what: string): void {
+  add(source: string, what: string): void {
     if (this.#lines.length >= linesMax) throw new Error(`more than ${linesMax} lines of log`);
-    this.#lines.push(`${(this.clock.nowMs / 1000).toFixed(3).padStart(9)} ${who.padEnd(8)} ${what}`);
+    this.#lines.push(`${(this.clock.nowMs / 1000).toFixed(3).padStart(9)} ${source.padEnd(8)} ${what}`);
   }
 
   text(): string {
@@ -34,10 +34,10 @@ export class SimLog {
       const text = typeof fields === 'string' ? fields : (message ?? '');
       this.add(node, `${level} ${text}${typeof fields === 'string' ? '' : described(fields)}`);
     };
-    const silent = () => undefined;
+    const noop = () => undefined;
     const logger: Logger = {
-      trace: silent,
-      debug: silent,
+      trace: noop,
+      debug: noop,
       info: write('info'),
       warn: write('warn'),
       error: write('error'),

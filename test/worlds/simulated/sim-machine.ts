@@ -13,17 +13,17 @@ export interface MachineState {
 
 export function simMachine(state: MachineState, disk: SimDisk, process: SimProcess): AgentHost['machine'] {
   return {
-    bootId: () => process.answer(({ resolve }) => resolve(state.bootId)),
+    bootId: () => process.createPromise(({ resolve }) => resolve(state.bootId)),
     addresses: () => [...state.addresses],
     resolve: () =>
-      process.answer(({ resolve }) => resolve({ addresses: [], error: 'the simulation has no DNS' })),
+      process.createPromise(({ resolve }) => resolve({ addresses: [], error: 'the simulation has no DNS' })),
     fileSystemOf: (path) =>
-      process.answer(({ resolve }) => {
+      process.createPromise(({ resolve }) => {
         const { id, mountPoint } = disk.deviceOf(path);
         resolve({ id, mountPoint });
       }),
     pressure: (resource) =>
-      process.answer(({ resolve }) =>
+      process.createPromise(({ resolve }) =>
         resolve({ kind: 'known', someAvg10: resource === 'io' ? state.ioPressure : 0 }),
       ),
     facts: async () => ({

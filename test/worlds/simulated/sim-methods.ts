@@ -2,8 +2,8 @@
  * The agent methods that a coordinator command may call. The real handlers serve those that use only `AgentHost`. The
  * others open sockets, start programs or sign certificates, so they are modelled here.
  */
-import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
-import { apply } from './etcd-apply.js';
+import { type AgentMethods, Fault, type RpcHandlers } from '@etcd-agent/protocol';
+import { applyCommand } from './etcd-apply.js';
 import { cloneDisk } from './etcd-disk.js';
 import type { SimHost } from './sim-host.js';
 
@@ -31,7 +31,7 @@ export const realMethods: ReadonlySet<keyof AgentMethods> = new Set([
   'spec.restore',
 ] as const);
 
-type Models = Partial<Handlers<AgentMethods, SimHost>>;
+type Models = Partial<RpcHandlers<AgentMethods, SimHost>>;
 
 const snapshotMethods: Models = {
   'snapshot.beginBinary': async ({ sha256, bytes }, host) => ({
@@ -58,7 +58,7 @@ const snapshotMethods: Models = {
     const found = host.disk.members().find(({ path }) => path.includes(`.quarantine-${operation}`));
     if (found === undefined) throw new Fault('refused', 'this operation has moved no data aside');
     const copy = cloneDisk(found.disk);
-    for (const { command } of copy.log.slice(copy.applied.index)) apply(copy.applied, command);
+    for (const { command } of copy.log.slice(copy.applied.index)) applyCommand(copy.applied, command);
     const { stored } = host.outside.snapshots.save(copy);
     host.snapshots.add(stored.sha256);
     return stored;
@@ -89,7 +89,7 @@ const checkMethods: Models = {
   'disk.report': unsupported,
   'preflight.security': unsupported,
   async 'preflight.begin'(_, host) {
-    const { observedAt, service, dataDir } = await host.answer('node.observe', { etcd: 'leave' });
+    const { observedAt, service, dataDir } = await host.handleRequest('node.observe', { etcd: 'leave' });
     const port = { kind: host.service.process === undefined ? 'listening' : 'ownEtcd' } as const;
     return {
       now: observedAt,
@@ -134,8 +134,8 @@ const checkMethods: Models = {
 
 export const modelledMethods: Models = { ...snapshotMethods, ...certificateMethods, ...checkMethods };
 
-function installedEtcd({ program }: SimHost) {
-  return { kind: 'found', path: '/usr/bin/etcd', version: program } as const;
+function installedEtcd({ packagedEtcdVersion }: SimHost) {
+  return { kind: 'found', path: '/usr/bin/etcd', version: packagedEtcdVersion } as const;
 }
 
 /** The coordinator continues without the response, as it does with an older agent. */

@@ -3,7 +3,7 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import type { SimChance } from './chance.js';
 import type { EtcdDisk } from './etcd-disk.js';
 import type { SimCluster } from './sim-cluster.js';
-import { type Command, stateDir } from './sim-coordinator.js';
+import { type CoordinatorCommand, stateDir } from './sim-coordinator.js';
 import { addressOf, movedAddress } from './sim-identities.js';
 import { SimProcess } from './sim-process.js';
 
@@ -29,7 +29,7 @@ const applyFlags = { ...rollingFlags, file: topologyFile, noRestart: false, disc
 
 export class SimOperator {
   /** The delay before the operator reruns a failed command. */
-  againMs = 5_000;
+  retryMs = 5_000;
   /** The nodes in the topology file, with their addresses. */
   readonly addresses: Map<string, string>;
   heartbeatInterval: number;
@@ -65,14 +65,14 @@ export class SimOperator {
     return this.#operate(
       'restore',
       without,
-      (context) => commands.restore(context, { ...restoreFlags, without }),
+      (context) => commands.restoreHandler(context, { ...restoreFlags, without }),
       () => coordinator.write(snapshotFile, snapshots.save(this.#snapshotSource(from)).file),
     );
   }
 
   undo(without: readonly string[]): Promise<void> {
     return this.#operate('restore undo', without, (context) =>
-      this.cluster.commands.restoreUndo(context, { ...undoFlags, without }),
+      this.cluster.commands.restoreUndoHandler(context, { ...undoFlags, without }),
     );
   }
 
@@ -108,7 +108,7 @@ export class SimOperator {
       await this.#apply(replaced);
       await cluster.addHost(node);
       await this.#complete('bootstrap', (context) =>
-        cluster.commands.bootstrapCommand(context, { ...commonFlags, reset: false }),
+        cluster.commands.bootstrapHandler(context, { ...commonFlags, reset: false }),
       );
     });
   }
@@ -122,18 +122,18 @@ export class SimOperator {
     return this.#change(() => {
       for (const host of hosts.values()) host.installEtcdVersion(version);
       return this.#complete('upgrade', (context) =>
-        commands.upgrade(context, { ...rollingFlags, snapshot: undefined }),
+        commands.upgradeHandler(context, { ...rollingFlags, snapshot: undefined }),
       );
     });
   }
 
   #apply(remove: readonly string[] = []): Promise<void> {
-    const { apply } = this.cluster.commands;
+    const { applyHandler } = this.cluster.commands;
     for (const node of remove) this.addresses.delete(node);
     this.#writeTopology(topologyFile);
     // The remaining flags belong to `--converge`.
-    const flags = { ...applyFlags, remove } as unknown as Parameters<typeof apply>[1];
-    return this.#complete('apply', (context) => apply(context, flags));
+    const flags = { ...applyFlags, remove } as unknown as Parameters<typeof applyHandler>[1];
+    return this.#complete('apply', (context) => applyHandler(context, flags));
   }
 
   #writeTopology(path: string): void {
@@ -156,7 +156,7 @@ export class SimOperator {
     this.#changes -= 1;
   }
 
-  #complete(name: string, command: Command): Promise<void> {
+  #complete(name: string, command: CoordinatorCommand): Promise<void> {
     return this.#retry(async () => {
       const exit = await this.cluster.coordinator.run(name, command);
       if (exit !== 'ok') throw new Error(`the exit status is ${exit}`);
@@ -165,7 +165,12 @@ export class SimOperator {
   }
 
   /** An interrupted operation can be resumed with `restore --resume` or with the original command. */
-  #operate(name: string, without: readonly string[], command: Command, prepare = () => {}): Promise<void> {
+  #operate(
+    name: string,
+    without: readonly string[],
+    command: CoordinatorCommand,
+    prepare = () => {},
+  ): Promise<void> {
     const { coordinator } = this.cluster;
     let id: string | undefined;
     const attempt = async () => {
@@ -187,7 +192,7 @@ export class SimOperator {
   #resumeOnce(): Promise<string> {
     const { commands, coordinator } = this.cluster;
     return coordinator.run('restore --resume', (context) =>
-      commands.restore(context, { ...restoreFlags, without: [], resume: true }),
+      commands.restoreHandler(context, { ...restoreFlags, without: [], resume: true }),
     );
   }
 
@@ -216,7 +221,7 @@ export class SimOperator {
       } catch (error) {
         if (finalRefusal.test(cluster.onCommandError('the command', error))) return;
       }
-      await clock.sleep(Math.max(this.againMs, this.#awayMs));
+      await clock.sleep(Math.max(this.retryMs, this.#awayMs));
       this.#awayMs = 0;
     }
     throw new Error(`gave up after ${triesMax} tries`);

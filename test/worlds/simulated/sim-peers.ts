@@ -6,7 +6,7 @@ import type { SimNetwork } from './network.js';
 import type { SimProcess } from './sim-process.js';
 
 /** The agent that is listening on a host's agent port. */
-export interface Listening {
+export interface ListeningAgent {
   readonly process: SimProcess;
   readonly healer: Reconciler['healer'];
   readonly peerView: () => PeerView;
@@ -18,7 +18,7 @@ export interface PeersEnvironment {
   readonly clock: SimClock;
   readonly network: SimNetwork;
   /** Returns 'refused' if no agent is listening, and 'noPower' if the host is off. */
-  readonly listening: (node: string) => Listening | 'refused' | 'noPower';
+  readonly listening: (node: string) => ListeningAgent | 'refused' | 'noPower';
   /** If false, the peers report no latency, as older agents do. */
   readonly hasLatency: boolean;
 }
@@ -31,12 +31,12 @@ export function simPeers({
   listening,
   hasLatency,
 }: PeersEnvironment): AgentHost['peers'] {
-  const ask = <T>(
+  const request = <T>(
     peer: { readonly name: string },
     deadlineMs: number,
-    handle: (other: Listening, send: (answer: T) => void) => void,
+    handle: (other: ListeningAgent, send: (response: T) => void) => void,
   ) =>
-    process.answer<T>(({ resolve, reject }) => {
+    process.createPromise<T>(({ resolve, reject }) => {
       let settled = false;
       const once = (act: () => void) => {
         if (settled) return;
@@ -48,29 +48,29 @@ export function simPeers({
         once(() => reject(new Error(`${peer.name} did not answer within ${deadlineMs} ms`))),
       );
       clock.after(network.delayMs(node, peer.name), () => {
-        if (!network.reach(node, peer.name)) return;
+        if (!network.canReach(node, peer.name)) return;
         const other = listening(peer.name);
         if (other === 'noPower') return;
         if (other === 'refused') {
           reply(() => reject(new Error(`${peer.name}: connection refused`)));
           return;
         }
-        other.process.deliver(() => handle(other, (answer) => reply(() => resolve(answer))));
+        other.process.deliver(() => handle(other, (response) => reply(() => resolve(response))));
       });
       const reply = (act: () => void) =>
         clock.after(network.delayMs(peer.name, node), () => {
-          if (network.reach(peer.name, node)) once(act);
+          if (network.canReach(peer.name, node)) once(act);
         });
     });
   return {
-    view: (peer, _self, deadlineMs) => ask(peer, deadlineMs, (other, send) => send(other.peerView())),
+    view: (peer, _self, deadlineMs) => request(peer, deadlineMs, (other, send) => send(other.peerView())),
     monitoring: () => Promise.reject(new Error('simulated agents are never scraped')),
     latency: (peer, _self, deadlineMs) =>
       hasLatency
-        ? ask(peer, deadlineMs, ({ healer }, send) => send(healer.latency()))
+        ? request(peer, deadlineMs, ({ healer }, send) => send(healer.latency()))
         : Promise.resolve(undefined),
     claimTransfer: (peer, _self, term, deadlineMs) =>
-      ask(peer, deadlineMs, ({ healer }, send) => void healer.transfers.claim(term).then(send, () => {})),
+      request(peer, deadlineMs, ({ healer }, send) => void healer.transfers.claim(term).then(send, () => {})),
     archive: () => Promise.reject(new Error('simulated agents have no log archive')),
     deliveries: () => Promise.reject(new Error('simulated agents have no webhook')),
     close: () => undefined,

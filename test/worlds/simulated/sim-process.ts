@@ -5,8 +5,8 @@
 
 export class SimProcess {
   #state: 'running' | 'stopped' | 'dead' = 'running';
-  #held: (() => void)[] = [];
-  readonly #atEnd = new Set<() => void>();
+  #deferred: (() => void)[] = [];
+  readonly #exitListeners = new Set<() => void>();
 
   constructor(readonly name: string) {}
 
@@ -21,22 +21,22 @@ export class SimProcess {
   /** Runs `resume` now, or when the suspended process resumes. Drops it if the process is dead. */
   deliver(resume: () => void): void {
     if (this.#state === 'running') resume();
-    else if (this.#state === 'stopped') this.#held.push(resume);
+    else if (this.#state === 'stopped') this.#deferred.push(resume);
   }
 
   /**
    * Registers a handler for unfinished work that runs if the process is killed. Returns a function that unregisters it.
    */
-  atEnd(act: () => void): () => void {
-    this.#atEnd.add(act);
-    return () => this.#atEnd.delete(act);
+  onExit(act: () => void): () => void {
+    this.#exitListeners.add(act);
+    return () => this.#exitListeners.delete(act);
   }
 
   kill(): void {
     if (this.dead) return;
     this.#state = 'dead';
-    this.#held = [];
-    for (const act of [...this.#atEnd]) act();
+    this.#deferred = [];
+    for (const act of [...this.#exitListeners]) act();
   }
 
   stop(): void {
@@ -47,13 +47,15 @@ export class SimProcess {
   resume(): void {
     if (this.#state !== 'stopped') return;
     this.#state = 'running';
-    const held = this.#held;
-    this.#held = [];
-    for (const act of held) this.deliver(act);
+    const deferred = this.#deferred;
+    this.#deferred = [];
+    for (const act of deferred) this.deliver(act);
   }
 
   /** Returns a promise for this process to await. `begin` settles it immediately or later. */
-  answer<T>(begin: (settle: { resolve(value: T): void; reject(error: Error): void }) => void): Promise<T> {
+  createPromise<T>(
+    begin: (settle: { resolve(value: T): void; reject(error: Error): void }) => void,
+  ): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.dead) return;
       begin({

@@ -8,28 +8,28 @@ import {
   type EtcdUnit,
   type ExitCause,
   type Files,
+  nextStartupConfig,
   observationAgeMsMax,
   ServiceError,
   type ServiceManager,
   type ServiceState,
   startCondition,
-  stopFiles,
-  wouldStartWith,
+  stopMarkPaths,
 } from '@etcd-agent/platform';
 import { parseEtcdConf } from '../../support/parse-etcd-conf.js';
 import type { SimChance } from './chance.js';
-import type { Cancel, SimClock } from './clock.js';
+import type { CancelTimer, SimClock } from './clock.js';
 import type { EtcdCallbacks, EtcdModel, EtcdProcess } from './etcd-model.js';
 import { waitAtBoot } from './sim-boot.js';
 import type { SimDisk } from './sim-disk.js';
 import { simFiles } from './sim-files.js';
 import { SimProcess } from './sim-process.js';
 
-export type ServiceFlavour = 'systemd' | 'process';
+export type ServiceManagerKind = 'systemd' | 'process';
 
 export interface ServiceEnvironment {
   readonly node: string;
-  readonly flavour: ServiceFlavour;
+  readonly flavour: ServiceManagerKind;
   readonly clock: SimClock;
   readonly chance: SimChance;
   readonly disk: SimDisk;
@@ -48,7 +48,7 @@ export interface ServiceEnvironment {
 type Phase =
   | { readonly kind: 'stopped'; readonly result: string }
   | { readonly kind: 'running' }
-  | { readonly kind: 'waiting'; readonly lastExit: ExitCause; readonly cancel: Cancel }
+  | { readonly kind: 'waiting'; readonly lastExit: ExitCause; readonly cancel: CancelTimer }
   | { readonly kind: 'refused'; readonly why: string }
   | { readonly kind: 'failed'; readonly lastExit: ExitCause };
 
@@ -76,7 +76,7 @@ export class SimService {
   #phase: Phase = { kind: 'stopped', result: 'not running' };
   #run: Run | undefined;
   /** With systemd: the unit is enabled. With the supervisor: etcd was started and has not been stopped since. */
-  #wanted = false;
+  #shouldRun = false;
   #failures = 0;
   #starts: number[] = [];
   #log = '';
@@ -89,7 +89,7 @@ export class SimService {
     this.#system = new SimProcess(`${outside.node}/init`);
   }
 
-  get flavour(): ServiceFlavour {
+  get flavour(): ServiceManagerKind {
     return this.outside.flavour;
   }
 
@@ -113,8 +113,8 @@ export class SimService {
   open(agent: SimProcess): ServiceManager {
     const { flavour } = this.outside;
     if (flavour === 'process') this.#takeOver(agent);
-    const ask = <T>(act: () => T): Promise<T> =>
-      agent.answer(({ resolve, reject }) => {
+    const request = <T>(act: () => T): Promise<T> =>
+      agent.createPromise(({ resolve, reject }) => {
         try {
           resolve(act());
         } catch (error) {
@@ -122,49 +122,53 @@ export class SimService {
         }
       });
     // As on a real host, the agent does not see immediately that a running etcd was asked to stop.
-    let seen: { readonly state: ServiceState; readonly atMs: number; readonly run: Run } | undefined;
+    let observation: { readonly state: ServiceState; readonly atMs: number; readonly run: Run } | undefined;
     const observeFromCache = () => {
       const atMs = this.outside.clock.nowMs;
-      if (seen !== undefined && seen.run === this.#run && atMs - seen.atMs <= observationAgeMsMax)
-        return seen.state;
+      if (
+        observation !== undefined &&
+        observation.run === this.#run &&
+        atMs - observation.atMs <= observationAgeMsMax
+      )
+        return observation.state;
       return observe();
     };
     const observe = () => {
       const atMs = this.outside.clock.nowMs;
       const state = this.#state();
       const run = flavour === 'systemd' && state.kind === 'active' ? this.#run : undefined;
-      seen = run === undefined ? undefined : { state, atMs, run };
+      observation = run === undefined ? undefined : { state, atMs, run };
       return state;
     };
     return {
       kind: flavour,
       describe: () => ({ manager: flavour, name: 'etcd.service', logCommand: 'journalctl -u etcd' }),
-      observe: () => ask(observe),
-      observeCached: () => ask(observeFromCache),
+      observe: () => request(observe),
+      observeCached: () => request(observeFromCache),
       install: (unit) =>
-        ask(() => {
+        request(() => {
           const changed = JSON.stringify(unit) !== JSON.stringify(this.#unit);
           this.#unit = unit;
           return { changed };
         }),
       start: () =>
-        ask(() => {
+        request(() => {
           this.outside.onAgentStart();
           if (agent.dead) return;
           this.isUnverified = false;
-          this.#askForStart();
+          this.#requestStart();
         }),
       stop: (deadlineMs) =>
-        agent.answer(({ resolve }) => {
-          seen = undefined;
+        agent.createPromise(({ resolve }) => {
+          observation = undefined;
           if (this.#run !== undefined) this.outside.onAgentStop();
           if (agent.dead) return;
           if (flavour === 'systemd') this.#withdrawVerification();
           this.stop(deadlineMs, () => resolve(undefined));
         }),
       restart: () =>
-        agent.answer(({ resolve }) => {
-          seen = undefined;
+        agent.createPromise(({ resolve }) => {
+          observation = undefined;
           if (this.#run !== undefined) this.outside.onAgentStop();
           if (!agent.dead) {
             this.#failures = 0;
@@ -174,28 +178,28 @@ export class SimService {
           this.outside.clock.after(1, () => resolve(undefined));
         }),
       enable: () =>
-        ask(() => {
-          if (flavour === 'systemd') this.#wanted = true;
+        request(() => {
+          if (flavour === 'systemd') this.#shouldRun = true;
         }),
       disable: () =>
-        ask(() => {
-          if (flavour === 'systemd') this.#wanted = false;
+        request(() => {
+          if (flavour === 'systemd') this.#shouldRun = false;
         }),
-      logTail: (bytesMax) => ask(() => this.#log.slice(-bytesMax)),
+      logTail: (bytesMax) => request(() => this.#log.slice(-bytesMax)),
       onChange: (listener) => {
         if (flavour === 'systemd') return () => undefined;
         const own = () => listener();
         this.#listeners.add(own);
         return () => this.#listeners.delete(own);
       },
-      close: () => ask(() => undefined),
+      close: () => request(() => undefined),
     };
   }
 
   /** Stops etcd with SIGTERM, then SIGKILL after `deadlineMs`. It is not restarted. */
   stop(deadlineMs: number, then: () => void = () => undefined): void {
-    if (this.outside.flavour === 'process') this.#wanted = false;
-    this.#leaveWaiting();
+    if (this.outside.flavour === 'process') this.#shouldRun = false;
+    this.#cancelWait();
     const run = this.#run;
     if (run === undefined) {
       this.#become({ kind: 'stopped', result: this.#stoppedResult() });
@@ -226,7 +230,7 @@ export class SimService {
 
   /** A start by an operator, or by systemd at boot. */
   start(): void {
-    this.#askForStart();
+    this.#requestStart();
   }
 
   kill(): void {
@@ -244,7 +248,7 @@ export class SimService {
   powerCut(): void {
     const run = this.#run;
     this.#run = undefined;
-    this.#leaveWaiting();
+    this.#cancelWait();
     this.#phase = { kind: 'stopped', result: 'not running' };
     this.#listeners.clear();
     this.#agent = undefined;
@@ -256,15 +260,15 @@ export class SimService {
   boot(): void {
     const { flavour, clock, disk } = this.outside;
     this.isUnverified = false;
-    if (flavour !== 'systemd' || !this.#wanted) return;
-    this.#askForStart();
+    if (flavour !== 'systemd' || !this.#shouldRun) return;
+    this.#requestStart();
     const unit = this.#unit!;
     const bootId = this.outside.bootId();
     const hasRun = () => disk.entry(unit.startedWithFile!) !== undefined;
     const isPending = () => this.outside.bootId() === bootId && this.#phase.kind === 'refused' && !hasRun();
     const start = () => {
       this.isUnverified = true;
-      this.#askForStart();
+      this.#requestStart();
     };
     waitAtBoot({ clock, disk, unit, bootId, isPending, start });
   }
@@ -273,16 +277,16 @@ export class SimService {
     this.#agent = agent;
     this.#failures = 0;
     this.#listeners.clear();
-    agent.atEnd(() => {
+    agent.onExit(() => {
       if (this.#agent !== agent) return;
-      this.#leaveWaiting();
+      this.#cancelWait();
       this.#listeners.clear();
       this.#agent = undefined;
     });
     if (this.#run === undefined)
       this.#phase = {
         kind: 'stopped',
-        result: this.#wanted ? 'ended while nobody watched' : 'not running',
+        result: this.#shouldRun ? 'ended while nobody watched' : 'not running',
       };
   }
 
@@ -317,18 +321,18 @@ export class SimService {
           kind: 'inactive',
           result: this.#phase.result,
           stoppedCleanly: this.#phase.result === this.#stoppedResult(),
-          enabled: this.#wanted ? 'yes' : 'no',
+          enabled: this.#shouldRun ? 'yes' : 'no',
         };
     }
   }
 
-  #askForStart(): void {
+  #requestStart(): void {
     if (this.#unit === undefined) throw new ServiceError('start', 'no unit is installed', false);
-    if (this.outside.flavour === 'process') this.#wanted = true;
+    if (this.outside.flavour === 'process') this.#shouldRun = true;
     this.#starts = [];
     if (this.#run !== undefined || this.#phase.kind === 'running') return;
     this.#failures = 0;
-    this.#leaveWaiting();
+    this.#cancelWait();
     void this.#launch();
   }
 
@@ -351,7 +355,7 @@ export class SimService {
       return;
     }
     if (this.#phase.kind !== 'running' || this.#run !== undefined) return;
-    for (const path of Object.values(stopFiles(unit.diskVerifiedFile!))) this.#remove(path);
+    for (const path of Object.values(stopMarkPaths(unit.diskVerifiedFile!))) this.#remove(path);
     const conf = readConf(disk, unit.environmentFile);
     if (conf === undefined) {
       this.#retry({ kind: 'notStarted', message: `${unit.environmentFile} cannot be read` });
@@ -368,7 +372,7 @@ export class SimService {
       onEnd: (cause, lastWords) => {
         if (lastWords !== '') this.#write(lastWords);
         // The process may exit before `start` has returned it.
-        clock.after(0, () => this.#afterEnd(run, cause));
+        clock.after(0, () => this.#afterExit(run, cause));
       },
     };
     const process = etcd.start(node, conf, callbacks, version());
@@ -380,23 +384,23 @@ export class SimService {
   /** Models the drop-in's ExecStartPre. */
   async #recordStart(files: Files, unit: EtcdUnit): Promise<void> {
     const path = unit.startedWithFile!;
-    const started = await wouldStartWith(files, unit).catch(() => undefined);
+    const started = await nextStartupConfig(files, unit).catch(() => undefined);
     if (started === undefined) return this.outside.disk.unlink(path);
     const { program, trust, settings } = started;
     this.outside.disk.write(path, new TextEncoder().encode(`${program}\n${trust}  -\n${settings}`), 0o644);
   }
 
-  #afterEnd(run: Run | undefined, cause: ExitCause): void {
+  #afterExit(run: Run | undefined, cause: ExitCause): void {
     if (run === undefined || this.#run !== run) return;
     this.#run = undefined;
     const { clock, flavour } = this.outside;
     if (flavour === 'systemd' && run.stopping) this.#writeStopMark(this.#unit!);
-    if (flavour === 'systemd' && (run.stopping || endedByItself(cause))) this.#endClearance();
+    if (flavour === 'systemd' && (run.stopping || exitedByItself(cause))) this.#execStopPost();
     if (clock.nowMs - run.startedMs >= stableAfterMs) this.#failures = 0;
     if (run.stopping) this.#become({ kind: 'stopped', result: this.#stoppedResult() });
     else if (flavour === 'process' && this.#agent === undefined)
       this.#become({ kind: 'stopped', result: 'ended while nobody watched' });
-    else if (flavour === 'process' && !this.#wanted) this.#become({ kind: 'stopped', result: 'ended' });
+    else if (flavour === 'process' && !this.#shouldRun) this.#become({ kind: 'stopped', result: 'ended' });
     else this.#retry(cause);
   }
 
@@ -424,7 +428,7 @@ export class SimService {
   }
 
   /** Models the drop-in's ExecStopPost. */
-  #endClearance(): void {
+  #execStopPost(): void {
     const verifiedFile = this.#unit?.diskVerifiedFile;
     if (verifiedFile !== undefined) this.outside.disk.unlink(verifiedFile);
   }
@@ -435,15 +439,15 @@ export class SimService {
     const verified = unit.diskVerifiedFile!;
     const text = disk.entry(verified) && this.#fingerprint(unit);
     if (text === undefined) return;
-    disk.write(stopFiles(verified).mark, new TextEncoder().encode(text), 0o644);
-    disk.rename(verified, stopFiles(verified).suspended);
+    disk.write(stopMarkPaths(verified).mark, new TextEncoder().encode(text), 0o644);
+    disk.rename(verified, stopMarkPaths(verified).suspended);
   }
 
   /** Models `obtainVerificationScript`. A start that waits for the agent looks like a refused one to the agent. */
   #resumeVerification(unit: EtcdUnit): void {
     const { disk } = this.outside;
     const verified = unit.diskVerifiedFile!;
-    const { mark, suspended } = stopFiles(verified);
+    const { mark, suspended } = stopMarkPaths(verified);
     if (disk.entry(verified) || !disk.entry(suspended) || !disk.entry(mark)) return;
     if (new TextDecoder().decode(disk.read(mark)) === this.#fingerprint(unit))
       disk.rename(suspended, verified);
@@ -465,14 +469,14 @@ export class SimService {
   #withdrawVerification(): void {
     const verified = this.#unit?.diskVerifiedFile;
     if (verified !== undefined)
-      for (const path of [verified, ...Object.values(stopFiles(verified))]) this.#remove(path);
+      for (const path of [verified, ...Object.values(stopMarkPaths(verified))]) this.#remove(path);
   }
 
   #remove(path: string): void {
     if (this.outside.disk.entry(path) !== undefined) this.outside.disk.unlink(path);
   }
 
-  #leaveWaiting(): void {
+  #cancelWait(): void {
     if (this.#phase.kind !== 'waiting') return;
     this.#phase.cancel();
     this.#phase = { kind: 'stopped', result: this.#stoppedResult() };
@@ -504,7 +508,7 @@ export class SimService {
 }
 
 /** The exits that systemd reports as "success". */
-function endedByItself(cause: ExitCause): boolean {
+function exitedByItself(cause: ExitCause): boolean {
   return (
     (cause.kind === 'exited' && cause.code === 0) ||
     (cause.kind === 'signalled' && cause.signal === 'SIGTERM')

@@ -2,7 +2,7 @@
  * Slow disks as an agent sees them: in etcd's counters and in the duration of its requests. Raft itself keeps its
  * speed, so the model does not show whether a transfer succeeds on a slow disk; the tests with real etcd do.
  */
-import type { Vitals } from '@etcd-agent/etcd';
+import type { LatencyMetrics } from '@etcd-agent/etcd';
 import type { SimChance } from './chance.js';
 import type { SimCluster } from './sim-cluster.js';
 
@@ -14,7 +14,7 @@ export class SimSlowDisks {
   cluster: SimCluster | undefined;
   readonly #slowSinceMs = new Map<string, number>();
   /** By PID. */
-  readonly #syncs = new Map<number, Vitals['sync'] & { readonly index: number }>();
+  readonly #syncs = new Map<number, LatencyMetrics['sync'] & { readonly index: number }>();
 
   constructor(
     private readonly syncMs: number,
@@ -36,14 +36,14 @@ export class SimSlowDisks {
   }
 
   /** A request that needs raft waits for one or two syncs of the member or of the leader. */
-  answerDelayMs(node: string, isStatus: boolean): number {
+  responseDelayMs(node: string, isStatus: boolean): number {
     const isSlow = (name: string | undefined) => name !== undefined && this.#slowSinceMs.has(name);
     if (isStatus) return isSlow(node) && this.chance.happens(blockedShare) ? this.syncMs : 0;
     const waits = isSlow(node) || isSlow(this.cluster?.etcd.leadingNode());
     return waits ? this.syncMs * this.chance.between(1, 2) : 0;
   }
 
-  vitals(node: string): Vitals | undefined {
+  vitals(node: string): LatencyMetrics | undefined {
     const etcd = this.cluster?.etcd;
     const running = etcd?.running().find((each) => each.node === node && each.ready);
     if (running?.disk === undefined) return undefined;

@@ -10,7 +10,7 @@ export class SimWriters {
   readonly acknowledged = new Map<string, string>();
   #next = 0;
   #at = 0;
-  #ended = false;
+  #stopped = false;
   readonly #clients = new Map<string, EtcdAdmin>();
 
   constructor(private readonly cluster: SimCluster) {
@@ -18,13 +18,13 @@ export class SimWriters {
   }
 
   end(): void {
-    this.#ended = true;
+    this.#stopped = true;
     for (const client of this.#clients.values()) client.close();
   }
 
   #write(): void {
     const { clock, nodes } = this.cluster;
-    if (this.#ended) return;
+    if (this.#stopped) return;
     const node = nodes[this.#at % nodes.length]!;
     const client = this.#clients.get(node) ?? this.cluster.client(node);
     this.#clients.set(node, client);

@@ -1,19 +1,19 @@
 /** Deliberate bugs in the handling of slow members, each with the invariant that detects it and a seed that shows it. */
-import type { Breach } from './invariants.js';
-import { type Plant, withFalseObservation, withRule } from './plants.js';
+import type { InvariantViolation } from './invariants.js';
+import { type PlantedBug, withFalseObservation, withReplacedRule } from './plants.js';
 
-interface SlownessPlant {
-  readonly plant: Plant;
-  readonly breaks: Breach['invariant'];
+interface SlownessBug {
+  readonly plant: PlantedBug;
+  readonly breaks: InvariantViolation['invariant'];
   readonly seed: number;
 }
 
-export const slownessPlants: Readonly<Record<string, SlownessPlant>> = {
+export const plantedSlownessBugs: Readonly<Record<string, SlownessBug>> = {
   /** Every claim names the same term, so the agents take each transfer for a retry. */
   transfersNotLimited: {
     breaks: 'I20',
     seed: 4,
-    plant: withRule('moveSlowLeader', ({ moveSlowLeader }) => (observed) => {
+    plant: withReplacedRule('moveSlowLeader', ({ moveSlowLeader }) => (observed) => {
       const transfer = observed.transfer && { ...observed.transfer, lastClaim: undefined };
       const outcome = moveSlowLeader!({ ...observed, transfer });
       return outcome.kind === 'step' && outcome.step.kind === 'transferLeadership'
@@ -35,6 +35,6 @@ export const slownessPlants: Readonly<Record<string, SlownessPlant>> = {
   slowLeaderStays: {
     breaks: 'I22',
     seed: 6,
-    plant: withRule('moveSlowLeader', () => () => ({ kind: 'nothing' })),
+    plant: withReplacedRule('moveSlowLeader', () => () => ({ kind: 'nothing' })),
   },
 };

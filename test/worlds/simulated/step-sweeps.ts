@@ -1,15 +1,15 @@
 /** Repeats a repair or an operation with a fault at each step of its undisturbed run, until an invariant breaks. */
 import { rotatingSample } from '../../support/rotation.js';
 import { type FaultPoint, faultPointsOf } from './fault-points.js';
-import { type Operation, runOperation } from './run-operation.js';
-import { type Repair, runRepair } from './run-repair.js';
-import type { Verdict } from './run-seed.js';
-import type { ClusterOptions } from './sim-cluster.js';
+import { type OperationTestCase, runOperation } from './run-operation.js';
+import { type RepairTestCase, runRepair } from './run-repair.js';
+import type { SimulationResult } from './run-seed.js';
+import type { SimClusterOptions } from './sim-cluster.js';
 
 /** `stride` selects every nth fault. It is greater than 1 if another sweep has similar steps and gets every fault. */
-export type Sweep = { readonly stride: number } & (
-  | { readonly repair: Repair }
-  | { readonly operation: Operation; readonly victim: 'host' | 'coordinator' }
+export type FaultSweep = { readonly stride: number } & (
+  | { readonly repair: RepairTestCase }
+  | { readonly operation: OperationTestCase; readonly victim: 'host' | 'coordinator' }
 );
 
 /** Power losses and faults before an action resemble a kill of the agent after it, so only every nth is injected. */
@@ -26,8 +26,11 @@ const passiveSteps = [
   /^pki\.(installed|revocations|request|rehearse) /,
 ];
 
-export async function runSweep(sweep: Sweep, parts?: ClusterOptions['parts']): Promise<Verdict> {
-  let last: Verdict | undefined;
+export async function runFaultSweep(
+  sweep: FaultSweep,
+  parts?: SimClusterOptions['parts'],
+): Promise<SimulationResult> {
+  let last: SimulationResult | undefined;
   for await (const verdict of runsOf(sweep, parts)) {
     last = verdict;
     if (verdict.breaches.length > 0) break;
@@ -35,7 +38,10 @@ export async function runSweep(sweep: Sweep, parts?: ClusterOptions['parts']): P
   return last!;
 }
 
-async function* runsOf(sweep: Sweep, parts: ClusterOptions['parts']): AsyncGenerator<Verdict> {
+async function* runsOf(
+  sweep: FaultSweep,
+  parts: SimClusterOptions['parts'],
+): AsyncGenerator<SimulationResult> {
   if ('repair' in sweep) {
     const undisturbed = await runRepair(sweep.repair, undefined, parts);
     yield undisturbed;
@@ -69,7 +75,7 @@ function hostFaults(all: readonly FaultPoint[]): FaultPoint[] {
   return [...all.filter(isAgentKill), ...rotatingSample(similar, similarFaultStride)];
 }
 
-function sample<T>(faults: readonly T[], { stride }: Sweep): readonly T[] {
+function sample<T>(faults: readonly T[], { stride }: FaultSweep): readonly T[] {
   if (faults.length < stride) throw new Error(`the undisturbed run has only ${faults.length} steps`);
   return rotatingSample(faults, stride);
 }

@@ -4,10 +4,10 @@ import type { SlowCause } from '@etcd-agent/protocol';
 import { expect } from 'vitest';
 import { type EtcdVersion, type TestCluster, type TestNode, waitFor } from '../../support/index.js';
 import { HealingWorld } from '../loopback/healing-world.js';
-import { Partitions } from '../loopback/partitions.js';
-import { Writer } from '../loopback/writer.js';
+import { NetworkPartitions } from '../loopback/partitions.js';
+import { BackgroundWriter } from '../loopback/writer.js';
 import { leaderTransfers } from './transfers.js';
-import { type ViewName, Views, viewNames } from './views.js';
+import { type MonitoringViewName, MonitoringViews, monitoringViewNames } from './views.js';
 
 export interface SlowWorldOptions {
   readonly version: EtcdVersion;
@@ -18,7 +18,7 @@ export interface SlowWorldOptions {
   readonly hasProxies?: boolean;
 }
 
-export interface Expected {
+export interface ExpectedSlowness {
   readonly cause: SlowCause;
   /** Another cause that is acceptable. */
   readonly orCause?: SlowCause | undefined;
@@ -35,7 +35,7 @@ const writerPace = { deadlineMs: 15_000, pauseMs: 500 };
 const outageMs = 10_000;
 const outageReportedMs = 20_000;
 /** Timeout for a stuck test. */
-export const verdictMsMax = 150_000;
+export const slowDetectionMsMax = 150_000;
 
 export class SlowWorld {
   /** The nodes that a test has slowed down for long enough to be reported. */
@@ -44,19 +44,19 @@ export class SlowWorld {
 
   private constructor(
     readonly world: HealingWorld,
-    readonly network: Partitions | undefined,
-    private readonly views: Views,
-    private readonly writers: readonly Writer[],
+    readonly network: NetworkPartitions | undefined,
+    private readonly views: MonitoringViews,
+    private readonly writers: readonly BackgroundWriter[],
     private readonly memberIds: readonly string[],
   ) {}
 
   /** Runs `test` on a new cluster, and then checks what must hold throughout. */
   static async run(options: SlowWorldOptions, test: (slow: SlowWorld) => Promise<void>): Promise<void> {
-    const views = await Views.create();
-    const writers: Writer[] = [];
-    let started: Partitions | HealingWorld | undefined;
+    const views = await MonitoringViews.create();
+    const writers: BackgroundWriter[] = [];
+    let started: NetworkPartitions | HealingWorld | undefined;
     try {
-      started = await (options.hasProxies ? Partitions : HealingWorld).start({
+      started = await (options.hasProxies ? NetworkPartitions : HealingWorld).start({
         version: options.version,
         healing: { ...healing, ...options.healing },
         arrange(cluster: TestCluster) {
@@ -68,11 +68,13 @@ export class SlowWorld {
           cluster.writeTopology(topology.replace(/^etcd: .*\n/m, views.webhookSection(cluster)));
         },
       });
-      const [world, network] = started instanceof Partitions ? [started.world, started] : [started];
+      const [world, network] = started instanceof NetworkPartitions ? [started.world, started] : [started];
       for (const node of world.nodes)
-        writers.push(await Writer.start(world.cluster, `${node.name}/`, [node], undefined, writerPace));
+        writers.push(
+          await BackgroundWriter.start(world.cluster, `${node.name}/`, [node], undefined, writerPace),
+        );
       const isHealthy = async () => (await world.cluster.coordinator(['status'])).code === 0;
-      await waitFor('a healthy status', isHealthy, verdictMsMax, 1_000);
+      await waitFor('a healthy status', isHealthy, slowDetectionMsMax, 1_000);
       await Promise.all(writers.map((writer) => writer.waitForWrites(10)));
       await views.follow(world.cluster);
       const memberIds = await Promise.all(world.nodes.map((node) => world.memberId(node)));
@@ -87,7 +89,7 @@ export class SlowWorld {
   /** Waits until every view calls exactly these nodes slow, with the expected cause. Returns the figures of `status`. */
   async expectSlow(
     nodes: readonly TestNode[],
-    { cause, orCause = cause, minMs, maxMs }: Expected,
+    { cause, orCause = cause, minMs, maxMs }: ExpectedSlowness,
   ): Promise<string> {
     for (const { name } of nodes) this.slowed.add(name);
     await this.waitForViews(
@@ -134,24 +136,24 @@ export class SlowWorld {
       const isElected = (id: string) => leaders.filter((each) => each === id).length > nodes.length / 2;
       return nodes.find((_, at) => isElected(this.memberIds[at]!));
     };
-    return waitFor('a leader', find, verdictMsMax, 500);
+    return waitFor('a leader', find, slowDetectionMsMax, 500);
   }
 
   async waitForNewLeader(previous: TestNode): Promise<void> {
     const hasMoved = async () => (await this.leader()) !== previous;
-    await waitFor(`leadership to leave ${previous.name}`, hasMoved, verdictMsMax, 500);
+    await waitFor(`leadership to leave ${previous.name}`, hasMoved, slowDetectionMsMax, 500);
   }
 
-  private async waitForViews(what: string, agrees: (view: ViewName) => boolean): Promise<void> {
+  private async waitForViews(what: string, agrees: (view: MonitoringViewName) => boolean): Promise<void> {
     const { cluster } = this.world;
     const agreeAll = async () => {
-      if (!viewNames.every((view) => view === 'explain' || agrees(view))) return false;
+      if (!monitoringViewNames.every((view) => view === 'explain' || agrees(view))) return false;
       // The background polls reach each node's `explain` only rarely, so read all of them now.
       if (!agrees('explain')) for (const node of cluster.nodes) await this.views.readExplain(cluster, node);
       return agrees('explain');
     };
-    await waitFor(what, agreeAll, verdictMsMax, 500).catch((error: Error) => {
-      const views = viewNames.map((view) => `${view}: ${JSON.stringify(this.views.slowIn(view))}`);
+    await waitFor(what, agreeAll, slowDetectionMsMax, 500).catch((error: Error) => {
+      const views = monitoringViewNames.map((view) => `${view}: ${JSON.stringify(this.views.slowIn(view))}`);
       throw new Error([error.message, ...views].join('\n'));
     });
   }
@@ -170,7 +172,7 @@ export class SlowWorld {
 
   private async verify(): Promise<void> {
     await this.views.close();
-    for (const view of viewNames) this.views.slowIn(view);
+    for (const view of monitoringViewNames) this.views.slowIn(view);
     this.expectNoFalseVerdict();
     await Promise.all(this.writers.map((writer) => writer.waitForWrites(2)));
     const written = await Promise.all(this.writers.map((writer) => writer.stop()));

@@ -6,24 +6,24 @@ import { get } from 'node:https';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { json, text } from 'node:stream/consumers';
-import type { LiveDocument } from '@etcd-agent/coordinator';
-import type { MemberLatency, Slowness } from '@etcd-agent/protocol';
+import type { LiveStatusDocument } from '@etcd-agent/coordinator';
+import type { MemberLatency, SlownessDiagnosis } from '@etcd-agent/protocol';
 import { sleep, type TestCluster, type TestNode, waitFor } from '../../support/index.js';
-import { listen } from '../../support/s3-front.js';
+import { listenOnFreePort } from '../../support/s3-front.js';
 
-export const viewNames = ['status', 'page', 'metrics', 'webhook', 'explain'] as const;
-export type ViewName = (typeof viewNames)[number];
+export const monitoringViewNames = ['status', 'page', 'metrics', 'webhook', 'explain'] as const;
+export type MonitoringViewName = (typeof monitoringViewNames)[number];
 
-export interface Finding {
+export interface SlownessFinding {
   readonly cause: string;
   readonly latencyMs: number;
 }
 
-export interface Report {
-  readonly view: ViewName;
+export interface SlownessReport {
+  readonly view: MonitoringViewName;
   readonly atMs: number;
   /** The nodes that the view calls slow, by name. */
-  readonly slow: Readonly<Record<string, Finding>>;
+  readonly slow: Readonly<Record<string, SlownessFinding>>;
   /** The evidence, if the view reports a lost quorum. */
   readonly lostQuorum: string | undefined;
 }
@@ -40,10 +40,10 @@ const commandPauseMs = 6_000;
 const scrapePauseMs = 3_000;
 const sessionMsMax = 30 * 60_000;
 
-export class Views {
+export class MonitoringViews {
   /** Every report so far, oldest first. */
-  readonly reports: Report[] = [];
-  private readonly current = new Map<ViewName, Record<string, Finding>>();
+  readonly reports: SlownessReport[] = [];
+  private readonly current = new Map<MonitoringViewName, Record<string, SlownessFinding>>();
   private readonly cleanups: (() => unknown)[] = [];
   private readonly loops: Promise<void>[] = [];
   private failure: unknown;
@@ -51,9 +51,9 @@ export class Views {
   private webhookURL = '';
 
   /** Starts the webhook receiver, which must exist before the bootstrap. */
-  static async create(): Promise<Views> {
-    const views = new Views();
-    const receiver = await listen(
+  static async create(): Promise<MonitoringViews> {
+    const views = new MonitoringViews();
+    const receiver = await listenOnFreePort(
       createServer((request, response) => {
         json(request).then(
           (message) => {
@@ -80,16 +80,16 @@ export class Views {
     const directory = join(cluster.dir, 'monitoring');
     await cluster.must(['monitoring', 'export', directory]);
     await this.openPage(cluster);
-    this.repeat(commandPauseMs, (turn) =>
-      turn % 2 === 0
+    this.repeat(commandPauseMs, (iteration) =>
+      iteration % 2 === 0
         ? this.readStatus(cluster)
-        : this.readExplain(cluster, cluster.nodes[(turn >> 1) % cluster.nodes.length]!),
+        : this.readExplain(cluster, cluster.nodes[(iteration >> 1) % cluster.nodes.length]!),
     );
     for (const node of cluster.nodes) this.repeat(scrapePauseMs, () => this.scrape(node, directory));
   }
 
   /** The members that the view currently calls slow. Throws if a view could not be read. */
-  slowIn(view: ViewName): Readonly<Record<string, Finding>> {
+  slowIn(view: MonitoringViewName): Readonly<Record<string, SlownessFinding>> {
     if (this.failure !== undefined) throw this.failure;
     return this.current.get(view) ?? {};
   }
@@ -109,7 +109,8 @@ export class Views {
 
   private async readStatus(cluster: TestCluster): Promise<void> {
     const { code, stdout, stderr } = await cluster.coordinator(['status', '-o', 'json']);
-    const { slowMembers = [] }: { slowMembers?: (Slowness & { node: string })[] } = JSON.parse(stdout);
+    const { slowMembers = [] }: { slowMembers?: (SlownessDiagnosis & { node: string })[] } =
+      JSON.parse(stdout);
     if (slowMembers.length > 0 && code === 0) throw new Error(`status exits 0 with a slow member: ${stdout}`);
     const slow = Object.fromEntries(slowMembers.map((each) => [each.node, findingOf(each)]));
     this.record('status', slow, code === 4 ? `exit code 4: ${stderr}` : undefined);
@@ -126,7 +127,7 @@ export class Views {
     const [stream] = (await once(request, 'response')) as [IncomingMessage];
     const lines = createInterface({ input: stream }).on('error', () => {});
     lines.on('line', (line) => {
-      const document: LiveDocument | undefined = line.startsWith('data: ')
+      const document: LiveStatusDocument | undefined = line.startsWith('data: ')
         ? JSON.parse(line.slice(6))
         : undefined;
       if (!document?.cluster) return;
@@ -169,23 +170,32 @@ export class Views {
   }
 
   /** Records a view that reports on one node at a time. */
-  private update(view: ViewName, node: string, finding: Finding | undefined, lostQuorum?: string): void {
+  private update(
+    view: MonitoringViewName,
+    node: string,
+    finding: SlownessFinding | undefined,
+    lostQuorum?: string,
+  ): void {
     const { [node]: _, ...others } = this.current.get(view) ?? {};
     this.record(view, finding === undefined ? others : { ...others, [node]: finding }, lostQuorum);
   }
 
-  private record(view: ViewName, slow: Record<string, Finding>, lostQuorum: string | undefined): void {
+  private record(
+    view: MonitoringViewName,
+    slow: Record<string, SlownessFinding>,
+    lostQuorum: string | undefined,
+  ): void {
     this.current.set(view, slow);
     this.reports.push({ view, atMs: Date.now(), slow, lostQuorum });
   }
 
-  private repeat(pauseMs: number, poll: (turn: number) => Promise<void>): void {
+  private repeat(pauseMs: number, poll: (iteration: number) => Promise<void>): void {
     const loop = async () => {
-      for (let turn = 0; !this.isClosed; turn += 1) {
-        const beganMs = performance.now();
-        await poll(turn);
+      for (let iteration = 0; !this.isClosed; iteration += 1) {
+        const startedMs = performance.now();
+        await poll(iteration);
         // Back off on a busy machine, where the polls themselves could make healthy members slow.
-        await sleep(Math.max(pauseMs, performance.now() - beganMs));
+        await sleep(Math.max(pauseMs, performance.now() - startedMs));
       }
     };
     this.loops.push(
@@ -197,6 +207,6 @@ export class Views {
 }
 
 /** Reads the duration from the text, because that is the figure that an operator sees. */
-function findingOf({ cause, figure }: { readonly cause: string; readonly figure: string }): Finding {
+function findingOf({ cause, figure }: { readonly cause: string; readonly figure: string }): SlownessFinding {
   return { cause, latencyMs: Number(/(\d+) ms/.exec(figure)?.[1]) };
 }

@@ -7,14 +7,14 @@ import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { type Outcome, startProgram } from '../../support/programs.js';
+import { type ProgramOutcome, startProgram } from '../../support/programs.js';
 import { busybox } from './parts.js';
 
 const devices = ['null', 'zero', 'urandom'];
 const namespaces = ['--mount', '--net', '--pid', '--fork', '--kill-child'];
 
 /** Arguments: the root directory and a script. The final `exit` keeps the shell as PID 1, where it reaps orphans. */
-const enter = `set -e
+const chrootScript = `set -e
 "$1/bin/busybox" ip link set lo up
 # The agent looks up the mount that holds its data directory, so the root must be a mount point.
 mount --bind "$1" "$1"
@@ -23,7 +23,7 @@ for device in ${devices.join(' ')}; do mount --bind "/dev/$device" "$1/dev/$devi
 chroot "$1" /bin/sh -ec "$2"
 exit`;
 
-export function whyNoChroot(): string | undefined {
+export function chrootUnavailableReason(): string | undefined {
   if (process.arch !== 'x64') return 'it needs an x86-64 machine';
   return spawnSync('unshare', [...namespaces, 'true']).status === 0 ? undefined : 'it needs root and unshare';
 }
@@ -61,9 +61,9 @@ export class Chroot {
       });
   }
 
-  run(script: string, timeoutMs: number): Promise<Outcome> {
+  run(script: string, timeoutMs: number): Promise<ProgramOutcome> {
     const env = { HOME: '/root', PATH: '/usr/sbin:/usr/bin:/sbin:/bin' };
-    return startProgram('unshare', [...namespaces, 'sh', '-c', enter, 'sh', this.root, script], {
+    return startProgram('unshare', [...namespaces, 'sh', '-c', chrootScript, 'sh', this.root, script], {
       env,
       timeoutMs,
     }).ended;

@@ -2,9 +2,9 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../support/programs.js';
+import { repoRoot } from '../../support/programs.js';
 
-const home = join(root, '.cache', 'userland');
+const home = join(repoRoot, '.cache', 'userland');
 const installMsMax = 300_000;
 
 /** conda-forge repackages the glibc of AlmaLinux 8 and 9 as `sysroot_linux-64`. */
@@ -79,8 +79,8 @@ function installFromDebian(
   { suite, packages, path, architecture }: DebianPart,
 ): Promise<void> {
   return install(target, async (scratch) => {
-    const { ownArchive } = await import(join(root, 'scripts/setup/debian-mirror.mjs'));
-    const { openPackages } = await import(join(root, 'scripts/setup/debian-packages.mjs'));
+    const { ownArchive } = await import(join(repoRoot, 'scripts/setup/debian-mirror.mjs'));
+    const { openPackages } = await import(join(repoRoot, 'scripts/setup/debian-packages.mjs'));
     const own: { uri: string } | undefined = ownArchive();
     const mirror = process.env.ETCD_AGENT_DEBIAN_MIRROR ?? own?.uri;
     if (mirror === undefined) throw new Error('this machine has no Debian mirror');

@@ -4,30 +4,30 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import {
+  type FileOwner,
   type Files,
   linuxFiles,
-  type Owner,
   silentLogger,
   systemClock,
   type WriteOptions,
 } from '@etcd-agent/platform';
 import { healingPolicySchema, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { configSchema, pathsOf } from '../../host/config.js';
+import { agentPaths, configSchema } from '../../host/config.js';
 import { HealStore } from '../../host/state/memory.js';
-import { Store } from '../../host/state/store.js';
-import type { Launcher } from '../journal.js';
-import { type AdoptionSystem, ownUnit } from '../system.js';
-import { blockerPath, ownDropInPath } from '../unit-files.js';
+import { AgentStore } from '../../host/state/store.js';
+import type { PreviousLauncher } from '../journal.js';
+import { type AdoptionSystem, managedUnitName } from '../system.js';
+import { blockingDropInPath, managedDropInPath } from '../unit-files.js';
 
 /** The start of a WAL segment of member fedcba9876543210 in cluster 0123456789abcdef. */
 const walHead =
   '040000000000008408041000000000001f00000000000081080110bda18ec1081a150890e4d0b287d3aeeefe0110ef9bafcdf8acd19101000d00000000000083';
-export const segment = '0000000000000000-0000000000000000.wal';
+export const walSegmentName = '0000000000000000-0000000000000000.wal';
 export const etcdUser = { uid: 990, gid: 990 };
 const root = { uid: 0, gid: 0 };
 
-export interface Layout {
+export interface FakeHostLayout {
   /** A unit name, or `pod`. */
   readonly launcher: string;
   /** Files and their contents, relative to the host's root. A value that starts with `->` is a symlink. */
@@ -40,20 +40,23 @@ export class FakeHost {
   readonly units = this.path('etc/systemd/system');
   readonly dataDir = this.path('data');
   readonly walDir: string;
-  readonly launcher: Launcher;
+  readonly launcher: PreviousLauncher;
   /** The number of changes that succeed before the power fails. */
   changesLeft = Number.POSITIVE_INFINITY;
   running: 'previous' | 'agent' | undefined = 'previous';
   /** Owners are modeled, so that the tests do not need root. */
-  private readonly owners = new Map<string, Owner>();
+  private readonly owners = new Map<string, FileOwner>();
 
-  constructor({ launcher, files, walDir = 'data/member/wal' }: Layout) {
+  constructor({ launcher, files, walDir = 'data/member/wal' }: FakeHostLayout) {
     this.walDir = this.path(walDir);
     this.launcher =
       launcher === 'pod'
         ? { kind: 'staticPod', manifest: this.path('etc/manifests/etcd.yaml') }
         : { kind: 'unit', name: launcher };
-    const data = { 'data/member/snap/db': 'keys', [join(walDir, segment)]: Buffer.from(walHead, 'hex') };
+    const data = {
+      'data/member/snap/db': 'keys',
+      [join(walDir, walSegmentName)]: Buffer.from(walHead, 'hex'),
+    };
     for (const directory of [
       'etc/systemd/system/multi-user.target.wants',
       'agent/certificates',
@@ -107,33 +110,36 @@ export class FakeHost {
       runDir: this.path('run'),
       etcdConfigDir: this.path('etc/etcd'),
     });
-    const paths = pathsOf(config);
+    const paths = agentPaths(config);
     const files = this.files();
-    const hasDropIn = () => fs.existsSync(ownDropInPath(this.units));
-    const start = (who: 'previous' | 'agent') =>
+    const hasDropIn = () => fs.existsSync(managedDropInPath(this.units));
+    const start = (startedBy: 'previous' | 'agent') =>
       this.change(async () => {
-        if (this.running !== undefined && this.running !== who)
+        if (this.running !== undefined && this.running !== startedBy)
           throw new RangeError('two etcds share the data');
-        if (who === 'agent' || this.mayPreviousStart()) this.running = who;
+        if (startedBy === 'agent' || this.mayPreviousStart()) this.running = startedBy;
       });
-    const stop = (who: 'previous' | 'agent') =>
+    const stop = (startedBy: 'previous' | 'agent') =>
       this.change(async () => {
-        if (this.running === who) this.running = undefined;
+        if (this.running === startedBy) this.running = undefined;
       });
-    const isOwnUnit = this.launcher.kind === 'unit' && this.launcher.name === ownUnit;
+    const isOwnUnit = this.launcher.kind === 'unit' && this.launcher.name === managedUnitName;
     const services = {
       kind: 'systemd',
       observe: async () => ({ kind: this.running === 'agent' ? 'active' : 'inactive' }),
       install: async () => {
-        const base = join(this.units, ownUnit);
+        const base = join(this.units, managedUnitName);
         if (!isOwnUnit && !(await files.exists(base))) await files.writeAtomic(base, 'base', { mode: 0o644 });
         if (!(await files.exists(`${base}.d`))) await files.makeDirectory(`${base}.d`, { mode: 0o755 });
-        for (const path of [ownDropInPath(this.units), `${base}.d/00-etcd-agent-sandbox.conf`])
+        for (const path of [managedDropInPath(this.units), `${base}.d/00-etcd-agent-sandbox.conf`])
           await files.writeAtomic(path, 'agent', { mode: 0o644 });
       },
       enable: async () => {
-        if (!this.isEnabled(ownUnit))
-          await files.writeLink(join(this.units, 'multi-user.target.wants', ownUnit), `/lib/${ownUnit}`);
+        if (!this.isEnabled(managedUnitName))
+          await files.writeLink(
+            join(this.units, 'multi-user.target.wants', managedUnitName),
+            `/lib/${managedUnitName}`,
+          );
       },
       start: () => start(hasDropIn() ? 'agent' : 'previous'),
       stop: () => stop(isOwnUnit && this.running === 'previous' ? 'previous' : 'agent'),
@@ -142,14 +148,16 @@ export class FakeHost {
       ...{ config, paths, files, services, clock: systemClock, log: silentLogger },
       accounts: { lookupAccount: async () => ({ kind: 'account', ...etcdUser }) },
       machine: { bootId: async () => 'boot', fileSystemOf: async () => ({ id: 'root', mountPoint: '/' }) },
-      store: new Store(files, paths),
+      store: new AgentStore(files, paths),
       heal: new HealStore(files, paths),
       installedEtcd: async () => '3.5.16',
     } as unknown as AgentHost;
     const system: AdoptionSystem = {
       unitDirectory: this.units,
       unit: (name) =>
-        name === ownUnit ? services : { start: () => start('previous'), stop: () => stop('previous') },
+        name === managedUnitName
+          ? services
+          : { start: () => start('previous'), stop: () => stop('previous') },
       reload: () => this.change(async () => {}),
       isRunning: async () => this.running === 'previous',
       chown: (path, owner) => this.change(async () => void this.owners.set(path, owner)),
@@ -180,7 +188,7 @@ export class FakeHost {
     const { launcher, units } = this;
     if (launcher.kind === 'staticPod') return fs.existsSync(launcher.manifest);
     return !fs.existsSync(
-      launcher.name === ownUnit ? ownDropInPath(units) : blockerPath(units, launcher.name),
+      launcher.name === managedUnitName ? managedDropInPath(units) : blockingDropInPath(units, launcher.name),
     );
   }
 

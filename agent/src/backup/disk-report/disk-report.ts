@@ -26,37 +26,37 @@ import { walTail } from '../../heal/observe/local/local-facts.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { quarantinePaths, readWal } from '../../member/data/data-dir.js';
 import { unmountedWalDisk } from '../../member/data/file-systems.js';
-import { databaseOf, readAttempts, readDatabase } from '../../member/data/read-database.js';
+import { databasePath, databaseReadAttempts, readDatabase } from '../../member/data/read-database.js';
 import { usedBytesWithWal } from '../../member/data/wal-links.js';
-import { ownEndpoint } from '../../member/own-endpoint.js';
-import { viewService } from '../../member/service/view-service.js';
-import { viewSpec } from '../../reconciler/observe.js';
+import { localEndpoint } from '../../member/own-endpoint.js';
+import { summarizeService } from '../../member/service/view-service.js';
+import { summarizeSpec } from '../../reconciler/observe.js';
 import { membersOnDisk } from './members-on-disk.js';
 
 /** Timeout for queries to the local etcd, which should respond immediately. */
-const answerMsMax = 2_000;
+const responseMsMax = 2_000;
 
 export async function diskReport(node: string, host: AgentHost, healer: Healer): Promise<DiskReport> {
   const [spec, service, memory] = await Promise.all([
     healer.spec(),
-    host.services.observe().then(viewService),
+    host.services.observe().then(summarizeService),
     host.heal.read(),
   ]);
   const runs = service.kind === 'active' || service.kind === 'activating';
-  const etcd = spec !== undefined && runs ? await askEtcd(host, spec) : ({ kind: 'notRunning' } as const);
-  const answers = etcd.kind === 'answers';
+  const etcd = spec !== undefined && runs ? await queryEtcd(host, spec) : ({ kind: 'notRunning' } as const);
+  const responds = etcd.kind === 'answers';
   const [data, quarantines] = await Promise.all([
     spec === undefined
       ? ({ kind: 'none', why: 'this agent has no data directory configured yet' } as const)
-      : readData(host, spec, answers),
+      : readData(host, spec, responds),
     spec === undefined ? [] : findQuarantines(host, spec),
-    answers ? observeTwice(healer) : undefined,
+    responds ? observeTwice(healer) : undefined,
   ]);
   const paused = memory.pause !== undefined && Date.parse(memory.pause.until) > host.clock.now().getTime();
   return {
     node,
     observedAt: host.clock.now().toISOString(),
-    spec: viewSpec(spec),
+    spec: summarizeSpec(spec),
     service,
     dataDir: spec?.etcd.dataDir ?? null,
     etcd,
@@ -77,13 +77,13 @@ async function observeTwice(healer: Healer): Promise<void> {
   await healer.assess();
 }
 
-async function askEtcd(host: AgentHost, spec: MemberSpec): Promise<DiskReport['etcd']> {
+async function queryEtcd(host: AgentHost, spec: MemberSpec): Promise<DiskReport['etcd']> {
   const credentials = await clientCredentials(host);
   if (credentials === undefined) return { kind: 'silent', why: 'this node has no etcd certificate' };
-  const endpoint = await ownEndpoint(host, spec);
+  const endpoint = await localEndpoint(host, spec);
   let admin: EtcdAdmin | undefined;
   try {
-    admin = await host.connectEtcd({ endpoint, ...credentials, deadlineMs: answerMsMax });
+    admin = await host.connectEtcd({ endpoint, ...credentials, deadlineMs: responseMsMax });
     const read = admin.linearizableRead().then(
       () => true,
       () => false,
@@ -110,7 +110,7 @@ async function askEtcd(host: AgentHost, spec: MemberSpec): Promise<DiskReport['e
   }
 }
 
-async function readData(host: AgentHost, spec: MemberSpec, answers: boolean): Promise<DiskReport['data']> {
+async function readData(host: AgentHost, spec: MemberSpec, responds: boolean): Promise<DiskReport['data']> {
   const { dataDir } = spec.etcd;
   const walDir = join(dataDir, 'member', 'wal');
   try {
@@ -120,9 +120,9 @@ async function readData(host: AgentHost, spec: MemberSpec, answers: boolean): Pr
     if (wal.kind === 'none') return { kind: 'none', why: `there is no WAL in ${dataDir}` };
     if (wal.kind === 'unreadable') return { kind: 'unknown', why: wal.why };
     const end = await orUnreadable(async () =>
-      endOf(await walTail(host, dataDir), await newestChange(host, walDir)),
+      logTailOf(await walTail(host, dataDir), await newestChange(host, walDir)),
     );
-    const database = answers
+    const database = responds
       ? ({ kind: 'notRead', why: 'etcd is running, so it was queried instead of its database file' } as const)
       : await reportDatabase(host, dataDir, end.kind === 'read' ? end.commit : '0');
     return { kind: 'wal', clusterId: wal.clusterId, memberId: wal.memberId, end, database };
@@ -132,9 +132,9 @@ async function readData(host: AgentHost, spec: MemberSpec, answers: boolean): Pr
   }
 }
 
-type LogEnding = Extract<DiskReport['data'], { kind: 'wal' }>['end'];
+type LogTail = Extract<DiskReport['data'], { kind: 'wal' }>['end'];
 
-async function orUnreadable(read: () => Promise<LogEnding>): Promise<LogEnding> {
+async function orUnreadable(read: () => Promise<LogTail>): Promise<LogTail> {
   try {
     return await read();
   } catch (error) {
@@ -143,7 +143,7 @@ async function orUnreadable(read: () => Promise<LogEnding>): Promise<LogEnding> 
   }
 }
 
-function endOf(tail: WalTail, changed: Date): LogEnding {
+function logTailOf(tail: WalTail, changed: Date): LogTail {
   switch (tail.kind) {
     case 'position': {
       const { torn, term, commit, lastTerm, lastIndex } = tail;
@@ -166,13 +166,13 @@ async function reportDatabase(
   dataDir: string,
   commit: string,
 ): Promise<Extract<DiskReport['data'], { kind: 'wal' }>['database']> {
-  const path = databaseOf(dataDir);
+  const path = databasePath(dataDir);
   try {
     const status = await host.files.stat(path);
     if (status.kind !== 'file')
       return { kind: 'notRead', why: `${path} is not a regular file (${status.kind})` };
     // A failed read would exclude a member that is applying its WAL from the recovery.
-    const backend = await readDatabase(host, dataDir, readAttempts.once);
+    const backend = await readDatabase(host, dataDir, databaseReadAttempts.once);
     const { revision, consistentIndex } = backend;
     const known = BigInt(consistentIndex) > BigInt(commit) ? consistentIndex : commit;
     const members = await membersOnDisk(host, dataDir, known, backend);
@@ -200,9 +200,9 @@ export async function findQuarantines(
   { etcd: { dataDir } }: MemberSpec,
 ): Promise<DiskReport['quarantines']> {
   const { sibling, inside } = quarantinePaths(dataDir, '');
-  const places = [sibling, inside].map((path) => ({ directory: dirname(path), prefix: basename(path) }));
+  const locations = [sibling, inside].map((path) => ({ directory: dirname(path), prefix: basename(path) }));
   const found: DiskReport['quarantines'] = [];
-  for (const { directory, prefix } of places) {
+  for (const { directory, prefix } of locations) {
     // A recovery needs the rest of the report even if quarantined data is unreadable.
     const names = (await files.list(directory).catch(ignoreErrors(FileError))) ?? [];
     for (const name of names.filter((each) => each.startsWith(prefix))) {

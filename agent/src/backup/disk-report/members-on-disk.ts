@@ -4,18 +4,18 @@
  */
 import { join } from 'node:path';
 import {
+  applyConfChanges,
   type Backend,
   countV2Keys,
+  emptyRaftMembers,
   isWalSegment,
-  Malformed,
-  membersAfter,
-  noMembers,
+  MalformedDataError,
   readSnapMembers,
-  segmentsFrom,
+  walSegmentsFrom,
 } from '@etcd-agent/etcd';
 import { FileError } from '@etcd-agent/platform';
 import type { ReportedMember } from '@etcd-agent/protocol';
-import { readSegments } from '../../heal/observe/local/local-facts.js';
+import { readWalSegments } from '../../heal/observe/local/local-facts.js';
 import type { AgentHost } from '../../host/agent-host.js';
 
 /** Maximum size of a `.snap` file. These files hold the v2 store and rarely exceed a few megabytes. */
@@ -36,14 +36,14 @@ export async function membersOnDisk(
   try {
     const log = await logSinceSnap(host, dataDir);
     if (log === undefined) return undefined;
-    const { roles } = membersAfter(log.before, log.confChanges, commit, backend);
+    const { roles } = applyConfChanges(log.before, log.confChanges, commit, backend);
     const rows = new Map(backend.members.map((row) => [row.id, row]));
     return [...roles].map(([id, role]) => {
       const { name = '', peerURLs = [] } = rows.get(id) ?? {};
       return { id, name, peerURLs: [...peerURLs], role };
     });
   } catch (error) {
-    if (error instanceof Malformed || error instanceof FileError) return undefined;
+    if (error instanceof MalformedDataError || error instanceof FileError) return undefined;
     throw error;
   }
 }
@@ -65,7 +65,7 @@ export async function readV2Usage(
       v2Requests: v2Requests.filter((index) => BigInt(index) > BigInt(before.index)).length,
     };
   } catch (error) {
-    if (error instanceof Malformed || error instanceof FileError) return undefined;
+    if (error instanceof MalformedDataError || error instanceof FileError) return undefined;
     throw error;
   }
 }
@@ -74,9 +74,9 @@ async function logSinceSnap(host: Pick<AgentHost, 'files'>, dataDir: string) {
   const before = await newestSnap(host, join(dataDir, 'member', 'snap'));
   const directory = join(dataDir, 'member', 'wal');
   const all = (await host.files.list(directory)).filter(isWalSegment);
-  const segments = segmentsFrom(all, before.index);
+  const segments = walSegmentsFrom(all, before.index);
   if (segments.length === 0 || segments.length > segmentsMax) return undefined;
-  const reader = await readSegments(host, directory, segments);
+  const reader = await readWalSegments(host, directory, segments);
   return reader.end().kind === 'position'
     ? { before, confChanges: reader.confChanges, v2Requests: reader.v2Requests }
     : undefined;
@@ -91,8 +91,8 @@ async function newestSnap({ files }: Pick<AgentHost, 'files'>, directory: string
     try {
       return readSnapMembers(await files.readRange(join(directory, name), 0, snapBytesMax));
     } catch (error) {
-      if (!(error instanceof Malformed)) throw error;
+      if (!(error instanceof MalformedDataError)) throw error;
     }
   }
-  return { ...noMembers, store: new Uint8Array() };
+  return { ...emptyRaftMembers, store: new Uint8Array() };
 }

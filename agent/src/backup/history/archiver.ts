@@ -3,11 +3,11 @@
  * uploading happens in the worker.
  */
 
-import { parseEtcdVersion, type RevisionSample, replayObjection } from '@etcd-agent/etcd';
+import { parseEtcdVersion, type RevisionSample, replayBlocker } from '@etcd-agent/etcd';
 import {
   type ArchiveStatus,
-  archiveFloorBytes,
-  historyOf,
+  archiveMinFreeBytes,
+  historyIdOf,
   type MemberSpec,
   type UploadConfig,
 } from '@etcd-agent/protocol';
@@ -18,13 +18,13 @@ import { Mutex } from '../../host/mutex.js';
 import { ResidentWorker } from '../../host/worker-process.js';
 import { walPathOf } from '../../member/data/wal-links.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
-import { workerConfig } from '../uploads/credentials.js';
-import { destinationOf, UploadStore } from '../uploads/upload-store.js';
-import type { Base } from './archive/layout.js';
+import { uploadWorkerConfig } from '../uploads/credentials.js';
+import { UploadStore, uploadDestination } from '../uploads/upload-store.js';
+import type { BaseSnapshot } from './archive/layout.js';
 import { uploadDelayMs } from './archive/plan/upload-turn.js';
-import type { Round, RoundResult, UploadRound } from './archive/round.js';
-import { listBases } from './bases.js';
-import type { Position, Timeline } from './timeline.js';
+import type { ArchiveRound, ArchiveRoundResult, UploadRound } from './archive/round.js';
+import { listBaseSnapshots } from './bases.js';
+import type { RevisionTimeline, TimelinePosition } from './timeline.js';
 
 /** An idle archive still checks the disk space and its snapshots this often. */
 const idleMs = 60_000;
@@ -37,14 +37,14 @@ const baseMsMax = 10 * 60_000;
 const repeatMs = 3_600_000;
 const backlogMax = 10_000;
 
-export type ArchiveWorker = Pick<ResidentWorker<Round, RoundResult>, 'request' | 'kill'>;
+export type ArchiveWorker = Pick<ResidentWorker<ArchiveRound, ArchiveRoundResult>, 'request' | 'kill'>;
 
 interface Session {
   /** A worker is replaced if its history, directory or upload settings change. */
   readonly key: string;
   readonly worker: ArchiveWorker;
-  round?: Round;
-  result?: RoundResult;
+  round?: ArchiveRound;
+  result?: ArchiveRoundResult;
 }
 
 export class Archiver {
@@ -57,7 +57,7 @@ export class Archiver {
   private samples: RevisionSample[] = [];
   /** The positions that the archive has not reached, and when each was first observed. */
   private backlog: { readonly index: number; readonly sinceMs: number }[] = [];
-  private bases: { readonly list: readonly Base[]; readonly readMs: number } | undefined;
+  private bases: { readonly list: readonly BaseSnapshot[]; readonly readMs: number } | undefined;
   private uploadSinceMs: number | undefined;
   private noBaseSinceMs: number | undefined;
   private failure: { readonly text: string; readonly count: number; readonly atMs: number } | undefined;
@@ -69,7 +69,7 @@ export class Archiver {
     private readonly snapshots: Pick<Snapshots, 'store'> & {
       readonly task: { readonly current: string | undefined };
     },
-    private readonly timeline: Timeline,
+    private readonly timeline: RevisionTimeline,
     private readonly startWorker: () => ArchiveWorker = () => new ResidentWorker('archive'),
   ) {}
 
@@ -109,7 +109,7 @@ export class Archiver {
   }
 
   /** Returns the newest sample if the log from this snapshot reaches it. An idle cluster writes no segment to show that. */
-  presentFrom({ history, index }: Base): RevisionSample | undefined {
+  presentFrom({ history, index }: BaseSnapshot): RevisionSample | undefined {
     const { round, result } = this.session ?? {};
     const sample = this.timeline.position?.history === history ? this.timeline.position.sample : undefined;
     if (round?.history !== history || result === undefined || sample === undefined) return undefined;
@@ -122,7 +122,7 @@ export class Archiver {
     const { nowMs } = this;
     const problem = this.problem();
     return {
-      history: this.history ?? historyOf(spec.cluster),
+      history: this.history ?? historyIdOf(spec.cluster),
       lagMs: Math.round(nowMs - Math.min(this.backlog[0]?.sinceMs ?? nowMs, this.uploadSinceMs ?? nowMs)),
       problem: problem && { ...problem, text: problem.text.slice(0, 1_000) },
       upload: this.session?.round?.history === this.history ? (this.session?.result?.upload ?? null) : null,
@@ -192,10 +192,14 @@ export class Archiver {
     });
   }
 
-  private async round(spec: MemberSpec, { history, status }: Position, flush: boolean): Promise<void> {
+  private async round(
+    spec: MemberSpec,
+    { history, status }: TimelinePosition,
+    flush: boolean,
+  ): Promise<void> {
     const samples = this.samples.splice(0);
-    const objection = replayObjection(parseEtcdVersion(status.version)!);
-    if (objection !== undefined) throw new Error(objection);
+    const blocker = replayBlocker(parseEtcdVersion(status.version)!);
+    if (blocker !== undefined) throw new Error(blocker);
     const store = await this.snapshots.store();
     const config = spec.s3 && (await new UploadStore(this.host).config());
     const key = JSON.stringify([store.logDir, history, config]);
@@ -204,8 +208,8 @@ export class Archiver {
       await store.prepare();
     }
     if (this.bases === undefined || flush || this.nowMs - this.bases.readMs >= idleMs)
-      this.bases = { list: await listBases(store, this.host.files), readMs: this.nowMs };
-    const round: Round = {
+      this.bases = { list: await listBaseSnapshots(store, this.host.files), readMs: this.nowMs };
+    const round: ArchiveRound = {
       logDir: store.logDir,
       timelineDir: this.timeline.directory,
       history,
@@ -216,7 +220,7 @@ export class Archiver {
       isSampling: this.timeline.isCurrent,
       flush: flush || !this.timeline.isCurrent,
       bases: this.bases.list,
-      floorBytes: archiveFloorBytes(
+      floorBytes: archiveMinFreeBytes(
         status.dbSizeBytes,
         spec.snapshots!.minFreeBytes,
         this.snapshots.task.current !== undefined,
@@ -230,7 +234,7 @@ export class Archiver {
     if (history === this.history) await this.note(round, result);
   }
 
-  private async note({ history, bases }: Round, result: RoundResult): Promise<void> {
+  private async note({ history, bases }: ArchiveRound, result: ArchiveRoundResult): Promise<void> {
     this.backlog = this.backlog.filter(({ index }) => index > result.archivedIndex);
     this.uploadSinceMs = result.uploadLagMs === null ? undefined : this.nowMs - result.uploadLagMs;
     const hasBase = bases.some((base) => base.history === history && base.index >= result.unbrokenAfter);
@@ -248,9 +252,9 @@ export class Archiver {
     config: UploadConfig,
   ): Promise<UploadRound> {
     const { identity, observation } = this.healer.lastAssessment()!;
-    const destination = destinationOf(config);
+    const destination = uploadDestination(config);
     const isUp = (name: string) => observation.peers.some((peer) => peer.node === name && peer.kind === 'up');
-    const asked = agents.map(async (agent) => {
+    const requests = agents.map(async (agent) => {
       const status = isUp(agent.name)
         ? await this.host.peers.archive(agent, identity, peerMsMax).catch((error: unknown) => {
             this.host.log.debug({ err: error }, 'cannot read the archive status of a peer');
@@ -263,7 +267,7 @@ export class Archiver {
         ? [{ ...status.upload, name: agent.name }]
         : [];
     });
-    const uploads = (await Promise.all(asked)).flat();
+    const uploads = (await Promise.all(requests)).flat();
     const active = uploads.filter(({ isActive }) => isActive).map(({ name }) => name);
     const delayMs = uploadDelayMs(
       node,
@@ -271,7 +275,7 @@ export class Archiver {
       active,
     );
     return {
-      config: workerConfig(this.host, config),
+      config: uploadWorkerConfig(this.host, config),
       cluster: cluster.name,
       destination,
       delayMs,

@@ -4,14 +4,14 @@ import { readBackend } from '@etcd-agent/etcd';
 import { type Files, linuxFiles } from '@etcd-agent/platform';
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
-import { type Base, listHistories, namesIn } from './archive/layout.js';
+import { type BaseSnapshot, listDirectory, listHistories } from './archive/layout.js';
 
 /**
  * Returns the snapshot's position in the log.
  * @param appliedIndex an index that the member had applied before the snapshot. The index in the file can be much
  * older, because etcd 3.4 saves it only together with keys.
  */
-export async function addBase(
+export async function addBaseSnapshot(
   store: SnapshotStore,
   history: string,
   snapshot: StoredSnapshot,
@@ -22,13 +22,17 @@ export async function addBase(
     files.readRange(store.pathOf(snapshot), offset, length),
   );
   const index = Math.max(Number(consistentIndex), appliedIndex);
-  await writeMarker(store, { history, index, revision: Number(revision), sha256: snapshot.sha256 }, files);
+  await writeBaseMarker(
+    store,
+    { history, index, revision: Number(revision), sha256: snapshot.sha256 },
+    files,
+  );
   return index;
 }
 
-export async function writeMarker(
+export async function writeBaseMarker(
   store: SnapshotStore,
-  { history, index, revision, sha256 }: Pick<Base, 'history' | 'index' | 'revision' | 'sha256'>,
+  { history, index, revision, sha256 }: Pick<BaseSnapshot, 'history' | 'index' | 'revision' | 'sha256'>,
   files: Files,
 ): Promise<void> {
   const directory = join(store.logDir, history, 'bases');
@@ -38,14 +42,17 @@ export async function writeMarker(
 }
 
 /** Lists the bases whose snapshots still exist, in log order. */
-export async function listBases(store: SnapshotStore, files: Files = linuxFiles): Promise<Base[]> {
+export async function listBaseSnapshots(
+  store: SnapshotStore,
+  files: Files = linuxFiles,
+): Promise<BaseSnapshot[]> {
   return (await listMarkers(store, files))
     .flatMap(({ base }) => base ?? [])
     .sort((a, b) => a.index - b.index);
 }
 
 /** Deletes the markers of pruned snapshots, and every history without a snapshot except the one being archived. */
-export async function pruneBases(
+export async function pruneBaseSnapshots(
   store: SnapshotStore,
   archived: string | undefined,
   files: Files = linuxFiles,
@@ -60,11 +67,11 @@ export async function pruneBases(
 async function listMarkers(
   store: SnapshotStore,
   files: Files,
-): Promise<{ path: string; base: Base | undefined }[]> {
+): Promise<{ path: string; base: BaseSnapshot | undefined }[]> {
   const snapshots = await store.list();
   const perHistory = (await listHistories(store.logDir, files)).map(async (history) => {
     const directory = join(store.logDir, history, 'bases');
-    return (await namesIn(directory, files)).map((marker) => {
+    return (await listDirectory(directory, files)).map((marker) => {
       const [, index, revision, sha256] = /^(\d+)-(\d+)-(\w+)$/.exec(marker) ?? [];
       const found = snapshots.find((snapshot) => snapshot.sha256 === sha256);
       const position = { history, index: Number(index), revision: Number(revision) };

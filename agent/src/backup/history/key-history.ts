@@ -1,37 +1,37 @@
 /** Answers requests for the key history, and connects the log archive to the snapshot schedule. */
 
-import { effectiveQuota, replayObjection } from '@etcd-agent/etcd';
-import { describeResult, type Priority } from '@etcd-agent/platform';
+import { effectiveQuota, replayBlocker } from '@etcd-agent/etcd';
+import { describeProgramResult, type ProcessPriority } from '@etcd-agent/platform';
 import {
   type AgentMethods,
   Fault,
+  historyIdOf,
   historyLimits,
-  historyOf,
   type MemberSpec,
-  type Params,
-  type Recoverable,
-  type ResultOf,
-  replayFloorBytes,
+  type RecoverableRange,
+  type RpcParams,
+  type RpcResult,
+  replayMinFreeBytes,
   type StoredSnapshot,
 } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { clientCredentials } from '../../certificates/client-certificate.js';
 import type { Healer } from '../../heal/healer.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { partialPath } from '../../host/file-upload.js';
-import { launcherOf } from '../../host/launcher.js';
+import { partialUploadPath } from '../../host/file-upload.js';
+import { createLauncher } from '../../host/launcher.js';
 import { runInWorker } from '../../host/worker-process.js';
-import { findRestoreProgram } from '../../member/binary/restore-program.js';
+import { findRestoreTool } from '../../member/binary/restore-program.js';
 import { deviceOf } from '../../member/data/file-systems.js';
-import { ownEndpoint } from '../../member/own-endpoint.js';
+import { localEndpoint } from '../../member/own-endpoint.js';
 import type { LogArchive } from '../snapshots/schedule.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
 import { Archiver } from './archiver.js';
-import { addBase, listBases, pruneBases } from './bases.js';
+import { addBaseSnapshot, listBaseSnapshots, pruneBaseSnapshots } from './bases.js';
 import type { ReplayOptions } from './replay/replay.js';
 import type { KeySelection } from './replay/select-keys.js';
-import { commitMs, Timeline } from './timeline.js';
+import { backendCommitMsMax, RevisionTimeline } from './timeline.js';
 import type { HistoryJobs } from './worker.js';
 
 /** A scheduled test replays at most this many revisions. */
@@ -42,7 +42,7 @@ const memberMsMax = 5_000;
 
 export class KeyHistory implements LogArchive {
   readonly archiver: Archiver;
-  private readonly timeline: Timeline;
+  private readonly timeline: RevisionTimeline;
   private readonly closing = new AbortController();
   private workers = 0;
 
@@ -51,7 +51,7 @@ export class KeyHistory implements LogArchive {
     private readonly healer: Healer,
     private readonly snapshots: Snapshots,
   ) {
-    this.timeline = new Timeline(host, () => healer.lastAssessment());
+    this.timeline = new RevisionTimeline(host, () => healer.lastAssessment());
     this.archiver = new Archiver(host, healer, snapshots, this.timeline);
   }
 
@@ -72,7 +72,7 @@ export class KeyHistory implements LogArchive {
   async beforeSnapshot(spec: MemberSpec): Promise<number> {
     if (spec.snapshots?.continuous) await this.archiver.flush();
     const { position } = this.timeline;
-    return position?.history === historyOf(spec.cluster) ? Number(position.status.raftAppliedIndex) : 0;
+    return position?.history === historyIdOf(spec.cluster) ? Number(position.status.raftAppliedIndex) : 0;
   }
 
   async addBase(
@@ -81,12 +81,12 @@ export class KeyHistory implements LogArchive {
     appliedIndex: number,
   ): Promise<number | undefined> {
     if (!spec.snapshots?.continuous) return undefined;
-    return addBase(await this.snapshots.store(), historyOf(spec.cluster), snapshot, appliedIndex);
+    return addBaseSnapshot(await this.snapshots.store(), historyIdOf(spec.cluster), snapshot, appliedIndex);
   }
 
   async afterSnapshot(spec: MemberSpec): Promise<void> {
-    const history = spec.snapshots?.continuous && historyOf(spec.cluster);
-    await pruneBases(await this.snapshots.store(), history);
+    const history = spec.snapshots?.continuous && historyIdOf(spec.cluster);
+    await pruneBaseSnapshots(await this.snapshots.store(), history);
     if (history === undefined) return;
     try {
       const text = await this.testReplay(history);
@@ -99,9 +99,9 @@ export class KeyHistory implements LogArchive {
     }
   }
 
-  async ranges(signal: AbortSignal): Promise<Recoverable[]> {
+  async ranges(signal: AbortSignal): Promise<RecoverableRange[]> {
     const store = await this.snapshots.store();
-    const bases = await listBases(store);
+    const bases = await listBaseSnapshots(store);
     if (bases.length === 0) return [];
     await this.archiver.flush();
     const present = new Map(bases.map((base) => [base.name, this.archiver.presentFrom(base)]));
@@ -114,7 +114,7 @@ export class KeyHistory implements LogArchive {
   }
 
   async resolve(
-    request: Params<AgentMethods, 'history.resolve'>,
+    request: RpcParams<AgentMethods, 'history.resolve'>,
     signal: AbortSignal,
   ): ReturnType<HistoryJobs['resolve']> {
     await this.timeline.poll(true);
@@ -123,7 +123,7 @@ export class KeyHistory implements LogArchive {
   }
 
   async changes(
-    request: Params<AgentMethods, 'history.changes'> & { readonly isUnfiltered?: boolean },
+    request: RpcParams<AgentMethods, 'history.changes'> & { readonly isUnfiltered?: boolean },
     signal: AbortSignal,
   ): ReturnType<HistoryJobs['changes']> {
     const [spec, store] = await Promise.all([this.spec(), this.snapshots.store()]);
@@ -131,8 +131,11 @@ export class KeyHistory implements LogArchive {
     if (hold !== undefined)
       throw new Fault('refused', 'a restore or recovery is in progress', 'coordinator status');
     // A deletion that is still running continues during the search anyway.
-    await Promise.all([this.archiver.flush(), this.host.clock.sleep(request.deletion ? 0 : commitMs)]);
-    const history = request.history ?? historyOf(cluster);
+    await Promise.all([
+      this.archiver.flush(),
+      this.host.clock.sleep(request.deletion ? 0 : backendCommitMsMax),
+    ]);
+    const history = request.history ?? historyIdOf(cluster);
     const { position, isCurrent, directory } = this.timeline;
     // Later changes have no sample yet, so their time and user would be unknown.
     const until =
@@ -143,16 +146,16 @@ export class KeyHistory implements LogArchive {
       ...request,
       member: credentials && {
         ...credentials,
-        endpoint: await ownEndpoint(this.host, spec),
+        endpoint: await localEndpoint(this.host, spec),
         deadlineMs: memberMsMax,
       },
       until,
       history,
-      dataDir: history === historyOf(cluster) ? etcd.dataDir : null,
+      dataDir: history === historyIdOf(cluster) ? etcd.dataDir : null,
       logDir: store.logDir,
       timelineDir: directory,
     };
-    const bases = (await listBases(store)).filter((base) => base.history === history);
+    const bases = (await listBaseSnapshots(store)).filter((base) => base.history === history);
     if (job.dataDir !== null) {
       const recent = await this.run('changes', job, signal);
       if (recent.historyAfter === null || request.since === null || bases.length === 0) return recent;
@@ -172,18 +175,18 @@ export class KeyHistory implements LogArchive {
       uploaded,
       target,
       keys,
-    }: Params<AgentMethods, 'history.replay'> & { readonly keys?: KeySelection },
+    }: RpcParams<AgentMethods, 'history.replay'> & { readonly keys?: KeySelection },
     signal: AbortSignal,
-  ): Promise<ResultOf<AgentMethods, 'history.replay'>> {
+  ): Promise<RpcResult<AgentMethods, 'history.replay'>> {
     return this.withReplay('normal', async (options, store) => {
       if (target === 'end') await this.archiver.flush();
       const stored = await store.find(sha256);
-      const position = uploaded ?? (await listBases(store)).find((base) => base.sha256 === sha256);
+      const position = uploaded ?? (await listBaseSnapshots(store)).find((base) => base.sha256 === sha256);
       if (stored === undefined || position === undefined)
         throw new Fault('failed', 'the snapshot is no longer on this host', 'coordinator snapshot list');
       const base = { ...position, file: store.pathOf(stored) };
       const log = uploaded
-        ? { ...uploaded, file: partialPath(store.uploadDir, uploaded.sha256) }
+        ? { ...uploaded, file: partialUploadPath(store.uploadDir, uploaded.sha256) }
         : { logDir: store.logDir };
       const quotaBytes = effectiveQuota((await this.spec()).etcd);
       const job = {
@@ -221,32 +224,32 @@ export class KeyHistory implements LogArchive {
     const { name, sha256, from, until } = ranges.at(-2) ?? ranges.at(-1)!;
     const target = { revision: Math.min(until.revision, from.revision + testedRevisions), index: 0 };
     await this.withReplay('low', async (options, store) => {
-      const base = (await listBases(store)).find((each) => each.sha256 === sha256)!;
+      const base = (await listBaseSnapshots(store)).find((each) => each.sha256 === sha256)!;
       await this.run('replay', { options, base, log: { logDir: store.logDir }, target }, signal);
     });
     return `a test replay of ${name} reached revision ${target.revision}`;
   }
 
   private withReplay<T>(
-    priority: Priority,
+    priority: ProcessPriority,
     act: (options: ReplayOptions, store: SnapshotStore) => Promise<T>,
   ): Promise<T> {
     return this.snapshots.withTestDirectory('replaying the log', async (store) => {
-      const [program, { etcd, snapshots }] = await Promise.all([findRestoreProgram(this.host), this.spec()]);
-      const objection = replayObjection(program.etcd.version);
-      if (objection !== undefined) throw new Fault('refused', objection);
+      const [restoreTool, { etcd, snapshots }] = await Promise.all([findRestoreTool(this.host), this.spec()]);
+      const blocker = replayBlocker(restoreTool.etcd.version);
+      if (blocker !== undefined) throw new Fault('refused', blocker);
       const { files } = this.host;
-      const reserveBytes = replayFloorBytes(
+      const reserveBytes = replayMinFreeBytes(
         this.timeline.position?.status.dbSizeBytes ?? 0,
         snapshots?.minFreeBytes ?? Number.POSITIVE_INFINITY,
         (await deviceOf(files, etcd.dataDir)) === (await deviceOf(files, store.directory)),
       );
       const { heartbeatInterval, electionTimeout } = etcd;
-      const launcher = await launcherOf(this.host, priority);
+      const launcher = await createLauncher(this.host, priority);
       return act(
         {
           launcher,
-          program,
+          program: restoreTool,
           directory: store.testRestoreDir,
           heartbeatInterval,
           electionTimeout,
@@ -283,7 +286,7 @@ export class KeyHistory implements LogArchive {
         signal,
         // The worker's output may contain keys, so it is not quoted.
         onNoResult: (exit) => ({
-          error: describeResult('the history worker', { ...exit, stdout: '', stderr: '' }),
+          error: describeProgramResult('the history worker', { ...exit, stdout: '', stderr: '' }),
         }),
       },
     );

@@ -1,33 +1,33 @@
 /** Records which revision was current when. It writes nothing to etcd, and polls it only while its database changes. */
 import { join } from 'node:path';
-import { EtcdError, encodeSamples, type MemberStatus, type RevisionSample } from '@etcd-agent/etcd';
+import { EtcdError, encodeRevisionSamples, type MemberStatus, type RevisionSample } from '@etcd-agent/etcd';
 import { ignoreErrors } from '@etcd-agent/platform';
-import { historyOf } from '@etcd-agent/protocol';
-import type { Assessment } from '../../heal/assessment.js';
+import { historyIdOf } from '@etcd-agent/protocol';
+import type { HealAssessment } from '../../heal/assessment.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
 import { Mutex } from '../../host/mutex.js';
-import { ensureDirectory, namesIn, timelinePaths } from './archive/layout.js';
+import { ensureDirectory, listDirectory, timelinePaths } from './archive/layout.js';
 
 const pollMs = 2_000;
 /** etcd commits its database this long after a write, at most. */
-export const commitMs = 200;
+export const backendCommitMsMax = 200;
 /** An idle member's revision is recorded this often, which limits what a crash of the agent leaves unknown. */
 const idleRecordMs = 10 * 60_000;
 /** About a week of constant writes. The previous file is kept too. */
 const fileBytesMax = 12 * 1024 ** 2;
 const filesMax = 8;
 
-export interface Position {
+export interface TimelinePosition {
   readonly history: string;
   readonly status: MemberStatus;
   readonly sample: RevisionSample;
 }
 
-export class Timeline {
+export class RevisionTimeline {
   readonly directory: string;
   /** The member's last known state. */
-  position: Position | undefined;
+  position: TimelinePosition | undefined;
   /** Whether the latest poll confirmed `position`. */
   isCurrent = false;
   /** Called after each poll with the newly recorded samples. */
@@ -40,7 +40,7 @@ export class Timeline {
 
   constructor(
     private readonly host: Pick<AgentHost, 'clock' | 'files' | 'paths' | 'log'>,
-    private readonly assessment: () => Assessment | undefined,
+    private readonly assessment: () => HealAssessment | undefined,
   ) {
     this.directory = host.paths.timelineDir;
   }
@@ -78,12 +78,12 @@ export class Timeline {
     });
   }
 
-  private async observe(isForced: boolean): Promise<Position | undefined> {
+  private async observe(isForced: boolean): Promise<TimelinePosition | undefined> {
     const { spec, observation } = this.assessment() ?? {};
     const own = observation?.endpoints.find(({ node }) => node === spec?.node);
     // During a restore, the spec already names a history that the member does not have yet.
     if (spec === undefined || spec.hold !== undefined || own?.admin === undefined) return undefined;
-    const history = historyOf(spec.cluster);
+    const history = historyIdOf(spec.cluster);
     const previous = this.isCurrent && this.position?.history === history ? this.position : undefined;
     const file = await this.host.files.stat(join(spec.etcd.dataDir, 'member', 'snap', 'db'));
     const isUnchanged = file.kind === 'file' && file.changedMs === this.changedMs;
@@ -93,7 +93,7 @@ export class Timeline {
     if (previous !== undefined && this.isQuiet && isUnchanged && isServing && !isForced)
       return {
         ...previous,
-        sample: { ...previous.sample, atMs: Math.max(previous.sample.atMs, nowMs() - commitMs) },
+        sample: { ...previous.sample, atMs: Math.max(previous.sample.atMs, nowMs() - backendCommitMsMax) },
       };
     const query = () => own.admin?.status().catch(ignoreErrors(EtcdError));
     // A status is not atomic, so only an earlier one gives a lower bound for the index. A replay needs a close bound.
@@ -135,14 +135,14 @@ export class Timeline {
       await files.remove(previous);
       await files.move(current, previous);
     }
-    await files.appendVolatile(current, encodeSamples([sample]));
+    await files.appendVolatile(current, encodeRevisionSamples([sample]));
   }
 
   private async prepareDirectory(): Promise<void> {
     const { files } = this.host;
     await ensureDirectory(this.directory, files);
     const found: { path: string; atMs: number }[] = [];
-    for (const name of await namesIn(this.directory, files)) {
+    for (const name of await listDirectory(this.directory, files)) {
       const path = join(this.directory, name);
       const file = await files.stat(path);
       if (file.kind === 'file') found.push({ path, atMs: file.changedMs ?? 0 });

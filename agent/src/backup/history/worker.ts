@@ -1,13 +1,19 @@
 /** The history worker: a child process that answers one query or runs one replay. */
 
-import { logExtent, resolveTime, segmentAtTime, type TimeResolution, unbrokenAfter } from '@etcd-agent/etcd';
+import {
+  contiguousSegmentsAfter,
+  logExtent,
+  resolveTimeToRevision,
+  segmentAtTime,
+  type TimeResolution,
+} from '@etcd-agent/etcd';
 import { sha256OfFile } from '@etcd-agent/platform';
-import type { Recoverable, ReplayTarget } from '@etcd-agent/protocol';
+import type { RecoverableRange, ReplayTarget } from '@etcd-agent/protocol';
 import { enableOptimizer, serveJob } from '../../host/worker-process.js';
-import { type Base, listSegments, readSegments, readTimeline } from './archive/layout.js';
+import { type BaseSnapshot, listSegments, readSegments, readTimeline } from './archive/layout.js';
 import { listChanges } from './changes/list-changes.js';
-import { convertToSnapshot, type ReplayOptions, readUploadedSegments, replay } from './replay/replay.js';
-import { type KeySelection, reduceToKeys } from './replay/select-keys.js';
+import { convertToSnapshot, type ReplayOptions, readUploadedSegments, replayLog } from './replay/replay.js';
+import { type KeySelection, keepSelectedKeys } from './replay/select-keys.js';
 
 const historyJobs = { ranges, resolve, changes: listChanges, replay: replayToSnapshot };
 export type HistoryJobs = typeof historyJobs;
@@ -22,8 +28,14 @@ export function runHistoryWorker(): Promise<void> {
   );
 }
 
-async function ranges({ logDir, bases }: { logDir: string; bases: readonly Base[] }): Promise<Recoverable[]> {
-  const found: Recoverable[] = [];
+async function ranges({
+  logDir,
+  bases,
+}: {
+  logDir: string;
+  bases: readonly BaseSnapshot[];
+}): Promise<RecoverableRange[]> {
+  const found: RecoverableRange[] = [];
   for (const history of new Set(bases.map((base) => base.history))) {
     const segments = await listSegments(logDir, history);
     for (const { name, sha256, index, revision, at } of bases.filter((base) => base.history === history)) {
@@ -41,12 +53,12 @@ async function resolve(job: {
   atMs: number;
 }): Promise<TimeResolution> {
   const { logDir, timelineDir, history, atMs } = job;
-  const recent = resolveTime(await readTimeline(timelineDir, history), atMs);
+  const recent = resolveTimeToRevision(await readTimeline(timelineDir, history), atMs);
   if (recent.kind !== 'unknown') return recent;
   // The archive can reach further back than the timeline.
   const name = segmentAtTime(await listSegments(logDir, history), atMs);
   for await (const { samples } of readSegments(logDir, history, name ? [name] : [])) {
-    const archived = resolveTime(samples, atMs);
+    const archived = resolveTimeToRevision(samples, atMs);
     if (archived.kind === 'resolved') return archived;
   }
   return recent;
@@ -54,22 +66,32 @@ async function resolve(job: {
 
 interface ReplayJob {
   readonly options: ReplayOptions;
-  readonly base: Pick<Base, 'file' | 'index' | 'history'>;
+  readonly base: Pick<BaseSnapshot, 'file' | 'index' | 'history'>;
   readonly log: { readonly logDir: string } | { readonly file: string; readonly sha256: string };
   readonly target: ReplayTarget;
   readonly keys?: KeySelection | undefined;
 }
 
-async function replayToSnapshot({ options, base, log, target, keys }: ReplayJob): ReturnType<typeof replay> {
+async function replayToSnapshot({
+  options,
+  base,
+  log,
+  target,
+  keys,
+}: ReplayJob): ReturnType<typeof replayLog> {
   const { history, index } = base;
   if ('file' in log && (await sha256OfFile(log.file)) !== log.sha256)
     throw new Error('the uploaded log is incomplete');
   const segments =
     'file' in log
       ? readUploadedSegments(log.file, history)
-      : readSegments(log.logDir, history, unbrokenAfter(await listSegments(log.logDir, history), index));
-  const result = await replay(options, base, segments, target);
-  if (keys !== undefined) await reduceToKeys(result.path, keys);
+      : readSegments(
+          log.logDir,
+          history,
+          contiguousSegmentsAfter(await listSegments(log.logDir, history), index),
+        );
+  const result = await replayLog(options, base, segments, target);
+  if (keys !== undefined) await keepSelectedKeys(result.path, keys);
   await convertToSnapshot(result.path);
   return result;
 }

@@ -14,7 +14,7 @@ import { moveWal } from '../../member/data/move-wal.js';
 import { etcdFileOwner } from '../../member/service/start-etcd.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
 import { type OperationSpec, requireOperationSpec } from './operation-spec.js';
-import { classifyData, refuseOtherDisk } from './quarantine.js';
+import { classifyData, refuseChangedDisk } from './quarantine.js';
 
 interface RestoreContext {
   readonly host: AgentHost;
@@ -31,7 +31,7 @@ export async function stageRestoredData(
   operation: string,
 ): Promise<{ staged: boolean }> {
   const spec = await requireOperationSpec(host, operation, 'restore');
-  await refuseOtherDisk(host, spec);
+  await refuseChangedDisk(host, spec);
   const content = await mutex.run(() => classifyData(host, spec));
   if (content === 'own' || content.kind !== 'former') return { staged: false };
   await buildStagedData(host, snapshots, spec, stagingPath(spec.etcd.dataDir, operation));
@@ -62,25 +62,25 @@ export async function installRestoredData(
   operation: string,
 ): Promise<{ placed: boolean }> {
   const spec = await requireOperationSpec(host, operation, 'restore');
-  const made = stagingPath(spec.etcd.dataDir, operation);
+  const stagedDir = stagingPath(spec.etcd.dataDir, operation);
   const before = await classifyData(host, spec);
   if (before === 'own') {
-    await mutex.run(() => recordRestored(host, spec, made));
+    await mutex.run(() => recordRestored(host, spec, stagedDir));
     return { placed: false };
   }
   if (before.kind !== 'none') throw notEmpty(spec);
   // Run this step without the agent's mutex, because restoring a few gigabytes takes about a minute. This is safe
   // because the node rejects other changes while a restore is in progress.
-  await buildStagedData(host, snapshots, spec, made);
-  await prepareWal(host, spec, made);
+  await buildStagedData(host, snapshots, spec, stagedDir);
+  await prepareWal(host, spec, stagedDir);
   await mutex.run(async () => {
     await requireOperationSpec(host, operation, 'restore');
     const now = await classifyData(host, spec);
     if (now === 'own') return;
     if (now.kind !== 'none') throw notEmpty(spec);
     await recordDataDir(host, spec, 'retired');
-    await host.files.move(join(made, 'member'), join(spec.etcd.dataDir, 'member'));
-    await recordRestored(host, spec, made);
+    await host.files.move(join(stagedDir, 'member'), join(spec.etcd.dataDir, 'member'));
+    await recordRestored(host, spec, stagedDir);
   });
   return { placed: true };
 }
@@ -93,7 +93,7 @@ async function buildStagedData(
   host: AgentHost,
   snapshots: Pick<Snapshots, 'restore'>,
   spec: OperationSpec<'restore'>,
-  made: string,
+  stagedDir: string,
 ): Promise<void> {
   const { files } = host;
   const { id, snapshot, nodes } = spec.hold;
@@ -112,11 +112,11 @@ async function buildStagedData(
   // If the quarantine renamed the whole data directory, the staged data moved with it.
   const { sibling } = quarantinePaths(spec.etcd.dataDir, id);
   const moved = stagingPath(sibling, id);
-  if ((await files.exists(moved)) && !(await files.exists(made))) await files.move(moved, made);
+  if ((await files.exists(moved)) && !(await files.exists(stagedDir))) await files.move(moved, stagedDir);
   await discardStagedData(host, sibling, id);
-  if (!(await files.exists(made)))
+  if (!(await files.exists(stagedDir)))
     await snapshots.restore(snapshot.sha256, {
-      dataDir: made,
+      dataDir: stagedDir,
       name: spec.node,
       initialCluster: members,
       token: spec.cluster.token,
@@ -127,10 +127,10 @@ async function buildStagedData(
 }
 
 /** Moves the staged WAL to the configured location, and checks that it belongs to this member. */
-async function prepareWal(host: AgentHost, spec: OperationSpec<'restore'>, made: string): Promise<void> {
+async function prepareWal(host: AgentHost, spec: OperationSpec<'restore'>, stagedDir: string): Promise<void> {
   await requireWalDisk(host, spec);
-  await moveWal(host, { ...spec.etcd, dataDir: made }, await etcdFileOwner(host));
-  const wal = await readWal(host.files, join(made, 'member', 'wal'));
+  await moveWal(host, { ...spec.etcd, dataDir: stagedDir }, await etcdFileOwner(host));
+  const wal = await readWal(host.files, join(stagedDir, 'member', 'wal'));
   if (wal.kind === 'present' && wal.clusterId === spec.cluster.clusterId && wal.memberId === spec.memberId)
     return;
   const found =
@@ -138,15 +138,19 @@ async function prepareWal(host: AgentHost, spec: OperationSpec<'restore'>, made:
   throw new Fault(
     'failed',
     `unexpected restore result: found ${found}; expected cluster ${spec.cluster.clusterId}, member ${spec.memberId}`,
-    `inspect ${made}, then move it aside and run the same command again`,
+    `inspect ${stagedDir}, then move it aside and run the same command again`,
   );
 }
 
 /** Records that the restored data is in place. From now on, the member must never start with an empty data directory. */
-async function recordRestored(host: AgentHost, spec: OperationSpec<'restore'>, made: string): Promise<void> {
+async function recordRestored(
+  host: AgentHost,
+  spec: OperationSpec<'restore'>,
+  stagedDir: string,
+): Promise<void> {
   await recordDataDir(host, spec, 'begun');
   await installConf(host, spec, 'existing');
-  await host.files.removeTree(made);
+  await host.files.removeTree(stagedDir);
 }
 
 function notEmpty({ etcd: { dataDir } }: OperationSpec<'restore'>): Fault {

@@ -3,7 +3,7 @@ import { type ClusterOperation, Fault, type MemberSpec } from '@etcd-agent/proto
 import type { AgentHost } from '../../host/agent-host.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 
-type Where = Pick<AgentHost, 'store' | 'heal'>;
+type Host = Pick<AgentHost, 'store' | 'heal'>;
 
 /** The member spec of a node on which a cluster-wide operation of kind `K` is in progress. */
 export type OperationSpec<K extends ClusterOperation['kind']> = MemberSpec & {
@@ -12,7 +12,7 @@ export type OperationSpec<K extends ClusterOperation['kind']> = MemberSpec & {
 
 /** Returns the member spec. Throws a Fault unless the given operation is in progress on this node. */
 export async function requireOperationSpec<K extends ClusterOperation['kind']>(
-  host: Where,
+  host: Host,
   operation: string,
   ...kinds: readonly K[]
 ): Promise<OperationSpec<K>> {
@@ -31,7 +31,7 @@ export async function requireOperationSpec<K extends ClusterOperation['kind']>(
  * Throws a Fault if a cluster-wide operation, such as a restore, is in progress. Call this before making any change
  * that is not part of such an operation.
  */
-export async function refuseDuringOperation(host: Where): Promise<void> {
+export async function refuseDuringOperation(host: Host): Promise<void> {
   const hold = (await effectiveSpec(host))?.hold;
   if (hold === undefined) return;
   throw new Fault('refused', `operation ${hold.id} is in progress on this node`, hold.command);

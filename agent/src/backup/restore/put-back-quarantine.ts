@@ -17,7 +17,10 @@ import { classifyData, quarantineForOperation, stopEtcd } from './quarantine.js'
  * node was added after the restore), this function only stops etcd. In that case, the node rejoins the cluster
  * automatically once the undo is complete.
  */
-export async function putBackQuarantine(host: AgentHost, operation: string): Promise<{ putBack: boolean }> {
+export async function restoreQuarantinedData(
+  host: AgentHost,
+  operation: string,
+): Promise<{ putBack: boolean }> {
   const spec = await requireOperationSpec(host, operation, 'undo');
   const { dataDir } = spec.etcd;
   const content = await classifyData(host, spec);
@@ -25,7 +28,7 @@ export async function putBackQuarantine(host: AgentHost, operation: string): Pro
   if (kept !== null) await discardStagedData(host, kept.path, spec.hold.of);
   if (content === 'own') {
     await discardStagedData(host, dataDir, spec.hold.of);
-    await recordPutBack(host, spec);
+    await recordUndo(host, spec);
     return { putBack: kept === null };
   }
   if (kept === null || kept.clusterId !== spec.cluster.clusterId) {
@@ -37,7 +40,7 @@ export async function putBackQuarantine(host: AgentHost, operation: string): Pro
   await host.files.makeDirectory(dataDir, owner === undefined ? { mode: 0o700 } : { mode: 0o700, owner });
   await recordDataDir(host, spec, 'retired');
   await host.files.move(join(kept.path, 'member'), join(dataDir, 'member'));
-  await recordPutBack(host, spec);
+  await recordUndo(host, spec);
   return { putBack: true };
 }
 
@@ -45,7 +48,7 @@ export async function putBackQuarantine(host: AgentHost, operation: string): Pro
  * Records that the original data is back in place. The member ID is read from the WAL, because the ID in the spec may
  * be stale after a repair.
  */
-async function recordPutBack(host: AgentHost, spec: OperationSpec<'undo'>): Promise<void> {
+async function recordUndo(host: AgentHost, spec: OperationSpec<'undo'>): Promise<void> {
   const { bootstrapId, clusterId } = spec.cluster;
   const wal = await readWal(host.files, join(spec.etcd.dataDir, 'member', 'wal'));
   if (wal.kind !== 'present' || wal.clusterId !== clusterId)

@@ -9,12 +9,12 @@ import { effectiveSpec } from '../../member/config/effective-spec.js';
 import {
   classifyDataDir,
   findQuarantine,
-  isContent,
-  moveAside,
+  isDataEntry,
+  moveToQuarantine,
   recordDataDir,
 } from '../../member/data/data-dir.js';
 import { compareFileSystems } from '../../member/data/file-systems.js';
-import { killMs } from '../../member/service/stop-deadlines.js';
+import { immediateKillMs } from '../../member/service/stop-deadlines.js';
 import { requireOperationSpec } from './operation-spec.js';
 
 /**
@@ -26,7 +26,7 @@ export async function quarantineForOperation(
   operation: string,
 ): Promise<{ movedTo: string | null }> {
   const spec = await requireOperationSpec<ClusterOperation['kind']>(host, operation, 'restore', 'undo');
-  await refuseOtherDisk(host, spec);
+  await refuseChangedDisk(host, spec);
   const content = await classifyData(host, spec);
   if (content === 'own') return { movedTo: (await findQuarantine(host, spec, operation))?.path ?? null };
   if (content.kind === 'foreign')
@@ -44,7 +44,7 @@ export async function quarantineForOperation(
   const left = await classifyData(host, spec);
   if (left !== 'own' && left.kind === 'former') {
     await recordDataDir(host, spec, 'retired');
-    await moveAside(host.files, spec.etcd.dataDir, operation);
+    await moveToQuarantine(host.files, spec.etcd.dataDir, operation);
   }
   return { movedTo: (await findQuarantine(host, spec, operation))?.path ?? null };
 }
@@ -55,7 +55,7 @@ export async function quarantineForOperation(
  */
 export async function stopEtcd({ services, files, paths }: AgentHost): Promise<void> {
   await files.remove(paths.diskVerified);
-  await services.stop(killMs);
+  await services.stop(immediateKillMs);
   await files.remove(paths.firstStartPermit);
   await files.remove(paths.diskVerified);
 }
@@ -80,13 +80,14 @@ export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<C
     case 'ours':
       if (view.wal.kind === 'present') return 'own';
       // The agent set up this directory, so any files left in it belong to the previous cluster.
-      return (await files.list(dataDir)).some(isContent) ? { kind: 'former' } : { kind: 'none' };
+      return (await files.list(dataDir)).some(isDataEntry) ? { kind: 'former' } : { kind: 'none' };
     case 'foreign': {
       // When a restore is being undone, a matching cluster ID means that the original data is already back in place. If
       // the member ID differs, automatic healing resolves that later.
       if (spec.hold?.kind === 'undo' && view.clusterId === spec.cluster.clusterId) return 'own';
-      const isFormer = spec.cluster.previous?.some(({ clusterId }) => clusterId === view.clusterId) === true;
-      return isFormer ? { kind: 'former' } : { kind: 'foreign', why: view.why };
+      const isPrevious =
+        spec.cluster.previous?.some(({ clusterId }) => clusterId === view.clusterId) === true;
+      return isPrevious ? { kind: 'former' } : { kind: 'foreign', why: view.why };
     }
     case 'unknown':
       throw new Fault('failed', `cannot inspect ${dataDir}: ${view.why}`);
@@ -97,7 +98,7 @@ export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<C
  * Throws if the data directory is on a different file system than the one the agent recorded, which suggests that the
  * data volume is not mounted. Any files written now would be hidden once the volume is mounted again.
  */
-export async function refuseOtherDisk(host: AgentHost, spec: MemberSpec): Promise<void> {
+export async function refuseChangedDisk(host: AgentHost, spec: MemberSpec): Promise<void> {
   if ((await fileSystemOf(host, spec)) !== 'other') return;
   throw new Fault(
     'refused',

@@ -8,7 +8,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Mutex } from '../../host/mutex.js';
 import { stageRestoredData } from './install-restored-data.js';
-import { putBackQuarantine } from './put-back-quarantine.js';
+import { restoreQuarantinedData } from './put-back-quarantine.js';
 import { quarantineForOperation } from './quarantine.js';
 
 /** A WAL segment header written by a real etcd, and the cluster that it belongs to. */
@@ -41,7 +41,7 @@ test('an undo leaves quarantined data in place if it belongs to another cluster'
   const { host, dataDir, listFiles } = nodeDuring({ kind: 'undo', id: 'two', of: 'one' });
   writeWal(`${dataDir}.quarantine-one`);
   const before = listFiles();
-  expect(await putBackQuarantine(host, 'two')).toEqual({ putBack: false });
+  expect(await restoreQuarantinedData(host, 'two')).toEqual({ putBack: false });
   expect(listFiles()).toEqual(before);
 });
 

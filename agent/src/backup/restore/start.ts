@@ -3,7 +3,7 @@
  * operation put there.
  */
 import { Fault } from '@etcd-agent/protocol';
-import { completePems } from '../../certificates/stored-pems.js';
+import { readCompletePems } from '../../certificates/stored-pems.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { installPems } from '../../member/config/etcd-files.js';
 import { etcdUnit } from '../../member/service/etcd-unit.js';
@@ -14,7 +14,7 @@ import { classifyData } from './quarantine.js';
 export async function startForOperation(
   host: AgentHost,
   operation: string,
-  objection: () => Promise<string | undefined>,
+  findBlocker: () => Promise<string | undefined>,
 ): Promise<{ started: boolean }> {
   const spec = await requireOperationSpec<'restore' | 'undo'>(host, operation, 'restore', 'undo');
   if ((await classifyData(host, spec)) !== 'own')
@@ -23,8 +23,8 @@ export async function startForOperation(
       `cannot start etcd: ${spec.etcd.dataDir} contains no data for cluster ${spec.cluster.clusterId}`,
       spec.hold.command,
     );
-  const pems = await completePems(host);
+  const pems = await readCompletePems(host);
   if (pems !== undefined) await installPems(host, pems);
   await host.services.install(await etcdUnit(host, spec));
-  return startEtcd(host, spec.cluster.bootstrapId, objection);
+  return startEtcd(host, spec.cluster.bootstrapId, findBlocker);
 }

@@ -7,7 +7,7 @@
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { BoltError, checkPages, lastTransaction } from '@etcd-agent/etcd';
+import { BoltError, checkBoltPages, lastTransaction } from '@etcd-agent/etcd';
 import { PartialFile, withFileReader } from '@etcd-agent/platform';
 import { Fault, type StoredSnapshot } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -15,7 +15,7 @@ import type { SnapshotStore } from './snapshot-store.js';
 
 /** Maximum number of copy attempts. Retries give a newly started etcd a few seconds to finish replaying its WAL. */
 const triesMax = 5;
-const againMs = 1_000;
+const retryMs = 1_000;
 const chunkBytes = 1024 * 1024;
 
 /**
@@ -31,13 +31,13 @@ export async function copyDatabase(
   await store.prepare();
   const path = join(dataDir, 'member', 'snap', 'db');
   for (let tries = 0; tries < triesMax; tries += 1) {
-    if (tries > 0) await clock.sleep(againMs);
+    if (tries > 0) await clock.sleep(retryMs);
     const growing = await PartialFile.begin(join(store.uploadDir, 'database.part'));
     try {
       if (!(await copyOneTransaction(host, path, growing))) continue;
       await growing.sync();
       // Validate every page before relying on the copy.
-      await withFileReader(growing.part, checkPages);
+      await withFileReader(growing.part, checkBoltPages);
       const { sha256 } = await store.verify(growing.part);
       const known = await store.find(sha256);
       if (known !== undefined) return known;

@@ -26,15 +26,15 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
 import { restoreSnapshot } from './restore-snapshot.js';
-import { snapshotQuarantine } from './snapshot-quarantine.js';
+import { snapshotQuarantinedData } from './snapshot-quarantine.js';
 import { SnapshotStore } from './snapshot-store.js';
 import { removeTestRestores, testRestore } from './test-restore.js';
 
-const programs = resolve(import.meta.dirname, '../../../../.cache/etcd');
+const binariesDir = resolve(import.meta.dirname, '../../../../.cache/etcd');
 
 function hostWith(version: string, home: string): AgentHost {
   return {
-    config: { etcdBinary: join(programs, version, 'etcd'), etcdUser: '' },
+    config: { etcdBinary: join(binariesDir, version, 'etcd'), etcdUser: '' },
     paths: { privateEtcdDir: join(home, 'etcds') },
     services: { kind: 'process' },
     files: linuxFiles,
@@ -61,7 +61,7 @@ class Source {
     this.endpoint = `http://127.0.0.1:${client}`;
     const urls = [`--listen-client-urls=${this.endpoint}`, `--advertise-client-urls=${this.endpoint}`];
     const child = spawn(
-      join(programs, this.version, 'etcd'),
+      join(binariesDir, this.version, 'etcd'),
       [`--data-dir=${dataDir}`, `--listen-peer-urls=http://127.0.0.1:${peer}`, ...urls],
       { stdio: 'ignore' },
     );
@@ -83,13 +83,13 @@ class Source {
   }
 
   async stop(): Promise<void> {
-    const ended = once(this.child!, 'exit');
+    const exited = once(this.child!, 'exit');
     this.child!.kill('SIGKILL');
-    await ended;
+    await exited;
   }
 
   ctl(...args: string[]): string {
-    return execFileSync(join(programs, this.version, 'etcdctl'), ['--endpoints', this.endpoint, ...args], {
+    return execFileSync(join(binariesDir, this.version, 'etcdctl'), ['--endpoints', this.endpoint, ...args], {
       env: { ETCDCTL_API: '3' },
       encoding: 'utf8',
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -136,7 +136,7 @@ class Source {
 
 /** Only the versions that the test setup was able to install. */
 const versions = ['3.3.25', '3.4.23', '3.5.30', '3.6.18', '3.7.5'].filter((version) =>
-  existsSync(join(programs, version)),
+  existsSync(join(binariesDir, version)),
 );
 const version = versions[Number(process.env.ETCD_AGENT_TEST_ROTATION ?? 0) % versions.length]!;
 
@@ -146,7 +146,7 @@ describe(`a snapshot of etcd ${version}`, () => {
   let source: Source;
   let file: string;
   let sourceState: ReturnType<Source['state']>;
-  const trial = (path: string) =>
+  const runTestRestore = (path: string) =>
     ({ file: path, checksum: 'right', directory: join(home, 'trial') }) as const;
 
   beforeAll(async () => {
@@ -164,7 +164,7 @@ describe(`a snapshot of etcd ${version}`, () => {
   afterAll(() => rmSync(home, { recursive: true }));
 
   it("matches the source member's keys, revision and hash in a test restore", async () => {
-    const content = await testRestore(host, trial(file));
+    const content = await testRestore(host, runTestRestore(file));
     expect(content).toMatchObject({ ...sourceState, keys: 6, compactRevision: '-1' });
     expect(existsSync(join(home, 'trial'))).toBe(false);
     expect(await processesWithArgument(`--data-dir=${join(home, 'trial')}`)).toEqual([]);
@@ -173,7 +173,7 @@ describe(`a snapshot of etcd ${version}`, () => {
   if (version !== versions.at(-1)) {
     it('passes a test restore with the same keys on every newer minor version', async () => {
       for (const newer of versions.filter((each) => each > version))
-        expect(await testRestore(hostWith(newer, home), trial(file)), newer).toMatchObject({
+        expect(await testRestore(hostWith(newer, home), runTestRestore(file)), newer).toMatchObject({
           revision: sourceState.revision,
           keys: 6,
         });
@@ -188,7 +188,7 @@ describe(`a snapshot of etcd ${version}`, () => {
     source.ctl('snapshot', 'save', saved);
     const now = source.state();
     await source.stop();
-    const content = await testRestore(host, trial(saved));
+    const content = await testRestore(host, runTestRestore(saved));
     expect(content).toMatchObject({ ...now, revision, keys: 6, compactRevision: revision });
   });
 
@@ -199,9 +199,9 @@ describe(`a snapshot of etcd ${version}`, () => {
     // Uses SIGKILL, so etcd cannot flush anything.
     await source.stop();
     const store = new SnapshotStore(linuxFiles, join(home, 'store'));
-    const made = await snapshotQuarantine(host, store, join(home, 'data'));
-    expect(made).toMatchObject({ seal: 'right', origin: 'received' });
-    const content = await testRestore(host, trial(store.pathOf(made)));
+    const created = await snapshotQuarantinedData(host, store, join(home, 'data'));
+    expect(created).toMatchObject({ seal: 'right', origin: 'received' });
+    const content = await testRestore(host, runTestRestore(store.pathOf(created)));
     expect(content).toMatchObject({ revision: now.revision, keys: now.keys, hash: now.hash });
     await source.start();
     expect(source.state()).toEqual(now);
@@ -259,7 +259,7 @@ describe(`a snapshot of etcd ${version}`, () => {
     ] as const) {
       writeFileSync(damaged, wrong);
       await expect(store.verify(damaged), what).rejects.toThrow(/damaged or truncated/);
-      await expect(testRestore(host, trial(damaged)), what).rejects.toThrow(/cannot be restored/);
+      await expect(testRestore(host, runTestRestore(damaged)), what).rejects.toThrow(/cannot be restored/);
       expect(
         readdirSync(home).filter((name) => name.startsWith('trial')),
         what,
@@ -297,14 +297,14 @@ describe(`a snapshot of etcd ${version}`, () => {
     const dataDir = join(directory, 'data');
     copyFileSync(file, join(home, 'again.db'));
     const left = spawn(
-      join(programs, version, 'etcd'),
+      join(binariesDir, version, 'etcd'),
       [`--data-dir=${dataDir}`, ...listenFlags(await freeLoopbackPorts(2))],
       { stdio: 'ignore' },
     );
-    const ended = once(left, 'exit');
+    const exited = once(left, 'exit');
     while (!existsSync(dataDir)) await systemClock.sleep(10);
     await removeTestRestores(host, directory);
-    expect(await ended).toEqual([null, 'SIGKILL']);
+    expect(await exited).toEqual([null, 'SIGKILL']);
     expect(existsSync(directory)).toBe(false);
   });
 });

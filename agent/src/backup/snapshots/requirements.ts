@@ -6,18 +6,18 @@
 import { Fault, type PreflightFacts } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { explainInaccessible } from '../../host/inaccessible-path.js';
-import { findRestoreProgram } from '../../member/binary/restore-program.js';
+import { findRestoreTool } from '../../member/binary/restore-program.js';
 
-type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'accounts' | 'files'>;
+type Host = Pick<AgentHost, 'config' | 'paths' | 'services' | 'accounts' | 'files'>;
 
 /**
  * Checks that this host can store a snapshot in `directory` and restore from that snapshot. If it cannot, throws a
  * Fault with a suggested fix. Call this before transferring a large snapshot.
  */
-export async function assertRestorable(host: Where, directory: string): Promise<void> {
+export async function assertRestorable(host: Host, directory: string): Promise<void> {
   const closed = await explainInaccessible(directory, 'snapshots: { dir }');
   if (closed !== undefined) throw new Fault('failed', closed.why, closed.next);
-  await findRestoreProgram(host);
+  await findRestoreTool(host);
 }
 
 /**
@@ -25,7 +25,7 @@ export async function assertRestorable(host: Where, directory: string): Promise<
  * topology file. If `dir` is not set, the agent's default directory is checked.
  */
 export async function snapshotFacts(
-  host: Where,
+  host: Host,
   dir = host.paths.snapshotsDir,
 ): Promise<NonNullable<PreflightFacts['snapshots']>> {
   try {

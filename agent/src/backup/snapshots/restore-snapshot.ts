@@ -3,28 +3,28 @@
  * synced and then renamed, so the destination never contains a partial restore.
  */
 import { join } from 'node:path';
-import { featuresOf, type InitialMember, renderInitialCluster, workMsMax } from '@etcd-agent/etcd';
+import { featuresOf, type InitialMember, renderInitialCluster, timeoutMsForSize } from '@etcd-agent/etcd';
 import {
   chownAndSyncTree,
-  describeResult,
+  describeProgramResult,
   FileError,
+  type FileOwner,
   type Files,
   ignoreErrors,
-  type Launcher,
-  type Owner,
+  type LauncherConfig,
   type ProgramResult,
-  runWhileProgressing,
+  runWithStallTimeout,
   type SharedPaths,
 } from '@etcd-agent/platform';
-import { Fault, sizeText } from '@etcd-agent/protocol';
+import { Fault, formatBytes } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { launcherOf } from '../../host/launcher.js';
+import { createLauncher } from '../../host/launcher.js';
 import {
-  findRestoreProgram,
-  type RestoreProgram,
+  findRestoreTool,
+  type RestoreTool,
   restoreEnvironment,
 } from '../../member/binary/restore-program.js';
-import { isCausedByData } from './plan/exit-cause.js';
+import { isExitCausedByData } from './plan/exit-cause.js';
 
 /** Disk space needed in addition to the database: one preallocated WAL segment, plus headroom for other programs. */
 const walBytes = 64 * 1024 ** 2;
@@ -42,7 +42,7 @@ export interface RestoreRequest {
   readonly token: string;
   readonly peerURLs: readonly string[];
   /** Owner of the restored files. Defaults to the agent's user. */
-  readonly owner: Owner | undefined;
+  readonly owner: FileOwner | undefined;
   /** Use `none` for a raw copy of a member's `db` file, which has no checksum to verify. */
   readonly checksum: 'right' | 'none';
   /**
@@ -52,49 +52,49 @@ export interface RestoreRequest {
   readonly bumpRevision: number;
 }
 
-type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'accounts' | 'files'>;
+type Host = Pick<AgentHost, 'config' | 'paths' | 'services' | 'accounts' | 'files'>;
 
 /**
  * Restores a snapshot file into a new data directory. Throws a Fault, without creating the directory, if the restore
  * fails or there is not enough disk space.
  */
-export async function restoreSnapshot(host: Where, order: RestoreRequest): Promise<void> {
-  await restoreWith(host.files, await launcherOf(host), await findRestoreProgram(host), order);
+export async function restoreSnapshot(host: Host, request: RestoreRequest): Promise<void> {
+  await runRestoreTool(host.files, await createLauncher(host), await findRestoreTool(host), request);
 }
 
 /** Like `restoreSnapshot`, with a given launcher and restore tool. */
-export async function restoreWith(
+export async function runRestoreTool(
   files: Files,
-  launcher: Launcher,
-  program: RestoreProgram,
-  order: RestoreRequest,
+  launcher: LauncherConfig,
+  restoreTool: RestoreTool,
+  request: RestoreRequest,
 ): Promise<void> {
-  if (order.bumpRevision > 0 && !featuresOf(program.version).bumpRevision)
+  if (request.bumpRevision > 0 && !featuresOf(restoreTool.version).bumpRevision)
     throw new Fault(
       'refused',
-      `${program.path} ${program.version.text} cannot bump the revision: this requires etcd 3.4.27, 3.5.10, 3.6 or later`,
+      `${restoreTool.path} ${restoreTool.version.text} cannot bump the revision: this requires etcd 3.4.27, 3.5.10, 3.6 or later`,
       'restore without a revision bump; watch clients must then resync on their own',
     );
-  if (await files.exists(order.dataDir))
-    throw new Fault('refused', `${order.dataDir} already exists; refusing to overwrite it`);
-  const part = `${order.dataDir}.part`;
+  if (await files.exists(request.dataDir))
+    throw new Fault('refused', `${request.dataDir} already exists; refusing to overwrite it`);
+  const part = `${request.dataDir}.part`;
   await files.removeTree(part);
-  const bytes = await assertFreeSpace(files, order);
+  const bytes = await assertFreeSpace(files, request);
   try {
     await files.makeDirectory(part, { mode: 0o700 });
-    const result = await runWhileProgressing(launcher, {
-      binary: program.path,
+    const result = await runWithStallTimeout(launcher, {
+      binary: restoreTool.path,
       directory: part,
-      input: order.file,
-      args: (visible) => argumentsOf(order, visible),
+      input: request.file,
+      args: (visible) => argumentsOf(request, visible),
       environment: restoreEnvironment,
-      timeoutMs: workMsMax(bytes),
+      timeoutMs: timeoutMsForSize(bytes),
     });
-    if (result.kind !== 'exited' || result.code !== 0) throw restoreFault(order, program.path, result);
+    if (result.kind !== 'exited' || result.code !== 0) throw restoreFault(request, restoreTool.path, result);
     await files.move(join(part, outputName, 'member'), join(part, 'member'));
     await files.removeTree(join(part, outputName));
-    await chownAndSyncTree(part, order.owner);
-    await files.move(part, order.dataDir);
+    await chownAndSyncTree(part, request.owner);
+    await files.move(part, request.dataDir);
   } catch (error) {
     // A failed cleanup must not mask the first error. The next attempt removes the directory.
     await files.removeTree(part).catch(ignoreErrors(FileError));
@@ -106,38 +106,38 @@ export async function restoreWith(
  * Converts a restore failure to a Fault. A `refused` Fault means that the snapshot is invalid, so no host could restore
  * it. A `failed` Fault indicates a local problem, such as a full or slow disk.
  */
-function restoreFault({ file }: RestoreRequest, program: string, result: ProgramResult): Fault {
-  const ofFile = isCausedByData(result);
+function restoreFault({ file }: RestoreRequest, restoreTool: string, result: ProgramResult): Fault {
+  const ofFile = isExitCausedByData(result);
   return new Fault(
     ofFile ? 'refused' : 'failed',
-    `${file} cannot be restored: ${describeResult(program, result)}`,
+    `${file} cannot be restored: ${describeProgramResult(restoreTool, result)}`,
   );
 }
 
 async function assertFreeSpace(files: Files, { file, dataDir }: RestoreRequest): Promise<number> {
   const status = await files.stat(file);
   if (status.kind !== 'file') throw new Fault('failed', `${file} is missing or is not a file`);
-  const wanted = status.size + walBytes + spareBytes;
+  const requiredBytes = status.size + walBytes + spareBytes;
   const free = await files.freeBytes(dataDir);
-  if (free >= wanted) return status.size;
+  if (free >= requiredBytes) return status.size;
   throw new Fault(
     'failed',
-    `restoring ${file} requires ${sizeText(wanted)}, but ${dataDir} has ${sizeText(free)} free`,
+    `restoring ${file} requires ${formatBytes(requiredBytes)}, but ${dataDir} has ${formatBytes(free)} free`,
     `free up disk space on the file system containing ${dataDir}, then run the same command again`,
   );
 }
 
-function argumentsOf(order: RestoreRequest, { directory, input }: SharedPaths): string[] {
+function argumentsOf(request: RestoreRequest, { directory, input }: SharedPaths): string[] {
   return [
     'snapshot',
     'restore',
     input,
     `--data-dir=${join(directory, outputName)}`,
-    `--name=${order.name}`,
-    `--initial-cluster=${renderInitialCluster(order.initialCluster)}`,
-    `--initial-cluster-token=${order.token}`,
-    `--initial-advertise-peer-urls=${order.peerURLs.join(',')}`,
-    ...(order.checksum === 'none' ? ['--skip-hash-check'] : []),
-    ...(order.bumpRevision > 0 ? [`--bump-revision=${order.bumpRevision}`, '--mark-compacted'] : []),
+    `--name=${request.name}`,
+    `--initial-cluster=${renderInitialCluster(request.initialCluster)}`,
+    `--initial-cluster-token=${request.token}`,
+    `--initial-advertise-peer-urls=${request.peerURLs.join(',')}`,
+    ...(request.checksum === 'none' ? ['--skip-hash-check'] : []),
+    ...(request.bumpRevision > 0 ? [`--bump-revision=${request.bumpRevision}`, '--mark-compacted'] : []),
   ];
 }

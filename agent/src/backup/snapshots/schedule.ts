@@ -5,29 +5,29 @@
  * Snapshots from before a restore, undo or recovery do not count, so a new one follows each of those at once.
  */
 
-import { EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
-import type { Priority } from '@etcd-agent/platform';
+import { agentKeyPrefix, EtcdError } from '@etcd-agent/etcd';
+import type { ProcessPriority } from '@etcd-agent/platform';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
 import { Fault } from '@etcd-agent/protocol';
-import type { Assessment } from '../../heal/assessment.js';
+import type { HealAssessment } from '../../heal/assessment.js';
 import type { Healer } from '../../heal/healer.js';
 import { isAnyDefragmenting } from '../../heal/plan/maintenance/maintenance-scope.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
 import { Mutex } from '../../host/mutex.js';
-import { type ClusterLock, underLock } from '../../member/cluster-lock.js';
-import { DateCheck } from '../uploads/date-check.js';
+import { type ClusterLock, withClusterLock } from '../../member/cluster-lock.js';
+import { BackupDateCheck } from '../uploads/date-check.js';
 import type { Uploader } from '../uploads/uploader.js';
 import {
-  type Candidate,
   planRequestedSnapshot,
   planSnapshot,
+  type SnapshotCandidate,
   type SnapshotDecision,
   spaceShortage,
   supersededSnapshots,
 } from './plan/plan-snapshot.js';
 import type { SnapshotHistory } from './snapshot-history.js';
-import { expiredSnapshots, fromOtherData, inCreationOrder } from './snapshot-order.js';
+import { expiredSnapshots, inCreationOrder, snapshotsAheadOf } from './snapshot-order.js';
 import type { Snapshots } from './snapshots.js';
 
 const rule = 'snapshot';
@@ -64,7 +64,7 @@ export class SnapshotSchedule {
   private delayMs = observeMsMax;
   private readonly rounds = new Mutex();
   private readonly startedMs: number;
-  private readonly dates: DateCheck;
+  private readonly dates: BackupDateCheck;
   private failures = 0;
   private failedMs = 0;
   /** The number of consecutive snapshots that were taken early because of a gap in the log. */
@@ -85,7 +85,7 @@ export class SnapshotSchedule {
     private readonly archive: LogArchive,
     private readonly budget: SpaceBudget,
   ) {
-    this.dates = new DateCheck(host.clock);
+    this.dates = new BackupDateCheck(host.clock);
     this.startedMs = host.clock.monotonicMs();
   }
 
@@ -127,13 +127,13 @@ export class SnapshotSchedule {
   takeNow(): Promise<void> {
     return this.rounds.run(() =>
       this.healer.maintenance.duringSnapshot(async () => {
-        const seen = await this.healer.assess();
-        const policy = seen?.spec.snapshots;
-        if (seen === undefined || policy === undefined)
+        const assessment = await this.healer.assess();
+        const policy = assessment?.spec.snapshots;
+        if (assessment === undefined || policy === undefined)
           throw new Fault('refused', 'this agent has no snapshot schedule');
-        const { kind, why } = await this.decide(policy, seen, planRequestedSnapshot);
+        const { kind, why } = await this.decide(policy, assessment, planRequestedSnapshot);
         if (kind === 'wait') throw new Fault('refused', why, 'coordinator status');
-        await this.take(seen, policy, why, 'normal');
+        await this.take(assessment, policy, why, 'normal');
         if (this.last?.ok === false) throw new Fault('failed', this.last.text, 'coordinator snapshot list');
       }),
     );
@@ -163,12 +163,12 @@ export class SnapshotSchedule {
   }
 
   private async round(spec: MemberSpec, policy: SnapshotPolicy): Promise<void> {
-    const seen = this.healer.lastAssessment();
-    if (seen === undefined || seen.spec.generation < spec.generation) return;
-    const decision = await this.decide(policy, seen);
+    const assessment = this.healer.lastAssessment();
+    if (assessment === undefined || assessment.spec.generation < spec.generation) return;
+    const decision = await this.decide(policy, assessment);
     await this.reportDecision(decision);
     if (decision.kind === 'wait') return;
-    const own = seen.observation.endpoints.find(({ node }) => node === spec.node)?.admin;
+    const own = assessment.observation.endpoints.find(({ node }) => node === spec.node)?.admin;
     if (own === undefined) {
       this.activity = 'a snapshot is due, but the agent is not connected to the local etcd member';
       return;
@@ -176,13 +176,13 @@ export class SnapshotSchedule {
     try {
       // If etcd is rejecting writes, the lock cannot be acquired and the snapshot proceeds without it. In that case,
       // the agents rely on their staggered start times to avoid concurrent snapshots.
-      const locked = await underLock(snapshotLock(spec), this.host.clock, [own], spec.node, () =>
+      const locked = await withClusterLock(snapshotLock(spec), this.host.clock, [own], spec.node, () =>
         this.healer.maintenance.duringSnapshot(async () => {
           // Now that the lock is held, check that a snapshot is still due. Another agent may have just taken one.
-          const again = await this.healer.assess();
-          if (again === undefined) return;
-          const decided = await this.decide(policy, again);
-          if (decided.kind === 'take') await this.take(again, policy, decided.why, 'low');
+          const reassessment = await this.healer.assess();
+          if (reassessment === undefined) return;
+          const decided = await this.decide(policy, reassessment);
+          if (decided.kind === 'take') await this.take(reassessment, policy, decided.why, 'low');
         }),
       );
       if (locked.kind === 'busy') this.activity = `${locked.owner} is taking a snapshot`;
@@ -194,7 +194,7 @@ export class SnapshotSchedule {
 
   private async decide(
     policy: SnapshotPolicy,
-    { spec, observation, observed }: Assessment,
+    { spec, observation, observed }: HealAssessment,
     plan = planSnapshot,
   ): Promise<SnapshotDecision> {
     const { own, cluster, journal, me } = observed;
@@ -203,7 +203,7 @@ export class SnapshotSchedule {
     const leader = own.kind === 'answers' ? own.leader : 'none';
     const memberOf = (node: string) =>
       cluster.kind === 'known' ? cluster.members.find((each) => each.node === node)?.id : undefined;
-    const peers = observation.peers.flatMap((peer): Candidate[] =>
+    const peers = observation.peers.flatMap((peer): SnapshotCandidate[] =>
       peer.kind === 'silent'
         ? []
         : [
@@ -218,7 +218,7 @@ export class SnapshotSchedule {
     );
     return plan({
       policy,
-      me: {
+      localNode: {
         node: me.node,
         ageMs: this.ageMs(),
         leads: leader === me.memberId,
@@ -245,10 +245,10 @@ export class SnapshotSchedule {
   }
 
   private async take(
-    { spec, observed: { own } }: Assessment,
+    { spec, observed: { own } }: HealAssessment,
     policy: SnapshotPolicy,
     why: string,
-    priority: Priority,
+    priority: ProcessPriority,
   ): Promise<void> {
     const { clock } = this.host;
     const at = () => clock.now().toISOString();
@@ -272,7 +272,7 @@ export class SnapshotSchedule {
         this.archive.needsBase() && (this.ageMs() ?? policy.everyMs) < policy.everyMs ? this.bases + 1 : 0;
       this.newestVerified = taken;
       this.dates.watch(taken.at);
-      await this.history.discard(fromOtherData(await this.ownSnapshots(), taken));
+      await this.history.discard(snapshotsAheadOf(await this.ownSnapshots(), taken));
       const logIndex = await this.archive.addBase(spec, taken, appliedIndex);
       await this.uploader.enqueue(taken, spec, logIndex);
       this.isArchiveDue = true;
@@ -297,10 +297,10 @@ export class SnapshotSchedule {
   }
 
   private async prune(policy: SnapshotPolicy): Promise<void> {
-    const going = expiredSnapshots(await this.ownSnapshots(), policy, this.host.clock.now().getTime());
-    if (going.length === 0) return;
-    await this.snapshots.remove(going);
-    const names = going.map(({ name }) => name).join(', ');
+    const expired = expiredSnapshots(await this.ownSnapshots(), policy, this.host.clock.now().getTime());
+    if (expired.length === 0) return;
+    await this.snapshots.remove(expired);
+    const names = expired.map(({ name }) => name).join(', ');
     await this.healer.events.record('done', rule, `pruned old snapshots: ${names}`.slice(0, 1_000));
   }
 
@@ -334,15 +334,15 @@ export class SnapshotSchedule {
    */
   private async reportDecision(decision: SnapshotDecision): Promise<void> {
     this.activity = decision.why;
-    const told = decision.kind === 'wait' && decision.notable ? decision.why.replace(/\d+/g, '#') : '';
-    if (told !== '' && told !== this.reportedWait)
+    const waitReason = decision.kind === 'wait' && decision.notable ? decision.why.replace(/\d+/g, '#') : '';
+    if (waitReason !== '' && waitReason !== this.reportedWait)
       await this.healer.events.record('waiting', rule, decision.why);
-    this.reportedWait = told;
+    this.reportedWait = waitReason;
   }
 }
 
 /** A scheduled snapshot contains the lock under which it was taken, so a restored cluster uses another key. */
 function snapshotLock({ cluster: { bootstrapId, previous } }: MemberSpec): ClusterLock {
   const suffix = previous === undefined ? '' : `-${bootstrapId}`;
-  return { key: `${ownKeyPrefix}lock/snapshot${suffix}`, ttlSeconds: 60 };
+  return { key: `${agentKeyPrefix}lock/snapshot${suffix}`, ttlSeconds: 60 };
 }

@@ -7,9 +7,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
 import { SnapshotHistory } from './snapshot-history.js';
 
-const specOf = (bootstrapId: string, ...previous: string[]) =>
+const specOf = (incarnationId: string, ...previous: string[]) =>
   ({
-    cluster: { bootstrapId, previous: previous.map((id) => ({ bootstrapId: id })) },
+    cluster: { bootstrapId: incarnationId, previous: previous.map((id) => ({ bootstrapId: id })) },
     snapshots: {},
   }) as MemberSpec;
 

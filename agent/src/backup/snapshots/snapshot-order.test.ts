@@ -1,6 +1,6 @@
 import { type StoredSnapshot, snapshotPolicySchema } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
-import { expiredSnapshots, fromOtherData, inCreationOrder } from './snapshot-order.js';
+import { expiredSnapshots, inCreationOrder, snapshotsAheadOf } from './snapshot-order.js';
 
 const dayMs = 86_400_000;
 const taken = (...days: number[]) =>
@@ -34,7 +34,7 @@ test('maxAge expires old snapshots, but a clock that jumps a year ahead does not
 
 test('snapshots with a higher revision than a new one count as older than it', () => {
   const [restored, earlier] = taken(2, 1) as [StoredSnapshot, StoredSnapshot];
-  const discarded = fromOtherData([restored, earlier], restored);
+  const discarded = snapshotsAheadOf([restored, earlier], restored);
   expect(inCreationOrder([restored, earlier], (at) => discarded.includes(at), 3 * dayMs)).toEqual([
     earlier,
     restored,

@@ -1,6 +1,6 @@
 /** Orders and ages a host's snapshots without trusting their dates, which a wrong clock may have written. */
 import {
-  isFromFuture,
+  isFutureTimestamp,
   type SnapshotPolicy,
   type StoredSnapshot,
   snapshotsToPrune,
@@ -19,12 +19,12 @@ export function inCreationOrder(
     if (snapshot.origin === 'received') return Number.MAX_VALUE;
     return isDiscarded(snapshot.at) ? -1 : revisionOf(snapshot);
   };
-  const timeOf = ({ at }: StoredSnapshot): number => (isFromFuture(at, nowMs) ? 0 : Date.parse(at));
+  const timeOf = ({ at }: StoredSnapshot): number => (isFutureTimestamp(at, nowMs) ? 0 : Date.parse(at));
   return stored.toSorted((a, b) => positionOf(a) - positionOf(b) || timeOf(a) - timeOf(b));
 }
 
 /** Adds up the gaps between the snapshots and caps each, so that one clock step cannot expire all of them. */
-export function agesOf(
+export function snapshotAges(
   ordered: readonly Pick<StoredSnapshot, 'at'>[],
   everyMs: number,
   nowMs: number,
@@ -45,7 +45,7 @@ export function expiredSnapshots(
   policy: SnapshotPolicy,
   nowMs: number,
 ): StoredSnapshot[] {
-  const ages = agesOf(ordered, policy.everyMs, nowMs);
+  const ages = snapshotAges(ordered, policy.everyMs, nowMs);
   const redated = ordered.map((snapshot, index) => ({
     snapshot,
     verified: snapshot.verified,
@@ -58,7 +58,7 @@ export function expiredSnapshots(
  * Returns the dates of the snapshots that are ahead of one that was just taken. They belong to another cluster, or precede
  * a restore that an earlier release did not record, and would otherwise count as the newest for good.
  */
-export function fromOtherData(scheduled: readonly StoredSnapshot[], taken: StoredSnapshot): string[] {
+export function snapshotsAheadOf(scheduled: readonly StoredSnapshot[], taken: StoredSnapshot): string[] {
   return scheduled.filter((each) => revisionOf(each) > revisionOf(taken)).map(({ at }) => at);
 }
 

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { copyMember } from './snapshot-quarantine.js';
+import { copyMemberData } from './snapshot-quarantine.js';
 
 test('a symlinked WAL on a separate disk is copied, so that writes to the copy do not affect it', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'aside-'));
@@ -16,7 +16,7 @@ test('a symlinked WAL on a separate disk is copied, so that writes to the copy d
   mkdirSync(logDisk);
   symlinkSync(logDisk, join(aside, 'member', 'wal'));
   writeFileSync(join(logDisk, '0.wal'), 'acknowledged');
-  await copyMember(aside, copy);
+  await copyMemberData(aside, copy);
   writeFileSync(join(copy, 'member', 'wal', '0.wal'), 'another');
   expect(readFileSync(join(logDisk, '0.wal'), 'utf8')).toBe('acknowledged');
 });

@@ -9,19 +9,19 @@ import { constants } from 'node:fs';
 import { cp, open } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { BoltError, isWalSegment, lastTransaction, WalTailReader } from '@etcd-agent/etcd';
-import { type Files, withSafeTarget } from '@etcd-agent/platform';
-import { Fault, type StoredSnapshot, sizeText } from '@etcd-agent/protocol';
+import { type Files, withSymlinkSafeTarget } from '@etcd-agent/platform';
+import { Fault, formatBytes, type StoredSnapshot } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { launcherOf } from '../../host/launcher.js';
-import { etcdFacts } from '../../member/binary/etcd-program.js';
+import { createLauncher } from '../../host/launcher.js';
+import { inspectActiveBinary } from '../../member/binary/etcd-program.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
-import { databaseOf } from '../../member/data/read-database.js';
+import { databasePath } from '../../member/data/read-database.js';
 import { walParentName } from '../../member/data/wal-links.js';
 import type { SnapshotStore } from './snapshot-store.js';
 import { startServingEtcd } from './start-serving-etcd.js';
 import { streamSnapshot } from './stream-snapshot.js';
 import { createCredentials, temporaryDataDir } from './temporary-etcd.js';
-import { quotaBytes, removeTestRestores } from './test-restore.js';
+import { removeTestRestores, temporaryQuotaBytes } from './test-restore.js';
 
 const chunkBytes = 1024 * 1024;
 /** Extra disk space for the first segment of a new WAL, plus headroom for other programs. */
@@ -31,15 +31,15 @@ const spareBytes = 128 * 1024 ** 2;
  * Creates a snapshot from the quarantined data directory at `aside`. On failure, removes any temporary files and throws
  * a Fault.
  */
-export function snapshotQuarantine(
+export function snapshotQuarantinedData(
   host: AgentHost,
   store: SnapshotStore,
   aside: string,
 ): Promise<StoredSnapshot> {
-  return replayCopy(host, store, aside, copyMember);
+  return replayCopy(host, store, aside, copyMemberData);
 }
 
-/** Like `snapshotQuarantine`, for the current data directory. Throws a `busy` Fault if etcd modifies the database. */
+/** Like `snapshotQuarantinedData`, for the current data directory. Throws a `busy` Fault if etcd modifies the database. */
 export async function snapshotMember(host: AgentHost, store: SnapshotStore): Promise<StoredSnapshot> {
   const spec = await effectiveSpec(host);
   if (spec === undefined)
@@ -54,8 +54,8 @@ async function replayCopy(
   copy: (from: string, to: string) => Promise<void>,
 ): Promise<StoredSnapshot> {
   const { files, clock } = host;
-  const program = await etcdFacts(host);
-  if (program.kind !== 'found') throw new Fault('failed', `no working etcd binary at ${program.path}`);
+  const binary = await inspectActiveBinary(host);
+  if (binary.kind !== 'found') throw new Fault('failed', `no working etcd binary at ${binary.path}`);
   await store.prepare();
   const directory = store.testRestoreDir;
   await removeTestRestores(host, directory);
@@ -67,14 +67,18 @@ async function replayCopy(
     await copy(source, dataDir);
     await commitAll(files, join(dataDir, 'member', 'wal'));
     const credentials = await createCredentials(files, clock, directory);
-    const place = {
-      launcher: await launcherOf(host),
-      etcd: program.path,
+    const etcdOptions = {
+      launcher: await createLauncher(host),
+      etcd: binary.path,
       name: 'aside',
       directory,
-      quotaBytes,
+      quotaBytes: temporaryQuotaBytes,
     };
-    const etcd = await startServingEtcd(host, { ...place, extraFlags: ['--force-new-cluster'] }, credentials);
+    const etcd = await startServingEtcd(
+      host,
+      { ...etcdOptions, extraFlags: ['--force-new-cluster'] },
+      credentials,
+    );
     try {
       await streamSnapshot({ endpoint: etcd.endpoint, ...credentials }, part);
     } finally {
@@ -101,22 +105,22 @@ async function replayCopy(
  * Copies a member's data directory and dereferences any symlinks. If the WAL were copied as a symlink, writing to the
  * copy would modify the original.
  */
-export function copyMember(from: string, to: string): Promise<void> {
+export function copyMemberData(from: string, to: string): Promise<void> {
   // Use reflinks if the file system supports them.
   const mode = constants.COPYFILE_FICLONE;
   // This link leads to the same WAL, or back to the directory that is being copied.
   const filter = async (path: string): Promise<boolean> =>
-    basename(path) !== walParentName && (await withSafeTarget(path, async () => true));
+    basename(path) !== walParentName && (await withSymlinkSafeTarget(path, async () => true));
   return cp(join(from, 'member'), join(to, 'member'), { recursive: true, dereference: true, mode, filter });
 }
 
 /** Copies a data directory that etcd may have open. The copy is consistent if etcd committed nothing in the meantime. */
 async function copyIdleMember(files: Pick<Files, 'readRange'>, from: string, to: string): Promise<void> {
-  const database = databaseOf(from);
+  const database = databasePath(from);
   const readAt = (offset: number, length: number) => files.readRange(database, offset, length);
   try {
     const before = await lastTransaction(readAt);
-    await copyMember(from, to);
+    await copyMemberData(from, to);
     if (before === (await lastTransaction(readAt))) return;
   } catch (error) {
     if (!(error instanceof BoltError)) throw error;
@@ -161,12 +165,12 @@ async function assertFreeSpace(files: Files, member: string, directory: string):
       if (status.kind === 'file') copied += status.size;
     }
   const database = await files.stat(join(member, 'snap', 'db'));
-  const wanted = copied + (database.kind === 'file' ? database.size : 0) + spareBytes;
+  const requiredBytes = copied + (database.kind === 'file' ? database.size : 0) + spareBytes;
   const free = await files.freeBytes(directory);
-  if (free >= wanted) return;
+  if (free >= requiredBytes) return;
   throw new Fault(
     'failed',
-    `a snapshot of ${member} requires ${sizeText(wanted)}, but ${directory} has ${sizeText(free)} free`,
+    `a snapshot of ${member} requires ${formatBytes(requiredBytes)}, but ${directory} has ${formatBytes(free)} free`,
     `free up disk space on the file system containing ${directory}, then run the same command again`,
   );
 }

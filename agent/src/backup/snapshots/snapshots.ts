@@ -1,16 +1,21 @@
 /** Handles snapshot requests on this host, one long-running task at a time. */
 
-import { FileError, ignoreErrors, type Priority, syncFile } from '@etcd-agent/platform';
+import { FileError, ignoreErrors, type ProcessPriority, syncFile } from '@etcd-agent/platform';
 import {
-  type BinaryPiece,
+  type BinaryChunk,
   Fault,
+  type FileChunk,
+  fileChunkBytesMax,
   type MemberSpec,
-  type Piece,
-  pieceBytesMax,
   type StoredSnapshot,
 } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { type AnnouncedFile, beginUpload, partialPath, receivePiece } from '../../host/file-upload.js';
+import {
+  beginUpload,
+  partialUploadPath,
+  receiveUploadChunk,
+  type UploadMetadata,
+} from '../../host/file-upload.js';
 import { Mutex } from '../../host/mutex.js';
 import { SingleTask } from '../../host/single-task.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
@@ -18,7 +23,7 @@ import { findQuarantine } from '../../member/data/data-dir.js';
 import { copyDatabase } from './copy-database.js';
 import { assertRestorable } from './requirements.js';
 import { type RestoreRequest, restoreSnapshot } from './restore-snapshot.js';
-import { snapshotQuarantine } from './snapshot-quarantine.js';
+import { snapshotQuarantinedData } from './snapshot-quarantine.js';
 import { SnapshotStore } from './snapshot-store.js';
 import { takeScheduledSnapshot } from './take-scheduled-snapshot.js';
 import { removeTestRestores, testRestore } from './test-restore.js';
@@ -26,13 +31,13 @@ import { removeTestRestores, testRestore } from './test-restore.js';
 /** Size of one WAL segment. A restore needs this much disk space in addition to the size of the database. */
 const walBytes = 64 * 1024 ** 2;
 /** Bounds the unwritten data that could delay etcd's syncs. The checksum detects a part that a power cut has lost. */
-const syncEveryBytes = 32 * pieceBytesMax;
+const syncEveryBytes = 32 * fileChunkBytesMax;
 
 /**
  * Options for restoring a snapshot stored on this host. The SHA-256 checksum that identifies the snapshot is passed
  * separately.
  */
-export type DataDirRequest = Omit<RestoreRequest, 'file' | 'checksum'>;
+export type RestoreDataDirRequest = Omit<RestoreRequest, 'file' | 'checksum'>;
 
 export class Snapshots {
   readonly task = new SingleTask();
@@ -72,7 +77,7 @@ export class Snapshots {
     };
   }
 
-  async beginUpload(file: AnnouncedFile): Promise<{ received: number }> {
+  async beginUpload(file: UploadMetadata): Promise<{ received: number }> {
     const store = await this.store();
     if ((await store.find(file.sha256)) !== undefined) return { received: file.bytes };
     return this.task.run('receiving a snapshot', async () => {
@@ -84,18 +89,18 @@ export class Snapshots {
   }
 
   /** Chunks that arrive together are written in order. */
-  receivePiece(piece: Piece | BinaryPiece): Promise<{ received: number }> {
+  receivePiece(piece: FileChunk | BinaryChunk): Promise<{ received: number }> {
     return this.pieces.run(async () => {
       const { uploadDir } = await this.store();
       return this.task.run('receiving a snapshot', async () => ({
-        received: await receivePiece(this.host.files, uploadDir, piece, syncEveryBytes),
+        received: await receiveUploadChunk(this.host.files, uploadDir, piece, syncEveryBytes),
       }));
     });
   }
 
   async verify(
     sha256: string,
-    trial: boolean,
+    shouldTestRestore: boolean,
     etcdBinary = this.host.config.etcdBinary,
   ): Promise<StoredSnapshot> {
     const store = await this.store();
@@ -104,7 +109,7 @@ export class Snapshots {
       const snapshot = known ?? (await this.acceptUpload(store, sha256));
       // If the snapshot was already in the store, verify it again in case it has since been corrupted.
       if (known !== undefined) await store.verify(store.pathOf(known), sha256);
-      return trial ? this.testRestore(store, snapshot, etcdBinary) : snapshot;
+      return shouldTestRestore ? this.testRestore(store, snapshot, etcdBinary) : snapshot;
     });
   }
 
@@ -125,21 +130,21 @@ export class Snapshots {
     if (kept === null)
       throw new Fault('refused', `this node has no quarantined data directory from operation ${operation}`);
     return this.task.run('creating a snapshot of quarantined data', () =>
-      snapshotQuarantine(this.host, store, kept.path),
+      snapshotQuarantinedData(this.host, store, kept.path),
     );
   }
 
   async read(sha256: string, offset: number): Promise<{ bytes: number; attachment: Uint8Array }> {
     const store = await this.store();
     const snapshot = await this.require(store, sha256);
-    const attachment = await this.host.files.readRange(store.pathOf(snapshot), offset, pieceBytesMax);
+    const attachment = await this.host.files.readRange(store.pathOf(snapshot), offset, fileChunkBytesMax);
     return { bytes: snapshot.bytes, attachment };
   }
 
   async forget(sha256: string): Promise<{ removed: boolean }> {
     const store = await this.store();
     return this.task.run('removing a snapshot', async () => {
-      await this.host.files.remove(partialPath(store.uploadDir, sha256));
+      await this.host.files.remove(partialUploadPath(store.uploadDir, sha256));
       const snapshot = await store.find(sha256);
       if (snapshot === undefined) return { removed: false };
       if (snapshot.origin !== 'received')
@@ -156,7 +161,7 @@ export class Snapshots {
    * Verifies a stored snapshot's checksum and restores the snapshot to `dataDir`. If the snapshot is missing or
    * corrupt, throws a Fault without creating the directory.
    */
-  async restore(sha256: string, order: DataDirRequest): Promise<void> {
+  async restore(sha256: string, order: RestoreDataDirRequest): Promise<void> {
     const store = await this.store();
     const snapshot = await this.require(store, sha256);
     const file = store.pathOf(snapshot);
@@ -170,7 +175,7 @@ export class Snapshots {
   }
 
   /** Takes and verifies a scheduled snapshot; see `takeScheduledSnapshot`. */
-  async takeScheduled(spec: MemberSpec, priority: Priority): Promise<StoredSnapshot> {
+  async takeScheduled(spec: MemberSpec, priority: ProcessPriority): Promise<StoredSnapshot> {
     const store = await this.store();
     return this.task.run('taking a snapshot', () => takeScheduledSnapshot(this.host, store, spec, priority));
   }
@@ -229,7 +234,7 @@ export class Snapshots {
    */
   private async acceptUpload(store: SnapshotStore, sha256: string): Promise<StoredSnapshot> {
     const { files, clock } = this.host;
-    const part = partialPath(store.uploadDir, sha256);
+    const part = partialUploadPath(store.uploadDir, sha256);
     if (!(await files.exists(part)))
       throw new Fault('refused', 'this snapshot has not been uploaded', 'run the same command again');
     const about = {
@@ -253,8 +258,12 @@ export class Snapshots {
     etcdBinary: string,
   ): Promise<StoredSnapshot> {
     const { host } = this;
-    const trial = { file: store.pathOf(snapshot), checksum: snapshot.seal, directory: store.testRestoreDir };
-    const content = await testRestore({ ...host, config: { ...host.config, etcdBinary } }, trial);
+    const shouldTestRestore = {
+      file: store.pathOf(snapshot),
+      checksum: snapshot.seal,
+      directory: store.testRestoreDir,
+    };
+    const content = await testRestore({ ...host, config: { ...host.config, etcdBinary } }, shouldTestRestore);
     host.log.info({ snapshot: snapshot.name, content }, 'test restore succeeded');
     return store.markVerified(snapshot, content, host.clock.now().toISOString());
   }

@@ -2,7 +2,7 @@
 
 import { connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
-import { Fault, timeText } from '@etcd-agent/protocol';
+import { Fault, formatDuration } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import {
   startTemporaryEtcd,
@@ -21,11 +21,11 @@ const startsMax = 3;
  */
 export async function startServingEtcd(
   host: Pick<AgentHost, 'clock'>,
-  place: TemporaryEtcdOptions,
+  options: TemporaryEtcdOptions,
   credentials: TemporaryCredentials,
 ): Promise<TemporaryEtcd> {
   for (let starts = 1; ; starts += 1) {
-    const etcd = await startTemporaryEtcd(place);
+    const etcd = await startTemporaryEtcd(options);
     let end: string | undefined;
     try {
       end = await etcd.whileProgressing(waitUntilServing(host, etcd, credentials));
@@ -37,7 +37,7 @@ export async function startServingEtcd(
     await etcd.kill();
     if (starts < startsMax && /address already in use/.test(end)) continue;
     if (!etcd.hasRejectedData()) throw new Fault('failed', `the temporary etcd did not start: ${end}`);
-    throw new Fault('refused', `${place.etcd} failed to start with this data: ${end}`);
+    throw new Fault('refused', `${options.etcd} failed to start with this data: ${end}`);
   }
 }
 
@@ -53,17 +53,17 @@ async function waitUntilServing(
   const admin = await connectEtcd({ endpoint: etcd.endpoint, ...credentials, deadlineMs: 1_000 });
   try {
     const { serves, end } = await observeUntil(
-      async () => ({ end: etcd.exitReason(), serves: await answersReads(admin) }),
+      async () => ({ end: etcd.exitReason(), serves: await servesReads(admin) }),
       (etcdNow) => etcdNow.serves || etcdNow.end !== undefined,
       { clock, everyMs: pollMs, untilMs: clock.monotonicMs() + etcd.stepMsMax },
     );
-    return serves ? undefined : (end ?? `no response within ${timeText(etcd.stepMsMax)}`);
+    return serves ? undefined : (end ?? `no response within ${formatDuration(etcd.stepMsMax)}`);
   } finally {
     admin.close();
   }
 }
 
-function answersReads(admin: EtcdAdmin): Promise<boolean> {
+function servesReads(admin: EtcdAdmin): Promise<boolean> {
   return admin.linearizableRead().then(
     () => true,
     (error: unknown) => {

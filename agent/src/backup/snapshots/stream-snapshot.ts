@@ -1,5 +1,5 @@
 /** Streams a snapshot from etcd to a local file. */
-import { connectSnapshots, type EtcdConnection } from '@etcd-agent/etcd';
+import { connectSnapshotClient, type EtcdConnection } from '@etcd-agent/etcd';
 import { collectGarbage, grpcStream, PartialFile } from '@etcd-agent/platform';
 
 const stallMsMax = 30_000;
@@ -14,7 +14,7 @@ export async function streamSnapshot(
   connection: Omit<EtcdConnection, 'deadlineMs'>,
   part: string,
 ): Promise<void> {
-  const client = await connectSnapshots({ ...connection, deadlineMs: callMsMax }, grpcStream);
+  const client = await connectSnapshotClient({ ...connection, deadlineMs: callMsMax }, grpcStream);
   const file = await PartialFile.begin(part);
   let uncollectedBytes = 0;
   try {

@@ -4,12 +4,12 @@
  */
 import { join } from 'node:path';
 import { BoltError, readBackend } from '@etcd-agent/etcd';
-import type { Priority } from '@etcd-agent/platform';
+import type { ProcessPriority } from '@etcd-agent/platform';
 import { collectGarbage } from '@etcd-agent/platform';
 import { Fault, type MemberSpec, type StoredSnapshot } from '@etcd-agent/protocol';
 import { clientCredentials } from '../../certificates/client-certificate.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { ownEndpoint } from '../../member/own-endpoint.js';
+import { localEndpoint } from '../../member/own-endpoint.js';
 import { supersededSnapshots } from './plan/plan-snapshot.js';
 import { assertRestorable } from './requirements.js';
 import type { SnapshotStore } from './snapshot-store.js';
@@ -21,7 +21,7 @@ export async function takeScheduledSnapshot(
   host: AgentHost,
   store: SnapshotStore,
   spec: MemberSpec,
-  priority: Priority,
+  priority: ProcessPriority,
 ): Promise<StoredSnapshot> {
   const { files, clock } = host;
   await assertRestorable(host, store.directory);
@@ -54,7 +54,7 @@ async function verify(
   host: AgentHost,
   store: SnapshotStore,
   snapshot: StoredSnapshot,
-  priority: Priority,
+  priority: ProcessPriority,
 ): Promise<StoredSnapshot> {
   try {
     const content = await testRestore(host, {
@@ -77,7 +77,7 @@ async function verify(
 async function stream(host: AgentHost, spec: MemberSpec, part: string): Promise<void> {
   const credentials = await clientCredentials(host);
   if (credentials === undefined) throw new Fault('failed', 'this node has no etcd certificate');
-  await streamSnapshot({ endpoint: await ownEndpoint(host, spec), ...credentials }, part);
+  await streamSnapshot({ endpoint: await localEndpoint(host, spec), ...credentials }, part);
 }
 
 async function revisionOf({ files }: AgentHost, part: string): Promise<string> {

@@ -5,30 +5,30 @@
  */
 
 import { join } from 'node:path';
-import { workMsMax } from '@etcd-agent/etcd';
+import { timeoutMsForSize } from '@etcd-agent/etcd';
 import {
   createAuthority,
-  createRequest,
+  createCsr,
   generateKey,
-  issue,
+  issueCertificate,
   type KeyRequest,
-  readRequest,
+  readCertificateRequest,
 } from '@etcd-agent/pki';
 import {
   type Clock,
-  describeResult,
+  describeProgramResult,
   type Files,
   freeLoopbackPorts,
-  type Launcher,
+  type LauncherConfig,
   linuxFiles,
   type ProgramResult,
-  runTemporary,
-  StallWatch,
+  runTemporaryProgram,
+  StallWatchdog,
   type WriteOptions,
 } from '@etcd-agent/platform';
-import { timeText } from '@etcd-agent/protocol';
+import { formatDuration } from '@etcd-agent/protocol';
 import { etcdEnvironment } from '../../member/binary/etcd-program.js';
-import { isCausedByData } from './plan/exit-cause.js';
+import { isExitCausedByData } from './plan/exit-cause.js';
 
 const key = { algo: 'ecdsa', size: 256 } as const;
 /**
@@ -65,8 +65,8 @@ export async function createCredentials(
   });
   const own = await generateKey(serverKey);
   const subject = { CN: user, names: [] };
-  const { publicKey } = await readRequest(await createRequest({ key: own, subject, hosts: [] }));
-  const cert = await issue({
+  const { publicKey } = await readCertificateRequest(await createCsr({ key: own, subject, hosts: [] }));
+  const cert = await issueCertificate({
     authority,
     publicKey,
     subject,
@@ -83,7 +83,7 @@ export async function createCredentials(
 }
 
 export interface TemporaryEtcdOptions {
-  readonly launcher: Launcher;
+  readonly launcher: LauncherConfig;
   readonly etcd: string;
   readonly name: string;
   /** Contains the credentials, and the data in `temporaryDataDir`. */
@@ -121,10 +121,10 @@ export async function startTemporaryEtcd(options: TemporaryEtcdOptions): Promise
   const [client, peer] = (await freeLoopbackPorts(2)) as [number, number];
   const endpoint = `https://127.0.0.1:${client}`;
   const peerURL = `https://127.0.0.1:${peer}`;
-  const stepMsMax = workMsMax(await linuxFiles.usedBytes(temporaryDataDir(options.directory)));
-  const watch = new StallWatch();
+  const stepMsMax = timeoutMsForSize(await linuxFiles.usedBytes(temporaryDataDir(options.directory)));
+  const watch = new StallWatchdog();
   const stopping = new AbortController();
-  const run = runTemporary(options.launcher, {
+  const run = runTemporaryProgram(options.launcher, {
     binary: options.etcd,
     directory: options.directory,
     args: ({ directory }) => argumentsOf({ ...options, directory }, endpoint, peerURL),
@@ -138,7 +138,7 @@ export async function startTemporaryEtcd(options: TemporaryEtcdOptions): Promise
   run.then(
     (result) => {
       exitReason ??= describeExit(result);
-      hasRejectedData = isCausedByData(result);
+      hasRejectedData = isExitCausedByData(result);
     },
     (error: Error) => {
       exitReason = error.message;
@@ -152,7 +152,7 @@ export async function startTemporaryEtcd(options: TemporaryEtcdOptions): Promise
     stepMsMax,
     whileProgressing: (work) =>
       watch.during(work, () => {
-        exitReason ??= `it made no progress for ${timeText(watch.stallMs)}`;
+        exitReason ??= `it made no progress for ${formatDuration(watch.stallMs)}`;
         stopping.abort();
       }),
     async kill() {
@@ -163,7 +163,7 @@ export async function startTemporaryEtcd(options: TemporaryEtcdOptions): Promise
 }
 
 function describeExit(result: ProgramResult): string {
-  if (result.kind !== 'exited') return describeResult('etcd', { ...result, stdout: '', stderr: '' });
+  if (result.kind !== 'exited') return describeProgramResult('etcd', { ...result, stdout: '', stderr: '' });
   const lines = (result.stderr || result.stdout).slice(-outputCharsMax).trim().split('\n');
   return `exit ${result.code}: ${lines.slice(-2).join(' / ')}`;
 }

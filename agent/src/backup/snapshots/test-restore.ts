@@ -2,19 +2,19 @@
  * Verifies a snapshot by restoring it to a temporary directory, starting a real etcd on it, and reading the data. A
  * valid checksum alone proves only that the file is unchanged, not that it can be restored.
  */
-import { connectEtcd, connectSnapshots, minorOf } from '@etcd-agent/etcd';
+import { connectEtcd, connectSnapshotClient, minorOf } from '@etcd-agent/etcd';
 import {
   grpcStream,
-  type Priority,
+  type ProcessPriority,
   processesWithArgument,
   removeAbandonedUnits,
   signalProcess,
 } from '@etcd-agent/platform';
 import { Fault, type SnapshotContent } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { launcherOf } from '../../host/launcher.js';
-import { findRestoreProgram } from '../../member/binary/restore-program.js';
-import { restoreWith } from './restore-snapshot.js';
+import { createLauncher } from '../../host/launcher.js';
+import { findRestoreTool } from '../../member/binary/restore-program.js';
+import { runRestoreTool } from './restore-snapshot.js';
 import { startServingEtcd } from './start-serving-etcd.js';
 import {
   createCredentials,
@@ -28,12 +28,12 @@ const pollMs = 50;
  * Database quota for the temporary etcd. It is far above the recommended 8 GiB maximum, so that no snapshot triggers a
  * NOSPACE alarm.
  */
-export const quotaBytes = 64 * 1024 ** 3;
+export const temporaryQuotaBytes = 64 * 1024 ** 3;
 const name = 'trial';
 /** Placeholder peer URL for the restored member. Nothing connects to it, because the member has no peers. */
 const peerURL = 'https://127.0.0.1:2380';
 
-type Where = Pick<
+type Host = Pick<
   AgentHost,
   'config' | 'paths' | 'services' | 'accounts' | 'files' | 'clock' | 'chance' | 'log'
 >;
@@ -43,7 +43,7 @@ export interface TestRestoreRequest {
   readonly checksum: 'right' | 'none';
   /** Scratch directory for the test restore. It must have enough free space and must not be used for anything else. */
   readonly directory: string;
-  readonly priority?: Priority;
+  readonly priority?: ProcessPriority;
 }
 
 /**
@@ -51,19 +51,19 @@ export interface TestRestoreRequest {
  * unusable. Any other error means that the test could not be completed on this host.
  */
 export async function testRestore(
-  host: Where,
+  host: Host,
   { file, checksum, directory, priority }: TestRestoreRequest,
 ): Promise<SnapshotContent> {
   const { files, clock, chance } = host;
-  const began = clock.monotonicMs();
-  const program = await findRestoreProgram(host);
-  const launcher = await launcherOf(host, priority);
+  const startedMs = clock.monotonicMs();
+  const restoreTool = await findRestoreTool(host);
+  const launcher = await createLauncher(host, priority);
   await removeTestRestores(host, directory);
   await files.makeDirectory(directory, { mode: 0o700 });
   const dataDir = temporaryDataDir(directory);
   let etcd: TemporaryEtcd | undefined;
   try {
-    await restoreWith(files, launcher, program, {
+    await runRestoreTool(files, launcher, restoreTool, {
       file,
       dataDir,
       name,
@@ -75,18 +75,24 @@ export async function testRestore(
       bumpRevision: 0,
     });
     const credentials = await createCredentials(files, clock, directory);
-    const place = { launcher, etcd: program.etcd.path, name, directory, quotaBytes };
-    etcd = await startServingEtcd(host, place, credentials);
+    const etcdOptions = {
+      launcher,
+      etcd: restoreTool.etcd.path,
+      name,
+      directory,
+      quotaBytes: temporaryQuotaBytes,
+    };
+    etcd = await startServingEtcd(host, etcdOptions, credentials);
     return {
       ...(await etcd.whileProgressing(readContent(etcd, credentials))),
-      etcdMinor: minorOf(program.etcd.version),
-      tookMs: Math.round(clock.monotonicMs() - began),
+      etcdMinor: minorOf(restoreTool.etcd.version),
+      tookMs: Math.round(clock.monotonicMs() - startedMs),
     };
   } catch (error) {
     const exitReason = etcd?.exitReason();
     await etcd?.kill();
     if (etcd?.hasRejectedData())
-      throw new Fault('refused', `${program.etcd.path} failed to read this data: ${etcd.exitReason()}`);
+      throw new Fault('refused', `${restoreTool.etcd.path} failed to read this data: ${etcd.exitReason()}`);
     if (exitReason === undefined) throw error;
     throw new Fault('failed', `the temporary etcd stopped: ${exitReason}`, undefined, { cause: error });
   } finally {
@@ -99,7 +105,7 @@ export async function testRestore(
 
 /** Cleans up after an interrupted test restore by killing its temporary etcd and deleting its files. */
 export async function removeTestRestores(
-  { files, clock, log, services, paths }: Where,
+  { files, clock, log, services, paths }: Host,
   directory: string,
 ): Promise<void> {
   if (services.kind === 'systemd') await removeAbandonedUnits(paths.runDir);
@@ -118,7 +124,7 @@ async function readContent(
   const connection = { endpoint, ...credentials, deadlineMs: stepMsMax };
   const [admin, reader] = await Promise.all([
     connectEtcd(connection),
-    connectSnapshots(connection, grpcStream),
+    connectSnapshotClient(connection, grpcStream),
   ]);
   try {
     const [{ dbSizeBytes }, newest] = await Promise.all([admin.status(), admin.hashKV('0')]);

@@ -1,15 +1,15 @@
-/** Applies `planDisk` to each file system. The snapshot schedule calls it, even if the topology has no snapshots. */
+/** Applies `planDiskCleanup` to each file system. The snapshot schedule calls it, even if the topology has no snapshots. */
 
 import {
+  clusterFromSnapshotName,
   type DiskBudgetView,
   etcdReserveBytes,
-  historyOf,
+  formatBytes,
+  historyIdOf,
   type StoredSnapshot,
-  sizeText,
-  snapshotCluster,
   snapshotReserveBytes,
 } from '@etcd-agent/protocol';
-import type { Assessment } from '../../heal/assessment.js';
+import type { HealAssessment } from '../../heal/assessment.js';
 import type { Healer } from '../../heal/healer.js';
 import { isEtcdRunning } from '../../heal/plan/conditions.js';
 import { isAnyDefragmenting } from '../../heal/plan/maintenance/maintenance-scope.js';
@@ -19,9 +19,15 @@ import { findQuarantines } from '../disk-report/disk-report.js';
 import type { Archiver } from '../history/archiver.js';
 import type { SpaceBudget } from '../snapshots/schedule.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
-import { logItems, quarantineItems, type StoredItem, snapshotItems, TemporaryFiles } from './inventory.js';
-import { type DiskNeeds, planDisk, totalBytes } from './plan/plan-disk.js';
-import { shortRetention } from './plan/short-retention.js';
+import {
+  logDiskItems,
+  quarantineDiskItems,
+  type RemovableDiskItem,
+  snapshotDiskItems,
+  TemporaryFiles,
+} from './inventory.js';
+import { type FreeSpaceRequirements, planDiskCleanup, totalBytes } from './plan/plan-disk.js';
+import { retentionShortfall } from './plan/short-retention.js';
 
 const intervalMs = 60_000;
 
@@ -43,7 +49,7 @@ export class DiskBudget implements SpaceBudget {
   async view(): Promise<DiskBudgetView> {
     const spec = this.healer.lastAssessment()?.spec;
     if (spec === undefined) return { shortRetention: null, kept: [] };
-    const ofRepairs = await quarantineItems(this.host, spec);
+    const ofRepairs = await quarantineDiskItems(this.host, spec);
     const running = (await this.host.heal.journal())?.quarantines ?? [];
     const kept = (await findQuarantines(this.host, spec)).flatMap(
       ({ path, bytes }): DiskBudgetView['kept'] => {
@@ -81,7 +87,7 @@ export class DiskBudget implements SpaceBudget {
   }
 
   /** Space that is taken only for a while must not cost any history. */
-  private isReserveInUse({ spec, observed }: Assessment): boolean {
+  private isReserveInUse({ spec, observed }: HealAssessment): boolean {
     const isCopying =
       (isEtcdRunning(observed) && observed.data.busy !== '') ||
       observed.journal?.joining === true ||
@@ -90,25 +96,25 @@ export class DiskBudget implements SpaceBudget {
   }
 
   private async plan(
-    { spec, observed }: Assessment,
+    { spec, observed }: HealAssessment,
     stored: readonly StoredSnapshot[],
     isSnapshotStarting: boolean,
-  ): Promise<StoredItem[]> {
+  ): Promise<RemovableDiskItem[]> {
     const { files, clock } = this.host;
     const { dbSizeBytes } = this.planned;
     const { snapshots: policy, etcd } = spec;
     const store = await this.snapshots.store();
     const dataDevice = await deviceOf(files, etcd.dataDir);
     const isShared = dataDevice === (await deviceOf(files, store.directory));
-    const quarantines: StoredItem[] = [];
+    const quarantines: RemovableDiskItem[] = [];
     // Deleting a WAL on a separate disk frees nothing here.
-    for (const item of await quarantineItems(this.host, spec))
+    for (const item of await quarantineDiskItems(this.host, spec))
       if ((await deviceOf(files, item.path)) === dataDevice) quarantines.push(item);
       else if (item.retention === 'expired') quarantines.push({ ...item, bytes: 0 });
 
     const etcdBytes = etcdReserveBytes(dbSizeBytes);
     const isServing = observed.own.kind === 'answers' && observed.own.healthy;
-    const needs: DiskNeeds = {
+    const needs: FreeSpaceRequirements = {
       isClusterDown: !isServing && observed.cluster.kind !== 'known',
       etcdBytes: isShared ? etcdBytes : 0,
       archiveBytes: policy?.continuous ? etcdBytes + policy.minFreeBytes : 0,
@@ -117,9 +123,9 @@ export class DiskBudget implements SpaceBudget {
     };
     const freeBytes = await files.freeBytes(store.directory);
     const scheduled = stored.filter(
-      ({ name, origin }) => origin === 'scheduled' && snapshotCluster(name) === spec.cluster.name,
+      ({ name, origin }) => origin === 'scheduled' && clusterFromSnapshotName(name) === spec.cluster.name,
     );
-    const snapshots = snapshotItems(
+    const snapshots = snapshotDiskItems(
       store,
       scheduled,
       policy?.everyMs ?? Number.POSITIVE_INFINITY,
@@ -127,8 +133,8 @@ export class DiskBudget implements SpaceBudget {
     );
     const others = [...(await this.temporaryFiles.list(store, stored)), ...(isShared ? quarantines : [])];
     const isShort = freeBytes < Math.max(needs.etcdBytes, needs.snapshotBytes);
-    const logs = isShort ? await logItems(this.host, store, snapshots, historyOf(spec.cluster)) : [];
-    const plan = planDisk(freeBytes, [...snapshots, ...logs, ...others], needs);
+    const logs = isShort ? await logDiskItems(this.host, store, snapshots, historyIdOf(spec.cluster)) : [];
+    const plan = planDiskCleanup(freeBytes, [...snapshots, ...logs, ...others], needs);
     this.reclaimableBytes = plan.reclaimableBytes;
 
     const logBytes = isShort ? totalBytes(logs) : this.archiver.storedBytes();
@@ -139,13 +145,16 @@ export class DiskBudget implements SpaceBudget {
       availableBytes: freeBytes + logBytes + totalBytes([...snapshots, ...displaceable]),
       logBytesPerSnapshot: logBytes / Math.max(1, snapshots.length - 1),
     };
-    this.shortRetention = policy ? shortRetention(policy, space) : null;
+    this.shortRetention = policy ? retentionShortfall(policy, space) : null;
     if (isShared) return [...plan.remove];
     const dataNeeds = { ...needs, etcdBytes, archiveBytes: 0, snapshotBytes: 0, isSnapshotStarting: false };
-    return [...plan.remove, ...planDisk(await files.freeBytes(etcd.dataDir), quarantines, dataNeeds).remove];
+    return [
+      ...plan.remove,
+      ...planDiskCleanup(await files.freeBytes(etcd.dataDir), quarantines, dataNeeds).remove,
+    ];
   }
 
-  private async remove(items: readonly StoredItem[]): Promise<void> {
+  private async remove(items: readonly RemovableDiskItem[]): Promise<void> {
     const assessment = this.healer.lastAssessment();
     if (items.length === 0 || assessment === undefined || this.isReserveInUse(assessment)) return;
     await this.snapshots.task.run('freeing disk space', async () => {
@@ -156,7 +165,7 @@ export class DiskBudget implements SpaceBudget {
         await this.healer.events.record(
           'done',
           'diskBudget',
-          `deleted ${what} (${sizeText(bytes)}), because ${reason}`,
+          `deleted ${what} (${formatBytes(bytes)}), because ${reason}`,
         );
       }
     });

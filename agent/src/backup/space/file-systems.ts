@@ -1,9 +1,9 @@
 /** Measures the file systems of etcd's data and the snapshots. */
 
 import type { Files } from '@etcd-agent/platform';
-import type { AgentMethods, ResultOf } from '@etcd-agent/protocol';
+import type { AgentMethods, RpcResult } from '@etcd-agent/protocol';
 import { deviceOf } from '../../member/data/file-systems.js';
-import { databaseOf } from '../../member/data/read-database.js';
+import { databasePath } from '../../member/data/read-database.js';
 import { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { totalBytes } from './plan/plan-disk.js';
 
@@ -12,12 +12,12 @@ export async function fileBytes(files: Files, path: string): Promise<number> {
   return status.kind === 'file' ? status.size : 0;
 }
 
-export async function readCapacity(
+export async function readDiskCapacity(
   files: Files,
   dataDir: string,
   snapshotDir: string,
-): Promise<ResultOf<AgentMethods, 'disk.capacity'>> {
-  const dataBytes = (await files.freeBytes(dataDir)) + (await fileBytes(files, databaseOf(dataDir)));
+): Promise<RpcResult<AgentMethods, 'disk.capacity'>> {
+  const dataBytes = (await files.freeBytes(dataDir)) + (await fileBytes(files, databasePath(dataDir)));
   const storedBytes = totalBytes(await new SnapshotStore(files, snapshotDir).list());
   const data = { path: dataDir, hasData: true, hasSnapshots: false, availableBytes: dataBytes };
   if ((await deviceOf(files, dataDir)) === (await deviceOf(files, snapshotDir)))

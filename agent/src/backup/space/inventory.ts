@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import type { MemberSpec, StoredSnapshot } from '@etcd-agent/protocol';
 import { listRepairQuarantines, removeQuarantine } from '../../heal/execute/quarantines.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { listHistories, listSegments, namesIn, segmentPath } from '../history/archive/layout.js';
-import { listBases } from '../history/bases.js';
-import { agesOf } from '../snapshots/snapshot-order.js';
+import { listDirectory, listHistories, listSegments, segmentPath } from '../history/archive/layout.js';
+import { listBaseSnapshots } from '../history/bases.js';
+import { snapshotAges } from '../snapshots/snapshot-order.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { fileBytes } from './file-systems.js';
-import type { DiskItem, Retention } from './plan/plan-disk.js';
+import type { DiskItem, RetentionClass } from './plan/plan-disk.js';
 
-export interface StoredItem extends DiskItem {
+export interface RemovableDiskItem extends DiskItem {
   readonly kind: 'snapshot' | 'log' | 'quarantine' | 'temporary';
   readonly path: string;
   remove(): Promise<void>;
@@ -23,14 +23,14 @@ const abandonedMs = 3_600_000;
 const temporaryMsMax = 24 * 3_600_000;
 
 /** @param scheduled oldest first */
-export function snapshotItems(
+export function snapshotDiskItems(
   store: SnapshotStore,
   scheduled: readonly StoredSnapshot[],
   everyMs: number,
   nowMs: number,
-): StoredItem[] {
+): RemovableDiskItem[] {
   const newest = scheduled.findLastIndex(({ verified }) => verified !== null);
-  const ages = agesOf(scheduled, everyMs, nowMs);
+  const ages = snapshotAges(scheduled, everyMs, nowMs);
   return scheduled.map((snapshot, at) => ({
     kind: 'snapshot',
     path: store.pathOf(snapshot),
@@ -45,14 +45,14 @@ export function snapshotItems(
  * Returns the log from each snapshot to the next one as an item of that snapshot's age. This reads the size of every
  * segment, so call it only if space is short.
  */
-export async function logItems(
+export async function logDiskItems(
   { files }: Host,
   store: SnapshotStore,
-  snapshots: readonly StoredItem[],
+  snapshots: readonly RemovableDiskItem[],
   currentHistory: string,
-): Promise<StoredItem[]> {
-  const bases = await listBases(store, files);
-  const items: StoredItem[] = [];
+): Promise<RemovableDiskItem[]> {
+  const bases = await listBaseSnapshots(store, files);
+  const items: RemovableDiskItem[] = [];
   for (const history of await listHistories(store.logDir, files)) {
     const own = bases.filter((base) => base.history === history);
     const segments = await listSegments(store.logDir, history, files);
@@ -85,9 +85,9 @@ export async function logItems(
   return items;
 }
 
-export async function quarantineItems(host: Host, spec: MemberSpec): Promise<StoredItem[]> {
+export async function quarantineDiskItems(host: Host, spec: MemberSpec): Promise<RemovableDiskItem[]> {
   const found = (await listRepairQuarantines(host, host.heal, spec)).map(
-    async (quarantine): Promise<StoredItem> => ({
+    async (quarantine): Promise<RemovableDiskItem> => ({
       ...quarantine,
       kind: 'quarantine',
       bytes: await host.files.usedBytes(quarantine.path),
@@ -103,12 +103,12 @@ export class TemporaryFiles {
 
   constructor(private readonly host: Host) {}
 
-  async list(store: SnapshotStore, stored: readonly StoredSnapshot[]): Promise<StoredItem[]> {
+  async list(store: SnapshotStore, stored: readonly StoredSnapshot[]): Promise<RemovableDiskItem[]> {
     const { files, clock } = this.host;
     const found = stored
       .filter(({ origin }) => origin === 'received')
       .map((each) => ({ path: store.pathOf(each), bytes: each.bytes, remove: () => store.remove(each) }));
-    for (const name of await namesIn(store.uploadDir, files)) {
+    for (const name of await listDirectory(store.uploadDir, files)) {
       const path = join(store.uploadDir, name);
       if (name.endsWith('.part'))
         found.push({ path, bytes: await fileBytes(files, path), remove: () => files.remove(path) });
@@ -125,7 +125,7 @@ export class TemporaryFiles {
   }
 }
 
-function temporaryRetention(ageMs: number): Retention {
+function temporaryRetention(ageMs: number): RetentionClass {
   if (ageMs > temporaryMsMax) return 'expired';
   return ageMs > abandonedMs ? 'abandoned' : 'inUse';
 }

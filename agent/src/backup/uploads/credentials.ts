@@ -2,11 +2,11 @@
 import { dirname, join } from 'node:path';
 import {
   CredentialProcess,
+  type CredentialRenewal,
   type Credentials,
   credentialProcessError,
+  credentialRenewalSchema,
   OffsiteError,
-  type Renewal,
-  renewalSchema,
 } from '@etcd-agent/offsite/formats';
 import { linuxFiles, runProgram } from '@etcd-agent/platform';
 import type { UploadConfig, UploadStatus } from '@etcd-agent/protocol';
@@ -15,21 +15,24 @@ import { StateFile } from '../../host/state/state-file.js';
 
 type Host = Pick<AgentHost, 'config' | 'paths'>;
 
-interface Program {
+interface CredentialCommand {
   readonly command: string;
   /** The agent and its workers share the credentials through this file, which does not survive a reboot. */
   readonly cacheFile: string;
 }
 
 /** A worker's configuration. The link's schema has no `program`, so a coordinator cannot supply one. */
-export type WorkerConfig = UploadConfig & { readonly program?: Program | undefined };
+export type UploadWorkerConfig = UploadConfig & { readonly program?: CredentialCommand | undefined };
 
-export function workerConfig(host: Host, config: UploadConfig): WorkerConfig {
-  return { ...config, program: programOf(host) };
+export function uploadWorkerConfig(host: Host, config: UploadConfig): UploadWorkerConfig {
+  return { ...config, program: credentialCommandOf(host) };
 }
 
 /** @throws {OffsiteError} if there are neither keys nor a program */
-export function credentialsOf({ credentials, program }: WorkerConfig): Credentials | CredentialProcess {
+export function bucketCredentials({
+  credentials,
+  program,
+}: UploadWorkerConfig): Credentials | CredentialProcess {
   const { accessKeyId, secretAccessKey, proxyAuth } = credentials;
   if (program !== undefined) return openProcess(program, proxyAuth);
   if (accessKeyId && secretAccessKey) return { ...credentials, accessKeyId, secretAccessKey };
@@ -42,31 +45,34 @@ export function credentialsOf({ credentials, program }: WorkerConfig): Credentia
 
 /** Runs the program if a renewal is due, so that a failure is reported before an upload depends on it. */
 export async function renewCredentials(host: Host): Promise<UploadStatus['failure']> {
-  const program = programOf(host);
+  const program = credentialCommandOf(host);
   if (program !== undefined) await Promise.allSettled([openProcess(program).current()]);
   return readRenewalFailure(host);
 }
 
-export async function forgetCredentials(host: Host): Promise<void> {
-  const program = programOf(host);
+export async function removeCachedCredentials(host: Host): Promise<void> {
+  const program = credentialCommandOf(host);
   if (program !== undefined) await cacheOf(program).save(undefined);
 }
 
 export async function readRenewalFailure(host: Host): Promise<UploadStatus['failure']> {
-  const program = programOf(host);
+  const program = credentialCommandOf(host);
   const failure = program && (await cacheOf(program).read())?.failure;
   if (failure === undefined) return null;
   const { kind, message, likelyCause } = credentialProcessError(failure.message.slice(0, 1_000));
   return { since: new Date(failure.sinceMs).toISOString(), problem: { kind, message, likelyCause } };
 }
 
-function programOf({ config: { s3CredentialProcess: command }, paths }: Host): Program | undefined {
+function credentialCommandOf({
+  config: { s3CredentialProcess: command },
+  paths,
+}: Host): CredentialCommand | undefined {
   return command ? { command, cacheFile: join(paths.runDir, 's3-credentials.json') } : undefined;
 }
 
-function openProcess(program: Program, proxyAuth?: string): CredentialProcess {
+function openProcess(program: CredentialCommand, proxyAuth?: string): CredentialProcess {
   const file = cacheOf(program);
-  const save = async (renewal: Renewal): Promise<void> => {
+  const save = async (renewal: CredentialRenewal): Promise<void> => {
     await linuxFiles.makeDirectory(dirname(file.path), { mode: 0o755 });
     await file.save(renewal);
   };
@@ -80,9 +86,9 @@ function openProcess(program: Program, proxyAuth?: string): CredentialProcess {
   });
 }
 
-function cacheOf({ cacheFile }: Program): StateFile<Renewal> {
+function cacheOf({ cacheFile }: CredentialCommand): StateFile<CredentialRenewal> {
   return new StateFile(linuxFiles, cacheFile, {
-    schema: renewalSchema,
+    schema: credentialRenewalSchema,
     onDamage: 'absent',
     onReadError: 'absent',
   });

@@ -1,10 +1,10 @@
 import type { Clock } from '@etcd-agent/platform';
-import { isFromFuture } from '@etcd-agent/protocol';
+import { isFutureTimestamp } from '@etcd-agent/protocol';
 
 const stepMsMax = 60_000;
 
 /** Notices if the date of the newest backup makes it look more recent than it is. */
-export class DateCheck {
+export class BackupDateCheck {
   private first = { at: '', originMs: 0, wasFromFuture: false };
 
   constructor(private readonly clock: Pick<Clock, 'now' | 'monotonicMs'>) {}
@@ -13,7 +13,7 @@ export class DateCheck {
   watch(at: string): void {
     const nowMs = this.clock.now().getTime();
     if (this.first.at !== at)
-      this.first = { at, originMs: this.originMs(), wasFromFuture: isFromFuture(at, nowMs) };
+      this.first = { at, originMs: this.originMs(), wasFromFuture: isFutureTimestamp(at, nowMs) };
   }
 
   /** True if the date was in the future when it was first seen, or if the clock has been set back since. */

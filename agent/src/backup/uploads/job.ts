@@ -1,10 +1,10 @@
 /** Runs upload jobs in a worker process, so that neither encryption nor an unresponsive bucket can delay the agent. */
 
-import { describeResult } from '@etcd-agent/platform';
-import { destinationCheckSchema, uploadedSnapshotSchema, uploadProblemSchema } from '@etcd-agent/protocol';
+import { describeProgramResult } from '@etcd-agent/platform';
+import { s3DestinationCheckSchema, uploadedSnapshotSchema, uploadProblemSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { runInWorker } from '../../host/worker-process.js';
-import type { WorkerConfig } from './credentials.js';
+import type { UploadWorkerConfig } from './credentials.js';
 
 /** The worker's own request timeouts normally expire long before these limits. */
 const jobMsMax = { check: 90_000, upload: 30 * 60_000, prune: 30 * 60_000 } as const;
@@ -26,13 +26,13 @@ export const queuedSnapshotSchema = z.strictObject({
 });
 export type QueuedSnapshot = z.infer<typeof queuedSnapshotSchema>;
 
-export interface Sender {
-  readonly config: WorkerConfig;
+export interface UploadSource {
+  readonly config: UploadWorkerConfig;
   readonly cluster: string;
   readonly node: string;
 }
 
-export type Job = Sender &
+export type UploadJob = UploadSource &
   (
     | { readonly kind: 'check'; readonly log?: true | undefined }
     | { readonly kind: 'upload'; readonly file: string; readonly snapshot: QueuedSnapshot }
@@ -41,38 +41,38 @@ export type Job = Sender &
   );
 
 const jobResultSchema = z.discriminatedUnion('kind', [
-  ...destinationCheckSchema.options,
+  ...s3DestinationCheckSchema.options,
   z.strictObject({ kind: z.literal('uploaded'), snapshot: uploadedSnapshotSchema }),
   z.strictObject({ kind: z.literal('pruned'), names: z.array(z.string()) }),
 ]);
-export type JobResult = z.infer<typeof jobResultSchema>;
+export type UploadJobResult = z.infer<typeof jobResultSchema>;
 
 interface SuccessKinds {
   readonly check: 'writable';
   readonly upload: 'uploaded';
   readonly prune: 'pruned';
 }
-type ResultOf<J extends Job> = Extract<JobResult, { kind: SuccessKinds[J['kind']] | 'failed' }>;
+type ResultOf<J extends UploadJob> = Extract<UploadJobResult, { kind: SuccessKinds[J['kind']] | 'failed' }>;
 
 /** Never rejects. Aborting `signal` kills the worker. */
-export async function runJob<J extends Job>(job: J, signal: AbortSignal): Promise<ResultOf<J>> {
+export async function runUploadJob<J extends UploadJob>(job: J, signal: AbortSignal): Promise<ResultOf<J>> {
   const transferMs = job.kind === 'upload' ? Math.ceil(job.snapshot.sizeBytes / bytesPerMsMin) : 0;
-  const result = await runInWorker<JobResult>('upload', job, {
+  const result = await runInWorker<UploadJobResult>('upload', job, {
     resultSchema: jobResultSchema,
     timeoutMs: jobMsMax[job.kind] + transferMs,
     signal,
     onNoResult: (exit) =>
-      failed(
+      failedJobResult(
         exit.kind === 'timedOut' ? 'timeout' : 'workerFailed',
-        describeResult('the upload worker', exit),
+        describeProgramResult('the upload worker', exit),
         'The host may be short of memory, or its connection to the bucket may be too slow.',
       ),
   });
   return result as ResultOf<J>;
 }
-export type RunJob = typeof runJob;
+export type RunUploadJob = typeof runUploadJob;
 
-export function failed(kind: string, message: string, likelyCause: string) {
+export function failedJobResult(kind: string, message: string, likelyCause: string) {
   const problem = uploadProblemSchema.parse({
     kind,
     message: message.slice(0, 1_000),

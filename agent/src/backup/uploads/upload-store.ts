@@ -17,13 +17,13 @@ const progressSchema = z.strictObject({
   newest: uploadStatusSchema.shape.newest,
   failure: uploadStatusSchema.shape.failure,
 });
-export type Progress = z.infer<typeof progressSchema>;
+export type UploadProgress = z.infer<typeof progressSchema>;
 
 export type UploadHost = Pick<AgentHost, 'config' | 'files' | 'paths' | 'store' | 'clock' | 'log'>;
 
 export class UploadStore {
   private readonly configFile: StateFile<UploadConfig>;
-  private readonly progressFile: StateFile<Progress>;
+  private readonly progressFile: StateFile<UploadProgress>;
 
   constructor({ files, paths }: Pick<UploadHost, 'files' | 'paths'>) {
     this.configFile = new StateFile(files, join(paths.keysDir, 's3.json'), {
@@ -44,16 +44,16 @@ export class UploadStore {
     return this.configFile.save(config);
   }
 
-  async progress(): Promise<Progress> {
+  async progress(): Promise<UploadProgress> {
     return (await this.progressFile.read()) ?? { latest: null, destination: '', newest: null, failure: null };
   }
 
-  saveProgress(progress: Progress): Promise<void> {
+  saveProgress(progress: UploadProgress): Promise<void> {
     return this.progressFile.save(progress);
   }
 }
 
 /** Identifies the location that upload progress refers to. */
-export function destinationOf({ settings }: UploadConfig): string {
+export function uploadDestination({ settings }: UploadConfig): string {
   return [settings.endpoint, settings.bucket, settings.prefix].join(' ');
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { linuxFiles } from '@etcd-agent/platform';
 import type { MemberSpec, StoredSnapshot, UploadConfig } from '@etcd-agent/protocol';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { failed, type Job, type RunJob } from './job.js';
+import { failedJobResult, type RunUploadJob, type UploadJob } from './job.js';
 import type { UploadHost } from './upload-store.js';
 import { Uploader } from './uploader.js';
 
@@ -46,7 +46,7 @@ async function setUp() {
     fails: true,
     isDiscarded: false,
     file: '/snapshot' as string | undefined,
-    jobs: [] as Job[],
+    jobs: [] as UploadJob[],
     events: [] as string[],
     sleeps: [] as { ms: number; end(): void }[],
     credentials: join(keysDir, 's3.json'),
@@ -65,10 +65,10 @@ async function setUp() {
     clock: { now: () => new Date(), monotonicMs: () => 0, sleep },
     log: console,
   } as unknown as UploadHost;
-  const runJob = async (job: Job) => {
+  const runJob = async (job: UploadJob) => {
     world.jobs.push(job);
     if (job.kind === 'prune') return { kind: 'pruned', names: [] };
-    if (world.fails) return failed('unreachable', 'no route', 'Check the network.');
+    if (world.fails) return failedJobResult('unreachable', 'no route', 'Check the network.');
     return {
       kind: 'uploaded',
       snapshot: { name: 'a', takenAt, uploadedAt: takenAt, revision: '7', bytes: 1 },
@@ -77,7 +77,7 @@ async function setUp() {
   const events = { record: async (kind: string) => void world.events.push(kind) };
   const uploader = new Uploader(host, {
     events,
-    runJob: runJob as RunJob,
+    runJob: runJob as RunUploadJob,
     locate: async () => world.file,
     isDiscarded: () => world.isDiscarded,
   });

@@ -8,19 +8,24 @@ import {
   Fault,
   type MemberSpec,
   type StoredSnapshot,
+  serializeUploadConfig,
   type UploadConfig,
   type UploadProblem,
   type UploadResult,
   type UploadStatus,
-  uploadConfigText,
 } from '@etcd-agent/protocol';
 import { Loop } from '../../host/loop.js';
 import { Mutex } from '../../host/mutex.js';
 import type { EventLog } from '../../host/state/events.js';
-import { forgetCredentials, readRenewalFailure, renewCredentials, workerConfig } from './credentials.js';
-import { DateCheck } from './date-check.js';
-import type { QueuedSnapshot, RunJob, Sender } from './job.js';
-import { destinationOf, type Progress, type UploadHost, UploadStore } from './upload-store.js';
+import {
+  readRenewalFailure,
+  removeCachedCredentials,
+  renewCredentials,
+  uploadWorkerConfig,
+} from './credentials.js';
+import { BackupDateCheck } from './date-check.js';
+import type { QueuedSnapshot, RunUploadJob, UploadSource } from './job.js';
+import { type UploadHost, type UploadProgress, UploadStore, uploadDestination } from './upload-store.js';
 
 const rule = 'upload';
 const retryMsMin = 5_000;
@@ -28,7 +33,7 @@ const retryMsMax = 15 * 60_000;
 
 interface Parts {
   readonly events: Pick<EventLog, 'record'>;
-  readonly runJob: RunJob;
+  readonly runJob: RunUploadJob;
   /** Returns the path of a stored snapshot, or undefined if it has been deleted. */
   locate(sha256: string): Promise<string | undefined>;
   /** Whether the snapshot predates the last replacement of the cluster's data. */
@@ -42,7 +47,7 @@ export class Uploader {
   /** Kills the running worker when the agent stops or the configuration changes. */
   private worker = new AbortController();
   private readonly loop = new Loop();
-  private readonly dates: DateCheck;
+  private readonly dates: BackupDateCheck;
   private failures = 0;
   private readonly reported = { upload: '', prune: '', renewal: '' };
 
@@ -50,7 +55,7 @@ export class Uploader {
     private readonly host: UploadHost,
     private readonly parts: Parts,
   ) {
-    this.dates = new DateCheck(host.clock);
+    this.dates = new BackupDateCheck(host.clock);
     this.store = new UploadStore(host);
   }
 
@@ -100,7 +105,7 @@ export class Uploader {
       if (config === undefined) await this.store.saveConfig(undefined);
       if (digestOf(config) === digestOf(stored)) return;
       if (config !== undefined) await this.store.saveConfig(config);
-      else await forgetCredentials(this.host);
+      else await removeCachedCredentials(this.host);
       this.failures = 0;
       this.worker.abort();
       if (!this.loop.isClosed) this.worker = new AbortController();
@@ -120,7 +125,7 @@ export class Uploader {
     };
   }
 
-  progress(): Promise<Progress> {
+  progress(): Promise<UploadProgress> {
     return this.store.progress();
   }
 
@@ -152,7 +157,11 @@ export class Uploader {
       const { latest, newest } = progressAt(config, await this.store.progress());
       if (latest === null) return undefined;
       if (newest?.takenAt === latest.takenAt) return { kind: 'uploaded', snapshot: newest };
-      const sender = { config: workerConfig(this.host, config), cluster: spec.cluster.name, node: spec.node };
+      const sender = {
+        config: uploadWorkerConfig(this.host, config),
+        cluster: spec.cluster.name,
+        node: spec.node,
+      };
       const file = await this.parts.locate(latest.sha256);
       if (file === undefined) return this.skip(latest);
       const result = await this.parts.runJob({ ...sender, kind: 'upload', file, snapshot: latest }, signal);
@@ -196,7 +205,7 @@ export class Uploader {
   }
 
   /** A failure is not retried, because the next upload prunes again. */
-  private async prune(sender: Sender, after: string, signal: AbortSignal): Promise<void> {
+  private async prune(sender: UploadSource, after: string, signal: AbortSignal): Promise<void> {
     const result = await this.parts.runJob({ ...sender, kind: 'prune', after }, signal);
     if (signal.aborted) return;
     if (result.kind === 'failed')
@@ -219,19 +228,19 @@ export class Uploader {
     await this.parts.events.record('failed', rule, `${what}: ${message}. ${likelyCause}`, { kind });
   }
 
-  private update(change: (progress: Progress) => Progress): Promise<void> {
+  private update(change: (progress: UploadProgress) => UploadProgress): Promise<void> {
     return this.files.run(async () => this.store.saveProgress(change(await this.store.progress())));
   }
 }
 
 /** Discards results that belong to another location, so that the latest snapshot is also uploaded to the new one. */
-function progressAt(config: UploadConfig, progress: Progress): Progress {
-  const destination = destinationOf(config);
+function progressAt(config: UploadConfig, progress: UploadProgress): UploadProgress {
+  const destination = uploadDestination(config);
   return progress.destination === destination
     ? progress
     : { ...progress, destination, newest: null, failure: null };
 }
 
 function digestOf(config: UploadConfig | undefined): string {
-  return config === undefined ? '' : createHash('sha256').update(uploadConfigText(config)).digest('hex');
+  return config === undefined ? '' : createHash('sha256').update(serializeUploadConfig(config)).digest('hex');
 }

@@ -10,31 +10,36 @@ import {
   listSnapshots,
   logPrefix,
   probeBucket,
-  readDescription,
   readOwnership,
+  readSnapshotDescription,
   snapshotsPrefix,
   uploadSnapshot,
 } from '@etcd-agent/offsite';
-import { historyOf } from '@etcd-agent/protocol';
+import { historyIdOf } from '@etcd-agent/protocol';
 import { serveJob } from '../../host/worker-process.js';
-import { failed, type Job, type JobResult } from './job.js';
+import { failedJobResult, type UploadJob, type UploadJobResult } from './job.js';
 import { openBucket } from './open-bucket.js';
-import { abandonedMs, logToPrune, type RemoteSnapshot, remoteSnapshotsToPrune } from './plan/retention.js';
+import {
+  abandonedUploadMs,
+  logToPrune,
+  type RemoteSnapshot,
+  remoteSnapshotsToPrune,
+} from './plan/retention.js';
 
 /** An operator is waiting for a check, so it gives up early. */
 const checkLimits = { idleMs: 10_000, requestMs: 15_000, attempts: 2 } as const;
 
-export async function runWorker(): Promise<void> {
+export async function runUploadWorker(): Promise<void> {
   try {
     setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
   } catch {
     // A customized unit may deny the system call. The upload matters more than its priority.
   }
-  await serveJob((job: Job) =>
+  await serveJob((job: UploadJob) =>
     execute(job).catch((error: Error) =>
       isOffsiteError(error)
-        ? failed(error.kind, error.message, error.likelyCause)
-        : failed(
+        ? failedJobResult(error.kind, error.message, error.likelyCause)
+        : failedJobResult(
             'workerFailed',
             error.message,
             'Check the snapshot directory and the agent log on that host.',
@@ -43,7 +48,7 @@ export async function runWorker(): Promise<void> {
   );
 }
 
-async function execute(job: Job): Promise<JobResult> {
+async function execute(job: UploadJob): Promise<UploadJobResult> {
   const { cluster, node, config } = job;
   const bucket = openBucket(config, job.kind === 'check' ? checkLimits : {});
   const { destination } = bucket;
@@ -54,7 +59,7 @@ async function execute(job: Job): Promise<JobResult> {
   );
   if (ownership === 'foreign') {
     const { kind, message, likelyCause } = foreignOwnerProblem(destination, cluster);
-    return failed(kind, message, likelyCause);
+    return failedJobResult(kind, message, likelyCause);
   }
   switch (job.kind) {
     case 'check':
@@ -114,7 +119,7 @@ async function pruneBucket(
   if (log !== undefined)
     await pruneLog(bucket, `${logPrefix(bucket.destination, cluster)}${log.history}/`, log.last);
   await bucket
-    .abortStaleUploads(snapshotsPrefix(bucket.destination, cluster), abandonedMs)
+    .abortStaleUploads(snapshotsPrefix(bucket.destination, cluster), abandonedUploadMs)
     .catch((error: unknown) => {
       // Listing multipart uploads is a separate permission, and some servers do not implement it.
       if (!isOffsiteError(error)) throw error;
@@ -148,9 +153,9 @@ async function positionOf(
       clusterId = '',
       testRestore,
       logIndex,
-    } = await readDescription(bucket, cluster, name);
+    } = await readSnapshotDescription(bucket, cluster, name);
     return incarnationId !== undefined && testRestore === 'passed'
-      ? { history: historyOf({ bootstrapId: incarnationId, clusterId }), logIndex }
+      ? { history: historyIdOf({ bootstrapId: incarnationId, clusterId }), logIndex }
       : undefined;
   } catch (error) {
     // Another agent may have just pruned the snapshot. A damaged description says nothing about its owner.

@@ -1,19 +1,19 @@
 /** Checks the configuration on disk, which the running agent would otherwise read only at its next start. */
-import type { AgentMethods, ResultOf } from '@etcd-agent/protocol';
+import type { AgentMethods, RpcResult } from '@etcd-agent/protocol';
 import {
   type AgentConfig,
   type ConfigSources,
   configKeys,
-  problemText,
+  formatConfigProblem,
   readDaemonConfig,
 } from '../../host/config.js';
 
 export function configFacts(
   running: AgentConfig,
   sources: ConfigSources,
-): ResultOf<AgentMethods, 'preflight.config'> {
+): RpcResult<AgentMethods, 'preflight.config'> {
   const { config, problems } = readDaemonConfig(sources);
-  if (problems.length > 0) return { problems: problems.map(problemText), changed: [] };
+  if (problems.length > 0) return { problems: problems.map(formatConfigProblem), changed: [] };
   // Another log level cannot surprise anyone at the next start.
   return {
     problems: [],

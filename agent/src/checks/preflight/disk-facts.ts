@@ -1,20 +1,22 @@
 /** Checks that a proposed data or WAL directory is accessible, and measures its free space and fsync latency. */
 import { isWalSegment } from '@etcd-agent/etcd';
 import { firstForbiddenDirectory } from '@etcd-agent/platform';
-import type { AgentMethods, Params, PreflightFacts, ResultOf } from '@etcd-agent/protocol';
+import type { AgentMethods, PreflightFacts, RpcParams, RpcResult } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
 import { explainInaccessible } from '../../host/inaccessible-path.js';
 import { unmountedWalDisk } from '../../member/data/file-systems.js';
 
-type Where = { readonly files: AgentHost['files']; readonly paths: Pick<AgentHost['paths'], 'stateDir'> };
+type Host = { readonly files: AgentHost['files']; readonly paths: Pick<AgentHost['paths'], 'stateDir'> };
 
 /** Writes a temporary file to measure fsync latency. */
 export async function diskFacts(
-  { files, paths }: Where,
+  { files, paths }: Host,
   dataDir: string,
   setting = 'dataDir',
 ): Promise<PreflightFacts['disk']> {
-  const own = [paths.stateDir, '/etc/etcd-agent'].find((place) => `${dataDir}/`.startsWith(`${place}/`));
+  const own = [paths.stateDir, '/etc/etcd-agent'].find((directory) =>
+    `${dataDir}/`.startsWith(`${directory}/`),
+  );
   if (own !== undefined) {
     return {
       kind: 'failed',
@@ -32,12 +34,12 @@ export async function diskFacts(
   }
 }
 
-type WalFacts = ResultOf<AgentMethods, 'preflight.wal'>;
+type WalFacts = RpcResult<AgentMethods, 'preflight.wal'>;
 
 /** Checks whether a proposed `walDir` is mounted, unused by other etcd instances, accessible and fast enough. */
 export async function walFacts(
   host: AgentHost,
-  directories: Params<AgentMethods, 'preflight.wal'>,
+  directories: RpcParams<AgentMethods, 'preflight.wal'>,
 ): Promise<WalFacts> {
   const { files, machine } = host;
   const { walDir } = directories;

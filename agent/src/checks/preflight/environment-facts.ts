@@ -4,10 +4,10 @@
  * - variables that are set in an operator's drop-in (`systemctl edit etcd`) but overridden by etcd.conf
  */
 import { parseEnvFile, parseUnit, requiredConfVariables } from '@etcd-agent/etcd';
-import { conflictingVariables, proxyVariablesIn, type UnitReading } from '@etcd-agent/platform';
+import { conflictingVariables, type LoadedUnitConfig, proxyVariablesIn } from '@etcd-agent/platform';
 import type { PreflightFacts } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { optionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/optional-text.js';
 import { confHeader } from '../../member/config/etcd-files.js';
 
 type EnvironmentFacts = NonNullable<PreflightFacts['environment']>;
@@ -18,18 +18,18 @@ type EnvironmentFacts = NonNullable<PreflightFacts['environment']>;
  */
 export async function environmentFacts(
   { files, paths }: Pick<AgentHost, 'files' | 'paths'>,
-  unit: UnitReading | undefined,
+  unit: LoadedUnitConfig | undefined,
   environment: Readonly<Record<string, string | undefined>>,
 ): Promise<EnvironmentFacts> {
-  const dropIns = unit?.kind === 'loaded' ? unit.dropInPaths.filter((path) => !isOurs(path)) : [];
-  const conf = (await optionalText(files, paths.etcdConf).catch(() => undefined)) ?? '';
+  const dropIns = unit?.kind === 'loaded' ? unit.dropInPaths.filter((path) => !isManaged(path)) : [];
+  const conf = (await readOptionalText(files, paths.etcdConf).catch(() => undefined)) ?? '';
   const decided = new Set([
     ...conflictingVariables,
     ...(conf.startsWith(confHeader) ? parseEnvFile(conf).values.keys() : requiredConfVariables),
   ]);
   const overridden = await Promise.all(
     dropIns.map(async (file) => {
-      const text = (await optionalText(files, file).catch(() => undefined)) ?? '';
+      const text = (await readOptionalText(files, file).catch(() => undefined)) ?? '';
       const found = parseUnit(text);
       const proxies = proxyVariablesIn(found.environment);
       return [
@@ -41,6 +41,6 @@ export async function environmentFacts(
   return { proxies: proxyVariablesIn(environment), overridden: overridden.flat() };
 }
 
-function isOurs(path: string): boolean {
+function isManaged(path: string): boolean {
   return /\/(zz-etcd-agent|00-etcd-agent-sandbox)\.conf$/.test(path);
 }

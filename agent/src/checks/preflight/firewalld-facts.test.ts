@@ -1,7 +1,7 @@
 import { linuxFiles, type runProgram } from '@etcd-agent/platform';
 import { expect, it } from 'vitest';
 import { firewalldFacts } from './firewalld-facts.js';
-import { parseZones, zoneFor } from './firewalld-zones.js';
+import { parseZones, zoneForConnection } from './firewalld-zones.js';
 
 /** Formats a zone like `firewall-cmd --list-all-zones`. */
 function zone(name: string, settings: Record<string, string> = {}, ...rules: string[]): string {
@@ -73,9 +73,9 @@ it('evaluates each node in the zone of its source address', async () => {
 
 it('prefers the zone of the interface to the default zone', () => {
   const zones = parseZones(zone('work', { interfaces: 'eth0 eth1' }) + zone('public'));
-  expect(zoneFor(zones, 'public', { source: '203.0.113.2', device: 'eth1', port: 1, services: [] })).toBe(
-    'work',
-  );
+  expect(
+    zoneForConnection(zones, 'public', { source: '203.0.113.2', device: 'eth1', port: 1, services: [] }),
+  ).toBe('work');
 });
 
 it('reports nothing if firewalld is stopped, and rejects if it fails', async () => {

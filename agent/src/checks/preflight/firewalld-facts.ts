@@ -1,10 +1,16 @@
 /** Determines whether firewalld admits the other nodes and the coordinator to this node's ports. */
 import { lookup } from 'node:dns/promises';
 import { networkInterfaces } from 'node:os';
-import { describeResult, type Files, runProgram } from '@etcd-agent/platform';
-import type { FirewallPort, SecurityFacts, SecurityQuery } from '@etcd-agent/protocol';
-import { optionalText } from '../../host/optional-text.js';
-import { accepts, inRange, parseZones, servicesOf, zoneFor } from './firewalld-zones.js';
+import { describeProgramResult, type Files, runProgram } from '@etcd-agent/platform';
+import type { FirewallPort, HostSecurityFacts, HostSecurityQuery } from '@etcd-agent/protocol';
+import { readOptionalText } from '../../host/optional-text.js';
+import {
+  isPortInRange,
+  parseZones,
+  zoneAccepts,
+  zoneForConnection,
+  zoneServices,
+} from './firewalld-zones.js';
 
 const callMsMax = 60_000;
 /** The exit code of firewall-cmd if the daemon is not running. */
@@ -13,22 +19,22 @@ const notRunning = 252;
 /** Returns undefined if firewalld is not running. `coordinator` is the address that the request came from. */
 export async function firewalldFacts(
   files: Files,
-  { listeners }: SecurityQuery,
+  { listeners }: HostSecurityQuery,
   coordinator: string,
   run = runProgram,
-): Promise<SecurityFacts['firewalld']> {
-  const ask = async (...args: string[]): Promise<string | undefined> => {
+): Promise<HostSecurityFacts['firewalld']> {
+  const query = async (...args: string[]): Promise<string | undefined> => {
     const result = await run('firewall-cmd', args, { timeoutMs: callMsMax });
     if (result.kind === 'notStarted' || (result.kind === 'exited' && result.code === notRunning))
       return undefined;
     if (result.kind === 'exited' && result.code === 0) return result.stdout;
-    throw new Error(describeResult('firewall-cmd', result));
+    throw new Error(describeProgramResult('firewall-cmd', result));
   };
-  const defaultZone = (await ask('--get-default-zone'))?.trim();
+  const defaultZone = (await query('--get-default-zone'))?.trim();
   if (defaultZone === undefined) return undefined;
-  const texts = await Promise.all([ask('--list-all-zones'), ask('--permanent', '--list-all-zones')]);
+  const texts = await Promise.all([query('--list-all-zones'), query('--permanent', '--list-all-zones')]);
   const [runtime = [], permanent = []] = texts.map((text) => parseZones(text ?? ''));
-  const names = [...new Set([...runtime, ...permanent].flatMap(servicesOf))];
+  const names = [...new Set([...runtime, ...permanent].flatMap(zoneServices))];
   const ranges = await Promise.all(names.map((name) => serviceRanges(files, name)));
 
   const ports: FirewallPort[] = [];
@@ -36,16 +42,16 @@ export async function firewalldFacts(
     const device = deviceOf((await addressesOf([host]))[0]);
     // firewalld accepts all loopback traffic.
     if (device === 'lo') continue;
-    const services = names.filter((_, at) => ranges[at]!.some((range) => inRange(range, port)));
+    const services = names.filter((_, at) => ranges[at]!.some((range) => isPortInRange(range, port)));
     const remote = (await addressesOf(door === 'peer' ? sources : [...sources, coordinator])).filter(
       (address) => deviceOf(address) === undefined,
     );
     const states = new Map<string, FirewallPort['state']>();
     for (const source of remote.length === 0 ? [undefined] : remote) {
       const connection = { source, device, port, services };
-      const zone = zoneFor(runtime, defaultZone, connection);
+      const zone = zoneForConnection(runtime, defaultZone, connection);
       const [now, later] = [runtime, permanent].map((zones) =>
-        accepts(
+        zoneAccepts(
           zones.find(({ name }) => name === zone),
           connection,
         ),
@@ -63,8 +69,8 @@ export async function firewalldFacts(
 async function serviceRanges(files: Files, name: string, parents: readonly string[] = []): Promise<string[]> {
   if (parents.includes(name)) return [];
   const xml =
-    (await optionalText(files, `/etc/firewalld/services/${name}.xml`)) ??
-    (await optionalText(files, `/usr/lib/firewalld/services/${name}.xml`)) ??
+    (await readOptionalText(files, `/etc/firewalld/services/${name}.xml`)) ??
+    (await readOptionalText(files, `/usr/lib/firewalld/services/${name}.xml`)) ??
     '';
   const own = (xml.match(/<port\s[^>]*>/g) ?? [])
     .filter((tag) => /protocol=["']tcp["']/.test(tag))

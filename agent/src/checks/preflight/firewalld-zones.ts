@@ -4,7 +4,7 @@
  */
 import { BlockList, isIP } from 'node:net';
 
-export interface Zone {
+export interface FirewalldZone {
   readonly name: string;
   /** Settings such as `target`, `interfaces`, `sources`, `services` and `ports`, each split into words. */
   readonly settings: Map<string, string[]>;
@@ -12,7 +12,7 @@ export interface Zone {
 }
 
 /** An incoming TCP connection. An undefined `source` stands for any host that the zone admits. */
-export interface Connection {
+export interface InboundConnection {
   readonly source: string | undefined;
   readonly device: string | undefined;
   readonly port: number;
@@ -20,8 +20,8 @@ export interface Connection {
   readonly services: readonly string[];
 }
 
-export function parseZones(text: string): Zone[] {
-  const zones: Zone[] = [];
+export function parseZones(text: string): FirewalldZone[] {
+  const zones: FirewalldZone[] = [];
   for (const line of text.split('\n')) {
     const setting = /^ +([\w -]+):(.*)$/.exec(line);
     if (/^\S/.test(line)) zones.push({ name: line.split(' ')[0]!, settings: new Map(), richRules: [] });
@@ -32,7 +32,11 @@ export function parseZones(text: string): Zone[] {
 }
 
 /** A zone that is bound to the source address takes precedence over the zone of the interface. */
-export function zoneFor(zones: readonly Zone[], defaultZone: string, { source, device }: Connection): string {
+export function zoneForConnection(
+  zones: readonly FirewalldZone[],
+  defaultZone: string,
+  { source, device }: InboundConnection,
+): string {
   const zone =
     zones.find(
       (each) => source !== undefined && words(each, 'sources').some((net) => contains(net, source)),
@@ -40,13 +44,13 @@ export function zoneFor(zones: readonly Zone[], defaultZone: string, { source, d
   return zone?.name ?? defaultZone;
 }
 
-export function accepts(zone: Zone | undefined, connection: Connection): boolean {
+export function zoneAccepts(zone: FirewalldZone | undefined, connection: InboundConnection): boolean {
   if (zone === undefined) return false;
   return (
     words(zone, 'target').includes('ACCEPT') ||
     words(zone, 'protocols').includes('tcp') ||
     words(zone, 'ports').some(
-      (each) => each.endsWith('/tcp') && inRange(each.slice(0, -4), connection.port),
+      (each) => each.endsWith('/tcp') && isPortInRange(each.slice(0, -4), connection.port),
     ) ||
     words(zone, 'services').some((name) => connection.services.includes(name)) ||
     zone.richRules.some((rule) => ruleAccepts(rule, connection))
@@ -54,24 +58,24 @@ export function accepts(zone: Zone | undefined, connection: Connection): boolean
 }
 
 /** Returns the services that a zone refers to, directly or in a rich rule. */
-export function servicesOf(zone: Zone): string[] {
+export function zoneServices(zone: FirewalldZone): string[] {
   const inRules = zone.richRules.flatMap((rule) => / service name="([^"]+)"/.exec(rule)?.[1] ?? []);
   return [...words(zone, 'services'), ...inRules];
 }
 
 /** `range` is a port, or two ports separated by a hyphen. */
-export function inRange(range: string, port: number): boolean {
+export function isPortInRange(range: string, port: number): boolean {
   const [first, last = first] = range.split('-').map(Number);
   return first! <= port && port <= last!;
 }
 
-function ruleAccepts(rule: string, { source, port, services }: Connection): boolean {
+function ruleAccepts(rule: string, { source, port, services }: InboundConnection): boolean {
   if (!/ accept( limit .*)?$/.test(rule) || / (icmp-type|source-port) /.test(rule)) return false;
   const from = / source (NOT )?address="([^"]+)"/i.exec(rule);
   if (from !== null && source !== undefined && contains(from[2]!, source) === (from[1] !== undefined))
     return false;
   const ports = / port port="([^"]+)" protocol="(\w+)"/.exec(rule);
-  if (ports !== null) return ports[2] === 'tcp' && inRange(ports[1]!, port);
+  if (ports !== null) return ports[2] === 'tcp' && isPortInRange(ports[1]!, port);
   const service = / service name="([^"]+)"/.exec(rule)?.[1];
   if (service !== undefined) return services.includes(service);
   return (/ protocol value="(\w+)"/.exec(rule)?.[1] ?? 'tcp') === 'tcp';
@@ -94,6 +98,6 @@ function prefixLength(netmask: string): number {
     .reduce((bits, octet) => bits + Number(octet).toString(2).replaceAll('0', '').length, 0);
 }
 
-function words(zone: Zone, setting: string): readonly string[] {
+function words(zone: FirewalldZone, setting: string): readonly string[] {
   return zone.settings.get(setting) ?? [];
 }

@@ -9,20 +9,26 @@ import { classifyUnit } from '@etcd-agent/etcd';
 import {
   firstForbiddenDirectory,
   type LinkChannel,
+  type LoadedUnitConfig,
   localAddresses,
   memoryFacts,
   type SystemdServiceManager,
-  type UnitReading,
   withoutIpv4Prefix,
 } from '@etcd-agent/platform';
-import type { AgentMethods, EndpointAddress, Params, PortState, PreflightFacts } from '@etcd-agent/protocol';
+import type {
+  AgentMethods,
+  EndpointAddress,
+  PortState,
+  PreflightFacts,
+  RpcParams,
+} from '@etcd-agent/protocol';
 import { snapshotFacts } from '../../backup/snapshots/requirements.js';
 import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
-import { optionalText } from '../../host/optional-text.js';
-import { etcdFacts, etcdProgram } from '../../member/binary/etcd-program.js';
+import { readOptionalText } from '../../host/optional-text.js';
+import { etcdBinaryPath, inspectActiveBinary } from '../../member/binary/etcd-program.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { classifyDataDir } from '../../member/data/data-dir.js';
-import { viewService } from '../../member/service/view-service.js';
+import { summarizeService } from '../../member/service/view-service.js';
 import { diskFacts } from './disk-facts.js';
 import { environmentFacts } from './environment-facts.js';
 
@@ -55,7 +61,7 @@ export class Preflight {
     });
   }
 
-  async begin(params: Params<AgentMethods, 'preflight.begin'>): Promise<PreflightFacts> {
+  async begin(params: RpcParams<AgentMethods, 'preflight.begin'>): Promise<PreflightFacts> {
     await this.end();
     const { host } = this;
     const { store, files, services } = host;
@@ -77,7 +83,7 @@ export class Preflight {
     // the parent directory instead.
     const mayWrite = dataDir.kind !== 'foreign' && dataDir.kind !== 'unknown';
     const [etcd, unit, environment, disk, memory, account, snapshots] = await Promise.all([
-      etcdFacts(host),
+      inspectActiveBinary(host),
       unitFacts(host, reading),
       environmentFacts(host, reading, process.env),
       diskFacts(host, mayWrite ? params.dataDir : dirname(params.dataDir)),
@@ -88,7 +94,7 @@ export class Preflight {
     return {
       now: host.clock.now().toISOString(),
       etcd,
-      service: { manager: services.kind, state: viewService(state), unit },
+      service: { manager: services.kind, state: summarizeService(state), unit },
       environment,
       addresses: localAddresses().map(({ address }) => address),
       dataDir,
@@ -152,7 +158,7 @@ function portState(error: NodeJS.ErrnoException, etcdRuns: boolean): PortState {
 // flags that the unit sets, because the agent's drop-in will override them and the operator may be relying on them.
 async function unitFacts(
   { files }: AgentHost,
-  unit: UnitReading | undefined,
+  unit: LoadedUnitConfig | undefined,
 ): Promise<PreflightFacts['service']['unit']> {
   if (unit === undefined) return { style: 'none', detail: 'the agent runs etcd directly, without systemd' };
   switch (unit.kind) {
@@ -192,15 +198,15 @@ async function environmentTexts(files: AgentHost['files'], shown: string): Promi
   const paths = shown.split('\n').flatMap((line) => /^(\/.*) \(ignore_errors=\w+\)$/.exec(line)?.[1] ?? []);
   const texts = await Promise.all(
     // Skip unreadable files. systemd either ignores them too or reports them when it starts the unit.
-    paths.map((path) => optionalText(files, path).catch(() => undefined)),
+    paths.map((path) => readOptionalText(files, path).catch(() => undefined)),
   );
   return texts.map((text) => text ?? '').join('\n');
 }
 
 /** Returns the path of the etcd binary with symlinks resolved. */
-async function realProgram(host: AgentHost): Promise<string> {
-  const program = await etcdProgram(host);
-  return realpath(program).catch(() => program);
+async function realBinaryPath(host: AgentHost): Promise<string> {
+  const binary = await etcdBinaryPath(host);
+  return realpath(binary).catch(() => binary);
 }
 
 async function accountFacts(host: AgentHost, dataDir: string): Promise<PreflightFacts['account']> {
@@ -214,7 +220,7 @@ async function accountFacts(host: AgentHost, dataDir: string): Promise<Preflight
       const { name, owner } = account;
       // Check only the parents of these paths. The data and configuration directories themselves need no check, because
       // the agent sets their permissions before starting etcd.
-      const needed = [dataDir, host.paths.etcdConfigDir, await realProgram(host)].map((path) =>
+      const needed = [dataDir, host.paths.etcdConfigDir, await realBinaryPath(host)].map((path) =>
         dirname(path),
       );
       const closed = await firstForbiddenDirectory({ name, owner, by: host.services.kind }, needed);

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import type { StoredIdentity } from '../../host/state/store.js';
-import { probeAll } from './probe.js';
+import { probeConnectivity } from './probe.js';
 
 it('if a busy agent accepts a connection but its handshake stalls, the probe reports a second attempt', async () => {
   const sockets: Socket[] = [];
@@ -17,7 +17,7 @@ it('if a busy agent accepts a connection but its handshake stalls, the probe rep
   });
   const endpoint = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
 
-  const [result] = await probeAll({} as StoredIdentity, 'nonce', [
+  const [result] = await probeConnectivity({} as StoredIdentity, 'nonce', [
     { node: 'etcd1', door: 'agent', endpoint },
   ]);
 

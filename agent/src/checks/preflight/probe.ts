@@ -6,12 +6,12 @@ import {
   type AgentMethods,
   agentMethods,
   closeCodes,
-  identityOf,
-  limits,
+  identityFromUris,
   linkPaths,
   type ProbeResult,
   type ProbeTarget,
   rpcClient,
+  rpcLimits,
   subprotocols,
 } from '@etcd-agent/protocol';
 import type { StoredIdentity } from '../../host/state/store.js';
@@ -23,17 +23,17 @@ const probeMsMax = 3_000;
 type Outcome = ProbeResult['outcome'];
 
 /** Returns one result per target, in the same order. Never rejects. */
-export function probeAll(
+export function probeConnectivity(
   identity: StoredIdentity,
   nonce: string,
   targets: readonly ProbeTarget[],
 ): Promise<ProbeResult[]> {
   return Promise.all(
     targets.map(async (target) => {
-      const began = performance.now();
+      const startedMs = performance.now();
       const outcome =
         target.door === 'agent' ? await probeAgent(identity, target) : await probePort(nonce, target);
-      return { target, outcome, ms: Math.round((performance.now() - began) * 10) / 10 };
+      return { target, outcome, ms: Math.round((performance.now() - startedMs) * 10) / 10 };
     }),
   );
 }
@@ -55,7 +55,7 @@ async function probeAgent(
         kind: 'ca',
         ca: identity.agentCa,
         accept: (leaf) => {
-          const found = identityOf(readCertificate(certificatePem(leaf)).uris);
+          const found = identityFromUris(readCertificate(certificatePem(leaf)).uris);
           const right =
             found?.role === 'agent' && found.cluster === identity.cluster && found.name === target.node;
           return right
@@ -63,19 +63,19 @@ async function probeAgent(
             : `the agent at that address is ${found?.name ?? 'unidentified'}, not ${target.node}`;
         },
       },
-      limits: { ...limits, handshakeMsMax: msMax },
+      limits: { ...rpcLimits, handshakeMsMax: msMax },
     });
-    const answer = await rpcClient<AgentMethods>(channel, agentMethods).call(
+    const response = await rpcClient<AgentMethods>(channel, agentMethods).call(
       'peer.whoami',
       {},
-      limits.handshakeMsMax,
+      rpcLimits.handshakeMsMax,
     );
     channel.close(closeCodes.normal, '');
-    return { kind: 'reached', sourceAddress: answer.sourceAddress };
+    return { kind: 'reached', sourceAddress: response.sourceAddress };
   } catch (error) {
     // The port is open, so the host may only be busy: every node probes every other node at the same moment.
     if (error instanceof DialError && error.stage === 'stalled' && msMax === probeMsMax)
-      return probeAgent(identity, target, limits.handshakeMsMax);
+      return probeAgent(identity, target, rpcLimits.handshakeMsMax);
     const why = error instanceof DialError ? `${error.stage}: ${error.message}` : (error as Error).message;
     return { kind: 'failed', why };
   }

@@ -3,21 +3,21 @@ import { getFips } from 'node:crypto';
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Files, systemdServices } from '@etcd-agent/platform';
-import type { SecurityFacts, SecurityQuery } from '@etcd-agent/protocol';
+import type { HostSecurityFacts, HostSecurityQuery } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { optionalText } from '../../host/optional-text.js';
-import { etcdProgram, etcdVersionsDirectory, packagedEtcd } from '../../member/binary/etcd-program.js';
-import { listInstalled } from '../../member/install/install-file.js';
+import { readOptionalText } from '../../host/optional-text.js';
+import { etcdBinaryPath, etcdVersionsDirectory, packagedEtcdPath } from '../../member/binary/etcd-program.js';
+import { listInstalledEtcd } from '../../member/install/install-file.js';
 import { selinuxFacts } from '../../member/selinux/selinux-facts.js';
 import { firewalldFacts } from './firewalld-facts.js';
 
 /** `coordinator` is the address that the request came from. */
 export async function securityFacts(
   host: AgentHost,
-  query: SecurityQuery,
+  query: HostSecurityQuery,
   coordinator: string,
-): Promise<SecurityFacts> {
-  const errors: SecurityFacts['errors'] = [];
+): Promise<HostSecurityFacts> {
+  const errors: HostSecurityFacts['errors'] = [];
   const attempt = <T>(of: (typeof errors)[number]['of'], facts: Promise<T>): Promise<T | undefined> =>
     facts.catch((error: Error) => void errors.push({ of, why: error.message }));
   const [selinux, fapolicyd, firewalld, fips] = await Promise.all([
@@ -35,8 +35,8 @@ export async function securityFacts(
   };
 }
 
-async function fipsFacts(files: Files): Promise<SecurityFacts['fips']> {
-  const enabled = await optionalText(files, '/proc/sys/crypto/fips_enabled');
+async function fipsFacts(files: Files): Promise<HostSecurityFacts['fips']> {
+  const enabled = await readOptionalText(files, '/proc/sys/crypto/fips_enabled');
   return enabled?.trim() === '1' ? { agent: getFips() === 1 } : undefined;
 }
 
@@ -46,23 +46,25 @@ const fapolicydDir = '/etc/fapolicyd';
  * Finds the etcd binaries that fapolicyd does not trust. It trusts packaged files and those listed in its trust files.
  * Returns undefined if fapolicyd is not running.
  */
-async function fapolicydFacts(host: AgentHost): Promise<SecurityFacts['fapolicyd']> {
+async function fapolicydFacts(host: AgentHost): Promise<HostSecurityFacts['fapolicyd']> {
   const { files, services } = host;
   if (services.kind !== 'systemd') return undefined;
-  const config = await optionalText(files, join(fapolicydDir, 'fapolicyd.conf'));
+  const config = await readOptionalText(files, join(fapolicydDir, 'fapolicyd.conf'));
   if (config === undefined) return undefined;
   if ((await systemdServices({ name: 'fapolicyd.service' }).observe()).kind !== 'active') return undefined;
   // Include inactive versions, because an upgrade or a rollback switches to them.
   const directory = etcdVersionsDirectory(host);
-  const installed = (await listInstalled(files, directory)).map(({ name }) => join(directory, name, 'etcd'));
-  const programs = await Promise.all(
-    [await etcdProgram(host), ...installed].map((path) => realpath(path).catch(() => packagedEtcd)),
+  const installed = (await listInstalledEtcd(files, directory)).map(({ name }) =>
+    join(directory, name, 'etcd'),
+  );
+  const binaries = await Promise.all(
+    [await etcdBinaryPath(host), ...installed].map((path) => realpath(path).catch(() => packagedEtcdPath)),
   );
   const trusted = await trustEntries(files);
   return {
     permissive: /^\s*permissive\s*=\s*1/m.test(config),
-    untrusted: [...new Set(programs)].filter(
-      (path) => path !== packagedEtcd && !trusted.some((entry) => entry.startsWith(`${path} `)),
+    untrusted: [...new Set(binaries)].filter(
+      (path) => path !== packagedEtcdPath && !trusted.some((entry) => entry.startsWith(`${path} `)),
     ),
   };
 }
@@ -72,6 +74,6 @@ async function trustEntries(files: Files): Promise<string[]> {
   const directory = join(fapolicydDir, 'trust.d');
   const names = (await files.exists(directory)) ? await files.list(directory) : [];
   const paths = [join(fapolicydDir, 'fapolicyd.trust'), ...names.map((name) => join(directory, name))];
-  const texts = await Promise.all(paths.map((path) => optionalText(files, path)));
+  const texts = await Promise.all(paths.map((path) => readOptionalText(files, path)));
   return texts.flatMap((text) => text?.split('\n') ?? []);
 }

@@ -3,12 +3,19 @@
  * because that instance has its own ports and data. The member does not have to be running.
  */
 import { allocatedBytes, parseEnvFile } from '@etcd-agent/etcd';
-import { acceptsConnections, probeListen, readStartedWith } from '@etcd-agent/platform';
-import type { EndpointAddress, HostCheck, PortState, RehearsedSettings } from '@etcd-agent/protocol';
+import { acceptsConnections, probeListen, readStartupConfig } from '@etcd-agent/platform';
+import type { EndpointAddress, HostCheckResult, PortState, RehearsedSettings } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { optionalText } from '../../host/optional-text.js';
-import { databaseOf } from '../../member/data/read-database.js';
-import { endpointOf, isUnixSocket, isWildcard, metricsOption, overlap, splitURLs } from './plan/listeners.js';
+import { readOptionalText } from '../../host/optional-text.js';
+import { databasePath } from '../../member/data/read-database.js';
+import {
+  endpointsOverlap,
+  isUnixSocket,
+  isWildcardAddress,
+  metricsOption,
+  parseEndpoint,
+  splitURLs,
+} from './plan/listeners.js';
 
 const connectMsMax = 1_000;
 /**
@@ -16,7 +23,7 @@ const connectMsMax = 1_000;
  * positive, because a crash-looping etcd briefly holds its own ports.
  */
 const confirmations = 3;
-const confirmAgainMs = 50;
+const confirmIntervalMs = 50;
 
 /**
  * Checks that etcd could listen on the proposed addresses, and reads the size of its database.
@@ -26,16 +33,18 @@ export async function checkHost(
   host: AgentHost,
   settings: RehearsedSettings,
   listen: (endpoint: EndpointAddress) => Promise<PortState>,
-): Promise<HostCheck> {
+): Promise<HostCheckResult> {
   const own = await ownEndpoints(host);
   const metrics = new Set(splitURLs(settings.options?.[metricsOption]).filter((url) => !isUnixSocket(url)));
   const checked: EndpointAddress[] = [];
   const stateOf = async (endpoint: EndpointAddress | undefined): Promise<PortState> => {
     if (endpoint === undefined) return { kind: 'failed', why: 'expected http://IP:PORT or https://IP:PORT' };
-    if (checked.some((other) => overlap(other, endpoint)))
+    if (checked.some((other) => endpointsOverlap(other, endpoint)))
       return { kind: 'failed', why: 'another URL of this member uses the same port' };
     checked.push(endpoint);
-    return own.some((other) => overlap(other, endpoint)) ? ownPortState(host, endpoint) : listen(endpoint);
+    return own.some((other) => endpointsOverlap(other, endpoint))
+      ? ownPortState(host, endpoint)
+      : listen(endpoint);
   };
   const problems: string[] = [];
   let awaitsProbe = false;
@@ -44,7 +53,7 @@ export async function checkHost(
     (url, _, all) => !(url.startsWith('http:') && all.includes(url.replace('http:', 'https:'))),
   );
   for (const url of [...settings.listenPeerURLs, ...clientURLs, ...metrics]) {
-    const endpoint = endpointOf(url);
+    const endpoint = parseEndpoint(url);
     const state = await stateOf(endpoint);
     if (state.kind === 'listening' || state.kind === 'ownEtcd')
       awaitsProbe ||=
@@ -53,7 +62,7 @@ export async function checkHost(
     else
       problems.push(`cannot listen on ${url}: ${state.kind === 'failed' ? state.why : reasons[state.kind]}`);
   }
-  const database = databaseOf(settings.dataDir);
+  const database = databasePath(settings.dataDir);
   const databaseBytes = await allocatedBytes((offset, length) =>
     host.files.readRange(database, offset, length),
   ).catch(() => null);
@@ -62,7 +71,10 @@ export async function checkHost(
 
 /** Whether `endpoint` replaces a wildcard listener. In that case, the running etcd already answers at the new address. */
 function narrowsWildcard(own: readonly EndpointAddress[], endpoint: EndpointAddress): boolean {
-  return !isWildcard(endpoint) && own.some((other) => isWildcard(other) && other.port === endpoint.port);
+  return (
+    !isWildcardAddress(endpoint) &&
+    own.some((other) => isWildcardAddress(other) && other.port === endpoint.port)
+  );
 }
 
 const reasons = {
@@ -76,11 +88,11 @@ const reasons = {
  */
 async function ownEndpoints(host: AgentHost): Promise<EndpointAddress[]> {
   const { files, paths } = host;
-  const running = (await isRunning(host)) ? await readStartedWith(files, paths.startedWith) : undefined;
-  const { values } = parseEnvFile(running?.settings ?? (await optionalText(files, paths.etcdConf)) ?? '');
+  const running = (await isRunning(host)) ? await readStartupConfig(files, paths.startedWith) : undefined;
+  const { values } = parseEnvFile(running?.settings ?? (await readOptionalText(files, paths.etcdConf)) ?? '');
   return ['ETCD_LISTEN_PEER_URLS', 'ETCD_LISTEN_CLIENT_URLS', metricsOption]
     .flatMap((name) => splitURLs(values.get(name)))
-    .flatMap((url) => endpointOf(url) ?? []);
+    .flatMap((url) => parseEndpoint(url) ?? []);
 }
 
 /**
@@ -89,11 +101,11 @@ async function ownEndpoints(host: AgentHost): Promise<EndpointAddress[]> {
  */
 async function ownPortState(host: AgentHost, endpoint: EndpointAddress): Promise<PortState> {
   if ((await probeListen(endpoint.host, 0)).kind === 'notLocal') return { kind: 'notLocal' };
-  const address = isWildcard(endpoint) ? '127.0.0.1' : endpoint.host;
+  const address = isWildcardAddress(endpoint) ? '127.0.0.1' : endpoint.host;
   for (let count = 0; count < confirmations; count++) {
     if ((await isRunning(host)) || !(await acceptsConnections(address, endpoint.port, connectMsMax)))
       return { kind: 'ownEtcd' };
-    await host.clock.sleep(confirmAgainMs);
+    await host.clock.sleep(confirmIntervalMs);
   }
   return { kind: 'inUse' };
 }

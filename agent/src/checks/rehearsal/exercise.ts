@@ -1,10 +1,10 @@
 /** Smoke-tests a throwaway etcd instance by sending the kinds of requests that clients and agents depend on. */
 import { type EtcdAdmin, EtcdError, type EtcdVersion, featuresOf, typicalValueBytes } from '@etcd-agent/etcd';
 import { acceptsConnections } from '@etcd-agent/platform';
-import { timeText } from '@etcd-agent/protocol';
+import { formatDuration } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { membershipLock } from '../../member/cluster-lock.js';
-import type { ThrowawayEtcd } from './throwaway-etcd.js';
+import type { RehearsalEtcd } from './throwaway-etcd.js';
 
 /**
  * Timeout for the whole smoke test, which normally takes about 0.2 s. The limit is generous enough that only a hung
@@ -23,13 +23,13 @@ const rejectionsMax = 3;
 type Host = Pick<AgentHost, 'clock' | 'connectEtcd'>;
 
 /** Builds the list of test requests. Each must be safe to retry and must throw an EtcdError on failure. */
-export type Requests = (admin: EtcdAdmin) => [action: string, send: () => Promise<unknown>][];
+export type SmokeTestRequests = (admin: EtcdAdmin) => [action: string, send: () => Promise<unknown>][];
 
 /** Sends the test requests to etcd. Returns a description of the first failure, or undefined if all succeed. */
-export async function exercise(
+export async function runSmokeTest(
   host: Host,
-  etcd: ThrowawayEtcd,
-  requests: Requests,
+  etcd: RehearsalEtcd,
+  requests: SmokeTestRequests,
   cancelled = new Promise<void>(() => {}),
 ): Promise<string | undefined> {
   const { clock } = host;
@@ -54,7 +54,7 @@ export async function exercise(
     const outcome = await Promise.race([
       sendRequests(),
       etcd.exited.then((exit) => ({ exit })),
-      sleep(serveMsMax).then(() => `did not ${current} within ${timeText(serveMsMax)}`),
+      sleep(serveMsMax).then(() => `did not ${current} within ${formatDuration(serveMsMax)}`),
       cancelled.then(() => 'was stopped because the coordinator disconnected'),
     ]);
     return typeof outcome === 'object' ? `exited: ${(await etcd.exitMessage()) ?? outcome.exit}` : outcome;
@@ -64,7 +64,10 @@ export async function exercise(
   }
 }
 
-export function usualRequests(admin: EtcdAdmin, version: EtcdVersion): ReturnType<Requests> {
+export function defaultSmokeTestRequests(
+  admin: EtcdAdmin,
+  version: EtcdVersion,
+): ReturnType<SmokeTestRequests> {
   const addLearner = async () => {
     if (!featuresOf(version).learners || (await admin.memberList({ linearizable: false })).length > 1) return;
     // etcd will try to connect to the new learner's peer URL. Point that URL at the test instance itself so that no

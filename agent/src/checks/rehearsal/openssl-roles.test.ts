@@ -1,17 +1,17 @@
 import {
   createAuthority,
-  createRequest,
+  createCsr,
   generateKey,
-  type IssueInput,
-  issue,
-  readRequest,
+  type IssueCertificateInput,
+  issueCertificate,
+  readCertificateRequest,
 } from '@etcd-agent/pki';
-import { opensslRejection } from '@etcd-agent/platform';
+import { opensslHandshakeError } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
 
 const p256 = { algo: 'ecdsa', size: 256 } as const;
 
-test.each<[IssueInput['usages'], boolean]>([
+test.each<[IssueCertificateInput['usages'], boolean]>([
   [['server auth', 'client auth'], true],
   [['server auth'], false],
   [['client auth'], false],
@@ -22,8 +22,8 @@ test.each<[IssueInput['usages'], boolean]>([
     const authority = await createAuthority({ subject: { CN: 'ca', names: [] }, key: p256, ...validity });
     const key = await generateKey(p256);
     const subject = { CN: 'etcd', names: [] };
-    const { publicKey } = await readRequest(await createRequest({ key, subject, hosts: [] }));
-    const cert = await issue({
+    const { publicKey } = await readCertificateRequest(await createCsr({ key, subject, hosts: [] }));
+    const cert = await issueCertificate({
       authority,
       publicKey,
       subject,
@@ -32,7 +32,7 @@ test.each<[IssueInput['usages'], boolean]>([
       usages: ['signing', ...usages],
       ...validity,
     });
-    const rejection = await opensslRejection({ cert, key }, 'both', authority.certificate);
+    const rejection = await opensslHandshakeError({ cert, key }, 'both', authority.certificate);
     expect(rejection === undefined, rejection).toBe(isAccepted);
   },
 );

@@ -7,21 +7,21 @@ import { isIPv6 } from 'node:net';
 import { EtcdError, parseEtcdVersion } from '@etcd-agent/etcd';
 import { readCertificate } from '@etcd-agent/pki';
 import type { TlsIdentity, TlsRole } from '@etcd-agent/platform';
-import { opensslRejection, presentChains, requestRejection } from '@etcd-agent/platform';
-import type { AgentMethods, Params, RehearsalResult, RehearsedSettings } from '@etcd-agent/protocol';
+import { mutualTlsRequestError, opensslHandshakeError, startChainTestServer } from '@etcd-agent/platform';
+import type { AgentMethods, RehearsalResult, RehearsedSettings, RpcParams } from '@etcd-agent/protocol';
 import { adoptedKeyOf } from '../../certificates/adopted-keys.js';
 import type { IssuedCertificates } from '../../certificates/node-keys.js';
 import { checkCertificates } from '../../certificates/node-keys.js';
 import type { TrustedCaBundles } from '../../certificates/running-authorities.js';
-import { hasLoadedCaExpired, runningAuthorities } from '../../certificates/running-authorities.js';
+import { hasLoadedCaExpired, loadedCaBundles } from '../../certificates/running-authorities.js';
 import type { KeyName } from '../../certificates/stored-pems.js';
 import { readKey } from '../../certificates/stored-pems.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { versionAt } from '../../member/binary/etcd-program.js';
-import type { Requests } from './exercise.js';
-import { exercise } from './exercise.js';
-import type { ThrowawayEtcd } from './throwaway-etcd.js';
-import { findProblem, withDiskSpace } from './throwaway-etcd.js';
+import { binaryVersionAt } from '../../member/binary/etcd-program.js';
+import type { SmokeTestRequests } from './exercise.js';
+import { runSmokeTest } from './exercise.js';
+import type { RehearsalEtcd } from './throwaway-etcd.js';
+import { checkWithRehearsalEtcd, rehearseIfSpaceAllows } from './throwaway-etcd.js';
 
 interface Chain extends TlsIdentity {
   readonly name: string;
@@ -40,10 +40,10 @@ const defaultSettings: RehearsedSettings = {
   electionTimeout: 1_000,
 };
 
-export async function rehearseChains(
+export async function rehearseCertificateChains(
   host: AgentHost,
   binary: string,
-  request: Params<AgentMethods, 'pki.rehearse'>,
+  request: RpcParams<AgentMethods, 'pki.rehearse'>,
 ): Promise<RehearsalResult> {
   await checkCertificates(host, request.certificates);
   const chains = await chainsOf(host, request.certificates);
@@ -54,12 +54,12 @@ export async function rehearseChains(
       if (problem !== undefined) return { kind: 'failed', problems: [problem] };
     }
 
-  const version = parseEtcdVersion((await versionAt(host, binary)) ?? '');
+  const version = parseEtcdVersion((await binaryVersionAt(host, binary)) ?? '');
   if (version === undefined) return { kind: 'skipped', why: `${binary} is missing or cannot be executed` };
-  return withDiskSpace(host, async () => {
+  return rehearseIfSpaceAllows(host, async () => {
     for (const trust of trusts) {
       const candidate = { binary, version, settings: defaultSettings, trusted: trust.etcd + trust.peer };
-      const problem = await findProblem(host, candidate, (etcd) =>
+      const problem = await checkWithRehearsalEtcd(host, candidate, (etcd) =>
         presentToEtcd(host, etcd, chains, trust, request.address),
       );
       if (problem !== undefined) return { kind: 'failed', problems: [`etcd ${version.text} ${problem}`] };
@@ -71,9 +71,10 @@ export async function rehearseChains(
 async function opensslProblem(chain: Chain, trust: TrustedCaBundles): Promise<string | undefined> {
   const ca = trust[chain.authority];
   // One handshake proves both roles. Separate handshakes are needed only to report which role fails.
-  if (chain.roles.length > 1 && (await opensslRejection(chain, 'both', ca)) === undefined) return undefined;
+  if (chain.roles.length > 1 && (await opensslHandshakeError(chain, 'both', ca)) === undefined)
+    return undefined;
   for (const role of chain.roles) {
-    const why = await opensslRejection(chain, role, ca);
+    const why = await opensslHandshakeError(chain, role, ca);
     if (why !== undefined) return `OpenSSL cannot ${accept(chain, role, trust)}: ${why}`;
   }
   return undefined;
@@ -86,20 +87,20 @@ async function opensslProblem(chain: Chain, trust: TrustedCaBundles): Promise<st
  */
 async function presentToEtcd(
   host: AgentHost,
-  etcd: ThrowawayEtcd,
+  etcd: RehearsalEtcd,
   chains: readonly Chain[],
   trust: TrustedCaBundles,
   address: string,
 ): Promise<string | undefined> {
   const servers = chains.filter(({ roles }) => roles.includes('server'));
-  const listener = await presentChains(address, servers);
+  const listener = await startChainTestServer(address, servers);
   const peerURL = `https://${isIPv6(address) ? `[${address}]` : address}:${listener.port}`;
-  const requests: Requests = (admin) => {
+  const requests: SmokeTestRequests = (admin) => {
     const check = (
       chain: Chain,
       role: TlsRole,
       rejection: () => Promise<string | undefined>,
-    ): ReturnType<Requests>[number] => [
+    ): ReturnType<SmokeTestRequests>[number] => [
       accept(chain, role, trust),
       async () => {
         const why = await rejection();
@@ -115,7 +116,7 @@ async function presentToEtcd(
       ['serve a read', () => admin.linearizableRead()],
       ...chains.map((chain) =>
         check(chain, 'client', () =>
-          requestRejection(`${admin.endpoint}/version`, chain, etcd.credentials.ca),
+          mutualTlsRequestError(`${admin.endpoint}/version`, chain, etcd.credentials.ca),
         ),
       ),
       ['add a member', addMember],
@@ -125,7 +126,7 @@ async function presentToEtcd(
     ];
   };
   try {
-    return await exercise(host, etcd, requests);
+    return await runSmokeTest(host, etcd, requests);
   } finally {
     listener.close();
   }
@@ -160,11 +161,11 @@ async function chainsOf(host: AgentHost, { etcd, peer, client }: IssuedCertifica
  */
 async function trustsOf(
   host: AgentHost,
-  { trusts, running }: Params<AgentMethods, 'pki.rehearse'>,
+  { trusts, running }: RpcParams<AgentMethods, 'pki.rehearse'>,
 ): Promise<TrustedCaBundles[]> {
   const applies =
     running && (await host.services.observeCached()).kind === 'active' && !(await hasLoadedCaExpired(host));
-  const loaded = applies ? await runningAuthorities(host) : undefined;
+  const loaded = applies ? await loadedCaBundles(host) : undefined;
   if (
     loaded === undefined ||
     trusts.some(({ etcd, peer }) => loaded.etcd.includes(etcd) && loaded.peer.includes(peer))

@@ -1,13 +1,13 @@
 /** Tests an etcd binary and its settings by starting a throwaway instance. This works even if the real member is down. */
 import { EtcdConfError, effectiveQuota, isOptionEnabled, parseEtcdVersion } from '@etcd-agent/etcd';
-import { lockableBytes } from '@etcd-agent/platform';
-import { type RehearsalResult, type RehearsedSettings, sizeText } from '@etcd-agent/protocol';
+import { memlockLimitBytes } from '@etcd-agent/platform';
+import { formatBytes, type RehearsalResult, type RehearsedSettings } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { versionAt } from '../../member/binary/etcd-program.js';
-import { optionProblems } from '../../member/binary/option-problems.js';
-import { exercise, usualRequests } from './exercise.js';
-import type { ThrowawayEtcd } from './throwaway-etcd.js';
-import { findProblem, withDiskSpace } from './throwaway-etcd.js';
+import { binaryVersionAt } from '../../member/binary/etcd-program.js';
+import { etcdOptionProblems } from '../../member/binary/option-problems.js';
+import { defaultSmokeTestRequests, runSmokeTest } from './exercise.js';
+import type { RehearsalEtcd } from './throwaway-etcd.js';
+import { checkWithRehearsalEtcd, rehearseIfSpaceAllows } from './throwaway-etcd.js';
 
 export async function rehearse(
   host: AgentHost,
@@ -15,19 +15,19 @@ export async function rehearse(
   settings: RehearsedSettings,
   cancelled: Promise<void>,
 ): Promise<RehearsalResult> {
-  const version = parseEtcdVersion((await versionAt(host, binary)) ?? '');
+  const version = parseEtcdVersion((await binaryVersionAt(host, binary)) ?? '');
   if (version === undefined)
     return { kind: 'failed', problems: [`${binary} is missing or cannot be executed`] };
   // Validate the options as flags first, because etcd rejects unknown flags but ignores unknown environment variables.
-  const rejected = await optionProblems(host, binary, settings.options ?? {});
+  const rejected = await etcdOptionProblems(host, binary, settings.options ?? {});
   if (rejected.length > 0) return { kind: 'failed', problems: rejected };
-  return withDiskSpace(host, async () => {
+  return rehearseIfSpaceAllows(host, async () => {
     try {
-      const problem = await findProblem(
+      const problem = await checkWithRehearsalEtcd(
         host,
         { binary, version, settings },
         async (etcd) =>
-          (await exercise(host, etcd, (admin) => usualRequests(admin, version), cancelled)) ??
+          (await runSmokeTest(host, etcd, (admin) => defaultSmokeTestRequests(admin, version), cancelled)) ??
           memoryLockProblem(etcd, settings),
       );
       return problem === undefined
@@ -46,13 +46,13 @@ export async function rehearse(
  * database is empty.
  */
 async function memoryLockProblem(
-  etcd: ThrowawayEtcd,
+  etcd: RehearsalEtcd,
   settings: RehearsedSettings,
 ): Promise<string | undefined> {
   const pid = isOptionEnabled(settings.options, 'MEMORY_MLOCK') ? await etcd.pid() : undefined;
   if (pid === undefined) return undefined;
-  const limit = await lockableBytes(pid);
+  const limit = await memlockLimitBytes(pid);
   const quota = effectiveQuota(settings);
   if (limit > quota) return undefined;
-  return `cannot mlock a database of up to ${sizeText(quota)}: its locked memory limit (LimitMEMLOCK) is ${sizeText(limit)}`;
+  return `cannot mlock a database of up to ${formatBytes(quota)}: its locked memory limit (LimitMEMLOCK) is ${formatBytes(limit)}`;
 }

@@ -1,13 +1,13 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { withDiskSpace } from './throwaway-etcd.js';
+import { rehearseIfSpaceAllows } from './throwaway-etcd.js';
 
 /** Starts two rehearsals that each occupy 128 MiB, and returns their results and the most that ran at once. */
 async function rehearseTwice(freeMiB: number): Promise<{ kinds: string[]; concurrent: number }> {
   let running = 0;
   let concurrent = 0;
   const rehearse = () =>
-    withDiskSpace(
+    rehearseIfSpaceAllows(
       {
         files: { freeBytes: async () => (freeMiB - running * 128) * 1024 ** 2 },
         services: { kind: 'process' },

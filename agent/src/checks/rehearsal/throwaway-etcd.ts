@@ -6,22 +6,22 @@ import {
   exitMessage,
   parseEnvFile,
   renderArchitectureConf,
-  usableSuites,
+  usableCipherSuites,
 } from '@etcd-agent/etcd';
 import {
   freeLoopbackPorts,
-  removeThrowawayUnit,
-  startThrowawayProcess,
-  startThrowawayUnit,
-  type Throwaway,
-  type ThrowawayUnit,
+  removeRuntimeUnit,
+  startTemporaryEtcdProcess,
+  startTemporaryEtcdUnit,
+  type TemporaryEtcdProcess,
+  type TemporaryEtcdUnit,
 } from '@etcd-agent/platform';
 import type { RehearsalResult, RehearsedSettings } from '@etcd-agent/protocol';
-import { sizeText } from '@etcd-agent/protocol';
+import { formatBytes } from '@etcd-agent/protocol';
 import { createCredentials, type TemporaryCredentials } from '../../backup/snapshots/temporary-etcd.js';
 import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
 import { etcdFilePermissions } from '../../member/config/etcd-access.js';
-import { throwawayConf } from './plan/throwaway-settings.js';
+import { rehearsalConf } from './plan/throwaway-settings.js';
 
 const prefix = 'etcd-rehearsal-';
 const logBytesMax = 256 * 1024;
@@ -45,7 +45,7 @@ interface Candidate {
   readonly trusted?: string;
 }
 
-export interface ThrowawayEtcd extends Omit<Throwaway, 'stop'> {
+export interface RehearsalEtcd extends Omit<TemporaryEtcdProcess, 'stop'> {
   readonly clientPort: number;
   readonly credentials: TemporaryCredentials;
   /** Returns the exit reason from etcd's log. */
@@ -57,13 +57,13 @@ export interface ThrowawayEtcd extends Omit<Throwaway, 'stop'> {
  * Starts a throwaway etcd instance and runs `check` against it. Returns the problem that `check` found, if any. Throws
  * EtcdConfError if the settings are invalid.
  */
-export async function findProblem(
+export async function checkWithRehearsalEtcd(
   host: AgentHost,
   candidate: Candidate,
-  check: (etcd: ThrowawayEtcd) => Promise<string | undefined>,
+  check: (etcd: RehearsalEtcd) => Promise<string | undefined>,
 ): Promise<string | undefined> {
   for (let starts = 1; ; starts++) {
-    const problem = await withThrowawayEtcd(host, candidate, check);
+    const problem = await withRehearsalEtcd(host, candidate, check);
     if (starts === startsMax || !problem?.includes('address already in use')) return problem;
   }
 }
@@ -75,7 +75,7 @@ const rehearsals = new Set<Promise<RehearsalResult>>();
  * Runs a rehearsal, or skips it if the disk is too full. Rehearsals run concurrently only if there is space for all of
  * them, so that the files of one never cause another to be skipped.
  */
-export function withDiskSpace(
+export function rehearseIfSpaceAllows(
   host: ScratchHost,
   rehearse: () => Promise<RehearsalResult>,
 ): Promise<RehearsalResult> {
@@ -85,7 +85,10 @@ export function withDiskSpace(
   const run = async (): Promise<RehearsalResult> => {
     if (earlier.length > 0 && !(await hasSpaceFor(earlier.length + 1))) await Promise.allSettled(earlier);
     if (await hasSpaceFor(1)) return rehearse();
-    return { kind: 'skipped', why: `${scratch} has less than ${sizeText(freeBytesMin)} of free disk space` };
+    return {
+      kind: 'skipped',
+      why: `${scratch} has less than ${formatBytes(freeBytesMin)} of free disk space`,
+    };
   };
   const result = run().finally(() => rehearsals.delete(result));
   rehearsals.add(result);
@@ -110,10 +113,10 @@ function scratchDirectory({ services, paths }: ScratchHost): string {
  * Launches a throwaway etcd, calls `use`, and then cleans up. etcd may not be ready yet when `use` is called. Throws
  * EtcdConfError for invalid settings.
  */
-async function withThrowawayEtcd<T>(
+async function withRehearsalEtcd<T>(
   host: AgentHost,
   { binary, version, settings, trusted }: Candidate,
-  use: (etcd: ThrowawayEtcd) => Promise<T>,
+  use: (etcd: RehearsalEtcd) => Promise<T>,
 ): Promise<T> {
   const { files } = host;
   const name = `${prefix}${host.chance.uuid().slice(0, 8)}`;
@@ -123,7 +126,7 @@ async function withThrowawayEtcd<T>(
   const tls = { certFile: file('cert.pem'), keyFile: file('key.pem'), trustedCaFile: file('ca.pem') };
   const [clientPort, peerPort] = (await freeLoopbackPorts(2)) as [number, number];
   const conf =
-    throwawayConf(settings, { name, dataDir, clientPort, peerPort, client: tls, peer: tls }, version) +
+    rehearsalConf(settings, { name, dataDir, clientPort, peerPort, client: tls, peer: tls }, version) +
     renderArchitectureConf(process.arch, version) +
     goRuntimeConf;
   const environment = Object.fromEntries(parseEnvFile(conf).values);
@@ -137,12 +140,14 @@ async function withThrowawayEtcd<T>(
   };
   const access = await etcdFilePermissions(host);
   let log: FileHandle | undefined;
-  let etcd: Throwaway | undefined;
+  let etcd: TemporaryEtcdProcess | undefined;
   try {
     await files.makeDirectory(directory, access.directory);
     // ECDSA keys are much faster to generate, but the cipher suites may permit only RSA.
     const key =
-      usableSuites(settings.options, 'ecdsa').length > 0 ? undefined : ({ algo: 'rsa', size: 2048 } as const);
+      usableCipherSuites(settings.options, 'ecdsa').length > 0
+        ? undefined
+        : ({ algo: 'rsa', size: 2048 } as const);
     // Each instance has its own CA, so that a rehearsal cannot reach a concurrent one that has taken its port.
     const credentials = await createCredentials(files, host.clock, directory, access.secret, key);
     if (trusted !== undefined)
@@ -175,7 +180,7 @@ async function withThrowawayEtcd<T>(
 export async function removeInterruptedRehearsals({ files, paths, services, log }: AgentHost): Promise<void> {
   try {
     for (const name of (await files.list(paths.runDir)).filter((each) => each.startsWith(prefix))) {
-      if (services.kind === 'systemd') await removeThrowawayUnit(name);
+      if (services.kind === 'systemd') await removeRuntimeUnit(name);
       await files.removeTree(join(paths.runDir, name));
     }
   } catch (error) {
@@ -185,16 +190,16 @@ export async function removeInterruptedRehearsals({ files, paths, services, log 
 
 async function start(
   host: AgentHost,
-  unit: ThrowawayUnit,
+  unit: TemporaryEtcdUnit,
   dataDir: string,
   realDataDir: string,
-): Promise<Throwaway> {
+): Promise<TemporaryEtcdProcess> {
   const account = await etcdAccount(host);
   const runAs = account.kind === 'account' ? account : undefined;
   if (host.services.kind === 'systemd')
-    return startThrowawayUnit(unit, { dataDir: realDataDir, ...(runAs && { user: runAs.name }) });
+    return startTemporaryEtcdUnit(unit, { dataDir: realDataDir, ...(runAs && { user: runAs.name }) });
   if (runAs !== undefined) await host.files.makeDirectory(dataDir, { mode: 0o700, owner: runAs.owner });
-  return startThrowawayProcess(unit, runAs?.owner);
+  return startTemporaryEtcdProcess(unit, runAs?.owner);
 }
 
 async function tailOf(log: FileHandle): Promise<string> {

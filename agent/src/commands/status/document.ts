@@ -58,11 +58,11 @@ function certificateExpiry({ certificates, now }: StatusFacts): CertificateExpir
   return certificates
     .filter(({ name }) => certificateUse(name) !== 'previous')
     .map(({ name, notBefore, notAfter }) => {
-      const life = {
+      const validity = {
         notBefore: notBefore === undefined ? undefined : new Date(notBefore),
         notAfter: new Date(notAfter),
       };
-      return { name, notAfter, status: classifyExpiry(life, now) };
+      return { name, notAfter, status: classifyExpiry(validity, now) };
     })
     .sort((a, b) => a.notAfter.localeCompare(b.notAfter));
 }

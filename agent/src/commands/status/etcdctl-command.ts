@@ -1,6 +1,6 @@
 /** Builds an etcdctl command that works when pasted into a shell on this host. */
 import type { EtcdctlFacts, MemberProbe } from './facts.js';
-import { responds } from './health.js';
+import { isMemberResponding } from './health.js';
 
 /**
  * Every setting is an environment variable, because etcdctl rejects a flag whose variable the operator has already
@@ -27,6 +27,6 @@ export function etcdctlCommand(facts: EtcdctlFacts, probes: readonly MemberProbe
 
 /** etcdctl fails if any endpoint is down, so the command names only the best ones. */
 function usableEndpoints(probes: readonly MemberProbe[]): string[] {
-  const choices = [probes.filter(({ servesReads }) => servesReads), probes.filter(responds)];
+  const choices = [probes.filter(({ servesReads }) => servesReads), probes.filter(isMemberResponding)];
   return (choices.find(({ length }) => length > 0) ?? probes).map(({ endpoint }) => endpoint);
 }

@@ -9,7 +9,7 @@ import type {
 } from '@etcd-agent/protocol';
 import type { CredentialFiles } from '../../certificates/client-certificate.js';
 import type { StoredIdentity } from '../../host/state/store.js';
-import type { Activity } from '../../reconciler/watchdog/activity-report.js';
+import type { AgentActivity } from '../../reconciler/watchdog/activity-report.js';
 
 export interface StatusFacts {
   readonly hostname: string;
@@ -26,7 +26,7 @@ export interface StatusFacts {
   readonly probes: readonly MemberProbe[];
   readonly certificates: NodeObservation['certificates'];
   /** Undefined unless the running agent has reported it. */
-  readonly activity: Activity | undefined;
+  readonly activity: AgentActivity | undefined;
   /** The unit's last refusal to start etcd: the reason, followed by the remedy on any further lines. */
   readonly startBlocked: string | undefined;
   /** Whether etcd runs on a disk that no agent has verified since the host booted. */

@@ -22,7 +22,7 @@ export interface ClusterHealth extends VoterCounts {
 export function clusterHealth(probes: readonly MemberProbe[]): ClusterHealth {
   const members = probes.map(memberHealth);
   // etcd's list also has the voters that are missing from the spec, and omits the nodes that have not joined yet.
-  const listed = (probes.find(({ servesReads }) => servesReads) ?? probes.find(responds))?.members;
+  const listed = (probes.find(({ servesReads }) => servesReads) ?? probes.find(isMemberResponding))?.members;
   const entries = listed?.map(({ name, role }) => ({
     role,
     health: members.find(({ node }) => node === name)?.health ?? 'unreachable',
@@ -37,14 +37,14 @@ export function clusterHealth(probes: readonly MemberProbe[]): ClusterHealth {
   return { health: isWhole ? 'healthy' : impairment(probes), ...counts, alarms, members };
 }
 
-export function responds({ status, servesReads, members }: MemberProbe): boolean {
+export function isMemberResponding({ status, servesReads, members }: MemberProbe): boolean {
   return servesReads || status !== undefined || members !== undefined;
 }
 
 function impairment(probes: readonly MemberProbe[]): ClusterHealth['health'] {
   // A linearizable read needs a quorum, so one member that serves reads is proof of it.
   if (probes.some(({ servesReads }) => servesReads)) return 'degraded';
-  if (!probes.some(responds))
+  if (!probes.some(isMemberResponding))
     return probes.some(({ failure }) => failure?.kind === 'tls') ? 'tlsFailure' : 'unreachable';
   const timed = probes.map((probe) => ({ ...probe, timedOut: probe.failure?.kind === 'deadline' }));
   return trackQuorum(undefined, timed, 0).state === 'lost' ? 'noQuorum' : 'readsTimeOut';
@@ -55,7 +55,7 @@ export function memberHealth(probe: MemberProbe): MemberHealth {
   const known = { node, endpoint, role: roleOf(probe), version: status?.version ?? null };
   if (servesReads) return { ...known, health: 'healthy', reason: null };
   const reason = status?.leader === 'none' ? 'it has no leader' : (failure?.reason ?? null);
-  return { ...known, health: responds(probe) ? 'unhealthy' : 'unreachable', reason };
+  return { ...known, health: isMemberResponding(probe) ? 'unhealthy' : 'unreachable', reason };
 }
 
 function roleOf({ status }: MemberProbe): MemberHealth['role'] {

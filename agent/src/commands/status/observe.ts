@@ -3,11 +3,11 @@ import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { featuresOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import {
-  bootFiles,
+  bootFilePaths,
+  findSupervisedProcess,
   linuxFiles,
-  plainEnvironment,
+  minimalEnvironment,
   proxyVariablesIn,
-  supervisedProcess,
   systemdServices,
 } from '@etcd-agent/platform';
 import type { ServiceStateView } from '@etcd-agent/protocol';
@@ -19,16 +19,16 @@ import {
 import { certificateViews } from '../../certificates/node-keys.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import {
-  type ConfigReading,
+  agentPaths,
+  type ConfigReadResult,
   type ConfigSources,
-  pathsOf,
-  problemText,
+  formatConfigProblem,
   serviceManagerOf,
 } from '../../host/config.js';
 import { lostSpecText } from '../../host/state/lost-spec.js';
 import { StateError } from '../../host/state/state-file.js';
-import { etcdProgram } from '../../member/binary/etcd-program.js';
-import { viewService } from '../../member/service/view-service.js';
+import { etcdBinaryPath } from '../../member/binary/etcd-program.js';
+import { summarizeService } from '../../member/service/view-service.js';
 import { activityFile } from '../../reconciler/watchdog/activity-report.js';
 import type { EtcdctlFacts, StatusFacts } from './facts.js';
 import { queryMembers } from './query-members.js';
@@ -40,13 +40,13 @@ type Host = Pick<AgentHost, 'config' | 'files' | 'paths'> & {
 };
 
 export async function observeStatus(
-  { config, problems }: ConfigReading,
+  { config, problems }: ConfigReadResult,
   state: StoredState,
   environment: ConfigSources['environment'],
 ): Promise<StatusFacts> {
   const { identity, token, spec, dataDir } = state;
   const files = linuxFiles;
-  const paths = pathsOf(config);
+  const paths = agentPaths(config);
   const host: Host = { config, files, paths, services: { kind: serviceManagerOf(config) } };
   const credentials = await clientCredentials(host).catch(() => undefined);
   const [service, probes, certificates, activity, startBlocked, isUnverified, etcdctl] = await Promise.all([
@@ -55,7 +55,7 @@ export async function observeStatus(
     certificateViews({ files, paths, store: { identity: async () => identity } }).catch(() => []),
     activityFile(host).read(),
     files.readText(join(paths.runDir, 'start-blocked')).catch(() => undefined),
-    files.exists(bootFiles(paths.diskVerified).unverified).catch(() => false),
+    files.exists(bootFilePaths(paths.diskVerified).unverified).catch(() => false),
     credentials && observeEtcdctl(host, credentials, spec?.etcd.version, environment),
   ]);
   const agentPid = state.agentPid ?? (await confirmAgentPid(host, activity?.pid));
@@ -76,7 +76,7 @@ export async function observeStatus(
     startBlocked,
     isUnverified,
     etcdctl,
-    configProblems: problems.map(problemText),
+    configProblems: problems.map(formatConfigProblem),
     stateProblems: [
       ...(await stateDiskProblems(config.stateDir)),
       ...state.errors.map((error) => ({
@@ -102,8 +102,8 @@ async function confirmAgentPid({ services }: Host, pid: number | undefined): Pro
 
 /** Does not open the process supervisor, which would restart etcd. */
 async function observeService({ services, files, paths }: Host): Promise<ServiceStateView> {
-  if (services.kind === 'systemd') return viewService(await systemdServices().observe());
-  return supervisedProcess(files, paths.processState).then(
+  if (services.kind === 'systemd') return summarizeService(await systemdServices().observe());
+  return findSupervisedProcess(files, paths.processState).then(
     (child) => (child === undefined ? { kind: 'inactive' } : { kind: 'active', pid: child.pid }),
     (error: Error) => ({ kind: 'unknown', detail: error.message }),
   );
@@ -115,7 +115,7 @@ async function observeEtcdctl(
   etcdVersion: string | undefined,
   environment: ConfigSources['environment'],
 ): Promise<EtcdctlFacts> {
-  const directories = [dirname(await etcdProgram(host)), ...plainEnvironment.PATH!.split(':')];
+  const directories = [dirname(await etcdBinaryPath(host)), ...minimalEnvironment.PATH!.split(':')];
   const candidates = directories.map((directory) => join(directory, 'etcdctl'));
   const exist = await Promise.all(candidates.map((path) => host.files.exists(path)));
   // Only the etcdctl in etcd's own directory is known to have etcd's version.

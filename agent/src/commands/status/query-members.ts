@@ -1,10 +1,10 @@
 /** Queries the etcd members directly, with the agent's credentials. */
 import { connectEtcd, type EtcdAdmin, EtcdError, parseEnvFile } from '@etcd-agent/etcd';
-import { openGrpc } from '@etcd-agent/platform';
+import { openGrpcClient } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { ClientCredentials } from '../../certificates/client-certificate.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { ownEndpoint } from '../../member/own-endpoint.js';
+import { localEndpoint } from '../../member/own-endpoint.js';
 import type { MemberProbe } from './facts.js';
 
 type Host = Pick<AgentHost, 'files' | 'paths'>;
@@ -33,7 +33,7 @@ export async function queryMembers(
 }
 
 async function targetsInSpec(host: Host, spec: MemberSpec): Promise<Target[]> {
-  const own = await ownEndpoint(host, spec);
+  const own = await localEndpoint(host, spec);
   return spec.agents
     .filter(({ name }) => !spec.unwanted.includes(name))
     .map(({ name, clientURLs }) => {
@@ -67,7 +67,7 @@ async function probe(target: Target, credentials: ClientCredentials): Promise<Me
     });
   const admin: EtcdAdmin = await connectEtcd(
     { endpoint: target.endpoint, ...credentials, deadlineMs },
-    openGrpc,
+    openGrpcClient,
   );
   try {
     const [status, read, members] = await Promise.all([

@@ -1,12 +1,12 @@
 /** Reads the agent's state files one by one, so that a damaged file does not hide the others. */
 import { FileError, linuxFiles, lockHolder } from '@etcd-agent/platform';
 import type { DataDirView, JoinToken, MemberSpec } from '@etcd-agent/protocol';
-import { readTakeover } from '../../adopt/journal.js';
-import { type AgentConfig, pathsOf } from '../../host/config.js';
+import { readTakeoverJournal } from '../../adopt/journal.js';
+import { type AgentConfig, agentPaths } from '../../host/config.js';
 import { hasLostSpec } from '../../host/state/lost-spec.js';
 import { HealStore } from '../../host/state/memory.js';
 import { StateError } from '../../host/state/state-file.js';
-import { Store, type StoredIdentity } from '../../host/state/store.js';
+import { AgentStore, type StoredIdentity } from '../../host/state/store.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { classifyDataDir } from '../../member/data/data-dir.js';
 
@@ -23,8 +23,8 @@ export interface StoredState {
 
 /** Throws only if the state directory itself is inaccessible. */
 export async function readState(config: AgentConfig): Promise<StoredState> {
-  const paths = pathsOf(config);
-  const store = new Store(linuxFiles, paths);
+  const paths = agentPaths(config);
+  const store = new AgentStore(linuxFiles, paths);
   const heal = new HealStore(linuxFiles, paths);
   const holder = await lockHolder(paths.lock).catch((error: unknown) => {
     const isDenied = error instanceof FileError && error.code === 'EACCES';
@@ -46,8 +46,8 @@ export async function readState(config: AgentConfig): Promise<StoredState> {
   await orUndefined(store.pendingEnrolment());
   await orUndefined(heal.read());
   await orUndefined(heal.journal());
-  await orUndefined(heal.remembered());
-  await orUndefined(readTakeover({ files: linuxFiles, paths }));
+  await orUndefined(heal.observations());
+  await orUndefined(readTakeoverJournal({ files: linuxFiles, paths }));
   const effective = await orUndefined(effectiveSpec({ store, heal }));
   return {
     agentPid: holder?.pid,

@@ -8,7 +8,7 @@ import { observeStatus } from './observe.js';
 import { readState } from './read-state.js';
 import { statusTable } from './table.js';
 
-export async function status(sources: ConfigSources, output: string): Promise<void> {
+export async function runStatus(sources: ConfigSources, output: string): Promise<void> {
   if (output !== 'table' && output !== 'json') {
     const message = `error: --output ${output}: must be table or json`;
     process.stderr.write(`${message}\n`);

@@ -27,7 +27,7 @@ test('the data that a joining member received is deleted only if the member ID m
     host: { files: linuxFiles },
     heal: {
       journal: async () => ({ stage: 'joining' }),
-      async keepJournal(journal: unknown) {
+      async saveJournal(journal: unknown) {
         journalWrites.push([journal, existsSync(at('member', 'snap', 'db'))]);
       },
     },

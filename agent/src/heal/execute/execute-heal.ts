@@ -5,21 +5,26 @@
 import { join } from 'node:path';
 import type { EtcdAdmin, Member, MemberId } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
-import { completePems } from '../../certificates/stored-pems.js';
+import { readCompletePems } from '../../certificates/stored-pems.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { Journal } from '../../host/state/journal.js';
+import type { RepairJournal } from '../../host/state/journal.js';
 import type { HealStore } from '../../host/state/memory.js';
 import { installConf, installPems } from '../../member/config/etcd-files.js';
 import { quarantineDataDir, readWal, recordDataDir } from '../../member/data/data-dir.js';
-import { rememberFileSystems, requireWalDisk } from '../../member/data/file-systems.js';
-import { linkExistingWal, linkNewWal, modifiableWalHome, walPathOf } from '../../member/data/wal-links.js';
+import { recordFileSystems, requireWalDisk } from '../../member/data/file-systems.js';
+import {
+  linkExistingWal,
+  linkNewWal,
+  modifiableWalParentDir,
+  walPathOf,
+} from '../../member/data/wal-links.js';
 import { etcdUnit } from '../../member/service/etcd-unit.js';
 import { etcdFileOwner, markDiskVerified, waitForStartJob } from '../../member/service/start-etcd.js';
 import { gracefulStopMsMax } from '../../member/service/stop-deadlines.js';
 import { isMarkedForQuarantine } from '../plan/repair/continue-repair.js';
 import type { HealStep } from '../plan/step.js';
-import { compact, defragment, handOver, measurePrefixes } from './execute-maintenance.js';
-import { healthyVotersExcept, proveWrite, tryEachVoter } from './membership-calls.js';
+import { compact, defragment, measurePrefixes, transferLeadershipForDefrag } from './execute-maintenance.js';
+import { healthyVotersExcept, tryEachVoter, verifyWritable } from './membership-calls.js';
 import { prepareJoin } from './prepare-join.js';
 import { orphanedWal, pruneQuarantines } from './quarantines.js';
 import type { HealStepContext } from './step-context.js';
@@ -29,7 +34,7 @@ export type { HealStepContext };
 
 type Executors = {
   readonly [K in HealStep['kind']]: (
-    act: HealStepContext,
+    context: HealStepContext,
     step: Extract<HealStep, { kind: K }>,
   ) => Promise<void>;
 };
@@ -38,7 +43,7 @@ type Executors = {
  * Steps that change the membership or take a member out of service. Before running such a step, the agent acquires the
  * cluster lock and checks that the step is still valid.
  */
-export const lockedSteps: ReadonlySet<HealStep['kind']> = new Set([
+export const stepsRequiringLock: ReadonlySet<HealStep['kind']> = new Set([
   'stopVoter',
   'removeMember',
   'addMember',
@@ -56,7 +61,7 @@ export const healExecutors: Executors = {
   async beginRepair({ host, heal, spec, observed, decision }, { oldId }) {
     const { dataDir } = spec.etcd;
     const { dir } = observed.data;
-    await heal.keepJournal({
+    await heal.saveJournal({
       schema: 1,
       id: host.chance.uuid(),
       rule: decision.rule,
@@ -78,38 +83,38 @@ export const healExecutors: Executors = {
     await heal.closeJournal();
   },
 
-  async moveLeader(act, { to }) {
-    await journal(act, { stage: 'movingLeader' });
-    const own = act.observation.endpoints.find(({ node }) => node === act.spec.node)?.admin;
+  async moveLeader(context, { to }) {
+    await journal(context, { stage: 'movingLeader' });
+    const own = context.observation.endpoints.find(({ node }) => node === context.spec.node)?.admin;
     await own?.moveLeader(to);
   },
 
-  async stopEtcd(act) {
-    const { decision, heal } = act;
+  async stopEtcd(context) {
+    const { decision, heal } = context;
     const fencedBy = decision.rule === 'fence' ? decision.evidence.generation : undefined;
     // When fencing this node, save the newer cluster generation before stopping etcd. The peer that reported that
     // generation may be unreachable later.
     if (typeof fencedBy === 'number') await heal.change((memory) => ({ ...memory, fencedBy }));
-    if (act.observed.journal !== undefined) await journal(act, { stage: 'stopping' });
-    act.stillFresh();
-    await act.host.services.stop(gracefulStopMsMax);
-    await act.host.files.remove(act.host.paths.firstStartPermit);
+    if (context.observed.journal !== undefined) await journal(context, { stage: 'stopping' });
+    context.stillFresh();
+    await context.host.services.stop(gracefulStopMsMax);
+    await context.host.files.remove(context.host.paths.firstStartPermit);
   },
 
-  async stopVoter(act) {
-    await journal(act, { stage: 'stopping' });
-    act.stillFresh();
-    await act.host.services.stop(gracefulStopMsMax);
-    await act.host.files.remove(act.host.paths.firstStartPermit);
+  async stopVoter(context) {
+    await journal(context, { stage: 'stopping' });
+    context.stillFresh();
+    await context.host.services.stop(gracefulStopMsMax);
+    await context.host.files.remove(context.host.paths.firstStartPermit);
   },
 
-  async removeMember(act, { id }) {
-    await journal(act, { stage: 'removing' });
-    await throughVoter(act, id, (admin) => admin.memberRemove(id));
+  async removeMember(context, { id }) {
+    await journal(context, { stage: 'removing' });
+    await throughVoter(context, id, (admin) => admin.memberRemove(id));
   },
 
-  async quarantineData(act) {
-    const { host, spec, observed } = act;
+  async quarantineData(context) {
+    const { host, spec, observed } = context;
     const known = observed.journal!;
     // Before moving the data directory, check that it has not been replaced since the repair began. Skip the check if
     // the repair itself created the data.
@@ -117,44 +122,44 @@ export const healExecutors: Executors = {
       throw new Error(
         `refusing to move ${spec.etcd.dataDir} aside: it is not the same directory as when the repair began`,
       );
-    await journal(act, { stage: 'quarantining' });
+    await journal(context, { stage: 'quarantining' });
     await recordDataDir(host, spec, 'retired');
     const to = await quarantineDataDir(host, spec.etcd.dataDir, known.id, async (path) => {
-      await journal(act, { quarantines: listed([...known.quarantines, path]) });
-      act.stillFresh();
+      await journal(context, { quarantines: listed([...known.quarantines, path]) });
+      context.stillFresh();
     });
     if (to === null) return;
     // If the repair has already added a member, preserve the `joining` flag. This flag ensures that etcd starts with an
     // empty data directory at most once per member ID.
-    await journal(act, { joining: known.newId === undefined ? false : known.joining });
+    await journal(context, { joining: known.newId === undefined ? false : known.joining });
   },
 
-  async addMember(act, { role }) {
-    await journal(act, { stage: 'adding' });
-    const peerURLs = act.spec.etcd.initialAdvertisePeerURLs;
-    const added = await throughVoter(act, undefined, (admin) => admin.memberAdd(peerURLs, role));
-    await journal(act, { stage: 'added', newId: added.id, joining: false });
+  async addMember(context, { role }) {
+    await journal(context, { stage: 'adding' });
+    const peerURLs = context.spec.etcd.initialAdvertisePeerURLs;
+    const added = await throughVoter(context, undefined, (admin) => admin.memberAdd(peerURLs, role));
+    await journal(context, { stage: 'added', newId: added.id, joining: false });
   },
 
-  async adoptEntry(act, { id }) {
-    await journal(act, { stage: 'added', newId: id, joining: false });
+  async adoptEntry(context, { id }) {
+    await journal(context, { stage: 'added', newId: id, joining: false });
   },
 
-  async startJoin(act, { id }) {
-    const { host, spec, observed } = act;
+  async startJoin(context, { id }) {
+    const { host, spec, observed } = context;
     const { files, paths, services } = host;
     if (observed.cluster.kind === 'unknown') return;
     await requireWalDisk(host, spec);
-    await prepareJoin(host, act.events, act.observation);
-    const pems = await completePems(host);
+    await prepareJoin(host, context.events, context.observation);
+    const pems = await readCompletePems(host);
     if (pems !== undefined) await installPems(host, pems);
     const owner = await etcdFileOwner(host);
     const options = owner === undefined ? { mode: 0o700 } : { mode: 0o700, owner };
     await files.makeDirectory(spec.etcd.dataDir, options);
     await recordDataDir(host, spec, 'claimed');
     await linkNewWal(host, spec.etcd, owner);
-    if (spec.etcd.walDir !== undefined || (await act.heal.read()).fileSystem?.wal !== undefined)
-      await rememberFileSystems(host, spec.etcd);
+    if (spec.etcd.walDir !== undefined || (await context.heal.read()).fileSystem?.wal !== undefined)
+      await recordFileSystems(host, spec.etcd);
     await installConf(
       host,
       { ...spec, initialCluster: initialCluster(spec, observed.cluster.members) },
@@ -164,25 +169,25 @@ export const healExecutors: Executors = {
     await services.enable();
     await markDiskVerified(host);
     await files.makeDirectory(paths.runDir, { mode: 0o755 });
-    act.stillFresh();
-    await journal(act, { stage: 'joining', joining: true });
+    context.stillFresh();
+    await journal(context, { stage: 'joining', joining: true });
     await files.writeAtomic(paths.firstStartPermit, `${id}\n`, { mode: 0o644 });
     await services.start();
     await waitForStartJob(host);
-    act.onStart();
+    context.onStart();
   },
 
-  async takeBack(act, { id }) {
-    await throughVoter(act, id, (admin) => admin.memberRemove(id));
-    await forget(act);
+  async takeBack(context, { id }) {
+    await throughVoter(context, id, (admin) => admin.memberRemove(id));
+    await forget(context);
   },
 
-  async forgetEntry(act) {
-    await forget(act);
+  async forgetEntry(context) {
+    await forget(context);
   },
 
-  async removeReceived(act, { id }) {
-    const { host, spec } = act;
+  async removeReceived(context, { id }) {
+    const { host, spec } = context;
     const { files } = host;
     const member = join(spec.etcd.dataDir, 'member');
     const wal = await readWal(files, join(member, 'wal'));
@@ -190,27 +195,27 @@ export const healExecutors: Executors = {
       throw new Error(`refusing to delete ${member}: it does not contain the WAL of the new member ${id}`);
     // Record the repair stage before deleting anything. Otherwise, after a power failure, etcd could start with
     // partially deleted data.
-    await journal(act, { stage: 'stopping' });
-    act.stillFresh();
+    await journal(context, { stage: 'stopping' });
+    context.stillFresh();
     // Delete the WAL last, because it identifies the member that owns the data.
     await files.removeTree(join(member, 'snap'));
-    const walHome = await modifiableWalHome(files, walPathOf(spec.etcd.dataDir));
+    const walHome = await modifiableWalParentDir(files, walPathOf(spec.etcd.dataDir));
     if (walHome !== undefined) await files.removeTree(walHome);
     await files.removeTree(member);
   },
 
-  async promote(act, { id }) {
-    if (act.observed.journal !== undefined) await journal(act, { stage: 'promoting' });
-    await throughVoter(act, id, (admin) => admin.memberPromote(id));
+  async promote(context, { id }) {
+    if (context.observed.journal !== undefined) await journal(context, { stage: 'promoting' });
+    await throughVoter(context, id, (admin) => admin.memberPromote(id));
   },
 
-  async finishRepair(act, { id }) {
-    const { host, heal, spec, observation } = act;
+  async finishRepair(context, { id }) {
+    const { host, heal, spec, observation } = context;
     const own = observation.endpoints.find(({ node }) => node === spec.node)?.admin;
     if (own === undefined) return;
-    await proveWrite(own, spec.node);
-    await journal(act, { stage: 'finishing' });
-    const done = act.observed.journal!;
+    await verifyWritable(own, spec.node);
+    await journal(context, { stage: 'finishing' });
+    const done = context.observed.journal!;
     const endedAt = host.clock.now().toISOString();
     await heal.change(({ order: _, ...memory }) => ({
       ...memory,
@@ -245,7 +250,7 @@ export const healExecutors: Executors = {
   },
 
   async startEtcd({ host, spec, onStart, observed, heal, stillFresh }) {
-    const pems = observed.files.kind === 'damaged' ? await completePems(host) : undefined;
+    const pems = observed.files.kind === 'damaged' ? await readCompletePems(host) : undefined;
     if (pems !== undefined) await installPems(host, pems);
     await linkExistingWal(host.files, spec.etcd);
     await host.services.install(await etcdUnit(host, spec));
@@ -254,55 +259,56 @@ export const healExecutors: Executors = {
     await host.services.start();
     await waitForStartJob(host);
     onStart();
-    if (observed.journal === undefined) await count(host, heal, 'etcd_starts_total');
+    if (observed.journal === undefined) await incrementCounter(host, heal, 'etcd_starts_total');
   },
 
   async restartEtcd({ host, heal, stillFresh }) {
     stillFresh();
     await host.services.restart();
-    await count(host, heal, 'etcd_restarts_total');
+    await incrementCounter(host, heal, 'etcd_restarts_total');
   },
 
   async restoreFiles({ host, spec }) {
-    const pems = await completePems(host);
+    const pems = await readCompletePems(host);
     if (pems === undefined) return;
     await installPems(host, pems);
     await installConf(host, spec, 'existing');
     await host.services.install(await etcdUnit(host, spec));
   },
 
-  async disarm(act, { alarms }) {
-    const [admin] = voters(act, undefined);
+  async disarm(context, { alarms }) {
+    const [admin] = voters(context, undefined);
     if (admin === undefined) return;
     for (const alarm of alarms) await admin.disarm(alarm);
-    if (act.decision.rule === 'disarmNoSpace') act.maintenance.lastDisarmMs = act.host.clock.monotonicMs();
-    await proveWrite(admin, act.spec.node);
+    if (context.decision.rule === 'disarmNoSpace')
+      context.maintenance.lastDisarmMs = context.host.clock.monotonicMs();
+    await verifyWritable(admin, context.spec.node);
   },
 
-  async removeOrphan(act, { id }) {
-    await throughVoter(act, id, (admin) => admin.memberRemove(id));
+  async removeOrphan(context, { id }) {
+    await throughVoter(context, id, (admin) => admin.memberRemove(id));
   },
 
-  async writeRow(act, { id }) {
-    const { cluster } = act.observed;
+  async writeRow(context, { id }) {
+    const { cluster } = context.observed;
     const entry = cluster.kind === 'known' ? cluster.members.find((member) => member.id === id) : undefined;
     // Update only voters. In most etcd versions, updating a learner would turn it into a voter in the member list.
     if (entry?.role !== 'voter') return;
-    await throughVoter(act, undefined, (admin) => admin.memberUpdate(id, entry.peerURLs));
+    await throughVoter(context, undefined, (admin) => admin.memberUpdate(id, entry.peerURLs));
   },
 
-  compact: (act, { revision }) => compact(act, revision),
+  compact: (context, { revision }) => compact(context, revision),
 
-  handOver: (act, { to, peer }) => handOver(act, to, peer),
-  defragment: (act, { peer }) => defragment(act, peer),
+  handOver: (context, { to, peer }) => transferLeadershipForDefrag(context, to, peer),
+  defragment: (context, { peer }) => defragment(context, peer),
   measurePrefixes,
   transferLeadership,
 };
 
-export async function executeHeal(executors: Executors, act: HealStepContext): Promise<void> {
-  const { step } = act.decision;
-  const run = executors[step.kind] as (act: HealStepContext, step: HealStep) => Promise<void>;
-  await run(act, step);
+export async function executeHeal(executors: Executors, context: HealStepContext): Promise<void> {
+  const { step } = context.decision;
+  const run = executors[step.kind] as (stepContext: HealStepContext, step: HealStep) => Promise<void>;
+  await run(context, step);
 }
 
 /**
@@ -310,12 +316,12 @@ export async function executeHeal(executors: Executors, act: HealStepContext): P
  * state is still fresh, in case the agent process was suspended in the meantime.
  */
 function throughVoter<T>(
-  act: HealStepContext,
+  context: HealStepContext,
   but: MemberId | undefined,
   call: (admin: EtcdAdmin) => Promise<T>,
 ): Promise<T> {
-  return tryEachVoter(voters(act, but), async (admin) => {
-    act.stillFresh();
+  return tryEachVoter(voters(context, but), async (admin) => {
+    context.stillFresh();
     return call(admin);
   });
 }
@@ -326,10 +332,10 @@ function voters({ observation, observed }: HealStepContext, but: MemberId | unde
     : healthyVotersExcept(observation.endpoints, observed.cluster.members, but);
 }
 
-async function journal({ heal }: HealStepContext, change: Partial<Journal>): Promise<void> {
+async function journal({ heal }: HealStepContext, change: Partial<RepairJournal>): Promise<void> {
   const known = await heal.journal();
   if (known === undefined) throw new Error('no repair is in progress');
-  await heal.keepJournal({ ...known, ...change });
+  await heal.saveJournal({ ...known, ...change });
 }
 
 /**
@@ -340,9 +346,9 @@ function listed(quarantines: readonly string[]): string[] {
   return quarantines.length <= 20 ? [...quarantines] : [quarantines[0]!, ...quarantines.slice(-19)];
 }
 
-async function forget(act: HealStepContext): Promise<void> {
-  const { newId: _, ...known } = (await act.heal.journal())!;
-  await act.heal.keepJournal({ ...known, stage: 'adding', joining: true, attempts: known.attempts + 1 });
+async function forget(context: HealStepContext): Promise<void> {
+  const { newId: _, ...known } = (await context.heal.journal())!;
+  await context.heal.saveJournal({ ...known, stage: 'adding', joining: true, attempts: known.attempts + 1 });
 }
 
 /**
@@ -366,7 +372,11 @@ function nameOf(spec: MemberSpec, peerURLs: readonly string[]): string | undefin
  * Increments a counter. Write errors are logged rather than thrown. A full agent disk must not prevent etcd from
  * starting, since etcd's data may be on a different disk.
  */
-export async function count({ log }: Pick<AgentHost, 'log'>, heal: HealStore, name: string): Promise<void> {
+export async function incrementCounter(
+  { log }: Pick<AgentHost, 'log'>,
+  heal: HealStore,
+  name: string,
+): Promise<void> {
   await heal
     .change((memory) => ({ ...memory, counters: counted(memory.counters, name) }))
     .catch((error: unknown) => log.warn({ err: error }, `cannot increment counter ${name}`));

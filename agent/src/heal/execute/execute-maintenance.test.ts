@@ -3,8 +3,8 @@ import { expect, it } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
 import { MaintenanceState } from '../observe/maintenance-state.js';
 import type { MaintenanceFacts } from '../plan/maintenance-facts.js';
-import { id, observed } from '../plan/testdata/observed-states.js';
-import { handOver } from './execute-maintenance.js';
+import { observed, testMemberId } from '../plan/testdata/observed-states.js';
+import { transferLeadershipForDefrag } from './execute-maintenance.js';
 import type { HealStepContext } from './step-context.js';
 
 it.each([
@@ -24,7 +24,7 @@ it.each([
       maintenance: new MaintenanceState({} as AgentHost),
       stillFresh: () => {},
     } as unknown as HealStepContext;
-    await expect(handOver(act, id(0))).rejects.toBe(error);
+    await expect(transferLeadershipForDefrag(act, testMemberId(0))).rejects.toBe(error);
     expect(act.maintenance.lastDefrag).toEqual(expected && expect.objectContaining(expected));
   },
 );

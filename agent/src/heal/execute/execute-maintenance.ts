@@ -7,21 +7,21 @@ import {
   type EtcdAdmin,
   type EtcdConnection,
   EtcdError,
-  isPauseNoticeable,
+  isDefragPauseNoticeable,
   type MemberId,
   onlineDefragRisks,
-  workMsMax,
+  timeoutMsForSize,
 } from '@etcd-agent/etcd';
-import { type Evidence, sizeText, stepMessage, timeText } from '@etcd-agent/protocol';
+import { type DecisionEvidence, formatBytes, formatDuration, formatStepMessage } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { observeTimeoutMs } from '../observe/cluster/etcd-clients.js';
 import {
   type MaintenanceScope,
   maintenanceScope,
-  unattendedScopes,
+  unreachableAgentScopes,
 } from '../plan/maintenance/maintenance-scope.js';
-import { quorumObstacle } from '../plan/maintenance/offline-defrag.js';
-import { dataBytes, type MemberSpace } from '../plan/maintenance-facts.js';
+import { quorumBlocker } from '../plan/maintenance/offline-defrag.js';
+import { dataBytes, type MemberDbSize } from '../plan/maintenance-facts.js';
 import { prefixReport } from '../plan/prefix-report.js';
 import type { HealStep } from '../plan/step.js';
 import type { HealStepContext } from './step-context.js';
@@ -39,17 +39,17 @@ const foregroundMs = 1_000;
 /** The timeout for one request of the prefix scan. */
 const scanMs = 10_000;
 
-export async function compact(act: HealStepContext, revision: string): Promise<void> {
-  const { host, maintenance } = act;
-  const scope = scopeOf(act);
+export async function compact(context: HealStepContext, revision: string): Promise<void> {
+  const { host, maintenance } = context;
+  const scope = scopeOf(context);
   const { own, isAlarmed } = scope;
-  const connection = ownConnection(act);
-  act.stillFresh();
-  await inBackground(act, 'compact', async () => {
+  const connection = localConnection(context);
+  context.stillFresh();
+  await inBackground(context, 'compact', async () => {
     let failed = true;
     try {
       const text = await withClient(host, connection, (client) =>
-        client.compact(revision, workMsMax(own.fileBytes ?? 0)),
+        client.compact(revision, timeoutMsForSize(own.fileBytes ?? 0)),
       ).then(
         () => `discarded the history before revision ${revision}`,
         (error: unknown) => {
@@ -58,8 +58,8 @@ export async function compact(act: HealStepContext, revision: string): Promise<v
         },
       );
       // No other agent waits for these members to free the pages.
-      for (const { own: peer } of unattendedScopes(scope))
-        await withClient(host, connectionTo(act, peer.node), (client) =>
+      for (const { own: peer } of unreachableAgentScopes(scope))
+        await withClient(host, connectionTo(context, peer.node), (client) =>
           client.compact(revision, defragMsMax(peer)),
         ).catch(() => {});
       failed = false;
@@ -81,15 +81,19 @@ export async function compact(act: HealStepContext, revision: string): Promise<v
  * etcd drops all writes while a leadership transfer is pending. A transfer that times out therefore counts as a failed
  * defragmentation, so that it is retried with the same backoff.
  */
-export async function handOver(act: HealStepContext, to: MemberId, peer?: string): Promise<void> {
-  const { own, facts } = scopeOf(act, peer);
-  act.stillFresh();
+export async function transferLeadershipForDefrag(
+  context: HealStepContext,
+  to: MemberId,
+  peer?: string,
+): Promise<void> {
+  const { own, facts } = scopeOf(context, peer);
+  context.stillFresh();
   try {
-    await act.observation.endpoints.find(({ node }) => node === own.node)?.admin?.moveLeader(to);
+    await context.observation.endpoints.find(({ node }) => node === own.node)?.admin?.moveLeader(to);
   } catch (error) {
     if (error instanceof EtcdError && error.kind === 'deadline')
-      act.maintenance.noteDefrag(peer, {
-        atMs: act.host.clock.monotonicMs(),
+      context.maintenance.noteDefrag(peer, {
+        atMs: context.host.clock.monotonicMs(),
         revision: own.revision,
         failed: true,
         afterBytes: own.fileBytes,
@@ -100,21 +104,21 @@ export async function handOver(act: HealStepContext, to: MemberId, peer?: string
 }
 
 /** @param peer the node whose member is defragmented, if it is not the local one */
-export async function defragment(act: HealStepContext, peer?: string): Promise<void> {
-  const { host, maintenance } = act;
+export async function defragment(context: HealStepContext, peer?: string): Promise<void> {
+  const { host, maintenance } = context;
   const { clock } = host;
-  const { own, facts } = scopeOf(act, peer);
+  const { own, facts } = scopeOf(context, peer);
   const startedMs = clock.monotonicMs();
-  const offline = peer === undefined ? await beginOffline(act, own) : undefined;
-  await inBackground(act, 'defragment', async () => {
+  const offline = peer === undefined ? await beginOffline(context, own) : undefined;
+  await inBackground(context, 'defragment', async () => {
     let afterBytes: number | undefined;
     try {
       afterBytes = await (offline?.done ??
-        (peer === undefined ? defragmentOnline : defragmentPeer)(act, own));
+        (peer === undefined ? defragmentOnline : defragmentPeer)(context, own));
       const method = offline === undefined ? 'online' : 'offline';
       const tookMs = Math.round(clock.monotonicMs() - startedMs);
       return [
-        `${peer === undefined ? '' : `${peer}: `}${sizeText(own.fileBytes)} to ${sizeText(afterBytes)} in ${timeText(tookMs)}, ${method}`,
+        `${peer === undefined ? '' : `${peer}: `}${formatBytes(own.fileBytes)} to ${formatBytes(afterBytes)} in ${formatDuration(tookMs)}, ${method}`,
         { beforeBytes: own.fileBytes, afterBytes, tookMs, method },
       ];
     } finally {
@@ -132,23 +136,23 @@ export async function defragment(act: HealStepContext, peer?: string): Promise<v
 }
 
 /** Stops the member for an offline defragmentation. If that is unnecessary or impossible, returns undefined. */
-async function beginOffline(act: HealStepContext, own: MemberSpace) {
-  if (!isPauseNoticeable(own)) return undefined;
-  const { spec, offline, stillFresh } = act;
-  const obstacle = quorumObstacle(act.observed);
-  const readiness = obstacle === undefined ? await offline.readiness(act) : { obstacle };
+async function beginOffline(context: HealStepContext, own: MemberDbSize) {
+  if (!isDefragPauseNoticeable(own)) return undefined;
+  const { spec, offline, stillFresh } = context;
+  const blocker = quorumBlocker(context.observed);
+  const readiness = blocker === undefined ? await offline.readiness(context) : { blocker };
   if ('tool' in readiness) {
     const { fileBytes } = own;
     return offline.begin({
       spec,
       tool: readiness.tool,
       fileBytes,
-      connection: ownConnection(act),
+      connection: localConnection(context),
       stillFresh,
     });
   }
-  const pause = `clients of this member pause during its defragmentation, because it cannot be stopped: ${readiness.obstacle}`;
-  await act.events.record(
+  const pause = `clients of this member pause during its defragmentation, because it cannot be stopped: ${readiness.blocker}`;
+  await context.events.record(
     'waiting',
     'defragment',
     [pause, ...onlineDefragRisks(own.version, true)].join('; '),
@@ -157,15 +161,15 @@ async function beginOffline(act: HealStepContext, own: MemberSpace) {
 }
 
 /** Returns the new file size. */
-async function defragmentOnline(act: HealStepContext, own: MemberSpace): Promise<number> {
-  const { files, paths, database } = act.host;
-  const { dataDir } = act.spec.etcd;
+async function defragmentOnline(context: HealStepContext, own: MemberDbSize): Promise<number> {
+  const { files, paths, database } = context.host;
+  const { dataDir } = context.spec.etcd;
   const forMs = defragMsMax(own);
   try {
     await files.writeAtomic(paths.defragmenting, `${forMs}\n`, { mode: 0o644 });
     await database.beforeOnline(dataDir);
-    return await withClient(act.host, ownConnection(act), async (client) => {
-      act.stillFresh();
+    return await withClient(context.host, localConnection(context), async (client) => {
+      context.stillFresh();
       await client.defragment(forMs);
       await database.afterOnline(dataDir);
       return (await client.status()).dbSizeBytes;
@@ -176,22 +180,22 @@ async function defragmentOnline(act: HealStepContext, own: MemberSpace): Promise
 }
 
 /** Defragments another node's member through etcd's API, and returns the new file size. */
-async function defragmentPeer(act: HealStepContext, member: MemberSpace): Promise<number> {
+async function defragmentPeer(context: HealStepContext, member: MemberDbSize): Promise<number> {
   const pause = `clients of ${member.node} pause during its defragmentation, because its agent does not respond`;
   const warnings = [pause, ...onlineDefragRisks(member.version, false)];
-  await act.events.record('waiting', 'defragment', warnings.join('; '));
-  return withClient(act.host, connectionTo(act, member.node), async (client) => {
-    act.stillFresh();
+  await context.events.record('waiting', 'defragment', warnings.join('; '));
+  return withClient(context.host, connectionTo(context, member.node), async (client) => {
+    context.stillFresh();
     await client.defragment(defragMsMax(member));
     return (await client.status()).dbSizeBytes;
   });
 }
 
-export async function measurePrefixes(act: HealStepContext): Promise<void> {
-  const { host, maintenance } = act;
-  const { revision } = scopeOf(act).own;
-  const connection = { ...ownConnection(act), deadlineMs: scanMs };
-  await inBackground(act, 'measurePrefixes', async () => {
+export async function measurePrefixes(context: HealStepContext): Promise<void> {
+  const { host, maintenance } = context;
+  const { revision } = scopeOf(context).own;
+  const connection = { ...localConnection(context), deadlineMs: scanMs };
+  await inBackground(context, 'measurePrefixes', async () => {
     let report = prefixReport({ prefixes: [], complete: false });
     try {
       report = prefixReport(await host.largestPrefixes(connection));
@@ -205,14 +209,14 @@ export async function measurePrefixes(act: HealStepContext): Promise<void> {
 async function inBackground(
   { host, events, maintenance, decision: { rule }, wake }: HealStepContext,
   kind: BackgroundStep,
-  work: () => Promise<readonly [text: string, evidence: Evidence]>,
+  work: () => Promise<readonly [text: string, evidence: DecisionEvidence]>,
 ): Promise<void> {
   const finished = new AbortController();
   maintenance.running = kind;
   void work()
     .then(
-      ([text, evidence]) => events.record('done', rule, stepMessage(kind, text), { kind, ...evidence }),
-      (error: unknown) => events.record('failed', rule, stepMessage(kind, (error as Error).message)),
+      ([text, evidence]) => events.record('done', rule, formatStepMessage(kind, text), { kind, ...evidence }),
+      (error: unknown) => events.record('failed', rule, formatStepMessage(kind, (error as Error).message)),
     )
     .catch((error: unknown) => host.log.error({ err: error }, `cannot record the result of ${kind}`))
     .finally(() => {
@@ -239,15 +243,15 @@ async function withClient<T>(
 function scopeOf({ observed }: HealStepContext, peer?: string): MaintenanceScope {
   const local = maintenanceScope(observed);
   const scope =
-    local && peer !== undefined ? unattendedScopes(local).find(({ own }) => own.node === peer) : local;
+    local && peer !== undefined ? unreachableAgentScopes(local).find(({ own }) => own.node === peer) : local;
   if (scope === undefined) throw new Error('the member is not ready for maintenance');
   return scope;
 }
 
-export function ownConnection(
-  act: Pick<HealStepContext, 'observation' | 'spec' | 'credentials'>,
+export function localConnection(
+  context: Pick<HealStepContext, 'observation' | 'spec' | 'credentials'>,
 ): EtcdConnection {
-  return connectionTo(act, act.spec.node);
+  return connectionTo(context, context.spec.node);
 }
 
 function connectionTo(

@@ -2,7 +2,7 @@
  * Sends a membership change to each healthy voter in turn until one accepts it. A request with an unknown outcome is
  * not retried, because the next poll of the cluster will show whether it took effect.
  */
-import { type EtcdAdmin, EtcdError, type Member, type MemberId, ownKeyPrefix } from '@etcd-agent/etcd';
+import { agentKeyPrefix, type EtcdAdmin, EtcdError, type Member, type MemberId } from '@etcd-agent/etcd';
 import type { EndpointObservation } from '../observe/cluster/observe-cluster.js';
 
 /**
@@ -58,9 +58,9 @@ export async function tryEachVoter<T>(
       return await call(admin);
     } catch (error) {
       last = error;
-      const mayAskNext =
+      const mayTryNext =
         error instanceof EtcdError && (error.kind === 'unhealthyCluster' || error.kind === 'learner');
-      if (!mayAskNext) throw error;
+      if (!mayTryNext) throw error;
     }
   }
   throw last;
@@ -70,8 +70,8 @@ export async function tryEachVoter<T>(
  * Verifies that a member accepts writes by writing a test key, reading it back and deleting it. Falls back to a
  * linearizable read if writes are blocked by an alarm or by insufficient permissions.
  */
-export async function proveWrite(admin: EtcdAdmin, node: string): Promise<void> {
-  const key = `${ownKeyPrefix}repair/${node}`;
+export async function verifyWritable(admin: EtcdAdmin, node: string): Promise<void> {
+  const key = `${agentKeyPrefix}repair/${node}`;
   try {
     await admin.put(key, node);
     const read = await admin.get(key);

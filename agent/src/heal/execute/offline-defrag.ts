@@ -7,7 +7,7 @@
  */
 import { defragMsMax, type EtcdConnection, EtcdError } from '@etcd-agent/etcd';
 import { ServiceError } from '@etcd-agent/platform';
-import { loadMsPerByte, type MemberSpec, timeText } from '@etcd-agent/protocol';
+import { dbLoadMsPerByte, formatDuration, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { Mutex } from '../../host/mutex.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
@@ -15,21 +15,21 @@ import type { WalTracker } from '../../member/data/wal-tracker.js';
 import { pendingRestart } from '../../member/service/pending-restart.js';
 import { markDiskVerified, waitForStartJob } from '../../member/service/start-etcd.js';
 import { gracefulStopMsMax } from '../../member/service/stop-deadlines.js';
-import { viewService } from '../../member/service/view-service.js';
-import type { Assessment } from '../assessment.js';
+import { summarizeService } from '../../member/service/view-service.js';
+import type { HealAssessment } from '../assessment.js';
 import type { MaintenanceState } from '../observe/maintenance-state.js';
-import { asStoppedForDefrag, restartObstacle } from '../plan/maintenance/offline-defrag.js';
+import { asStoppedForDefrag, restartBlocker } from '../plan/maintenance/offline-defrag.js';
 import type { ObservedState } from '../plan/observed-state.js';
 
 /** How long a started member may take to catch up, in addition to the time for loading its database. */
 const catchUpMsMax = 120_000;
-const againMs = 50;
+const retryMs = 50;
 /** The copy is cancelled once the other members have had no quorum for this long, which outlasts a leader election. */
 const noQuorumMsMax = 3_000;
 /** After a failure, the member is defragmented online for this long, so that a broken tool cannot keep the database full. */
 const onlineAfterFailureMs = 60 * 60_000;
 
-type Readiness = { readonly tool: string } | { readonly obstacle: string };
+type Readiness = { readonly tool: string } | { readonly blocker: string };
 
 interface Job {
   readonly spec: MemberSpec;
@@ -50,7 +50,7 @@ interface Parts {
 export class OfflineDefrag {
   private phase: 'idle' | 'stopped' | 'starting' = 'idle';
   /** True if an earlier attempt stopped etcd, which has not served since. Undefined until the disk has been checked. */
-  private owesStart: Promise<boolean> | undefined;
+  private needsStart: Promise<boolean> | undefined;
   private failure: { readonly message: string; readonly atMs: number } | undefined;
   private running: Promise<unknown> = Promise.resolve();
   private readonly closing = new AbortController();
@@ -68,21 +68,21 @@ export class OfflineDefrag {
     return this.phase === 'stopped';
   }
 
-  /** Checks the conditions on this host. The caller checks the cluster with `quorumObstacle`. */
-  async readiness({ spec, observed }: Pick<Assessment, 'spec' | 'observed'>): Promise<Readiness> {
+  /** Checks the conditions on this host. The caller checks the cluster with `quorumBlocker`. */
+  async readiness({ spec, observed }: Pick<HealAssessment, 'spec' | 'observed'>): Promise<Readiness> {
     const { host, failure } = this;
     if (failure !== undefined && host.clock.monotonicMs() - failure.atMs < onlineAfterFailureMs)
-      return { obstacle: `the last offline attempt failed (${failure.message})` };
+      return { blocker: `the last offline attempt failed (${failure.message})` };
     const pending = await pendingRestart(host, spec);
     const isPending =
       pending === undefined || pending.settings.length > 0 || pending.trust || pending.program;
-    const obstacle = restartObstacle(observed, isPending);
-    if (obstacle !== undefined) return { obstacle };
-    const dependents = await this.dependentObstacle();
-    if (dependents !== undefined) return { obstacle: dependents };
+    const blocker = restartBlocker(observed, isPending);
+    if (blocker !== undefined) return { blocker };
+    const dependents = await this.dependentBlocker();
+    if (dependents !== undefined) return { blocker: dependents };
     return host.database.findTool(host, spec.etcd.dataDir).then(
       (tool) => ({ tool }),
-      (error: unknown) => ({ obstacle: (error as Error).message }),
+      (error: unknown) => ({ blocker: (error as Error).message }),
     );
   }
 
@@ -113,18 +113,21 @@ export class OfflineDefrag {
   ): Promise<T> {
     const before = this.phase;
     const running = this.running;
-    this.owesStart ??= this.findInterrupted(dataDir);
-    const owesStart = await this.owesStart;
-    const seen = await observe();
-    const { observed } = seen;
+    this.needsStart ??= this.findInterrupted(dataDir);
+    const needsStart = await this.needsStart;
+    const current = await observe();
+    const { observed } = current;
     if (this.isStopped) this.followQuorum(observed);
     if (before === 'stopped' || this.running !== running)
-      return { ...seen, observed: asStoppedForDefrag(observed) };
-    if (!owesStart) return seen;
+      return { ...current, observed: asStoppedForDefrag(observed) };
+    if (!needsStart) return current;
     if (this.phase !== 'idle' || observed.service.kind !== 'active' || observed.own.kind !== 'answers')
-      return { ...seen, observed: { ...observed, service: { ...observed.service, stoppedCleanly: false } } };
+      return {
+        ...current,
+        observed: { ...observed, service: { ...observed.service, stoppedCleanly: false } },
+      };
     await this.unstage(dataDir);
-    return seen;
+    return current;
   }
 
   /** Cancels the tool and starts etcd, because the member must not stay down while its agent is stopped. */
@@ -135,7 +138,7 @@ export class OfflineDefrag {
   }
 
   /** A pause of the member harms an application less than its own restart, which is a failover for Patroni. */
-  private async dependentObstacle(): Promise<string | undefined> {
+  private async dependentBlocker(): Promise<string | undefined> {
     try {
       const names = (await this.host.dependents?.bound())?.join(', ') ?? '';
       return names === '' ? undefined : `BindsTo= would stop ${names} too; use Wants= instead`;
@@ -170,19 +173,19 @@ export class OfflineDefrag {
   }
 
   private async unstage(dataDir: string): Promise<void> {
-    this.owesStart = this.host.database.unstage(dataDir).then(
+    this.needsStart = this.host.database.unstage(dataDir).then(
       () => false,
       () => true,
     );
-    await this.owesStart;
+    await this.needsStart;
   }
 
   /** Returns the PID that etcd had. */
   private async stop({ spec, stillFresh }: Job): Promise<number | undefined> {
     const { database, services } = this.host;
-    const { pid } = viewService(await services.observeCached());
-    await this.owesStart;
-    this.owesStart = Promise.resolve(true);
+    const { pid } = summarizeService(await services.observeCached());
+    await this.needsStart;
+    this.needsStart = Promise.resolve(true);
     await database.stage(spec.etcd.dataDir).catch((error: unknown) => this.fail(error));
     this.closing.signal.throwIfAborted();
     stillFresh();
@@ -250,8 +253,8 @@ export class OfflineDefrag {
    */
   private async catchUp({ connection, fileBytes }: Job): Promise<number> {
     const { clock, connectEtcd } = this.host;
-    const beganMs = clock.monotonicMs();
-    const forMs = catchUpMsMax + fileBytes * loadMsPerByte;
+    const startedMs = clock.monotonicMs();
+    const forMs = catchUpMsMax + fileBytes * dbLoadMsPerByte;
     const admin = await connectEtcd(connection);
     try {
       for (;;) {
@@ -261,10 +264,12 @@ export class OfflineDefrag {
           return (await admin.status()).dbSizeBytes;
         } catch (error) {
           if (!(error instanceof EtcdError)) throw error;
-          const waitedMs = clock.monotonicMs() - beganMs;
+          const waitedMs = clock.monotonicMs() - startedMs;
           if (waitedMs > forMs)
-            throw new Error(`the member has not caught up after ${timeText(waitedMs)}: ${error.message}`);
-          await clock.sleep(Math.max(againMs, waitedMs / 50));
+            throw new Error(
+              `the member has not caught up after ${formatDuration(waitedMs)}: ${error.message}`,
+            );
+          await clock.sleep(Math.max(retryMs, waitedMs / 50));
         }
       }
     } finally {

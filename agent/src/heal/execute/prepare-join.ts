@@ -4,10 +4,10 @@ import { clientCredentials } from '../../certificates/client-certificate.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { EventLog } from '../../host/state/events.js';
 import { etcdVersionsDirectory } from '../../member/binary/etcd-program.js';
-import { listInstalled } from '../../member/install/install-file.js';
-import { selectEtcd } from '../../member/install/use-etcd.js';
+import { listInstalledEtcd } from '../../member/install/install-file.js';
+import { selectEtcdBinary } from '../../member/install/use-etcd.js';
 import { observeTimeoutMs } from '../observe/cluster/etcd-clients.js';
-import type { Observation } from '../observe/cluster/observe-cluster.js';
+import type { ClusterObservation } from '../observe/cluster/observe-cluster.js';
 import { binaryToJoinWith } from '../plan/repair/join-version.js';
 
 /**
@@ -18,7 +18,7 @@ import { binaryToJoinWith } from '../plan/repair/join-version.js';
 export async function prepareJoin(
   host: AgentHost,
   events: EventLog,
-  { endpoints }: Observation,
+  { endpoints }: ClusterObservation,
 ): Promise<void> {
   const voters = endpoints.flatMap(({ admin, status, list }) => {
     const version = parseEtcdVersion(status?.version ?? '');
@@ -34,7 +34,7 @@ export async function prepareJoin(
 
   const installed = parseEtcdVersion((await host.installedEtcd()) ?? '');
   if (installed === undefined || host.config.etcdBinary !== 'auto') return;
-  const binaries = (await listInstalled(host.files, etcdVersionsDirectory(host))).flatMap((file) => {
+  const binaries = (await listInstalledEtcd(host.files, etcdVersionsDirectory(host))).flatMap((file) => {
     const version = parseEtcdVersion(file.version);
     return version === undefined ? [] : [{ ...file, version }];
   });
@@ -44,7 +44,7 @@ export async function prepareJoin(
     binaries,
   );
   if (binary === undefined) return;
-  await selectEtcd(host, binary.sha256);
+  await selectEtcdBinary(host, binary.sha256);
   await events.record(
     'done',
     'resumeRepair',

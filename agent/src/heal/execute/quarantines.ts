@@ -10,10 +10,10 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { HealStore } from '../../host/state/memory.js';
 import {
-  isWalHome,
-  modifiableWalHome,
+  isWalParentDir,
+  modifiableWalParentDir,
   usedBytesWithWal,
-  walHomeOf,
+  walParentDirOf,
   walPathOf,
 } from '../../member/data/wal-links.js';
 
@@ -36,8 +36,8 @@ export async function pruneQuarantines(
 }
 
 export async function removeQuarantine(files: Files, dataDir: string, path: string): Promise<void> {
-  const wal = await modifiableWalHome(files, walPathOf(path));
-  if (wal !== undefined && wal !== (await walHomeOf(files, dataDir))) await files.removeTree(wal);
+  const wal = await modifiableWalParentDir(files, walPathOf(path));
+  if (wal !== undefined && wal !== (await walParentDirOf(files, dataDir))) await files.removeTree(wal);
   await files.removeTree(path);
 }
 
@@ -49,22 +49,22 @@ export async function listRepairQuarantines(
 ): Promise<RepairQuarantine[]> {
   const { history } = await heal.read();
   // An operator may have copied quarantined data back, in which case its WAL is in use again.
-  const liveWal = await walHomeOf(files, etcd.dataDir);
-  const found: { path: string; repair: number; endedMs: number; bytes: number }[] = [];
+  const liveWal = await walParentDirOf(files, etcd.dataDir);
+  const found: { path: string; repair: number; finishedMs: number; bytes: number }[] = [];
   for (const [repair, { quarantines, endedAt }] of history.entries()) {
     for (const path of quarantines) {
       if (path === liveWal || (await files.stat(path)).kind !== 'directory') continue;
       const bytes = await usedBytesWithWal(files, path);
-      found.push({ path, repair, endedMs: Date.parse(endedAt), bytes });
+      found.push({ path, repair, finishedMs: Date.parse(endedAt), bytes });
     }
   }
   const newest = found.at(-1);
-  const begunWith = found.find(({ repair }) => repair === newest?.repair);
+  const firstOfNewestRepair = found.find(({ repair }) => repair === newest?.repair);
   let keptBytes = 0;
   return found.toReversed().map((each) => {
-    const { path, endedMs, bytes } = each;
-    const ageMs = clock.now().getTime() - endedMs;
-    if (each === newest || each === begunWith) return { path, ageMs, retention: 'protected' };
+    const { path, finishedMs, bytes } = each;
+    const ageMs = clock.now().getTime() - finishedMs;
+    if (each === newest || each === firstOfNewestRepair) return { path, ageMs, retention: 'protected' };
     if (ageMs > healing.quarantineMs || keptBytes + bytes > healing.quarantineBytesMax)
       return { path, ageMs, retention: 'expired' };
     keptBytes += bytes;
@@ -78,6 +78,7 @@ export async function listRepairQuarantines(
  */
 export async function orphanedWal(files: Files, heal: HealStore, dataDir: string): Promise<string[]> {
   const path = (await heal.read()).fileSystem?.wal?.path;
-  if (path === undefined || !isWalHome(path) || path === (await walHomeOf(files, dataDir))) return [];
+  if (path === undefined || !isWalParentDir(path) || path === (await walParentDirOf(files, dataDir)))
+    return [];
   return (await files.exists(path)) ? [path] : [];
 }

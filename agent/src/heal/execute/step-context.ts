@@ -5,11 +5,11 @@ import type { EventLog } from '../../host/state/events.js';
 import type { HealStore } from '../../host/state/memory.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 import type { Credentials } from '../observe/cluster/etcd-clients.js';
-import type { Observation } from '../observe/cluster/observe-cluster.js';
+import type { ClusterObservation } from '../observe/cluster/observe-cluster.js';
 import type { MaintenanceState } from '../observe/maintenance-state.js';
 import type { TransferHistory } from '../observe/transfer-history.js';
 import type { ObservedState } from '../plan/observed-state.js';
-import type { Decision } from '../plan/step.js';
+import type { HealDecision } from '../plan/step.js';
 import type { OfflineDefrag } from './offline-defrag.js';
 
 export interface HealStepContext {
@@ -18,9 +18,9 @@ export interface HealStepContext {
   readonly events: EventLog;
   /** This node's member spec, updated with the current member ID. */
   readonly spec: MemberSpec;
-  readonly observation: Observation;
+  readonly observation: ClusterObservation;
   readonly observed: ObservedState;
-  readonly decision: Decision;
+  readonly decision: HealDecision;
   readonly maintenance: MaintenanceState;
   readonly transfers: TransferHistory;
   readonly identity: StoredIdentity;

@@ -12,24 +12,24 @@ const pollMs = 250;
 
 type Transfer = Extract<HealStep, { kind: 'transferLeadership' }>;
 
-export async function transferLeadership(act: HealStepContext, transfer: Transfer): Promise<void> {
+export async function transferLeadership(context: HealStepContext, transfer: Transfer): Promise<void> {
   try {
-    await claim(act, transfer);
-    await move(act, transfer);
+    await claim(context, transfer);
+    await move(context, transfer);
   } finally {
     // After a successful transfer, the term has changed and this record has no effect.
-    act.transfers.noteAttempt(transfer.term);
+    context.transfers.noteAttempt(transfer.term);
   }
 }
 
 async function claim({ host, spec, identity, observed, transfers }: HealStepContext, { term }: Transfer) {
   const peers = spec.agents.filter(({ name }) => observed.latency.peers.some(({ node }) => node === name));
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     peers.map((peer) =>
       host.peers.claimTransfer(peer, identity, term, observeTimeoutMs).catch(() => undefined),
     ),
   );
-  const claims = answers.filter((answer) => answer !== undefined);
+  const claims = responses.filter((response) => response !== undefined);
   const earlier = claims.find((each) => each.term !== term);
   if (earlier !== undefined) await transfers.keep(earlier);
   if (earlier !== undefined || (await transfers.claim(term)).term !== term)
@@ -39,14 +39,14 @@ async function claim({ host, spec, identity, observed, transfers }: HealStepCont
     throw new Error(`only ${claims.length + 1} agents confirmed the transfer, but ${needed} are needed`);
 }
 
-async function move(act: HealStepContext, { to, node }: Transfer): Promise<void> {
-  const { clock } = act.host;
-  const adminOf = (name: string) => act.observation.endpoints.find((each) => each.node === name)?.admin;
-  const work = act.maintenance.localWork;
+async function move(context: HealStepContext, { to, node }: Transfer): Promise<void> {
+  const { clock } = context.host;
+  const adminOf = (name: string) => context.observation.endpoints.find((each) => each.node === name)?.admin;
+  const work = context.maintenance.localWork;
   if (work !== undefined) throw new Error(`the transfer was canceled for ${work}`);
-  act.stillFresh();
+  context.stillFresh();
   // The slow member responds long after the target has taken over, and the transfer continues after a timeout.
-  await adminOf(act.spec.node)
+  await adminOf(context.spec.node)
     ?.moveLeader(to)
     .catch((error: unknown) => {
       if (!(error instanceof EtcdError) || error.kind !== 'deadline') throw error;

@@ -14,18 +14,18 @@ import {
 } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { memoizeByText } from '../../host/memoize-by-text.js';
-import type { RememberedPosition } from '../../host/state/memory.js';
+import type { StoredRaftPosition } from '../../host/state/memory.js';
 import type {
   ClusterFacts,
   ClusterMember,
   DiskCheck,
   HashFacts,
+  LocalEtcdState,
   LocalNodeFacts,
-  OwnEtcd,
   PeerFacts,
   ServiceFacts,
 } from '../plan/observed-state.js';
-import type { EndpointObservation, MemberHash, Observation } from './cluster/observe-cluster.js';
+import type { ClusterObservation, EndpointObservation, MemberHash } from './cluster/observe-cluster.js';
 import type { WalEndPosition } from './local/local-facts.js';
 
 const featuresOfText = memoizeByText((version) => featuresOf(parseEtcdVersion(version)!));
@@ -44,11 +44,11 @@ export type HostFacts = Pick<
 
 export function deriveLocalNode(
   spec: MemberSpec,
-  observation: Observation,
+  observation: ClusterObservation,
   facts: HostFacts,
 ): LocalNodeFacts {
   const features = featuresOfText(spec.etcd.version);
-  const said = lastSaid(spec, observation);
+  const latest = latestSpecReport(spec, observation);
   return {
     node: spec.node,
     generation: spec.generation,
@@ -61,8 +61,8 @@ export function deriveLocalNode(
     peerURLs: spec.etcd.initialAdvertisePeerURLs,
     learners: features.learners,
     addNeeds: features.addNeeds,
-    unwantedBy: unwantedBy(spec, said),
-    unwanted: said.unwanted,
+    unwantedBy: removedBy(spec, latest),
+    unwanted: latest.unwanted,
     replaces: spec.replaces as MemberId | undefined,
     ...facts,
   };
@@ -70,7 +70,7 @@ export function deriveLocalNode(
 
 // Returns the nodes that are excluded from the cluster, according to the newest member spec that this agent or any peer
 // has. Consulting the peers ensures that a node removal takes effect even if this agent missed the update.
-function lastSaid(spec: MemberSpec, { peers }: Observation) {
+function latestSpecReport(spec: MemberSpec, { peers }: ClusterObservation) {
   return [
     { generation: spec.generation, unwanted: spec.unwanted as readonly string[], by: 'this node' },
     ...peers.flatMap((peer) =>
@@ -81,30 +81,30 @@ function lastSaid(spec: MemberSpec, { peers }: Observation) {
   ].reduce((a, b) => (b.generation > a.generation ? b : a));
 }
 
-function unwantedBy({ node }: MemberSpec, said: ReturnType<typeof lastSaid>): string | undefined {
-  return said.unwanted.includes(node)
-    ? `configuration generation ${said.generation} excludes this node from the cluster (reported by ${said.by})`
+function removedBy({ node }: MemberSpec, latest: ReturnType<typeof latestSpecReport>): string | undefined {
+  return latest.unwanted.includes(node)
+    ? `configuration generation ${latest.generation} excludes this node from the cluster (reported by ${latest.by})`
     : undefined;
 }
 
 export function deriveLocalEtcd(
   spec: MemberSpec,
-  { endpoints }: Observation,
+  { endpoints }: ClusterObservation,
   service: ServiceFacts,
-): OwnEtcd {
-  const seen = endpoints.find(({ node }) => node === spec.node);
+): LocalEtcdState {
+  const local = endpoints.find(({ node }) => node === spec.node);
   if (service.kind !== 'active' && service.kind !== 'activating') return { kind: 'notAsked' };
-  if (seen?.status === undefined && seen?.permitted === false)
-    return { kind: 'refuses', healthy: seen.list !== undefined, why: seen.why };
-  if (seen?.status === undefined) return { kind: 'silent', why: seen?.why ?? 'not queried' };
-  const { memberId, clusterId, leader, isLearner, raftAppliedIndex, raftIndex, dbSizeBytes } = seen.status;
+  if (local?.status === undefined && local?.permitted === false)
+    return { kind: 'refuses', healthy: local.list !== undefined, why: local.why };
+  if (local?.status === undefined) return { kind: 'silent', why: local?.why ?? 'not queried' };
+  const { memberId, clusterId, leader, isLearner, raftAppliedIndex, raftIndex, dbSizeBytes } = local.status;
   return {
     kind: 'answers',
     memberId,
     clusterId,
     leader,
     isLearner,
-    healthy: seen.list !== undefined,
+    healthy: local.list !== undefined,
     appliedIndex: raftAppliedIndex === '0' ? raftIndex : raftAppliedIndex,
     dbSizeBytes,
   };
@@ -116,14 +116,14 @@ export function deriveLocalEtcd(
  */
 export function deriveClusterFacts(
   spec: MemberSpec,
-  { endpoints, peers }: Observation,
+  { endpoints, peers }: ClusterObservation,
   alarms: readonly Alarm[],
   state: QuorumState,
 ): ClusterFacts {
   // Ignore any endpoint that belongs to a different cluster.
-  const ours = endpoints.filter(({ status }) => status?.clusterId === spec.cluster.clusterId);
-  const answering = ours.length;
-  const listing = ours.filter(
+  const sameCluster = endpoints.filter(({ status }) => status?.clusterId === spec.cluster.clusterId);
+  const responding = sameCluster.length;
+  const listing = sameCluster.filter(
     (each): each is EndpointObservation & { list: readonly Member[] } => each.list !== undefined,
   );
   const others = listing.filter(({ node }) => node !== spec.node);
@@ -137,7 +137,7 @@ export function deriveClusterFacts(
     return {
       kind: 'unknown',
       why: why.slice(0, 600),
-      answering,
+      answering: responding,
       reading,
       ...(state === 'lost' ? {} : { quorum: state }),
     };
@@ -145,7 +145,7 @@ export function deriveClusterFacts(
   const listed = key(first.list);
   // Compare by reference first as a fast path. In `light` mode, all endpoints share the same member list object.
   if (listing.some(({ list }) => list !== first.list && key(list) !== listed))
-    return { kind: 'unknown', why: 'the member list is changing', answering };
+    return { kind: 'unknown', why: 'the member list is changing', answering: responding };
   const healthy = listing.flatMap(({ status }) => (status === undefined ? [] : [status.memberId]));
   const leader = first.status?.leader ?? 'none';
   const defragmenting = peers.flatMap((peer) =>
@@ -159,19 +159,19 @@ export function deriveClusterFacts(
     lists: others.length,
     inSomeList: [...new Set(listing.flatMap(({ list }) => list.map(({ id }) => id)))],
     leader,
-    leaderIndex: ours
+    leaderIndex: sameCluster
       .map(({ status }) => status?.raftIndex ?? '0')
       .reduce((a, b) => (BigInt(b) > BigInt(a) ? b : a), '0'),
-    leaderDbBytes: Math.max(0, ...ours.map(({ status }) => status?.dbSizeBytes ?? 0)),
+    leaderDbBytes: Math.max(0, ...sameCluster.map(({ status }) => status?.dbSizeBytes ?? 0)),
     alarms,
-    local: ours
+    local: sameCluster
       .filter(({ node, local }) => node !== spec.node && local !== undefined)
       .map(({ node, local }) => ({ node, ids: local!.map(({ id }) => id) })),
   };
 }
 
 /** Returns one probe for each node that should run a member. A member of another cluster counts as down. */
-export function deriveQuorumProbes(spec: MemberSpec, { endpoints }: Observation): QuorumProbe[] {
+export function deriveQuorumProbes(spec: MemberSpec, { endpoints }: ClusterObservation): QuorumProbe[] {
   const { clusterId } = spec.cluster;
   return endpoints
     .filter(({ node }) => !spec.unwanted.includes(node))
@@ -196,13 +196,13 @@ function nodeOf(spec: MemberSpec, { peerURLs }: Member): string {
 }
 
 export function derivePeerFacts(
-  { peers }: Observation,
-  silentForMs: (node: string) => number,
+  { peers }: ClusterObservation,
+  unreachableForMs: (node: string) => number,
 ): readonly PeerFacts[] {
   return peers.map((peer) =>
     peer.kind === 'up'
       ? peer
-      : { node: peer.node, kind: 'silent', why: peer.why, forMs: silentForMs(peer.node) },
+      : { node: peer.node, kind: 'silent', why: peer.why, forMs: unreachableForMs(peer.node) },
   );
 }
 
@@ -214,8 +214,8 @@ export function deriveDiskCheck(
   { position, damaged, why, isCut }: WalEndPosition & { readonly isCut: boolean },
   forMs: number,
   memberId: string,
-  own: readonly RememberedPosition[],
-  { peers }: Pick<Observation, 'peers'>,
+  own: readonly StoredRaftPosition[],
+  { peers }: Pick<ClusterObservation, 'peers'>,
 ): DiskCheck {
   const remembered = [
     ...own.map((each) => ({ ...each, by: 'this agent' })),

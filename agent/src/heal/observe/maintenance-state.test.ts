@@ -1,7 +1,7 @@
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { Observation } from './cluster/observe-cluster.js';
+import type { ClusterObservation } from './cluster/observe-cluster.js';
 import { MaintenanceState } from './maintenance-state.js';
 
 it('a snapshot or a command postpones a leadership transfer until 30 s after its end', async () => {
@@ -14,9 +14,9 @@ it('a snapshot or a command postpones a leadership transfer until 30 s after its
   expect(isPostponedAt(0)).toBe(false);
   await state.duringSnapshot(async () => expect(isPostponedAt(60_000)).toBe(true));
   expect([89_000, 90_000].map(isPostponedAt)).toEqual([true, false]);
-  state.hold('id', 'a restart', 30_000);
+  state.block('id', 'a restart', 30_000);
   expect(isPostponedAt(100_000)).toBe(true);
-  state.hold('id', 'a restart', 0);
+  state.block('id', 'a restart', 0);
   expect([129_000, 130_000].map(isPostponedAt)).toEqual([true, false]);
 });
 
@@ -38,7 +38,7 @@ it.each([
   const runningAt = async (atMs: number, pid: number | undefined) => {
     nowMs = atMs;
     const spec = { maintenance: {}, etcd: {} } as MemberSpec;
-    const observation = { endpoints: [], peers: [] } as unknown as Observation;
+    const observation = { endpoints: [], peers: [] } as unknown as ClusterObservation;
     return (await state.facts(spec, observation, pid, undefined))?.running;
   };
   expect(await runningAt(0, 7)).toBe('defragment');

@@ -3,23 +3,23 @@
  * postpones maintenance. The state is kept in memory; losing it costs at most one repeated step.
  */
 import { effectiveQuota, parseEnvFile } from '@etcd-agent/etcd';
-import { readStartedWith } from '@etcd-agent/platform';
+import { readStartupConfig } from '@etcd-agent/platform';
 import { type MemberSpec, type PeerView, timers } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { optionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/optional-text.js';
 import {
   dataBytes,
   type MaintenanceFacts,
-  type MemberSpace,
+  type MemberDbSize,
   nearQuotaBytes,
   type PastCompaction,
   type PastDefrag,
-  type PastScan,
+  type PastPrefixScan,
 } from '../plan/maintenance-facts.js';
-import type { Observation } from './cluster/observe-cluster.js';
+import type { ClusterObservation } from './cluster/observe-cluster.js';
 
 /** How long the agent polls more often after a maintenance step, because a database that has filled up may do so again. */
-const vigilantMs = 60_000;
+const fastPollPeriodMs = 60_000;
 
 type Timed<T> = Omit<T, 'agoMs'> & { readonly atMs: number };
 
@@ -32,14 +32,14 @@ export class MaintenanceState {
   lastCompaction: Timed<PastCompaction> | undefined;
   lastDefrag: Timed<PastDefrag> | undefined;
   lastDisarmMs: number | undefined;
-  prefixes: Timed<PastScan> | undefined;
+  prefixes: Timed<PastPrefixScan> | undefined;
   private readonly lastPeerDefrags = new Map<string, Timed<PastDefrag>>();
   private readonly defragmentingPeers = new Set<string>();
   private nearQuotaMs: number | undefined;
   private snapshots = 0;
   /** When the latest snapshot ended, or when the latest hold ends. */
   private workEndMs = Number.NEGATIVE_INFINITY;
-  private readonly holds = new Map<string, { readonly what: string; readonly untilMs: number }>();
+  private readonly blocks = new Map<string, { readonly what: string; readonly untilMs: number }>();
   /** The deadline of a defragmentation that a previous agent process started. Undefined until the marker is read. */
   private inheritedUntilMs: number | undefined;
   private quota: { readonly pid: number | undefined; readonly bytes: number | undefined } | undefined;
@@ -47,12 +47,12 @@ export class MaintenanceState {
   constructor(private readonly host: AgentHost) {}
 
   /** Postpones maintenance for `forMs`. Calling again with the same `id` renews the hold, or ends it if `forMs` is 0. */
-  hold(id: string, what: string, forMs: number): void {
+  block(id: string, what: string, forMs: number): void {
     // The command may have freed space, which etcd's in-use size does not show during an alarm.
     const last = this.lastDefrag;
     if (forMs === 0 && last?.failed === false && last.setbacks > 0) this.lastDefrag = undefined;
     if (forMs === 0) this.lastPeerDefrags.clear();
-    this.holds.set(id, { what, untilMs: this.nowMs + forMs });
+    this.blocks.set(id, { what, untilMs: this.nowMs + forMs });
     this.workEndMs = this.nowMs + forMs;
   }
 
@@ -83,22 +83,22 @@ export class MaintenanceState {
    */
   get localWork(): string | undefined {
     if (this.isDefragmenting) return 'a defragmentation';
-    if (this.heldBy !== undefined || this.snapshots > 0) return this.heldBy ?? 'a snapshot';
+    if (this.blockedBy !== undefined || this.snapshots > 0) return this.blockedBy ?? 'a snapshot';
     const endMs = Math.max(this.workEndMs, this.lastDefrag?.atMs ?? this.workEndMs);
     return this.nowMs - endMs < timers.sustainedMs
       ? 'new readings after a command, snapshot or defragmentation'
       : undefined;
   }
 
-  get isVigilant(): boolean {
+  get needsFastPolling(): boolean {
     const times = [this.lastCompaction?.atMs, this.lastDefrag?.atMs, this.lastDisarmMs];
-    return times.some((atMs) => atMs !== undefined && this.nowMs - atMs < vigilantMs);
+    return times.some((atMs) => atMs !== undefined && this.nowMs - atMs < fastPollPeriodMs);
   }
 
   /** Returns what the peers must know at once, without waiting for this agent's next poll. */
   published(): PeerView['maintenance'] {
     if (this.isDefragmenting) return 'defragmenting';
-    return this.snapshots > 0 || this.heldBy !== undefined ? 'held' : undefined;
+    return this.snapshots > 0 || this.blockedBy !== undefined ? 'held' : undefined;
   }
 
   /**
@@ -111,12 +111,12 @@ export class MaintenanceState {
 
   async facts(
     spec: MemberSpec,
-    { endpoints, peers }: Observation,
+    { endpoints, peers }: ClusterObservation,
     pid: number | undefined,
     ranBefore: MaintenanceFacts['running'],
   ): Promise<MaintenanceFacts | undefined> {
     if (spec.maintenance === undefined) return undefined;
-    const members = endpoints.flatMap(({ node, status }): MemberSpace[] =>
+    const members = endpoints.flatMap(({ node, status }): MemberDbSize[] =>
       status?.clusterId === spec.cluster.clusterId
         ? [
             {
@@ -155,7 +155,7 @@ export class MaintenanceState {
       nearBytes,
       members,
       running: this.step ?? ranBefore,
-      heldBy: this.heldBy,
+      heldBy: this.blockedBy,
       isTakingSnapshot: this.snapshots > 0,
       defragmentingPeers: [...this.defragmentingPeers],
       nearQuotaAgoMs: this.nearQuotaMs === undefined ? undefined : this.nowMs - this.nearQuotaMs,
@@ -173,7 +173,7 @@ export class MaintenanceState {
   private async followInherited(dataDir: string, isOver: boolean): Promise<void> {
     const { files, paths } = this.host;
     if (this.inheritedUntilMs === undefined) {
-      const forMs = Number(await optionalText(files, paths.defragmenting).catch(() => undefined));
+      const forMs = Number(await readOptionalText(files, paths.defragmenting).catch(() => undefined));
       this.inheritedUntilMs = forMs > 0 ? this.nowMs + forMs : 0;
     }
     if (this.inheritedUntilMs === 0 || (!isOver && this.nowMs < this.inheritedUntilMs)) return;
@@ -185,7 +185,7 @@ export class MaintenanceState {
   /** The spec's quota is not in effect until etcd restarts. Returns 0 for etcd's default, or undefined if unknown. */
   private async runningQuota(pid: number | undefined): Promise<number | undefined> {
     if (this.quota === undefined || this.quota.pid !== pid) {
-      const started = await readStartedWith(this.host.files, this.host.paths.startedWith).catch(
+      const started = await readStartupConfig(this.host.files, this.host.paths.startedWith).catch(
         () => undefined,
       );
       const bytes =
@@ -199,9 +199,9 @@ export class MaintenanceState {
     return this.isOffline || this.nowMs < (this.inheritedUntilMs ?? 0) ? 'defragment' : this.running;
   }
 
-  private get heldBy(): string | undefined {
-    for (const [id, { untilMs }] of this.holds) if (untilMs <= this.nowMs) this.holds.delete(id);
-    return [...this.holds.values()][0]?.what;
+  private get blockedBy(): string | undefined {
+    for (const [id, { untilMs }] of this.blocks) if (untilMs <= this.nowMs) this.blocks.delete(id);
+    return [...this.blocks.values()][0]?.what;
   }
 
   private aged<T extends { readonly atMs: number }>(past: T | undefined) {

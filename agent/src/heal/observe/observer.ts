@@ -3,39 +3,39 @@
  * measure how long each condition has lasted. It is safe to lose this history when the agent restarts.
  */
 
-import { type QuorumTrack, trackQuorum } from '@etcd-agent/etcd';
+import { type QuorumProgress, trackQuorum } from '@etcd-agent/etcd';
 import type { ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { withoutPeerPins } from '../../certificates/current-certificate.js';
-import { awaitsTake } from '../../certificates/replaced-coordinator.js';
+import { awaitsCoordinatorTakeover } from '../../certificates/replaced-coordinator.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { pendingReplaceRequest } from '../../host/state/memory.js';
 import type { StoredIdentity } from '../../host/state/store.js';
-import { addressIsHere } from '../../member/addresses.js';
+import { hasLocalAddress } from '../../member/addresses.js';
 import type { WalTracker } from '../../member/data/wal-tracker.js';
-import { ownEndpoint } from '../../member/own-endpoint.js';
-import { conditions } from '../plan/conditions.js';
-import { dnsFacts, type NodeLookup } from '../plan/guards/dns-rules.js';
+import { localEndpoint } from '../../member/own-endpoint.js';
+import { activeConditions } from '../plan/conditions.js';
+import { dnsFacts, type NodeDnsLookup } from '../plan/guards/dns-rules.js';
 import { isDefragDue } from '../plan/maintenance/defrag-rules.js';
 import { isNearQuota } from '../plan/maintenance/quota-rules.js';
-import type { DataFacts, DiskCheck, ObservedState, OwnEtcd } from '../plan/observed-state.js';
+import type { DataDirFacts, DiskCheck, LocalEtcdState, ObservedState } from '../plan/observed-state.js';
 import type { HealStep } from '../plan/step.js';
 import { AccessReader } from './checks/access-reader.js';
 import { AlarmReader } from './checks/alarm-reader.js';
 import { DivergenceWatch } from './checks/divergence-watch.js';
 import { DnsWatch } from './checks/dns-watch.js';
 import { KeyComparison } from './checks/key-comparison.js';
-import { LatencyWatch, type Poll } from './checks/latency-watch.js';
-import { type CheckedWalEnd, LogCheck } from './checks/log-check.js';
-import { MemberRows } from './checks/member-rows.js';
-import { NodeFiles } from './checks/node-files.js';
+import { type LatencyPoll, LatencyWatch } from './checks/latency-watch.js';
+import { type CheckedWalEnd, WalCheck } from './checks/log-check.js';
+import { MemberRecordCheck } from './checks/member-rows.js';
+import { NodeFilesReader } from './checks/node-files.js';
 import { BackgroundProbe } from './cluster/background-probe.js';
 import { type Credentials, EtcdClients } from './cluster/etcd-clients.js';
 import type { ObservationHistory } from './cluster/observation-history.js';
-import { type Observation, observeCluster, observePeers } from './cluster/observe-cluster.js';
-import { PollHosts } from './cluster/poll-hosts.js';
-import type { ServedReads } from './cluster/served-reads.js';
-import { ServedVersion } from './cluster/served-version.js';
+import { type ClusterObservation, observeCluster, observePeers } from './cluster/observe-cluster.js';
+import { HostReadCache } from './cluster/poll-hosts.js';
+import type { ServedReadTracker } from './cluster/served-reads.js';
+import { LastServedVersion } from './cluster/served-version.js';
 import {
   deriveClusterFacts,
   deriveLocalEtcd,
@@ -46,12 +46,12 @@ import {
 } from './derive-state.js';
 import {
   certificateFacts,
-  dataFacts,
+  dataDirFacts,
   findTempDatabaseFile,
   snapshotContainsOwnName,
 } from './local/local-facts.js';
 import { ServiceHistory } from './local/service-history.js';
-import { SilentWork, silentWorkText } from './local/silent-work.js';
+import { BusyEtcdDetector, busyEtcdText } from './local/silent-work.js';
 import { MaintenanceState } from './maintenance-state.js';
 import { RepairProgress } from './repair-progress.js';
 import { TransferHistory } from './transfer-history.js';
@@ -63,7 +63,7 @@ export interface ObservationMode {
    * If true, bypass cached results such as the alarm list. Cached keyspace hashes are still used, because the data
    * cannot change while a CORRUPT alarm is active.
    */
-  readonly anew: boolean;
+  readonly refresh: boolean;
 }
 
 /** Steps that do not count as repair progress, because they can run repeatedly. */
@@ -78,50 +78,50 @@ export class Observer {
   readonly transfers: TransferHistory;
   /** The etcd credentials that the latest observation used. */
   credentials: Credentials | undefined;
-  private readonly pollHosts: PollHosts;
+  private readonly hostReadCache: HostReadCache;
   private readonly clients: EtcdClients;
   private readonly dns: DnsWatch;
-  private wasUnwanted = false;
-  private readonly question: BackgroundProbe;
-  private readonly rows: MemberRows;
+  private wasRemoved = false;
+  private readonly backgroundProbe: BackgroundProbe;
+  private readonly rows: MemberRecordCheck;
   private readonly keys: KeyComparison;
   private readonly divergence: DivergenceWatch;
   private readonly service: ServiceHistory;
-  private readonly log: LogCheck;
-  private readonly files = new NodeFiles();
+  private readonly log: WalCheck;
+  private readonly files = new NodeFilesReader();
   private readonly alarms = new AlarmReader();
   private readonly access = new AccessReader();
   private readonly progress: RepairProgress;
-  private readonly silentWork: SilentWork;
-  private readonly version: ServedVersion;
+  private readonly busyDetector: BusyEtcdDetector;
+  private readonly version: LastServedVersion;
   private startedMs: number;
-  private quorum: QuorumTrack | undefined;
+  private quorum: QuorumProgress | undefined;
   /** Description and deadline of any operator-initiated maintenance on the local etcd. */
   private work: { readonly what: string; readonly untilMs: number } | undefined;
 
   constructor(
     private readonly host: AgentHost,
     private readonly observationHistory: ObservationHistory,
-    private readonly served: ServedReads,
+    private readonly served: ServedReadTracker,
     followedLog: WalTracker,
     /** Called when the local etcd starts responding again, becomes slow or recovers. */
-    onAnswer: () => void,
+    onResponse: () => void,
   ) {
-    this.pollHosts = new PollHosts(host);
+    this.hostReadCache = new HostReadCache(host);
     this.clients = new EtcdClients(host);
     this.maintenance = new MaintenanceState(host);
-    this.latency = new LatencyWatch(host, onAnswer);
+    this.latency = new LatencyWatch(host, onResponse);
     this.transfers = new TransferHistory(host);
     this.dns = new DnsWatch(host);
-    this.question = new BackgroundProbe(host.clock, onAnswer);
+    this.backgroundProbe = new BackgroundProbe(host.clock, onResponse);
     this.keys = new KeyComparison(host);
     this.divergence = new DivergenceWatch(host);
-    this.rows = new MemberRows(host);
+    this.rows = new MemberRecordCheck(host);
     this.service = new ServiceHistory(host);
-    this.log = new LogCheck(host, followedLog, observationHistory);
+    this.log = new WalCheck(host, followedLog, observationHistory);
     this.progress = new RepairProgress(host);
-    this.silentWork = new SilentWork(host);
-    this.version = new ServedVersion(host);
+    this.busyDetector = new BusyEtcdDetector(host);
+    this.version = new LastServedVersion(host);
     this.startedMs = host.clock.monotonicMs();
   }
 
@@ -130,10 +130,10 @@ export class Observer {
     return this.service.servingPid;
   }
 
-  /** See `Healer.explainSilence`. */
-  explainSilence(work: { readonly what: string; readonly forMs: number } | undefined): void {
+  /** See `Healer.expectUnresponsive`. */
+  expectUnresponsive(work: { readonly what: string; readonly forMs: number } | undefined): void {
     this.work = work === undefined ? undefined : { what: work.what, untilMs: this.nowMs + work.forMs };
-    this.maintenance.hold('announced', work?.what ?? '', work?.forMs ?? 0);
+    this.maintenance.block('announced', work?.what ?? '', work?.forMs ?? 0);
   }
 
   close(): void {
@@ -145,33 +145,33 @@ export class Observer {
     spec: MemberSpec,
     identity: StoredIdentity,
     mode: ObservationMode,
-  ): Promise<{ observation: Observation; observed: ObservedState }> {
+  ): Promise<{ observation: ClusterObservation; observed: ObservedState }> {
     const stored = await this.readStored(spec, identity, mode);
     // Close the etcd connections if this node has been removed from the cluster, because they stay open even after the
     // node's certificates are revoked. If the node were added back, the agent could use such a connection to add its
     // member too early, before the local etcd was able to start.
-    if (this.wasUnwanted) this.clients.close();
+    if (this.wasRemoved) this.clients.close();
     // An open connection would keep using the old address for longer than etcd may stay unresponsive.
     if (this.dns.takeChange()) this.clients.close();
-    const begunMs = this.nowMs;
+    const startedMs = this.nowMs;
     const running = this.maintenance.runningStep();
     const [observation, lookups] = await Promise.all([
-      this.askCluster(spec, identity, stored, mode),
+      this.queryCluster(spec, identity, stored, mode),
       this.dns.lookups(spec, mode.light),
     ]);
-    if (mode.anew) {
+    if (mode.refresh) {
       this.alarms.forget();
       this.access.forget();
     }
     const nowMs = this.nowMs;
-    const observed = await this.join(spec, stored, observation, { nowMs, anew: mode.anew, lookups });
-    this.wasUnwanted = observed.state.me.unwantedBy !== undefined;
+    const observed = await this.join(spec, stored, observation, { nowMs, refresh: mode.refresh, lookups });
+    this.wasRemoved = observed.state.me.unwantedBy !== undefined;
     const hashes = this.keys.observe(observed.state, observation, observed.credentials);
     const divergence = await this.divergence.observe({
       ...observed.state,
       hashes,
       observation,
-      anew: mode.anew,
+      refresh: mode.refresh,
       matchedMs: this.keys.matchedMs,
     });
     const stalledMs = await this.progress.stalledMs(observed.state, spec.etcd.dataDir, nowMs);
@@ -183,17 +183,17 @@ export class Observer {
     const latency = this.latency.observe(poll);
     const state = { ...observed.state, hashes, divergence, stalledMs, maintenance, latency, durations: {} };
     const named = [
-      ...conditions(state),
+      ...activeConditions(state),
       ...(isDefragDue(state) ? ['defragDue'] : []),
       ...(isNearQuota(state) ? ['nearQuota'] : []),
     ];
     // If etcd did not respond, measure the outage from the time the request was sent.
-    const durations = this.observationHistory.durations(named, nowMs, { silent: begunMs });
+    const durations = this.observationHistory.durations(named, nowMs, { silent: startedMs });
     return { observation, observed: await this.withTransferFacts({ ...state, durations }, poll) };
   }
 
   /** Adds what a leader needs to choose its successor, if it is slow, being repaired or due for defragmentation. */
-  private async withTransferFacts(observed: ObservedState, poll: Poll): Promise<ObservedState> {
+  private async withTransferFacts(observed: ObservedState, poll: LatencyPoll): Promise<ObservedState> {
     const { latency, durations } = observed;
     await this.transfers.expire();
     if (latency.own.isLeader && latency.own.slow !== null) {
@@ -203,12 +203,12 @@ export class Observer {
     const isLeaving =
       durations.leading !== undefined || (latency.own.isLeader && durations.defragDue !== undefined);
     if (!isLeaving || poll.observation.light) return observed;
-    return { ...observed, latency: { ...latency, peers: await this.latency.askPeers(poll) } };
+    return { ...observed, latency: { ...latency, peers: await this.latency.queryPeers(poll) } };
   }
 
   private async readStored(spec: MemberSpec, identity: StoredIdentity, { light }: ObservationMode) {
     const { heal, store, services } = this.host;
-    const watched = this.pollHosts.forPoll(light);
+    const watched = this.hostReadCache.forPoll(light);
     const [memory, journal, record, { credentials }, state] = await Promise.all([
       heal.read(),
       heal.journal(),
@@ -217,11 +217,11 @@ export class Observer {
       light ? services.observeCached() : services.observe(),
     ]);
     // Ignore the repair journal if it predates the cluster's most recent bootstrap.
-    const isOurs = journal?.bootstrapId === spec.cluster.bootstrapId;
-    const isReenrolled = await awaitsTake(watched, spec, identity);
+    const isSameIncarnation = journal?.bootstrapId === spec.cluster.bootstrapId;
+    const isReenrolled = await awaitsCoordinatorTakeover(watched, spec, identity);
     return {
       memory,
-      journal: isOurs ? journal : undefined,
+      journal: isSameIncarnation ? journal : undefined,
       record,
       credentials,
       state,
@@ -230,22 +230,22 @@ export class Observer {
     };
   }
 
-  private async askCluster(
+  private async queryCluster(
     spec: MemberSpec,
     identity: StoredIdentity,
     { credentials, journal, state, isReenrolled, watched }: Stored,
     { light }: ObservationMode,
-  ): Promise<Observation> {
+  ): Promise<ClusterObservation> {
     const { clock } = this.host;
-    const begun = { at: clock.now(), fromMs: this.nowMs };
+    const started = { at: clock.now(), fromMs: this.nowMs };
     const observation = await observeCluster(this.host, {
       spec: isReenrolled ? withoutPeerPins(spec) : spec,
       identity,
       credentials,
       clients: this.clients,
-      question: this.question,
+      question: this.backgroundProbe,
       locally: journal?.newId !== undefined,
-      ownEndpoint: await ownEndpoint(watched, spec),
+      ownEndpoint: await localEndpoint(watched, spec),
       ownRuns: state.kind === 'active' || state.kind === 'activating',
       light,
     });
@@ -257,8 +257,8 @@ export class Observer {
       // Also reset the repair's progress timer, so that a stalled agent is not mistaken for a stalled repair.
       this.progress.restart(nowMs);
     }
-    this.observationHistory.add(observation, nowMs, begun.fromMs);
-    this.served.add(ownObservation(spec, observation), pidOf(state), { ...begun, untilMs: nowMs });
+    this.observationHistory.add(observation, nowMs, started.fromMs);
+    this.served.add(ownObservation(spec, observation), pidOf(state), { ...started, untilMs: nowMs });
     return observation;
   }
 
@@ -266,19 +266,19 @@ export class Observer {
   private async join(
     spec: MemberSpec,
     { memory, journal, record, state, isReenrolled, watched }: Stored,
-    observation: Observation,
+    observation: ClusterObservation,
     {
       nowMs,
-      anew,
+      refresh,
       lookups,
-    }: { readonly nowMs: number; readonly anew: boolean; readonly lookups: readonly NodeLookup[] },
+    }: { readonly nowMs: number; readonly refresh: boolean; readonly lookups: readonly NodeDnsLookup[] },
   ): Promise<{ state: Omit<ObservedState, 'durations' | 'latency'>; credentials: Credentials | undefined }> {
     const { dataDir } = spec.etcd;
     const service = await this.service.observe(state, spec, nowMs);
     // A playbook may have rewritten etcd.conf just before it requested the start.
     if (service.kind === 'conditionFailed') this.files.forget();
     const [data, files] = await Promise.all([
-      dataFacts(watched, spec, record, memory, journal !== undefined),
+      dataDirFacts(watched, spec, record, memory, journal !== undefined),
       this.files.read(watched, spec, nowMs),
     ]);
     if (service.kind === 'active') this.log.noteRunning(spec, nowMs);
@@ -286,12 +286,12 @@ export class Observer {
     this.quorum = quorum;
     const alarms = await this.alarms.read(observation, nowMs);
     const cluster = deriveClusterFacts(spec, observation, alarms, quorum.state);
-    const me = deriveLocalNode(spec, observation, {
+    const localNode = deriveLocalNode(spec, observation, {
       ...(await this.hostFacts(spec, files.certificatesExpiry)),
       ...addressFacts(spec, observation, lookups, this.host.machine.addresses()),
     });
     const own = deriveLocalEtcd(spec, observation, service);
-    this.service.noteAnswer(own, service);
+    this.service.noteResponse(own, service);
     const version = ownObservation(spec, observation)?.status?.version;
     if (own.kind === 'answers' && own.clusterId === spec.cluster.clusterId && version !== undefined)
       await this.version.note(version, spec).catch(() => {});
@@ -300,7 +300,7 @@ export class Observer {
     const isListed =
       cluster.kind === 'known' &&
       cluster.members.some(
-        ({ id, clientURLs }) => id === me.memberId && (clientURLs.length > 0 || isRestored),
+        ({ id, clientURLs }) => id === localNode.memberId && (clientURLs.length > 0 || isRestored),
       );
     const wallMs = this.host.clock.now().getTime();
     const { pause } = memory;
@@ -309,22 +309,26 @@ export class Observer {
       watchedMs: nowMs - this.startedMs,
       policy: spec.healing,
       pause: pause !== undefined && Date.parse(pause.until) > wallMs ? pause : undefined,
-      me,
+      me: localNode,
       service,
       data: {
         ...data,
         begun: data.begunHere || isListed,
         ...(await this.explainData(spec, own, journal?.joining === true, pidOf(state))),
       },
-      disk: this.log.facts(data.wal.kind === 'present' ? data.wal.memberId : me.memberId, observation, nowMs),
+      disk: this.log.facts(
+        data.wal.kind === 'present' ? data.wal.memberId : localNode.memberId,
+        observation,
+        nowMs,
+      ),
       files: files.files,
       own,
       access: await this.access.read(observation, files.credentials, nowMs),
       cluster,
       peers: derivePeerFacts(observation, (node) => this.observationHistory.of(node, nowMs).agentForMs),
       hashes: { kind: 'notAsked' } as const,
-      rows: await this.rows.facts(dataDir, version, cluster, anew),
-      ...this.service.ends(),
+      rows: await this.rows.facts(dataDir, version, cluster, refresh),
+      ...this.service.exitsAndCrashes(),
       journal,
       history: memory.history.map(({ rule, startedAt, endedAt }) => ({
         rule,
@@ -344,30 +348,34 @@ export class Observer {
     certificatesExpiry: Date | undefined,
   ): Promise<Omit<HostFacts, keyof AddressFacts>> {
     const { clock, files, machine, paths } = this.host;
-    const [freeBytes, stateBytes, pressure, versionObjection] = await Promise.all([
+    const [freeBytes, stateBytes, pressure, versionBlocker] = await Promise.all([
       files.freeBytes(spec.etcd.dataDir).catch(() => 0),
       files.freeBytes(paths.stateDir).catch(() => 0),
       machine.pressure('io'),
-      this.version.objection(spec),
+      this.version.blocker(spec),
     ]);
     return {
       certificate: certificateFacts(certificatesExpiry, clock.now()),
       freeBytes,
       stateBytes,
       ioPressure: pressure.kind === 'known' ? pressure.someAvg10 : undefined,
-      versionObjection,
+      versionObjection: versionBlocker,
     };
   }
 
   /** Looks for a known reason why etcd is unresponsive, such as operator-initiated maintenance or an incoming snapshot. */
   private async explainData(
     spec: MemberSpec,
-    own: OwnEtcd,
+    own: LocalEtcdState,
     isJoining: boolean,
     pid: number | undefined,
-  ): Promise<Pick<DataFacts, 'busy' | 'nameCame'>> {
-    const silentPid = own.kind === 'silent' ? pid : undefined;
-    const isWorking = await this.silentWork.isProgressing(silentPid, spec.etcd.dataDir, spec.healing.hangMs);
+  ): Promise<Pick<DataDirFacts, 'busy' | 'nameCame'>> {
+    const unresponsivePid = own.kind === 'silent' ? pid : undefined;
+    const isWorking = await this.busyDetector.isProgressing(
+      unresponsivePid,
+      spec.etcd.dataDir,
+      spec.healing.hangMs,
+    );
     if (own.kind !== 'silent') return { busy: '', nameCame: false };
     // Check for operator-initiated maintenance first. Looking for etcd's temporary file is less reliable, because the
     // file no longer exists in the last phase of defragmentation.
@@ -377,7 +385,7 @@ export class Observer {
     return {
       busy:
         announced ??
-        ((await findTempDatabaseFile(this.host, spec.etcd.dataDir)) || (isWorking ? silentWorkText : '')),
+        ((await findTempDatabaseFile(this.host, spec.etcd.dataDir)) || (isWorking ? busyEtcdText : '')),
       nameCame: isJoining && (await snapshotContainsOwnName(this.host, spec)),
     };
   }
@@ -403,7 +411,9 @@ export class Observer {
    * 2 s.
    */
   async compareDisk(spec: MemberSpec, identity: StoredIdentity): Promise<DiskCheck> {
-    const trusted = (await awaitsTake(this.host, spec, identity)) ? withoutPeerPins(spec) : spec;
+    const trusted = (await awaitsCoordinatorTakeover(this.host, spec, identity))
+      ? withoutPeerPins(spec)
+      : spec;
     const [, peers] = await Promise.all([
       this.log.read(spec),
       observePeers(this.host, { spec: trusted, identity, light: false }),
@@ -415,8 +425,8 @@ export class Observer {
    * Returns the reason it is unsafe to start etcd `version` with the local data, or undefined if it is safe. `version`
    * defaults to the installed version.
    */
-  versionObjection(spec: MemberSpec, version?: string): Promise<string | undefined> {
-    return this.version.objection(spec, version);
+  versionBlocker(spec: MemberSpec, version?: string): Promise<string | undefined> {
+    return this.version.blocker(spec, version);
   }
 
   noteStart(): void {
@@ -443,23 +453,23 @@ type AddressFacts = Pick<HostFacts, 'addressHere' | 'dnsProblem'>;
 
 function addressFacts(
   spec: MemberSpec,
-  { peers }: Observation,
-  lookups: readonly NodeLookup[],
+  { peers }: ClusterObservation,
+  lookups: readonly NodeDnsLookup[],
   local: readonly string[],
 ): AddressFacts {
   const running = peers.filter(({ kind }) => kind === 'up').map(({ node }) => node);
   const { problem, pointsElsewhere } = dnsFacts(lookups, { self: spec.node, running }, local);
-  return { addressHere: addressIsHere(spec, local) && !pointsElsewhere, dnsProblem: problem };
+  return { addressHere: hasLocalAddress(spec, local) && !pointsElsewhere, dnsProblem: problem };
 }
 
 /** A member that is joining, being defragmented or receiving a snapshot is not judged by its latency. */
 function isExpectedToLag({ journal, own, data }: Pick<ObservedState, 'journal' | 'own' | 'data'>): boolean {
   // An overloaded etcd also works without responding, and must still be reported as slow.
-  const isCopying = data.busy !== '' && data.busy !== silentWorkText;
+  const isCopying = data.busy !== '' && data.busy !== busyEtcdText;
   return journal?.joining === true || isCopying || (own.kind === 'answers' && own.isLearner);
 }
 
-function ownObservation({ node: name }: MemberSpec, { endpoints }: Observation) {
+function ownObservation({ node: name }: MemberSpec, { endpoints }: ClusterObservation) {
   return endpoints.find(({ node }) => node === name);
 }
 

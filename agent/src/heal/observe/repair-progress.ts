@@ -2,7 +2,7 @@
 
 import type { AgentHost } from '../../host/agent-host.js';
 import type { ObservedState } from '../plan/observed-state.js';
-import { silentWorkText } from './local/silent-work.js';
+import { busyEtcdText } from './local/silent-work.js';
 
 export class RepairProgress {
   private last = { mark: '', atMs: 0 };
@@ -15,7 +15,7 @@ export class RepairProgress {
     nowMs: number,
   ): Promise<number> {
     if (journal === undefined) return 0;
-    if (data.busy === silentWorkText) this.restart(nowMs);
+    if (data.busy === busyEtcdText) this.restart(nowMs);
     // While etcd is receiving a snapshot, the only sign of progress is that the data directory grows.
     const bytes = journal.joining ? await this.host.files.usedBytes(dataDir).catch(() => 0) : 0;
     const applied = own.kind === 'answers' ? own.appliedIndex : '';

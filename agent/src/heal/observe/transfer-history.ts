@@ -5,12 +5,12 @@
  * The claim is kept in the runtime directory, which is not on the slow disk. The file holds no time: a restarted agent
  * that finds it starts the interval again, so the wall clock is never involved.
  */
-import type { MemberSpec, TransferClaim } from '@etcd-agent/protocol';
+import type { LeaderTransferClaim, MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { optionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/optional-text.js';
 import { transferIntervalMs } from '../plan/latency/move-slow-leader.js';
-import type { TransferFacts } from '../plan/observed-state.js';
-import type { Observation } from './cluster/observe-cluster.js';
+import type { LeaderTransferFacts } from '../plan/observed-state.js';
+import type { ClusterObservation } from './cluster/observe-cluster.js';
 
 const electionTimeoutMsDefault = 1_000;
 
@@ -24,7 +24,7 @@ export class TransferHistory {
   }
 
   /** Grants the claim unless another term has one. Returns the claim that is in effect afterward. */
-  async claim(term: string): Promise<TransferClaim> {
+  async claim(term: string): Promise<LeaderTransferClaim> {
     await this.load();
     const known = this.current();
     if (known !== undefined && known.term !== term) return known;
@@ -33,7 +33,7 @@ export class TransferHistory {
   }
 
   /** Stores a claim, such as one that another agent has reported. */
-  async keep({ term, agoMs }: TransferClaim): Promise<void> {
+  async keep({ term, agoMs }: LeaderTransferClaim): Promise<void> {
     const { files, paths } = this.host;
     this.last = { term, atMs: this.nowMs - agoMs };
     await files.makeDirectory(paths.runDir, { mode: 0o755 });
@@ -53,9 +53,9 @@ export class TransferHistory {
 
   async facts(
     spec: MemberSpec,
-    { endpoints }: Observation,
+    { endpoints }: ClusterObservation,
     localWork: string | undefined,
-  ): Promise<TransferFacts> {
+  ): Promise<LeaderTransferFacts> {
     await this.load();
     const { failed } = this;
     return {
@@ -69,7 +69,7 @@ export class TransferHistory {
     };
   }
 
-  private current(): TransferClaim | undefined {
+  private current(): LeaderTransferClaim | undefined {
     if (this.last?.term === undefined) return undefined;
     const agoMs = Math.round(this.nowMs - this.last.atMs);
     return agoMs < transferIntervalMs ? { term: this.last.term, agoMs } : undefined;
@@ -78,7 +78,7 @@ export class TransferHistory {
   private async load(): Promise<void> {
     const { last, host } = this;
     if (last === undefined || last.term !== undefined) return;
-    const text = await optionalText(host.files, host.paths.transferClaim).catch(() => undefined);
+    const text = await readOptionalText(host.files, host.paths.transferClaim).catch(() => undefined);
     const term = text?.match(/^\d{1,19}/)?.[0];
     if (this.last === last) this.last = term === undefined ? undefined : { term, atMs: last.atMs };
   }

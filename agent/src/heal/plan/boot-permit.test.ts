@@ -2,13 +2,20 @@ import { expect, test } from 'vitest';
 import { planBootPermit, planStartVerdict } from './boot-permit.js';
 import type { ObservedState } from './observed-state.js';
 import { planHeal } from './plan-heal.js';
-import { id, journal, observed, silent, stopped, wiped } from './testdata/observed-states.js';
-import { data, me, stepOf, waits } from './testdata/plan-assertions.js';
+import {
+  journal,
+  observed,
+  stoppedState,
+  testMemberId,
+  unreachablePeer,
+  wipedState,
+} from './testdata/observed-states.js';
+import { dataDirFacts, expectWaiting, localNode, plannedStep } from './testdata/plan-assertions.js';
 
-const blocked = stopped({ kind: 'conditionFailed' });
+const blocked = stoppedState({ kind: 'conditionFailed' });
 const outage = {
   cluster: { kind: 'unknown', why: 'no response', answering: 0 },
-  peers: [silent(1), silent(2)],
+  peers: [unreachablePeer(1), unreachablePeer(2)],
 } as const;
 const checked = {
   kind: 'checked',
@@ -19,33 +26,43 @@ const checked = {
   forMs: 0,
 } as const;
 const behind = { disk: { ...checked, behind: true } };
-const restoring = { me: me({ underOperation: { operation: 'x', command: 'coordinator restore --resume' } }) };
+const restoring = {
+  me: localNode({ underOperation: { operation: 'x', command: 'coordinator restore --resume' } }),
+};
 const lateAddress = (forMs: number) => ({
-  ...stopped({ kind: 'conditionFailed', forMs }),
-  me: me({ addressHere: false }),
+  ...stoppedState({ kind: 'conditionFailed', forMs }),
+  me: localNode({ addressHere: false }),
 });
-const otherCluster = { kind: 'present', clusterId: id(9) as never, memberId: id(9) } as const;
+const otherCluster = {
+  kind: 'present',
+  clusterId: testMemberId(9) as never,
+  memberId: testMemberId(9),
+} as const;
 
 test.each<[string, string, Partial<ObservedState>]>([
   ['the member is healthy', 'grant', {}],
   ['healing is in watch mode', 'grant', { policy: { ...observed().policy, mode: 'watch' } }],
-  ['etcd is stopped', 'keep', stopped({ kind: 'inactive', stoppedCleanly: true })],
+  ['etcd is stopped', 'keep', stoppedState({ kind: 'inactive', stoppedCleanly: true })],
   ['the cluster has no quorum', 'keep', { ...blocked, ...outage }],
-  ['the data is on another file system than before', 'keep', { data: data({ fileSystem: 'other' }) }],
+  ['the data is on another file system than before', 'keep', { data: dataDirFacts({ fileSystem: 'other' }) }],
   ['the node is fenced while etcd is running', 'revoke', { fencedBy: 99 }],
-  ['the node was removed', 'revoke', { me: me({ unwantedBy: 'generation 9 excludes it' }) }],
+  ['the node was removed', 'revoke', { me: localNode({ unwantedBy: 'generation 9 excludes it' }) }],
   ['the disk was rolled back', 'revoke', { ...blocked, ...outage, ...behind }],
   [
     'the disk was rolled back and the address is not assigned yet',
     'revoke',
     { ...lateAddress(3_000), ...behind },
   ],
-  ['a repair is about to begin', 'revoke', wiped()],
+  ['a repair is about to begin', 'revoke', wipedState()],
   ['a repair is in progress', 'revoke', { journal: journal() }],
   ['an operator has requested a replacement', 'revoke', { order: { by: 'root' } }],
   ['a restore is in progress', 'revoke', restoring],
-  ['the data belongs to another cluster', 'revoke', { data: data({ wal: otherCluster }) }],
-  ['the installed etcd skips a minor version', 'revoke', { me: me({ versionObjection: '3.4 to 3.6' }) }],
+  ['the data belongs to another cluster', 'revoke', { data: dataDirFacts({ wal: otherCluster }) }],
+  [
+    'the installed etcd skips a minor version',
+    'revoke',
+    { me: localNode({ versionObjection: '3.4 to 3.6' }) },
+  ],
 ])('if %s, the decision for the boot permit is: %s', (_what, expected, change) => {
   const state = observed(change);
   expect(planBootPermit(state, planHeal(state))).toBe(expected);
@@ -72,7 +89,7 @@ test('the verdict for a start that waits for the peers begins with the time left
 
 test('after a crash loop, a requested start skips the backoff, but an automatic restart does not', () => {
   const service = { kind: 'conditionFailed', failedStarts: 7, forMs: 100 } as const;
-  waits(observed({ ...stopped(service), disk: checked }), /attempt 8 in/);
-  const requested = observed({ ...stopped({ ...service, isStartWaiting: true }), disk: checked });
-  expect(stepOf(requested)).toEqual({ kind: 'startEtcd' });
+  expectWaiting(observed({ ...stoppedState(service), disk: checked }), /attempt 8 in/);
+  const requested = observed({ ...stoppedState({ ...service, isStartWaiting: true }), disk: checked });
+  expect(plannedStep(requested)).toEqual({ kind: 'startEtcd' });
 });

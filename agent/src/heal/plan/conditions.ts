@@ -5,11 +5,11 @@
 import { type MemberId, quorum } from '@etcd-agent/etcd';
 import type { ClusterMember, ObservedState } from './observed-state.js';
 
-type Seen = Omit<ObservedState, 'durations'>;
+type ConditionInput = Omit<ObservedState, 'durations'>;
 
 /** Returns the names of the conditions that are currently true. */
-export function conditions(observed: Seen): readonly string[] {
-  const isUnasked = observed.cluster.kind === 'unknown' && unreachableQuorumPeers(observed).length > 0;
+export function activeConditions(observed: ConditionInput): readonly string[] {
+  const lacksPeerReports = observed.cluster.kind === 'unknown' && unreachableQuorumPeers(observed).length > 0;
   // During a DNS failure, an unanswered request says nothing about the member, so its timers must not run.
   const canReach = observed.me.dnsProblem === undefined;
   const named: [string, boolean][] = [
@@ -18,8 +18,8 @@ export function conditions(observed: Seen): readonly string[] {
     ['nameCame', observed.data.nameCame],
     ['removed', isRemoved(observed)],
     ['alone', isIsolated(observed)],
-    ['unasked', isUnasked],
-    ['someUnasked', isUnasked && !isIsolated(observed)],
+    ['unasked', lacksPeerReports],
+    ['someUnasked', lacksPeerReports && !isIsolated(observed)],
     ['leading', observed.journal !== undefined && leads(observed)],
     ['ownLearner', observed.own.kind === 'answers' && observed.own.isLearner],
     ['hashDiffers', observed.hashes.kind === 'differ'],
@@ -42,7 +42,7 @@ export function isEtcdRunning({ service }: Pick<ObservedState, 'service'>): bool
 
 /** Returns true if the cluster has other nodes but this agent cannot reach any of their agents. */
 export function isIsolated({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): boolean {
-  const others = wanted({ peers, me });
+  const others = desiredPeers({ peers, me });
   return others.length > 0 && others.every(({ kind }) => kind !== 'up');
 }
 
@@ -54,13 +54,13 @@ export function unreachableQuorumPeers({
   peers,
   me,
 }: Pick<ObservedState, 'peers' | 'me'>): ObservedState['peers'] {
-  const others = wanted({ peers, me });
-  const silent = others.filter(({ kind }) => kind !== 'up');
-  return silent.length > 0 && silent.length + 1 >= quorum(others.length + 1) ? silent : [];
+  const others = desiredPeers({ peers, me });
+  const unreachable = others.filter(({ kind }) => kind !== 'up');
+  return unreachable.length > 0 && unreachable.length + 1 >= quorum(others.length + 1) ? unreachable : [];
 }
 
 /** Returns the peers that count toward quorum. Permanently removed nodes are excluded. */
-function wanted({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): ObservedState['peers'] {
+function desiredPeers({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): ObservedState['peers'] {
   return peers.filter(({ node }) => !me.unwanted.includes(node));
 }
 
@@ -70,14 +70,14 @@ export function hasCorruptAlarm(cluster: ObservedState['cluster']): boolean {
 }
 
 /** Returns true if a member is unhealthy or is about to be replaced. */
-function isMemberMissing({ cluster, peers }: Seen): boolean {
+function isMemberMissing({ cluster, peers }: ConditionInput): boolean {
   return (
     (cluster.kind === 'known' && cluster.members.some(({ id }) => !cluster.healthy.includes(id))) ||
     peers.some((peer) => peer.kind === 'up' && peer.view.intent !== 'none')
   );
 }
 
-function leads({ own }: Seen): boolean {
+function leads({ own }: ConditionInput): boolean {
   return own.kind === 'answers' && own.leader === own.memberId;
 }
 
@@ -87,12 +87,12 @@ export function hasPreviousClusterData({ data, me }: Pick<ObservedState, 'data' 
 }
 
 export function previousClusterReason({ data, me }: Pick<ObservedState, 'data' | 'me'>): string {
-  const former = data.wal.kind === 'present' ? data.wal.clusterId : 'unknown';
-  return `the WAL belongs to cluster ${former}, which an operator has replaced with cluster ${me.clusterId}`;
+  const previous = data.wal.kind === 'present' ? data.wal.clusterId : 'unknown';
+  return `the WAL belongs to cluster ${previous}, which an operator has replaced with cluster ${me.clusterId}`;
 }
 
 /** Whether etcd was stopped manually. Any clean stop is assumed to be manual. */
-export function stoppedByHand({ service }: Pick<ObservedState, 'service'>): boolean {
+export function isManuallyStopped({ service }: Pick<ObservedState, 'service'>): boolean {
   return service.kind === 'inactive' && service.stoppedCleanly;
 }
 
@@ -102,7 +102,7 @@ export function stoppedByHand({ service }: Pick<ObservedState, 'service'>): bool
  */
 export function isStartRequested(observed: Pick<ObservedState, 'service'>): boolean {
   const { kind } = observed.service;
-  return kind === 'conditionFailed' || (kind === 'inactive' && !stoppedByHand(observed));
+  return kind === 'conditionFailed' || (kind === 'inactive' && !isManuallyStopped(observed));
 }
 
 /** Whether etcd is fully stopped, with no automatic restart pending. */
@@ -119,7 +119,7 @@ function dataIsGone({ data }: Pick<ObservedState, 'data'>): boolean {
 }
 
 /** Returns the member ID from the WAL, or from the member spec if there is no WAL for this cluster. */
-export function myId({ data, me }: Pick<ObservedState, 'data' | 'me'>): MemberId {
+export function localMemberId({ data, me }: Pick<ObservedState, 'data' | 'me'>): MemberId {
   return data.wal.kind === 'present' && data.wal.clusterId === me.clusterId ? data.wal.memberId : me.memberId;
 }
 
@@ -127,9 +127,9 @@ export function myId({ data, me }: Pick<ObservedState, 'data' | 'me'>): MemberId
  * Returns true if this member has been removed from the cluster. The local member list may be stale, so two other
  * members must confirm the removal. If there is only one other voter, its confirmation is sufficient.
  */
-function isRemoved({ cluster, data, me, journal }: Seen): boolean {
+function isRemoved({ cluster, data, me, journal }: ConditionInput): boolean {
   if (journal !== undefined || cluster.kind === 'unknown' || !data.begun) return false;
-  const id = myId({ data, me });
+  const id = localMemberId({ data, me });
   const voters = cluster.members.filter(({ role }) => role === 'voter').length;
   return (
     cluster.lists >= Math.max(1, Math.min(2, voters)) &&
@@ -139,7 +139,7 @@ function isRemoved({ cluster, data, me, journal }: Seen): boolean {
 }
 
 /** Returns true for a learner or never-started member whose node is unreachable. */
-function isOrphan(observed: Seen, member: ClusterMember): boolean {
+function isOrphan(observed: ConditionInput, member: ClusterMember): boolean {
   if (member.started && member.role === 'voter') return false;
   if (member.node === observed.me.node) return false;
   // This member does not match any configured node, so there is no agent to query. Treat it as orphaned only if it has
@@ -150,7 +150,7 @@ function isOrphan(observed: Seen, member: ClusterMember): boolean {
 }
 
 /** Returns true if this agent and all reachable agents agree that the member is down. */
-function isInactive({ cluster, peers, me, own }: Seen, member: ClusterMember): boolean {
+function isInactive({ cluster, peers, me, own }: ConditionInput, member: ClusterMember): boolean {
   if (member.node === '' || (cluster.kind === 'known' && cluster.healthy.includes(member.id))) return false;
   if (member.node === me.node && own.kind === 'answers') return false;
   return !peers.some(

@@ -10,7 +10,7 @@ export interface MaintenanceFacts {
   /** See `nearQuotaBytes`. */
   readonly nearBytes: number;
   /** The members that answered the status request. */
-  readonly members: readonly MemberSpace[];
+  readonly members: readonly MemberDbSize[];
   /** The step that is running in the background, if any. */
   readonly running: 'compact' | 'defragment' | 'measurePrefixes' | undefined;
   /** The operator's command that postpones all maintenance, if any. */
@@ -26,10 +26,10 @@ export interface MaintenanceFacts {
   /** Defragmentations of other members, by node name. */
   readonly lastPeerDefrags: Readonly<Record<string, PastDefrag | undefined>>;
   readonly lastDisarmAgoMs: number | undefined;
-  readonly prefixes: PastScan | undefined;
+  readonly prefixes: PastPrefixScan | undefined;
 }
 
-export interface MemberSpace {
+export interface MemberDbSize {
   readonly id: MemberId;
   readonly node: string;
   readonly version: string;
@@ -59,7 +59,7 @@ export interface PastDefrag {
   readonly setbacks: number;
 }
 
-export interface PastScan extends PrefixReport {
+export interface PastPrefixScan extends PrefixReport {
   readonly agoMs: number;
   /** The member's revision when the scan started. */
   readonly revision: string;
@@ -81,15 +81,15 @@ export function nearQuotaBytes(quotaBytes: number, requestBytes = requestBytesDe
 }
 
 /** The change in size that justifies repeating a compaction or defragmentation. */
-export function progressBytes({ quotaBytes }: Pick<MaintenanceFacts, 'quotaBytes'>): number {
+export function significantChangeBytes({ quotaBytes }: Pick<MaintenanceFacts, 'quotaBytes'>): number {
   return quotaBytes * 0.05;
 }
 
 /** Returns the size of the keys and their history, or the file size if etcd does not report it. */
-export function dataBytes({ fileBytes, usedBytes }: MemberSpace): number {
+export function dataBytes({ fileBytes, usedBytes }: MemberDbSize): number {
   return usedBytes ?? fileBytes;
 }
 
-export function reclaimableBytes(member: MemberSpace): number {
+export function reclaimableBytes(member: MemberDbSize): number {
   return member.fileBytes - dataBytes(member);
 }

@@ -2,23 +2,31 @@ import type { Alarm } from '@etcd-agent/etcd';
 import { type MaintenancePolicy, maintenancePolicySchema } from '@etcd-agent/protocol';
 import { describe, expect, test } from 'vitest';
 import { guardQuorumWithout } from './guards/guards.js';
-import type { MaintenanceFacts, MemberSpace } from './maintenance-facts.js';
+import type { MaintenanceFacts, MemberDbSize } from './maintenance-facts.js';
 import type { ObservedState } from './observed-state.js';
 import { planHeal } from './plan-heal.js';
-import { cluster, id, member, observed, peer, silent, wiped } from './testdata/observed-states.js';
+import {
+  cluster,
+  member,
+  observed,
+  peer,
+  testMemberId,
+  unreachablePeer,
+  wipedState,
+} from './testdata/observed-states.js';
 
 const mib = 1024 ** 2;
 const fragmented = { fileBytes: 400 * mib, usedBytes: 100 * mib };
 const full = { fileBytes: 1_000 * mib, usedBytes: 990 * mib };
 const small = { fileBytes: 50 * mib, usedBytes: 50 * mib };
-const noSpace: Alarm = { memberId: id(0), type: 'NOSPACE' };
+const noSpace: Alarm = { memberId: testMemberId(0), type: 'NOSPACE' };
 const closed: MaintenancePolicy['window'] = { days: ['sun'], from: '01:00', to: '02:00', timeZone: 'UTC' };
 const pause = { until: '2030-01-01T00:00:00Z', by: 'operator', reason: 'test' };
 
 interface Situation extends Partial<ObservedState> {
   readonly nodes?: readonly number[];
-  readonly sizes?: Partial<MemberSpace>;
-  readonly others?: Partial<MemberSpace>;
+  readonly sizes?: Partial<MemberDbSize>;
+  readonly others?: Partial<MemberDbSize>;
   readonly settings?: Partial<MaintenancePolicy>;
   readonly facts?: Partial<MaintenanceFacts>;
   readonly alarms?: readonly Alarm[];
@@ -42,7 +50,13 @@ function state({
       quotaBytes: 1_000 * mib,
       nearBytes: 800 * mib,
       members: nodes.map((node) => ({
-        ...{ id: id(node), node: `etcd${node}`, version: '3.5.30', revision: '5000', appliedIndex: '9000' },
+        ...{
+          id: testMemberId(node),
+          node: `etcd${node}`,
+          version: '3.5.30',
+          revision: '5000',
+          appliedIndex: '9000',
+        },
         ...fragmented,
         ...(node === 2 ? sizes : others),
       })),
@@ -101,7 +115,7 @@ test.each<[string, Situation, string | undefined]>([
     'two of three members during a repair',
     {
       nodes: [0, 2],
-      peers: [peer(0), silent(1)],
+      peers: [peer(0), unreachablePeer(1)],
       settings: { window: { ...closed, days: ['wed'], to: '13:00' } },
     },
     'defragment/members',
@@ -129,7 +143,7 @@ test.each<[string, Situation, string | undefined]>([
   ['a full disk', { me: { ...observed().me, freeBytes: 150 * mib } }, 'defragment/copySpace'],
   ['a pause', { pause }, 'defragment/notPaused'],
   ['a paused peer', withPeer({ paused: true }), 'defragment/notPaused'],
-  ['an unreachable agent', { peers: [peer(0), silent(1)] }, 'defragment/agents'],
+  ['an unreachable agent', { peers: [peer(0), unreachablePeer(1)] }, 'defragment/agents'],
   ['an agent that missed the spec', withPeer({ generation: 0 }), 'defragment/agents'],
   ['a peer that needs a repair', withPeer({ intent: 'rejoin' }), 'defragment/members'],
   ['an unhealthy member', { cluster: cluster([0, 1, 2], [0, 2]) }, 'defragment/members'],
@@ -183,7 +197,7 @@ describe('when the database is near its quota', () => {
     ['again before the data has grown', { facts: { lastCompaction: compacted } }],
     ['during a pause', { pause }],
     ["during an operator's command", { facts: { heldBy: 'coordinator quota set' } }],
-    ['during a CORRUPT alarm', { alarms: [{ memberId: id(0), type: 'CORRUPT' }] }],
+    ['during a CORRUPT alarm', { alarms: [{ memberId: testMemberId(0), type: 'CORRUPT' }] }],
     ['for an alarm that outlived its cause', { sizes: small, alarms: [noSpace] }],
   ])('the history is not compacted %s', (_, situation) => {
     expect(outcome({ settings, sizes: full, ...situation })).not.toBe('compact');
@@ -245,7 +259,11 @@ describe('when the database is near its quota', () => {
     ['a member is still full', { others: full }, undefined],
     ['it has just returned', { facts: { lastDisarmAgoMs: 5_000 } }, 'disarmNoSpace/backoff'],
     ['healing is paused', { pause }, 'disarmNoSpace/notPaused'],
-    ['CORRUPT is also active', { alarms: [noSpace, { memberId: id(0), type: 'CORRUPT' }] }, undefined],
+    [
+      'CORRUPT is also active',
+      { alarms: [noSpace, { memberId: testMemberId(0), type: 'CORRUPT' }] },
+      undefined,
+    ],
   ])('the agent decides whether to disarm a NOSPACE alarm when %s', (_, situation, expected) => {
     expect(outcome({ nodes: [2, 3, 4], sizes: small, alarms: [noSpace], ...situation })).toBe(expected);
   });
@@ -254,8 +272,8 @@ describe('when the database is near its quota', () => {
 describe('during NOSPACE with a member or agent unavailable', () => {
   const alarmed = { sizes: full, alarms: [noSpace] };
   const oneDown = cluster([0, 1, 2], [0, 2], { alarms: [noSpace] });
-  const noAgent = { peers: [peer(0), silent(1)] };
-  const sight = { node: 'etcd1', agent: 'up', agentForMs: 1, etcd: 'healthy', etcdForMs: 1 } as const;
+  const noAgent = { peers: [peer(0), unreachablePeer(1)] };
+  const reachability = { node: 'etcd1', agent: 'up', agentForMs: 1, etcd: 'healthy', etcdForMs: 1 } as const;
 
   test.each<[string, Situation, string]>([
     ['an unreachable agent', noAgent, 'defragment'],
@@ -278,11 +296,15 @@ describe('during NOSPACE with a member or agent unavailable', () => {
     ],
     [
       'an agent that a peer still reaches',
-      { peers: [peer(0, { sights: [sight] }), silent(1)] },
+      { peers: [peer(0, { sights: [reachability] }), unreachablePeer(1)] },
       'defragment/agents',
     ],
-    ['a minority of the members', { cluster: { ...oneDown, healthy: [id(2)] } }, 'defragment/members'],
-    ['a minority of the agents', { peers: [silent(0), silent(1)] }, 'defragment/agents'],
+    [
+      'a minority of the members',
+      { cluster: { ...oneDown, healthy: [testMemberId(2)] } },
+      'defragment/members',
+    ],
+    ['a minority of the agents', { peers: [unreachablePeer(0), unreachablePeer(1)] }, 'defragment/agents'],
   ])(
     'the agent decides whether to defragment the local member or wait, given %s',
     (_, situation, expected) => {
@@ -294,7 +316,7 @@ describe('during NOSPACE with a member or agent unavailable', () => {
     planHeal(state({ alarms: [noSpace], sizes: small, others: full, ...situation })).decision?.step;
 
   test('a member whose agent is unreachable is defragmented remotely, by only the first of the other agents', () => {
-    expect(stepOf({ nodes: [2, 3, 4], peers: [peer(3), silent(4)] })).toEqual({
+    expect(stepOf({ nodes: [2, 3, 4], peers: [peer(3), unreachablePeer(4)] })).toEqual({
       kind: 'defragment',
       peer: 'etcd4',
     });
@@ -303,10 +325,12 @@ describe('during NOSPACE with a member or agent unavailable', () => {
 
   test('a leader whose agent is unreachable is defragmented last, after a leadership transfer', () => {
     const situation = { nodes: [4, 2, 3], durations: { defragDue: 20_000 } };
-    expect(stepOf({ ...situation, peers: [peer(3, { maintenance: 'queued' }), silent(4)] })).toBeUndefined();
-    expect(stepOf({ ...situation, peers: [peer(3), silent(4)] })).toEqual({
+    expect(
+      stepOf({ ...situation, peers: [peer(3, { maintenance: 'queued' }), unreachablePeer(4)] }),
+    ).toBeUndefined();
+    expect(stepOf({ ...situation, peers: [peer(3), unreachablePeer(4)] })).toEqual({
       kind: 'handOver',
-      to: id(2),
+      to: testMemberId(2),
       peer: 'etcd4',
     });
   });
@@ -332,19 +356,21 @@ test.each<[string, MaintenancePolicy['emergencyRetention'], Situation, string | 
   'the emergencyRetention setting selects the revision to compact to near the quota: %s',
   (_, emergencyRetention, situation, revision) => {
     const facts = { lastDefrag: { ...defragged, afterBytes: full.fileBytes, setbacks: 1 } };
-    const seen = state({
+    const observedState = state({
       settings: { emergencyRetention },
       sizes: full,
       alarms: [noSpace],
       facts,
       ...situation,
     });
-    expect(planHeal(seen).decision?.step).toEqual({ kind: 'compact', revision });
+    expect(planHeal(observedState).decision?.step).toEqual({ kind: 'compact', revision });
   },
 );
 
 test('a member that lost its data is repaired before any compaction or defragmentation', () => {
-  expect(planHeal(wiped({ maintenance: state({}).maintenance })).decision?.step.kind).toBe('beginRepair');
+  expect(planHeal(wipedState({ maintenance: state({}).maintenance })).decision?.step.kind).toBe(
+    'beginRepair',
+  );
 });
 
 test('a member that is blocked by defragmentation is not restarted', () => {
@@ -354,5 +380,8 @@ test('a member that is blocked by defragmentation is not restarted', () => {
 });
 
 test('no voter is stopped if quorum depends on a member that is about to be defragmented', () => {
-  expect(guardQuorumWithout(cluster([0, 1, 2], [0, 1, 2], { defragmenting: [id(1)] }), id(2)).ok).toBe(false);
+  expect(
+    guardQuorumWithout(cluster([0, 1, 2], [0, 1, 2], { defragmenting: [testMemberId(1)] }), testMemberId(2))
+      .ok,
+  ).toBe(false);
 });

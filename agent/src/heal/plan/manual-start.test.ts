@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { forbidsManualStart, isBriefPlannedStop } from './manual-start.js';
 import type { ObservedState } from './observed-state.js';
 import { planHeal } from './plan-heal.js';
-import { journal, observed, stopped } from './testdata/observed-states.js';
+import { journal, observed, stoppedState } from './testdata/observed-states.js';
 
 const manualStop = { kind: 'inactive', stoppedCleanly: true, forMs: 1_000 } as const;
 
@@ -14,15 +14,17 @@ test.each<[string, boolean, Partial<ObservedState>]>([
 ])(
   "after etcd is stopped manually, if %s, a manual start must wait for the agent's approval: %s",
   (_what, expected, change) => {
-    const state = observed({ ...stopped(manualStop), ...change });
+    const state = observed({ ...stoppedState(manualStop), ...change });
     expect(forbidsManualStart(state, planHeal(state))).toBe(expected);
   },
 );
 
 test('if the agent itself stopped etcd, the stop is reported only if it lasts, and as a planned operation', () => {
-  const brief = observed(stopped({ ...manualStop, isStopPlanned: true }));
+  const brief = observed(stoppedState({ ...manualStop, isStopPlanned: true }));
   expect(isBriefPlannedStop(brief, planHeal(brief))).toBe(true);
-  const lasting = observed(stopped({ ...manualStop, isStopPlanned: true, forMs: 20_000 }));
-  expect(isBriefPlannedStop(lasting, planHeal(lasting))).toBe(false);
-  expect(planHeal(lasting).waiting).toMatchObject([{ reason: expect.stringContaining('planned operation') }]);
+  const longStop = observed(stoppedState({ ...manualStop, isStopPlanned: true, forMs: 20_000 }));
+  expect(isBriefPlannedStop(longStop, planHeal(longStop))).toBe(false);
+  expect(planHeal(longStop).waiting).toMatchObject([
+    { reason: expect.stringContaining('planned operation') },
+  ]);
 });

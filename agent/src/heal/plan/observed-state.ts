@@ -5,14 +5,14 @@
  */
 import type { Alarm, ClusterId, Member, MemberId, MemberStatus, QuorumState } from '@etcd-agent/etcd';
 import type {
+  HealingPause,
   HealingPolicy,
+  LeaderTransferClaim,
   MemberLatency,
-  Pause,
   PeerView,
-  Position,
-  TransferClaim,
+  RaftPositionView,
 } from '@etcd-agent/protocol';
-import type { Journal } from '../../host/state/journal.js';
+import type { RepairJournal } from '../../host/state/journal.js';
 import type { MaintenanceFacts } from './maintenance-facts.js';
 
 export interface ObservedState {
@@ -24,28 +24,28 @@ export interface ObservedState {
   /** How long this agent has been monitoring the cluster without interruption. */
   readonly watchedMs: number;
   readonly policy: HealingPolicy;
-  readonly pause: Pause | undefined;
+  readonly pause: HealingPause | undefined;
   readonly me: LocalNodeFacts;
   readonly service: ServiceFacts;
-  readonly data: DataFacts;
+  readonly data: DataDirFacts;
   readonly disk: DiskCheck;
-  readonly files: FilesFacts;
-  readonly own: OwnEtcd;
+  readonly files: ConfigFileFacts;
+  readonly own: LocalEtcdState;
   readonly access: AccessFacts;
   readonly cluster: ClusterFacts;
   readonly peers: readonly PeerFacts[];
   readonly latency: LatencyFacts;
   /** Undefined unless the local member is a slow leader. */
-  readonly transfer?: TransferFacts | undefined;
+  readonly transfer?: LeaderTransferFacts | undefined;
   readonly hashes: HashFacts;
   /** Undefined while the cluster's state is unknown. */
   readonly divergence?: DivergenceFacts | undefined;
-  readonly rows: RowFacts;
+  readonly rows: MemberRecordFacts;
   /** Undefined unless the member spec enables automatic maintenance. */
   readonly maintenance?: MaintenanceFacts | undefined;
   readonly exits: ExitFacts;
   readonly crashes: CrashFacts;
-  readonly journal: Journal | undefined;
+  readonly journal: RepairJournal | undefined;
   readonly history: readonly PastRepair[];
   /**
    * Set if this node is fenced (its etcd must stay stopped) because the cluster has been replaced. The value is the
@@ -144,7 +144,7 @@ export interface ServiceFacts {
 }
 
 /** The on-disk state of the data directory. */
-export interface DataFacts {
+export interface DataDirFacts {
   readonly kind: 'missing' | 'directory' | 'unknown';
   readonly why: string;
   /** Whether the directory contains anything other than quarantined data. */
@@ -190,17 +190,17 @@ export type DiskCheck =
   | {
       readonly kind: 'checked';
       /** The last WAL position. If the WAL is damaged, this is the last position before the damage. */
-      readonly position: Position | undefined;
+      readonly position: RaftPositionView | undefined;
       readonly damaged?: true;
       readonly why: string;
       /** The highest raft position recorded for this member, and the agent that recorded it. */
-      readonly remembered: (Position & { readonly by: string }) | undefined;
+      readonly remembered: (RaftPositionView & { readonly by: string }) | undefined;
       readonly behind: boolean;
       readonly forMs: number;
     };
 
 /** Whether the files in `/etc/etcd` match the agent's stored copies. */
-export type FilesFacts =
+export type ConfigFileFacts =
   | { readonly kind: 'intact' }
   | { readonly kind: 'damaged'; readonly which: readonly string[] }
   /** The files cannot be restored, because the agent's own copies are missing or invalid. */
@@ -210,7 +210,7 @@ export type FilesFacts =
  * Whether the member records in the local etcd 3.5 database are correct. Incorrect records cause problems only after an
  * upgrade to 3.6.
  */
-export type RowFacts =
+export type MemberRecordFacts =
   /** The member records in etcd's database are correct, or the check does not apply. */
   | { readonly kind: 'notWrong' }
   /** etcd's database could not be read. The check is retried on the next poll. */
@@ -233,7 +233,7 @@ export type AccessFacts =
   | { readonly kind: 'allowed' }
   | { readonly kind: 'refused'; readonly user: string; readonly why: string };
 
-export type OwnEtcd =
+export type LocalEtcdState =
   | { readonly kind: 'notAsked' }
   | { readonly kind: 'silent'; readonly why: string }
   /** etcd responds, but denies this agent's status request. */
@@ -303,14 +303,14 @@ export interface LatencyFacts {
 }
 
 /** What an automatic leadership transfer depends on, other than latency. */
-export interface TransferFacts {
+export interface LeaderTransferFacts {
   /** The members that answered the status request. */
   readonly statuses: readonly { readonly node: string; readonly status: MemberStatus }[];
   readonly electionTimeoutMs: number;
   /** The operator's command, defragmentation or snapshot that is running, if any. */
   readonly localWork: string | undefined;
   /** The latest claim that this agent knows of, unless it has expired. */
-  readonly lastClaim: TransferClaim | undefined;
+  readonly lastClaim: LeaderTransferClaim | undefined;
   /** This agent's attempts in the last term in which it made any. They failed if that is still the current term. */
   readonly failures: { readonly term: string; readonly count: number; readonly agoMs: number } | undefined;
 }

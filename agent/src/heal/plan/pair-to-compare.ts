@@ -3,7 +3,7 @@
  * only when no alarm is active.
  */
 import type { MemberId, MemberStatus } from '@etcd-agent/etcd';
-import { comparedBytesMax } from '@etcd-agent/protocol';
+import { hashCheckDbBytesMax } from '@etcd-agent/protocol';
 import type { ObservedState } from './observed-state.js';
 
 const hourMs = 60 * 60_000;
@@ -13,7 +13,7 @@ const hourMs = 60 * 60_000;
  */
 const settledMs = 10_000;
 
-export type ComparedMembers = Pick<
+export type HashComparisonInput = Pick<
   ObservedState,
   'access' | 'cluster' | 'own' | 'service' | 'peers' | 'me' | 'journal'
 >;
@@ -23,11 +23,11 @@ export type ComparedMembers = Pick<
  * A comparison is due every hour and after either member starts. `sinceMs` is the time since the last comparison. Both
  * members must run the same etcd version, because hashes can differ even between patch releases.
  */
-export function pairToCompare(
-  { access, cluster, own, service, peers, me, journal }: ComparedMembers,
+export function hashComparisonPair(
+  { access, cluster, own, service, peers, me, journal }: HashComparisonInput,
   statuses: readonly Pick<MemberStatus, 'memberId' | 'version' | 'dbSizeBytes'>[],
   sinceMs: number,
-  bytesMax = comparedBytesMax,
+  bytesMax = hashCheckDbBytesMax,
 ): readonly [MemberId, MemberId] | undefined {
   if (cluster.kind === 'unknown' || journal !== undefined || service.kind !== 'active') return undefined;
   if (access.kind === 'refused' || me.underOperation !== undefined) return undefined;
@@ -43,8 +43,8 @@ export function pairToCompare(
     .sort((a, b) => a.forMs - b.forMs);
   if (newest === undefined) return undefined;
   const runsMs = Math.min(newest.forMs, service.upMs);
-  const place = 1 + peers.filter(({ node }) => node < me.node).length;
-  if (runsMs < settledMs * place || (runsMs >= sinceMs && sinceMs < hourMs)) return undefined;
+  const position = 1 + peers.filter(({ node }) => node < me.node).length;
+  if (runsMs < settledMs * position || (runsMs >= sinceMs && sinceMs < hourMs)) return undefined;
   const both = statuses.filter(({ memberId }) => memberId === own.memberId || memberId === newest.id);
   const isCheap = both.every(({ dbSizeBytes }) => dbSizeBytes <= bytesMax);
   const isAlike = both.length === 2 && both[0]!.version === both[1]!.version;

@@ -13,14 +13,14 @@ import type { HealStep } from './step.js';
 import {
   cluster,
   clusterId,
-  id,
   journal,
-  type Known,
+  type KnownCluster,
   member,
   observed,
   peer,
-  silent,
-  stopped,
+  stoppedState,
+  testMemberId,
+  unreachablePeer,
 } from './testdata/observed-states.js';
 
 const otherCluster = 'dddddddddddddddd' as typeof clusterId;
@@ -47,24 +47,24 @@ const clusters = fc
   .chain(({ nodes, own, role, started, spread }) =>
     fc
       .record({ healthy: subset(nodes), alarm: rarely, stale: rarely })
-      .map(({ healthy, alarm, stale }): Known => {
+      .map(({ healthy, alarm, stale }): KnownCluster => {
         const others = nodes.filter((node) => node !== 2);
-        const mine = member(own ?? 2, {
+        const localMember = member(own ?? 2, {
           node: 'etcd2',
           peerURLs: ['https://10.0.0.2:2380'],
           role: role as 'voter',
           started,
           name: started ? 'etcd2' : '',
         });
-        const members = [...others.map((node) => member(node)), ...(own === undefined ? [] : [mine])];
+        const members = [...others.map((node) => member(node)), ...(own === undefined ? [] : [localMember])];
         const extra = spread ? [member(7, { started: false, name: '', role: 'learner' })] : [];
         const ids = [...members, ...extra].map((each) => each.id);
         return cluster(others, healthy, {
           members: [...members, ...extra],
           inSomeList: ids,
           lists: healthy.length,
-          alarms: alarm ? [{ memberId: id(0), type: 'CORRUPT' }] : [],
-          local: healthy.map((node) => ({ node: `etcd${node}`, ids: stale ? [id(2)] : ids })),
+          alarms: alarm ? [{ memberId: testMemberId(0), type: 'CORRUPT' }] : [],
+          local: healthy.map((node) => ({ node: `etcd${node}`, ids: stale ? [testMemberId(2)] : ids })),
         });
       }),
   );
@@ -77,7 +77,7 @@ const journals = fc.option(
       joining: flag,
       attempts: fc.nat(5),
     })
-    .map(({ added, ...rest }) => journal({ ...rest, ...(added ? { newId: id(9) } : {}) })),
+    .map(({ added, ...rest }) => journal({ ...rest, ...(added ? { newId: testMemberId(9) } : {}) })),
   { nil: undefined },
 );
 
@@ -97,8 +97,8 @@ const observedStates: fc.Arbitrary<ObservedState> = fc
     wal: fc.constantFrom<ObservedState['data']['wal']>(
       { kind: 'none' },
       { kind: 'unreadable', why: 'x' },
-      ...[2, 9, 1].map((node) => ({ kind: 'present', clusterId, memberId: id(node) }) as const),
-      { kind: 'present', clusterId: otherCluster, memberId: id(2) },
+      ...[2, 9, 1].map((node) => ({ kind: 'present', clusterId, memberId: testMemberId(node) }) as const),
+      { kind: 'present', clusterId: otherCluster, memberId: testMemberId(2) },
     ),
     content: flag,
     begun: flag,
@@ -106,11 +106,11 @@ const observedStates: fc.Arbitrary<ObservedState> = fc
     journal: journals,
     paused: rarely,
     behind: fc.constantFrom(undefined, false, true),
-    answers: flag,
+    responds: flag,
     leads: flag,
     learners: flag,
     quorumAdds: flag,
-    held: fc.record({
+    durations: fc.record({
       dataGone: ms,
       removed: ms,
       alone: ms,
@@ -120,8 +120,8 @@ const observedStates: fc.Arbitrary<ObservedState> = fc
       hashDiffers: ms,
       leading: ms,
       ownLearner: ms,
-      [`inactive:${id(2)}`]: ms,
-      [`orphan:${id(7)}`]: ms,
+      [`inactive:${testMemberId(2)}`]: ms,
+      [`orphan:${testMemberId(7)}`]: ms,
     }),
     ends: fc.constantFrom(0, 2, 3),
     differs: rarely,
@@ -164,22 +164,28 @@ const observedStates: fc.Arbitrary<ObservedState> = fc
               behind: state.behind,
               forMs: 1,
             },
-      own: state.answers
-        ? ({ ...base.own, leader: state.leads ? id(2) : id(0), memberId: id(2) } as ObservedState['own'])
+      own: state.responds
+        ? ({
+            ...base.own,
+            leader: state.leads ? testMemberId(2) : testMemberId(0),
+            memberId: testMemberId(2),
+          } as ObservedState['own'])
         : { kind: 'silent', why: 'x' },
       me: {
         ...base.me,
         learners: state.learners,
         unwanted: state.unwanted.map((node) => `etcd${node}`),
         addNeeds: state.quorumAdds ? 'quorum' : 'everyVoter',
-        replaces: state.replaces ? id(2) : undefined,
-        memberId: state.journal?.newId === undefined ? id(2) : id(9),
+        replaces: state.replaces ? testMemberId(2) : undefined,
+        memberId: state.journal?.newId === undefined ? testMemberId(2) : testMemberId(9),
       },
-      durations: Object.fromEntries(Object.entries(state.held).filter(([, value]) => value > 0)),
+      durations: Object.fromEntries(Object.entries(state.durations).filter(([, value]) => value > 0)),
       exits: { corruptInARow: state.ends, code: state.ends > 0 ? 'walCrc' : '', text: '' },
-      hashes: state.differs ? { kind: 'differ', others: [id(2)], agreeing: 2 } : { kind: 'notAsked' },
+      hashes: state.differs
+        ? { kind: 'differ', others: [testMemberId(2)], agreeing: 2 }
+        : { kind: 'notAsked' },
       order: state.order ? { by: 'ann' } : undefined,
-      peers: state.others.map((node) => (state.silent.includes(node) ? silent(node) : peer(node))),
+      peers: state.others.map((node) => (state.silent.includes(node) ? unreachablePeer(node) : peer(node))),
       stalledMs: state.stalledMs,
     });
   });
@@ -204,7 +210,7 @@ const blockers: readonly ((state: ObservedState) => Partial<ObservedState>)[] = 
   ({ data }) => ({ data: { ...data, begunForOther: true } }),
   ({ me, data }) => ({
     me: { ...me, former: [otherCluster] },
-    data: { ...data, wal: { kind: 'present', clusterId: otherCluster, memberId: id(2) } },
+    data: { ...data, wal: { kind: 'present', clusterId: otherCluster, memberId: testMemberId(2) } },
   }),
   ({ me }) => ({
     me: { ...me, underOperation: { operation: 'x', command: 'coordinator restore --resume' } },
@@ -217,15 +223,15 @@ const blockers: readonly ((state: ObservedState) => Partial<ObservedState>)[] = 
   ({ me }) => ({ me: { ...me, stateBytes: 0 }, order: { by: 'ann' } }),
   ({ policy }) => ({ policy: { ...policy, mode: 'watch' } }),
   () => ({ cluster: { kind: 'unknown', why: 'no leader', answering: 1 } }),
-  () => ({ hashes: { kind: 'differ', others: [id(0)], agreeing: 2 } }),
+  () => ({ hashes: { kind: 'differ', others: [testMemberId(0)], agreeing: 2 } }),
   () => ({ divergence: { skipsPermissions: true, isUnverified: true, revisions: 'etcd0 is ahead' } }),
   () => ({ fencedBy: 9 }),
-  () => ({ isReenrolled: true, peers: [silent(0), silent(1)] }),
+  () => ({ isReenrolled: true, peers: [unreachablePeer(0), unreachablePeer(1)] }),
   () => ({ watchedMs: 0 }),
   () => ({ access: { kind: 'refused', user: 'etcd', why: 'it may not read' } }),
   () => ({ files: { kind: 'lost', why: 'no keys' }, order: { by: 'ann' } }),
   () => ({
-    peers: [silent(0), silent(1)],
+    peers: [unreachablePeer(0), unreachablePeer(1)],
     disk: {
       kind: 'checked',
       position: { term: '1', index: '1' },
@@ -236,17 +242,19 @@ const blockers: readonly ((state: ObservedState) => Partial<ObservedState>)[] = 
     },
   }),
   ({ durations }) => ({
-    rows: { kind: 'wrong', learners: [id(0)], former: [], writes: false },
+    rows: { kind: 'wrong', learners: [testMemberId(0)], former: [], writes: false },
     durations: { ...durations, rowsWrong: 60_000 },
   }),
-  () => ({ cluster: cluster([0, 1, 2], [0, 1, 2], { alarms: [{ memberId: id(0), type: 'NOSPACE' }] }) }),
   () => ({
-    cluster: cluster([0, 1, 2], [0, 1, 2], { alarms: [{ memberId: id(0), type: 'CORRUPT' }] }),
+    cluster: cluster([0, 1, 2], [0, 1, 2], { alarms: [{ memberId: testMemberId(0), type: 'NOSPACE' }] }),
+  }),
+  () => ({
+    cluster: cluster([0, 1, 2], [0, 1, 2], { alarms: [{ memberId: testMemberId(0), type: 'CORRUPT' }] }),
     hashes: { kind: 'unclear', why: 'not every voter answers' },
   }),
   ({ durations }) => ({
     cluster: cluster([0, 1, 2, 7], [0, 1, 2]),
-    durations: { ...durations, [`orphan:${id(7)}`]: 1 },
+    durations: { ...durations, [`orphan:${testMemberId(7)}`]: 1 },
   }),
   ...[1, 3].map((repairs) => ({ wallMs }: ObservedState) => {
     const past = { rule: 'rejoinDataGone', startedMs: wallMs - 2_000, endedMs: wallMs - 1_000 };
@@ -256,7 +264,7 @@ const blockers: readonly ((state: ObservedState) => Partial<ObservedState>)[] = 
 
 const blockedStates: fc.Arbitrary<ObservedState> = fc
   .tuple(
-    fc.oneof(observedStates, fc.constantFrom(observed(), observed(stopped()))),
+    fc.oneof(observedStates, fc.constantFrom(observed(), observed(stoppedState()))),
     fc.subarray([...blockers], { minLength: 1, maxLength: 2 }),
   )
   .map(([baseState, some]) => {
@@ -290,7 +298,7 @@ function expectForEveryStep(
   expect(found.length, `observed states that lead to ${kind}`).toBeGreaterThan(0);
 }
 
-const known = (state: ObservedState) => state.cluster as Known;
+const known = (state: ObservedState) => state.cluster as KnownCluster;
 
 describe('the healing plan for any generated cluster state', () => {
   it('is deterministic', () => {
@@ -348,11 +356,11 @@ describe('the healing plan for any generated cluster state', () => {
         const kind = planHeal(state).decision?.step.kind;
         const { service, disk } = state;
         if (kind === undefined || kind === 'checkDisk') return true;
-        const asked =
+        const startRequested =
           service.kind === 'conditionFailed' || (service.kind === 'inactive' && !service.stoppedCleanly);
         // These two steps are prerequisites for a start.
-        if (kind === 'adoptMember' || kind === 'restoreFiles') return asked;
-        return kind === 'startEtcd' && asked && disk.kind === 'checked' && !disk.behind;
+        if (kind === 'adoptMember' || kind === 'restoreFiles') return startRequested;
+        return kind === 'startEtcd' && startRequested && disk.kind === 'checked' && !disk.behind;
       }),
       { numRuns: 3_000 },
     );
@@ -391,9 +399,9 @@ describe('the healing plan for any generated cluster state', () => {
   it('quarantines data only if its member entry is gone and etcd is stopped', () => {
     expectForEveryStep('quarantineData', (state) => {
       const gone = !known(state).members.some(({ id: each }) => each === state.journal!.oldId);
-      const strange = state.journal!.newId !== undefined;
+      const unexpected = state.journal!.newId !== undefined;
       return (
-        (gone || strange) &&
+        (gone || unexpected) &&
         state.data.fileSystem !== 'other' &&
         !['active', 'activating', 'restarting'].includes(state.service.kind)
       );
@@ -408,7 +416,7 @@ describe('the healing plan for any generated cluster state', () => {
         !state.journal!.joining &&
         members.some((each) => each.id === entry && !each.started) &&
         local.length > 0 &&
-        local.every(({ ids }) => ids.includes(entry!) && !ids.includes(id(2)))
+        local.every(({ ids }) => ids.includes(entry!) && !ids.includes(testMemberId(2)))
       );
     });
   });
@@ -416,12 +424,15 @@ describe('the healing plan for any generated cluster state', () => {
   it('starts etcd only on data that belongs to this cluster and member and has not been rolled back', () => {
     expectForEveryStep('startEtcd', (state) => {
       const { wal } = state.data;
-      const mine =
+      const localMember =
         wal.kind === 'present' && wal.clusterId === clusterId && wal.memberId === state.me.memberId;
       // etcd may try a WAL with an unreadable header if the agent's records show that it belongs to this member.
       const damaged = wal.kind === 'unreadable' && state.data.begunHere;
       return (
-        (mine || damaged) && state.disk.kind === 'checked' && !state.disk.behind && hasWaitedForPeers(state)
+        (localMember || damaged) &&
+        state.disk.kind === 'checked' &&
+        !state.disk.behind &&
+        hasWaitedForPeers(state)
       );
     });
   });
@@ -434,7 +445,7 @@ describe('the healing plan for any generated cluster state', () => {
   });
 
   it('restarts a running etcd only if the other voters have quorum', () => {
-    expectForEveryStep('restartEtcd', (state) => hasHealthyMajority(state, { down: id(2) }));
+    expectForEveryStep('restartEtcd', (state) => hasHealthyMajority(state, { down: testMemberId(2) }));
   });
 });
 

@@ -3,39 +3,59 @@
  * lists any problems that cannot be fixed yet. Rules are evaluated in order until one returns a step or blocks the
  * remaining rules.
  */
-import { formatGuardReasons, type WaitCause, type Waiting, type WaitRule } from '@etcd-agent/protocol';
+import { formatGuardReasons, type WaitCause, type WaitReason, type WaitRule } from '@etcd-agent/protocol';
 import { isStartRequested } from './conditions.js';
-import { accessDenied, blockIfAccessDenied } from './guards/access-rules.js';
-import { dnsFailure } from './guards/dns-rules.js';
-import { areGuardsTransient, causeOf, failing, guardPause, guardsToBegin } from './guards/guards.js';
-import { moveSlowLeader } from './latency/move-slow-leader.js';
-import { slowMember } from './latency/slow-rules.js';
-import { disarmCorrupt, hostSilent, noSpace, quorumLost, removeOrphan } from './maintenance/cluster-rules.js';
-import { defragment } from './maintenance/defrag-rules.js';
-import { stoppedForDefrag } from './maintenance/offline-defrag.js';
-import { compactHistory, disarmNoSpace, quotaFull } from './maintenance/quota-rules.js';
+import { accessDeniedRule, blockIfAccessDenied } from './guards/access-rules.js';
+import { dnsFailureRule } from './guards/dns-rules.js';
+import {
+  areGuardsTransient,
+  failedGuards,
+  guardFailureCause,
+  guardPause,
+  repairStartGuards,
+} from './guards/guards.js';
+import { moveSlowLeaderRule } from './latency/move-slow-leader.js';
+import { slowMemberRule } from './latency/slow-rules.js';
+import {
+  disarmCorruptRule,
+  hostUnreachableRule,
+  noSpaceRule,
+  quorumLostRule,
+  removeOrphanRule,
+} from './maintenance/cluster-rules.js';
+import { defragmentRule } from './maintenance/defrag-rules.js';
+import { stoppedForDefragRule } from './maintenance/offline-defrag.js';
+import { compactHistoryRule, disarmNoSpaceRule, quotaFullRule } from './maintenance/quota-rules.js';
 import type { ObservedState } from './observed-state.js';
 import { continueRepair } from './repair/continue-repair.js';
-import { lowDiskSpace } from './repair/disk-rules.js';
-import { membersDiverged } from './repair/divergence-rules.js';
-import { fence, operation, stopFormer } from './repair/operation-rules.js';
+import { lowDiskSpaceRule } from './repair/disk-rules.js';
+import { membersDivergedRule } from './repair/divergence-rules.js';
+import { fenceRule, operationInProgressRule, stopPreviousClusterRule } from './repair/operation-rules.js';
 import {
-  adoptMember,
-  etcdCrashes,
-  foreignData,
-  promoteLearner,
-  restoreFiles,
-  startEtcd,
-  unhang,
-  wrongAddress,
+  adoptMemberRule,
+  etcdCrashesRule,
+  foreignDataRule,
+  promoteLearnerRule,
+  restartHungEtcdRule,
+  restoreFilesRule,
+  startEtcdRule,
+  wrongAddressRule,
 } from './repair/own-rules.js';
 import { type RejoinEvidence, rejoinRules } from './repair/rejoin-evidence.js';
-import { memberRows } from './repair/row-rules.js';
-import { block, type Decision, type HealOutcome, type HealStep, nothing, report, step } from './step.js';
+import { memberRecordsRule } from './repair/row-rules.js';
+import {
+  blockOutcome,
+  type HealDecision,
+  type HealOutcome,
+  type HealStep,
+  noAction,
+  reportOutcome,
+  stepOutcome,
+} from './step.js';
 
 export interface HealPlan {
-  readonly decision: Decision | undefined;
-  readonly waiting: readonly Waiting[];
+  readonly decision: HealDecision | undefined;
+  readonly waiting: readonly WaitReason[];
   readonly intent: 'none' | 'rejoin' | 'repairing';
 }
 
@@ -43,21 +63,23 @@ type Rule = (observed: ObservedState) => HealOutcome;
 
 /** All rules by name, in evaluation order. */
 export const healRules: Readonly<Record<string, Rule>> = {
-  lowDiskSpace,
-  slowMember,
-  fence,
+  lowDiskSpace: lowDiskSpaceRule,
+  slowMember: slowMemberRule,
+  fence: fenceRule,
   operation: (observed) =>
-    observed.me.underOperation === undefined ? stoppedForDefrag(observed) : operation(observed),
-  stopFormer,
-  dnsFailure,
-  wrongAddress,
-  accessDenied,
+    observed.me.underOperation === undefined
+      ? stoppedForDefragRule(observed)
+      : operationInProgressRule(observed),
+  stopFormer: stopPreviousClusterRule,
+  dnsFailure: dnsFailureRule,
+  wrongAddress: wrongAddressRule,
+  accessDenied: accessDeniedRule,
   resumeRepair: (observed) =>
-    observed.journal === undefined ? nothing : continueRepair(observed, observed.journal),
-  foreignData,
-  adoptMember,
-  restoreFiles,
-  membersDiverged,
+    observed.journal === undefined ? noAction : continueRepair(observed, observed.journal),
+  foreignData: foreignDataRule,
+  adoptMember: adoptMemberRule,
+  restoreFiles: restoreFilesRule,
+  membersDiverged: membersDivergedRule,
   ...Object.fromEntries(
     Object.entries(rejoinRules).map(([rule, find]): [string, Rule] => [
       rule,
@@ -67,28 +89,28 @@ export const healRules: Readonly<Record<string, Rule>> = {
       },
     ]),
   ),
-  startEtcd,
-  moveSlowLeader,
-  unhang,
-  etcdCrashes,
-  promoteLearner,
-  disarmCorrupt,
-  removeOrphan,
-  quorumLost,
-  noSpace,
-  hostSilent,
-  memberRows,
-  compactHistory,
-  defragment,
-  disarmNoSpace,
-  quotaFull,
+  startEtcd: startEtcdRule,
+  moveSlowLeader: moveSlowLeaderRule,
+  unhang: restartHungEtcdRule,
+  etcdCrashes: etcdCrashesRule,
+  promoteLearner: promoteLearnerRule,
+  disarmCorrupt: disarmCorruptRule,
+  removeOrphan: removeOrphanRule,
+  quorumLost: quorumLostRule,
+  noSpace: noSpaceRule,
+  hostSilent: hostUnreachableRule,
+  memberRows: memberRecordsRule,
+  compactHistory: compactHistoryRule,
+  defragment: defragmentRule,
+  disarmNoSpace: disarmNoSpaceRule,
+  quotaFull: quotaFullRule,
 };
 
 export function planHeal(
   observed: ObservedState,
   rules: Readonly<Record<string, Rule>> = healRules,
 ): HealPlan {
-  const waiting: Waiting[] = [];
+  const waiting: WaitReason[] = [];
   let wantsRejoin = false;
   for (const rule of Object.values(rules)) {
     const outcome = blockIfAccessDenied(observed, unlessBlocked(observed, rule(observed)));
@@ -109,7 +131,7 @@ export function planHeal(
 }
 
 /** The advice for the cause `quorum` leads to disaster recovery, which is wrong for a cluster that is only slow. */
-function withoutApparentLoss({ cluster }: ObservedState, wait: Waiting): Waiting {
+function withoutApparentLoss({ cluster }: ObservedState, wait: WaitReason): WaitReason {
   const isSlow = cluster.kind === 'unknown' && cluster.quorum !== undefined;
   return isSlow && wait.cause === 'quorum' ? { ...wait, cause: 'slowQuorum' satisfies WaitCause } : wait;
 }
@@ -145,7 +167,7 @@ function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutco
   if (servesAbandoned.includes(outcome.rule)) return outcome;
   const changing = startsIt.includes(outcome.step.kind) ? [] : peersInTransition(observed);
   if (changing.length > 0)
-    return block(
+    return blockOutcome(
       `${outcome.rule}/newCoordinator`,
       `would run ${outcome.step.kind} (${outcome.why}); the cluster is moving to a new coordinator, and ${changing.join(', ')} cannot be reached or has already been taken`,
       outcome.evidence,
@@ -159,8 +181,10 @@ function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutco
   if (why === undefined) return outcome;
   // If the skipped step only restores files such as etcd.conf or moves leadership, keep evaluating the remaining rules so that other
   // problems are still reported.
-  const say = ['restoreFiles', 'transferLeadership'].includes(outcome.step.kind) ? report : block;
-  return say(
+  const toOutcome = ['restoreFiles', 'transferLeadership'].includes(outcome.step.kind)
+    ? reportOutcome
+    : blockOutcome;
+  return toOutcome(
     `${outcome.rule}/${pause.ok ? 'mode' : 'notPaused'}`,
     `would run ${outcome.step.kind} (${outcome.why}); ${why}`,
     outcome.evidence,
@@ -184,16 +208,16 @@ function begin(
   observed: ObservedState,
   { oldId, why, evidence, alarmed }: RejoinEvidence,
 ): HealOutcome {
-  const failed = failing(guardsToBegin(observed, oldId, alarmed));
-  if (failed.length === 0) return step(rule, { kind: 'beginRepair', oldId }, why, evidence);
+  const failed = failedGuards(repairStartGuards(observed, oldId, alarmed));
+  if (failed.length === 0) return stepOutcome(rule, { kind: 'beginRepair', oldId }, why, evidence);
   const runsOn = rule === 'rejoinHashDiffers' || rule === 'replaceMember';
   // Notify the other agents that this node intends to rejoin, unless a failed safety check requires operator action.
-  const wants = areGuardsTransient(failed);
-  const waits = block(
-    `${rule}/${causeOf(failed, observed)}`,
+  const isTransient = areGuardsTransient(failed);
+  const waits = blockOutcome(
+    `${rule}/${guardFailureCause(failed, observed)}`,
     `${why}; ${formatGuardReasons(failed)}`,
     evidence,
-    wants,
+    isTransient,
   );
   return waits.kind === 'waiting' && runsOn ? { ...waits, blocks: false } : waits;
 }

@@ -1,10 +1,10 @@
 /** Tests that two agents never stop their members at once, under any ordering and delay that the healer allows. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { ReportedClaim } from '../reported-claim.js';
-import { claimOf, guardPrecedence, type OwnClaim } from './guards/precedence.js';
+import { ReportedStopClaim } from '../reported-claim.js';
+import { guardPrecedence, type LocalStopClaim, stopClaimOf } from './guards/precedence.js';
 import type { PeerFacts } from './observed-state.js';
-import { cluster, id, observed, peer } from './testdata/observed-states.js';
+import { cluster, observed, peer, testMemberId } from './testdata/observed-states.js';
 
 const nodes = [0, 1, 2];
 /** Time limits for observing, acting and stopping etcd. See `actWithinMs` and `gracefulStopMsMax`. */
@@ -39,27 +39,30 @@ function simulate(random: () => number): readonly Stop[] {
   const votes = nodes.map(() => true);
 
   const begin = (node: number) => {
-    const reportedClaim = new ReportedClaim();
+    const reportedClaim = new ReportedStopClaim();
     const wantsMs = random() * 15_000;
     const round = () => {
       const wants = nowMs >= wantsMs;
       const etcd = !serves[node] ? 'down' : random() < 0.1 ? 'unhealthy' : 'healthy';
       const view = peer(node, { intent: wants ? 'repairing' : 'none', etcd });
       views[node] = view;
-      if (view.kind === 'up') reportedClaim.report(claimOf(view.view), nowMs);
+      if (view.kind === 'up') reportedClaim.report(stopClaimOf(view.view), nowMs);
       if (wants && serves[node]) observation(reportedClaim.reported(nowMs));
       else after(random() * 1_000, round);
     };
-    const observation = (own: OwnClaim) => {
+    const observation = (own: LocalStopClaim) => {
       const polledMs = nowMs;
-      const seen: PeerFacts[] = [];
+      const observedPeers: PeerFacts[] = [];
       const voters = nodes.filter((each) => votes[each]);
       const healthy = voters.filter((each) => serves[each] && random() > 0.1);
       for (const other of nodes.filter((each) => each !== node))
-        after(random() * observeMsMax, () => seen.push(views[other]!));
+        after(random() * observeMsMax, () => observedPeers.push(views[other]!));
       after(observeMsMax, () => {
-        const me = { ...observed().me, node: `etcd${node}`, memberId: id(node) };
-        const { ok } = guardPrecedence({ me, peers: seen, cluster: cluster(voters, healthy) }, own);
+        const localNode = { ...observed().me, node: `etcd${node}`, memberId: testMemberId(node) };
+        const { ok } = guardPrecedence(
+          { me: localNode, peers: observedPeers, cluster: cluster(voters, healthy) },
+          own,
+        );
         if (!ok) return after(random() * 1_000, round);
         return after(random() * (actMsMax - observeMsMax) + random() * stopMsMax, () => {
           serves[node] = false;

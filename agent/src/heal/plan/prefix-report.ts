@@ -1,11 +1,11 @@
 /** Formats the largest key prefixes for an event and for the coordinator's advice. */
 import type { LargestPrefixes, PrefixUsage } from '@etcd-agent/etcd';
-import { type Evidence, prefixListIntro, sizeText } from '@etcd-agent/protocol';
+import { type DecisionEvidence, formatBytes, keyPrefixListLabel } from '@etcd-agent/protocol';
 
 export interface PrefixReport {
   readonly text: string;
   /** The three largest prefixes as `prefix1` to `prefix3`, with their sizes as `usage1` to `usage3`. */
-  readonly evidence: Evidence;
+  readonly evidence: DecisionEvidence;
 }
 
 /** Leaves space for the rest of an event's message. */
@@ -20,7 +20,7 @@ export function prefixReport({ prefixes, complete }: LargestPrefixes): PrefixRep
   const entries = prefixes.map((each) => `${each.prefix} (${usageText(each)})`);
   while (entries.join(', ').length > textLengthMax) entries.pop();
   return {
-    text: `largest prefixes${complete ? '' : ' in an incomplete scan'} ${prefixListIntro}${entries.join(', ')}`,
+    text: `largest prefixes${complete ? '' : ' in an incomplete scan'} ${keyPrefixListLabel}${entries.join(', ')}`,
     evidence: Object.fromEntries(
       prefixes.slice(0, 3).flatMap((each, at) => [
         [`prefix${at + 1}`, each.prefix],
@@ -31,5 +31,5 @@ export function prefixReport({ prefixes, complete }: LargestPrefixes): PrefixRep
 }
 
 function usageText({ keys, bytes, estimated }: PrefixUsage): string {
-  return `${estimated ? 'about ' : ''}${sizeText(bytes)} in ${keys} ${keys === 1 ? 'key' : 'keys'}`;
+  return `${estimated ? 'about ' : ''}${formatBytes(bytes)} in ${keys} ${keys === 1 ? 'key' : 'keys'}`;
 }

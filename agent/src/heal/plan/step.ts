@@ -1,6 +1,13 @@
 /** Healing steps. Each is plain JSON, so it can be printed, stored and compared. */
 import type { Alarm, MemberId } from '@etcd-agent/etcd';
-import type { Evidence, GuardView, WaitCause, Waiting, WaitName, WaitRule } from '@etcd-agent/protocol';
+import type {
+  DecisionEvidence,
+  GuardResultView,
+  WaitCause,
+  WaitName,
+  WaitReason,
+  WaitRule,
+} from '@etcd-agent/protocol';
 
 export type HealStep =
   /** Start a repair journal that records which member to replace and which directory to quarantine. */
@@ -62,52 +69,57 @@ export type HealStep =
   | { readonly kind: 'measurePrefixes' };
 
 /** A step, with the rule that produced it, the reason and the supporting evidence. */
-export interface Decision {
+export interface HealDecision {
   readonly rule: WaitRule;
   readonly step: HealStep;
   readonly why: string;
-  readonly evidence: Evidence;
+  readonly evidence: DecisionEvidence;
 }
 
 export type HealOutcome =
-  | ({ readonly kind: 'step' } & Decision)
+  | ({ readonly kind: 'step' } & HealDecision)
   /**
    * The rule cannot act yet. `wantsRejoin` is true if the member needs a repair and is only waiting for safety checks
    * to pass.
    */
   | {
       readonly kind: 'waiting';
-      readonly waiting: Waiting;
+      readonly waiting: WaitReason;
       readonly wantsRejoin: boolean;
       readonly blocks: boolean;
     }
   | { readonly kind: 'nothing' };
 
-export const nothing: HealOutcome = { kind: 'nothing' };
+export const noAction: HealOutcome = { kind: 'nothing' };
 
-export function step(rule: WaitRule, act: HealStep, why: string, evidence: Evidence = {}): HealOutcome {
-  return { kind: 'step', rule, step: act, why, evidence };
+export function stepOutcome(
+  rule: WaitRule,
+  healStep: HealStep,
+  why: string,
+  evidence: DecisionEvidence = {},
+): HealOutcome {
+  return { kind: 'step', rule, step: healStep, why, evidence };
 }
 
 /**
  * Reports why a rule cannot act yet. Later rules are still evaluated. `name` must be declared in `waits.ts` in
  * packages/protocol.
  */
-export function report(name: WaitName, reason: string, evidence: Evidence = {}): HealOutcome {
+export function reportOutcome(name: WaitName, reason: string, evidence: DecisionEvidence = {}): HealOutcome {
   return { kind: 'waiting', waiting: waitingOf(name, reason, evidence), wantsRejoin: false, blocks: false };
 }
 
 /** Reports why a rule cannot act yet, and prevents later rules from being evaluated. */
-export function block(
+export function blockOutcome(
   name: WaitName,
   reason: string,
-  evidence: Evidence = {},
+  evidence: DecisionEvidence = {},
   wantsRejoin = false,
 ): HealOutcome {
   return { kind: 'waiting', waiting: waitingOf(name, reason, evidence), wantsRejoin, blocks: true };
 }
 
-function waitingOf(name: WaitName, reason: string, evidence: Evidence): Waiting {
+function waitingOf(name: WaitName, reason: string, evidence: DecisionEvidence): WaitReason {
   const [rule, cause] = name.split('/') as [WaitRule, WaitCause?];
   return { rule, ...(cause === undefined ? {} : { cause }), reason, evidence };
 }
@@ -116,6 +128,6 @@ function waitingOf(name: WaitName, reason: string, evidence: Evidence): Waiting 
  * The result of a safety check. `guard` names the check. If the check fails, the coordinator uses that name to suggest
  * a fix.
  */
-export interface Guard extends GuardView {
+export interface GuardResult extends GuardResultView {
   readonly guard: WaitCause;
 }

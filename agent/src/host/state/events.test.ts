@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { linuxFiles, silentLogger, systemClock } from '@etcd-agent/platform';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { openEvents } from './events.js';
+import { openEventLog } from './events.js';
 
 let directory: string;
 
@@ -16,7 +16,7 @@ test('two concurrent events during log rotation are both kept, along with the ro
   const path = join(directory, 'events.jsonl');
   // An invalid line is skipped, but still counts toward the file size.
   writeFileSync(path, `${'x'.repeat(1024 * 1024)}\n`);
-  const events = await openEvents({ files: linuxFiles, clock: systemClock, log: silentLogger, path });
+  const events = await openEventLog({ files: linuxFiles, clock: systemClock, log: silentLogger, path });
   await Promise.all([
     events.record('operator', 'pause', 'the first'),
     events.record('waiting', 'quorumLost', 'the second'),

@@ -4,8 +4,8 @@
  * which events are new.
  */
 import type { Clock, Files, Logger } from '@etcd-agent/platform';
-import { type AgentEvent, agentEventSchema, type Evidence } from '@etcd-agent/protocol';
-import { optionalText } from '../optional-text.js';
+import { type AgentEvent, agentEventSchema, type DecisionEvidence } from '@etcd-agent/protocol';
+import { readOptionalText } from '../optional-text.js';
 
 /**
  * File size at which the event log is rotated (roughly 3,000 events). One old file is kept, so disk usage is at most
@@ -16,7 +16,7 @@ const fileBytesMax = 1024 * 1024;
 const memoryMax = 4_000;
 
 export interface EventLog {
-  record(kind: AgentEvent['kind'], rule: string, message: string, evidence?: Evidence): Promise<void>;
+  record(kind: AgentEvent['kind'], rule: string, message: string, evidence?: DecisionEvidence): Promise<void>;
   /** Returns events with a sequence number greater than `after`, oldest first. */
   read(after: number, limit: number): { readonly events: AgentEvent[]; readonly newest: number };
 }
@@ -29,11 +29,14 @@ interface Options {
 }
 
 /** Opens the event log and loads the existing events, skipping any lines truncated by a power failure. */
-export async function openEvents({ files, clock, log, path }: Options): Promise<EventLog> {
-  const former = `${path}.1`;
-  const events = [...parse(await optionalText(files, former)), ...parse(await optionalText(files, path))];
+export async function openEventLog({ files, clock, log, path }: Options): Promise<EventLog> {
+  const rotatedPath = `${path}.1`;
+  const events = [
+    ...parse(await readOptionalText(files, rotatedPath)),
+    ...parse(await readOptionalText(files, path)),
+  ];
   let newest = events.at(-1)?.seq ?? 0;
-  let bytes = (await optionalText(files, path))?.length ?? 0;
+  let bytes = (await readOptionalText(files, path))?.length ?? 0;
   /**
    * Serializes appends. Otherwise, when the file reaches its size limit, two concurrent appends could each rotate it,
    * and events would be lost.
@@ -42,9 +45,9 @@ export async function openEvents({ files, clock, log, path }: Options): Promise<
 
   async function append(text: string): Promise<void> {
     if (bytes + text.length > fileBytesMax) {
-      await files.remove(former);
+      await files.remove(rotatedPath);
       // An operator may have deleted the file to free space.
-      if (await files.exists(path)) await files.move(path, former);
+      if (await files.exists(path)) await files.move(path, rotatedPath);
       bytes = 0;
     }
     await files.appendDurable(path, text, { mode: 0o600 });

@@ -7,7 +7,7 @@ import * as z from 'zod';
 
 const id = z.string().regex(/^[0-9a-f]{16}$/);
 
-export const journalSchema = z.strictObject({
+export const repairJournalSchema = z.strictObject({
   schema: z.literal(1),
   id: z.uuid(),
   /** The rule that triggered the repair. */
@@ -44,4 +44,4 @@ export const journalSchema = z.strictObject({
   /** Number of join attempts that were rolled back. */
   attempts: z.int().min(0),
 });
-export type Journal = z.infer<typeof journalSchema>;
+export type RepairJournal = z.infer<typeof repairJournalSchema>;

@@ -4,12 +4,12 @@
  * of a repair in progress is stored in a separate file.
  */
 import type { Files } from '@etcd-agent/platform';
-import { hexIdSchema, pauseSchema, positionSchema, uint64Schema } from '@etcd-agent/protocol';
+import { healingPauseSchema, hexIdSchema, raftPositionSchema, uint64Schema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentPaths } from '../config.js';
 import { Mutex } from '../mutex.js';
-import { type Journal, journalSchema } from './journal.js';
-import { retryWithoutReserve } from './reserved-space.js';
+import { type RepairJournal, repairJournalSchema } from './journal.js';
+import { retryWithoutReservedSpace } from './reserved-space.js';
 import { CachedStateFile, StateFile } from './state-file.js';
 
 /** Number of past repairs to keep. */
@@ -20,7 +20,7 @@ const historyMax = 20;
  */
 const positionsMax = 32;
 
-const memorySchema = z.strictObject({
+const healStateSchema = z.strictObject({
   schema: z.literal(1),
   /** This node's member ID, if it has changed since bootstrap. */
   member: z.strictObject({ bootstrapId: z.uuid(), memberId: hexIdSchema }).optional(),
@@ -32,7 +32,7 @@ const memorySchema = z.strictObject({
       wal: z.strictObject({ path: z.string(), id: z.string() }).optional(),
     })
     .optional(),
-  pause: pauseSchema.optional(),
+  pause: healingPauseSchema.optional(),
   /**
    * Set if this node is fenced (its etcd must stay stopped) because the cluster has been replaced. The value is the
    * generation number of the new cluster's member spec.
@@ -54,14 +54,14 @@ const memorySchema = z.strictObject({
     .max(historyMax),
   counters: z.record(z.string(), z.number()),
 });
-export type HealMemory = z.infer<typeof memorySchema>;
+export type StoredHealState = z.infer<typeof healStateSchema>;
 
 const positionsSchema = z.strictObject({
   schema: z.literal(1),
-  members: z.array(positionSchema.extend({ memberId: hexIdSchema })).max(positionsMax),
+  members: z.array(raftPositionSchema.extend({ memberId: hexIdSchema })).max(positionsMax),
   served: z.strictObject({ memberId: hexIdSchema, at: z.iso.datetime(), index: uint64Schema }).optional(),
 });
-export type RememberedPosition = z.infer<typeof positionsSchema>['members'][number];
+export type StoredRaftPosition = z.infer<typeof positionsSchema>['members'][number];
 /** The members' raft positions and the last successful linearizable read. Both must survive an agent restart. */
 export type StoredObservations = Pick<z.infer<typeof positionsSchema>, 'members' | 'served'>;
 
@@ -69,7 +69,7 @@ export type StoredObservations = Pick<z.infer<typeof positionsSchema>, 'members'
  * A member replacement request expires if the repair cannot start within this time. Acting on an old request would
  * surprise the operator.
  */
-const orderMsMax = 10 * 60_000;
+const replaceRequestMsMax = 10 * 60_000;
 
 /**
  * Returns the pending member replacement request, unless it has expired. Expiry uses wall-clock time, because the
@@ -77,18 +77,20 @@ const orderMsMax = 10 * 60_000;
  * expired, because its age is unknown.
  */
 export function pendingReplaceRequest(
-  { order }: Pick<HealMemory, 'order'>,
+  { order }: Pick<StoredHealState, 'order'>,
   wallMs: number,
-): HealMemory['order'] {
-  return order !== undefined && Math.abs(wallMs - Date.parse(order.at)) < orderMsMax ? order : undefined;
+): StoredHealState['order'] {
+  return order !== undefined && Math.abs(wallMs - Date.parse(order.at)) < replaceRequestMsMax
+    ? order
+    : undefined;
 }
 
-const empty: HealMemory = { schema: 1, history: [], counters: {} };
+const empty: StoredHealState = { schema: 1, history: [], counters: {} };
 
 /** A write-through cache of the healing state. A corrupt file causes a StateError and is never treated as empty. */
 export class HealStore {
-  private readonly memoryFile: CachedStateFile<HealMemory>;
-  private readonly journalFile: CachedStateFile<Journal>;
+  private readonly memoryFile: CachedStateFile<StoredHealState>;
+  private readonly journalFile: CachedStateFile<RepairJournal>;
   private readonly positionsFile: StateFile<z.infer<typeof positionsSchema>>;
   /** Serializes updates so that each sees the result of the previous one. */
   private readonly updates = new Mutex();
@@ -101,13 +103,13 @@ export class HealStore {
   ) {
     const onDamage = 'fail';
     this.memoryFile = new CachedStateFile(files, paths.healing, {
-      schema: memorySchema,
+      schema: healStateSchema,
       onDamage,
       afterLoss:
         'the agent then confirms its member ID with the cluster; a pause and the repair history are lost',
     });
     this.journalFile = new CachedStateFile(files, paths.repair, {
-      schema: journalSchema,
+      schema: repairJournalSchema,
       onDamage,
       afterLoss: 'the agent then repairs its member again if necessary',
     });
@@ -118,7 +120,7 @@ export class HealStore {
     });
   }
 
-  async read(): Promise<HealMemory> {
+  async read(): Promise<StoredHealState> {
     return (await this.memoryFile.read()) ?? empty;
   }
 
@@ -127,7 +129,7 @@ export class HealStore {
   }
 
   /** Updates the healing state and resolves once the update is on disk. */
-  change(change: (memory: HealMemory) => HealMemory): Promise<void> {
+  change(change: (memory: StoredHealState) => StoredHealState): Promise<void> {
     return this.updates.run(async () => {
       const next = change(await this.read());
       await this.memoryFile.save({ ...next, history: next.history.slice(-historyMax) });
@@ -135,7 +137,7 @@ export class HealStore {
     });
   }
 
-  journal(): Promise<Journal | undefined> {
+  journal(): Promise<RepairJournal | undefined> {
     return this.journalFile.read();
   }
 
@@ -143,8 +145,8 @@ export class HealStore {
    * Saves the repair journal. If the disk is full, releases the agent's reserved disk space and retries, so that the
    * repair can continue.
    */
-  async keepJournal(journal: Journal): Promise<void> {
-    await retryWithoutReserve(
+  async saveJournal(journal: RepairJournal): Promise<void> {
+    await retryWithoutReservedSpace(
       () => this.journalFile.save(journal),
       () => this.files.remove(this.paths.reserve),
     );
@@ -154,11 +156,11 @@ export class HealStore {
     return this.journalFile.save(undefined);
   }
 
-  async remembered(): Promise<StoredObservations> {
+  async observations(): Promise<StoredObservations> {
     return (await this.positionsFile.read()) ?? { members: [] };
   }
 
-  async keepRemembered({ members, served }: StoredObservations): Promise<void> {
+  async saveObservations({ members, served }: StoredObservations): Promise<void> {
     const kept = { schema: 1, members: members.slice(-positionsMax) } as const;
     await this.positionsFile.save(served === undefined ? kept : { ...kept, served });
   }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { FileError, linuxFiles } from '@etcd-agent/platform';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { HealStore } from './memory.js';
-import { ensureReserve, withReserve } from './reserved-space.js';
+import { ensureReservedSpace, withReservedSpace } from './reserved-space.js';
 
 let directory: string;
 let path: string;
@@ -18,9 +18,9 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true }));
 
 it('the file that reserves disk space for the agent is kept if the disk has free space', async () => {
-  expect(await ensureReserve(linuxFiles, path)).toBe(true);
+  expect(await ensureReservedSpace(linuxFiles, path)).toBe(true);
   expect(statSync(path).size).toBe(256 * 1024);
-  expect(await withReserve(linuxFiles, path, async () => 'written')).toEqual({
+  expect(await withReservedSpace(linuxFiles, path, async () => 'written')).toEqual({
     value: 'written',
     spent: false,
   });
@@ -28,20 +28,20 @@ it('the file that reserves disk space for the agent is kept if the disk has free
 });
 
 it('the reserve file is released before a write if the disk is almost full', async () => {
-  await ensureReserve(linuxFiles, path);
+  await ensureReservedSpace(linuxFiles, path);
   const files = { ...linuxFiles, freeBytes: async () => 4_096 };
-  const there = await withReserve(files, path, async () => existsSync(path));
-  expect(there).toEqual({ value: false, spent: true });
+  const exists = await withReservedSpace(files, path, async () => existsSync(path));
+  expect(exists).toEqual({ value: false, spent: true });
 });
 
 it('the reserve file is released and the write retried if ENOSPC occurs despite free bytes', async () => {
-  await ensureReserve(linuxFiles, path);
+  await ensureReservedSpace(linuxFiles, path);
   let tries = 0;
   const write = async () => {
     tries += 1;
     if (existsSync(path)) throw full;
   };
-  expect(await withReserve(linuxFiles, path, write)).toMatchObject({ spent: true });
+  expect(await withReservedSpace(linuxFiles, path, write)).toMatchObject({ spent: true });
   expect(tries).toBe(2);
 });
 
@@ -51,30 +51,32 @@ it('a write fails after one retry if the disk is full even without the reserve f
     tries += 1;
     return Promise.reject(full);
   };
-  await expect(withReserve(linuxFiles, path, write)).rejects.toBe(full);
+  await expect(withReservedSpace(linuxFiles, path, write)).rejects.toBe(full);
   expect(tries).toBe(2);
-  expect(await ensureReserve({ ...linuxFiles, writeAtomic: () => Promise.reject(full) }, path)).toBe(false);
+  expect(await ensureReservedSpace({ ...linuxFiles, writeAtomic: () => Promise.reject(full) }, path)).toBe(
+    false,
+  );
 });
 
 it('the reserve file is not released for errors other than ENOSPC', async () => {
-  await ensureReserve(linuxFiles, path);
+  await ensureReservedSpace(linuxFiles, path);
   const denied = new FileError('write', '/x', 'EROFS', 'read-only file system');
-  await expect(withReserve(linuxFiles, path, () => Promise.reject(denied))).rejects.toBe(denied);
+  await expect(withReservedSpace(linuxFiles, path, () => Promise.reject(denied))).rejects.toBe(denied);
   expect(existsSync(path)).toBe(true);
   const files = { ...linuxFiles, exists: () => Promise.reject(denied) };
-  await expect(ensureReserve(files, path)).rejects.toBe(denied);
+  await expect(ensureReservedSpace(files, path)).rejects.toBe(denied);
 });
 
 it('the reserve file is released so that the repair journal can be written', async () => {
-  await ensureReserve(linuxFiles, path);
+  await ensureReservedSpace(linuxFiles, path);
   const writeAtomic: typeof linuxFiles.writeAtomic = async (...written) => {
     if (existsSync(path)) throw full;
     await linuxFiles.writeAtomic(...written);
   };
   const repair = join(directory, 'repair.json');
   const paths = { repair, reserve: path } as ConstructorParameters<typeof HealStore>[1];
-  const journal = { stage: 'removing' } as Parameters<HealStore['keepJournal']>[0];
-  await new HealStore({ ...linuxFiles, writeAtomic }, paths).keepJournal(journal);
+  const journal = { stage: 'removing' } as Parameters<HealStore['saveJournal']>[0];
+  await new HealStore({ ...linuxFiles, writeAtomic }, paths).saveJournal(journal);
   expect(existsSync(path)).toBe(false);
   expect(existsSync(repair)).toBe(true);
 });

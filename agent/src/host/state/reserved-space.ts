@@ -19,7 +19,7 @@ const freeBytesMin = 4 * reserveBytes;
  * Runs `write`. If the disk is full, releases the agent's reserved disk space and retries. In the result, `spent` is
  * true if the space was released.
  */
-export async function withReserve<T>(
+export async function withReservedSpace<T>(
   files: Files,
   path: string,
   write: () => Promise<T>,
@@ -32,11 +32,11 @@ export async function withReserve<T>(
   if ((await files.freeBytes(dirname(path))) < freeBytesMin) await spend();
   // The write can still fail for lack of space, because the free space check does not account for quotas or inode
   // exhaustion.
-  return { value: await retryWithoutReserve(write, spend), spent };
+  return { value: await retryWithoutReservedSpace(write, spend), spent };
 }
 
 /** Runs `write`. If the disk is full, calls `spend` to release the reserved disk space, then retries once. */
-export async function retryWithoutReserve<T>(
+export async function retryWithoutReservedSpace<T>(
   write: () => Promise<T>,
   spend: () => Promise<void>,
 ): Promise<T> {
@@ -50,7 +50,7 @@ export async function retryWithoutReserve<T>(
 }
 
 /** Reserves disk space by creating a placeholder file, unless one already exists. Returns false if the disk is full. */
-export async function ensureReserve(files: Files, path: string): Promise<boolean> {
+export async function ensureReservedSpace(files: Files, path: string): Promise<boolean> {
   if (await files.exists(path)) return true;
   try {
     // Write random bytes, because zeros would take up no space on a compressed file system.

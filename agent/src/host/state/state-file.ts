@@ -1,7 +1,7 @@
 /** Reads and writes the agent's JSON state files. Reads are validated, and writes are atomic and durable. */
 import type { Files } from '@etcd-agent/platform';
 import type * as z from 'zod';
-import { optionalText } from '../optional-text.js';
+import { readOptionalText } from '../optional-text.js';
 
 /** Thrown if a state file exists but is invalid. */
 export class StateError extends Error {
@@ -59,7 +59,7 @@ export class StateFile<T> {
   /** Returns undefined if the file is missing. */
   async read(): Promise<T | undefined> {
     const { schema, onDamage, damageText, afterLoss, onReadError } = this.format;
-    const text = await optionalText(this.files, this.path).catch((error: unknown) => {
+    const text = await readOptionalText(this.files, this.path).catch((error: unknown) => {
       if (onReadError === 'absent') return undefined;
       throw error;
     });

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { linuxFiles } from '@etcd-agent/platform';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { loadConfig, pathsOf } from '../config.js';
-import { Store } from './store.js';
+import { agentPaths, loadConfig } from '../config.js';
+import { AgentStore } from './store.js';
 
 let dir: string;
 beforeEach(() => {
@@ -23,7 +23,7 @@ function prepare(): Promise<void> {
     environment: { ETCD_AGENT_CONFIG: '/dev/null' },
     flags: { stateDir: stateDir(), runDir: runDir() },
   });
-  return new Store(linuxFiles, pathsOf(config)).prepare();
+  return new AgentStore(linuxFiles, agentPaths(config)).prepare();
 }
 
 describe('the state directory', () => {

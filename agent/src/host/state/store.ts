@@ -4,7 +4,7 @@
  */
 import type { Files } from '@etcd-agent/platform';
 import {
-  decodeToken,
+  decodeJoinToken,
   etcdSettingsSchema,
   type JoinToken,
   type MemberSpec,
@@ -14,7 +14,7 @@ import {
 } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentPaths } from '../config.js';
-import { optionalText } from '../optional-text.js';
+import { readOptionalText } from '../optional-text.js';
 import { revokeBootPermit } from './boot-permit.js';
 import { CachedStateFile, StateError, StateFile } from './state-file.js';
 
@@ -52,7 +52,7 @@ const dataDirSchema = z.strictObject({
 });
 export type DataDirRecord = z.infer<typeof dataDirSchema>;
 
-const trialSchema = z.strictObject({
+const configTrialSchema = z.strictObject({
   bootstrapId: z.uuid(),
   /** The last known good settings. */
   good: etcdSettingsSchema,
@@ -65,15 +65,15 @@ const trialSchema = z.strictObject({
   stage: z.enum(['pending', 'reverting', 'reverted', 'rolledBack']),
   why: z.string().optional(),
 });
-export type Trial = z.infer<typeof trialSchema>;
+export type ConfigTrial = z.infer<typeof configTrialSchema>;
 
 const newToken = 'then enrol this host with a new token from coordinator token NODE';
 
-export class Store {
+export class AgentStore {
   private readonly identityFile: StateFile<StoredIdentity>;
   private readonly enrolmentFile: StateFile<PendingEnrolment>;
   private readonly specFile: CachedStateFile<MemberSpec>;
-  private readonly trialFile: CachedStateFile<Trial>;
+  private readonly trialFile: CachedStateFile<ConfigTrial>;
   private readonly dataDirFile: CachedStateFile<DataDirRecord>;
 
   constructor(
@@ -98,7 +98,7 @@ export class Store {
       afterLoss: 'then run coordinator apply -f FILE; if this agent was downgraded, upgrade it instead',
     });
     this.trialFile = new CachedStateFile(files, paths.trial, {
-      schema: trialSchema,
+      schema: configTrialSchema,
       onDamage,
       afterLoss: 'the agent then uses the latest etcd settings, even if they were rolled back',
     });
@@ -134,9 +134,9 @@ export class Store {
   }
 
   async joinToken(): Promise<JoinToken | undefined> {
-    const text = await optionalText(this.files, this.paths.joinToken);
+    const text = await readOptionalText(this.files, this.paths.joinToken);
     if (text === undefined) return undefined;
-    const reading = decodeToken(text);
+    const reading = decodeJoinToken(text);
     if (reading.kind === 'malformed')
       throw new StateError(
         this.paths.joinToken,
@@ -180,14 +180,14 @@ export class Store {
    * Returns the configuration change that is being tested or rolled back, if any. A change that predates the most
    * recent bootstrap is ignored.
    */
-  async trial(): Promise<Trial | undefined> {
+  async trial(): Promise<ConfigTrial | undefined> {
     const value = await this.trialFile.read();
     return value !== undefined && value.bootstrapId === (await this.spec())?.cluster.bootstrapId
       ? value
       : undefined;
   }
 
-  saveTrial(trial: Trial | undefined): Promise<void> {
+  saveTrial(trial: ConfigTrial | undefined): Promise<void> {
     return this.trialFile.save(trial);
   }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { systemClock } from '@etcd-agent/platform';
 import { expect, onTestFinished, test } from 'vitest';
 import type { LauncherHost } from '../../host/launcher.js';
-import { versionAt } from './etcd-program.js';
+import { binaryVersionAt } from './etcd-program.js';
 
 test('detects the new version of a replaced binary that has the same size and mtime', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'etcd-program-'));
@@ -18,7 +18,7 @@ test('detects the new version of a replaced binary that has the same size and mt
     await systemClock.sleep(20);
   };
   await put('3.5.16');
-  expect(await versionAt(host, path)).toBe('3.5.16');
+  expect(await binaryVersionAt(host, path)).toBe('3.5.16');
   await put('3.5.30');
-  expect(await versionAt(host, path)).toBe('3.5.30');
+  expect(await binaryVersionAt(host, path)).toBe('3.5.30');
 });

@@ -7,43 +7,43 @@ import { realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { architectureVariables, parseEtcdVersion } from '@etcd-agent/etcd';
 import {
-  describeResult,
+  describeProgramResult,
+  minimalEnvironment,
   type ProgramResult,
-  plainEnvironment,
   runProgram,
-  runTemporary,
+  runTemporaryProgram,
 } from '@etcd-agent/platform';
-import type { EtcdProgram } from '@etcd-agent/protocol';
+import type { EtcdBinaryState } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { type LauncherHost, launcherOf } from '../../host/launcher.js';
+import { createLauncher, type LauncherHost } from '../../host/launcher.js';
 
 /** Both Debian and Red Hat packages install etcd here. */
-export const packagedEtcd = '/usr/bin/etcd';
+export const packagedEtcdPath = '/usr/bin/etcd';
 /** Installation directory for etcd binaries uploaded by the coordinator. It is readable by the etcd user. */
-export const sharedDirectory = '/usr/local/lib/etcd-agent/etcd';
-/** Replaces `sharedDirectory` on SELinux hosts, because systemd needs the `bin_t` label of /usr/libexec. */
-export const selinuxDirectory = '/usr/libexec/etcd-agent/etcd';
+export const sharedBinariesDirectory = '/usr/local/lib/etcd-agent/etcd';
+/** Replaces `sharedBinariesDirectory` on SELinux hosts, because systemd needs the `bin_t` label of /usr/libexec. */
+export const selinuxBinariesDirectory = '/usr/libexec/etcd-agent/etcd';
 /** Timeout for a version query, long enough for a slow disk with a cold page cache. */
 const versionMsMax = 10_000;
 
 /** The environment for running etcd without etcd.conf. */
-export const etcdEnvironment = { ...plainEnvironment, ...architectureVariables(process.arch) };
+export const etcdEnvironment = { ...minimalEnvironment, ...architectureVariables(process.arch) };
 
-type Where = Pick<AgentHost, 'config' | 'paths'> & { readonly services: Pick<AgentHost['services'], 'kind'> };
+type Host = Pick<AgentHost, 'config' | 'paths'> & { readonly services: Pick<AgentHost['services'], 'kind'> };
 
 /**
  * Returns the installation directory for etcd binaries uploaded by the coordinator. It contains one subdirectory per
  * version and a `current` symlink to the active version.
  */
-export function etcdVersionsDirectory({ config, paths, services }: Where): string {
+export function etcdVersionsDirectory({ config, paths, services }: Host): string {
   // If etcd runs as the agent's user, use the state directory, since an unprivileged agent may be unable to write
   // anywhere else.
   if (services.kind === 'process' && config.etcdUser === '') return paths.privateEtcdDir;
-  return existsSync(selinuxDirectory) ? selinuxDirectory : sharedDirectory;
+  return existsSync(selinuxBinariesDirectory) ? selinuxBinariesDirectory : sharedBinariesDirectory;
 }
 
 /** Returns the path of the symlink to the active version. */
-export function currentEtcd(host: Where): string {
+export function currentEtcdLink(host: Host): string {
   return join(etcdVersionsDirectory(host), 'current');
 }
 
@@ -51,17 +51,19 @@ export function currentEtcd(host: Where): string {
  * Returns the path of the etcd binary to run. For a binary uploaded by the coordinator, the path goes through the
  * `current` symlink, so the systemd unit stays the same across upgrades.
  */
-export async function etcdProgram(host: Where & Pick<AgentHost, 'files'>): Promise<string> {
+export async function etcdBinaryPath(host: Host & Pick<AgentHost, 'files'>): Promise<string> {
   const { etcdBinary } = host.config;
   if (etcdBinary !== 'auto') return etcdBinary;
   // Once an uploaded etcd binary has been activated, never fall back to the distribution's package, which may be older.
-  const current = currentEtcd(host);
-  return (await host.files.exists(current)) ? join(current, 'etcd') : packagedEtcd;
+  const current = currentEtcdLink(host);
+  return (await host.files.exists(current)) ? join(current, 'etcd') : packagedEtcdPath;
 }
 
 /** Inspects the binary that will be used the next time etcd starts. */
-export async function etcdFacts(host: LauncherHost & Pick<AgentHost, 'files'>): Promise<EtcdProgram> {
-  return inspectEtcdBinary(host, await etcdProgram(host));
+export async function inspectActiveBinary(
+  host: LauncherHost & Pick<AgentHost, 'files'>,
+): Promise<EtcdBinaryState> {
+  return inspectEtcdBinary(host, await etcdBinaryPath(host));
 }
 
 /** Caches the version number of the most recently inspected etcd binary. */
@@ -71,7 +73,7 @@ let known: { readonly file: string; readonly version: string } | undefined;
  * Returns the version of the binary at `path`, or undefined if it is missing or cannot run. Runs the binary only on a
  * cache miss.
  */
-export async function versionAt(host: LauncherHost, path: string): Promise<string | undefined> {
+export async function binaryVersionAt(host: LauncherHost, path: string): Promise<string | undefined> {
   const file = await identityOf(path);
   if (file === undefined) return undefined;
   if (known?.file === file) return known.version;
@@ -92,14 +94,14 @@ async function identityOf(path: string): Promise<string | undefined> {
  * Runs the binary at `path` to get its version. An uploaded binary runs unprivileged. Any other runs directly, because
  * before an adoption only root may be able to execute it.
  */
-export async function inspectEtcdBinary(host: LauncherHost, path: string): Promise<EtcdProgram> {
+export async function inspectEtcdBinary(host: LauncherHost, path: string): Promise<EtcdBinaryState> {
   const file = await identityOf(path);
   const result = (await isInstalledByAdministrator(path))
     ? await runProgram(path, ['--version'], { timeoutMs: versionMsMax, env: etcdEnvironment })
     : await queryVersion(host, path, '--version', etcdEnvironment);
   if (result.kind === 'notStarted' && result.code === 'ENOENT') return { kind: 'missing', path };
   if (result.kind !== 'exited' || result.code !== 0)
-    return { kind: 'broken', path, why: describeResult(path, result) };
+    return { kind: 'broken', path, why: describeProgramResult(path, result) };
   const version = parseEtcdVersion(result.stdout);
   if (version !== undefined && file !== undefined) known = { file, version: version.text };
   return version === undefined
@@ -122,7 +124,7 @@ export async function queryVersion(
     return { kind: 'notStarted', code: 'ENOENT', message: 'file not found', stdout: '', stderr: '' };
   const cached = queries.get(binary);
   if (cached?.file === file) return cached.result;
-  const result = await runTemporary(await launcherOf(host), {
+  const result = await runTemporaryProgram(await createLauncher(host), {
     binary,
     args: () => [argument],
     environment,
@@ -136,7 +138,7 @@ export async function queryVersion(
 async function isInstalledByAdministrator(path: string): Promise<boolean> {
   const resolve = (each: string): Promise<string> => realpath(each).catch(() => each);
   const realPath = await resolve(path);
-  for (const directory of [sharedDirectory, selinuxDirectory])
+  for (const directory of [sharedBinariesDirectory, selinuxBinariesDirectory])
     if (path.startsWith(`${directory}/`) || realPath.startsWith(`${await resolve(directory)}/`)) return false;
   return true;
 }
@@ -146,12 +148,12 @@ async function isInstalledByAdministrator(path: string): Promise<boolean> {
  * package manager can replace the binary at any time, so every call checks it, but `etcd --version` runs only if it has
  * changed. The function keeps returning the previous version while the binary is being replaced.
  */
-export function installedEtcd(
+export function installedVersionReader(
   host: Pick<AgentHost, 'config' | 'paths' | 'services' | 'accounts' | 'files'>,
 ): AgentHost['installedEtcd'] {
   let last: string | undefined;
   return async () => {
-    last = (await versionAt(host, await etcdProgram(host))) ?? last;
+    last = (await binaryVersionAt(host, await etcdBinaryPath(host))) ?? last;
     return last;
   };
 }

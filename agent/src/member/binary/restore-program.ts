@@ -4,43 +4,43 @@
  */
 import { dirname, join } from 'node:path';
 import { type EtcdVersion, featuresOf, minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
-import { describeResult, type ProgramResult, plainEnvironment } from '@etcd-agent/platform';
+import { describeProgramResult, minimalEnvironment, type ProgramResult } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { etcdFacts, queryVersion } from './etcd-program.js';
+import { inspectActiveBinary, queryVersion } from './etcd-program.js';
 
 /** Environment for the restore tool. etcdctl 3.3 needs ETCDCTL_API=3 for its `snapshot` command. */
-export const restoreEnvironment = { ...plainEnvironment, ETCDCTL_API: '3' };
+export const restoreEnvironment = { ...minimalEnvironment, ETCDCTL_API: '3' };
 
-export interface RestoreProgram {
+export interface RestoreTool {
   readonly path: string;
   readonly version: EtcdVersion;
   readonly etcd: { readonly path: string; readonly version: EtcdVersion };
 }
 
-type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'accounts' | 'files'>;
+type Host = Pick<AgentHost, 'config' | 'paths' | 'services' | 'accounts' | 'files'>;
 
 /**
  * Finds an etcdutl or etcdctl binary that matches the etcd version. Searches the directory that contains etcd and the
  * default PATH. Throws a Fault with a suggested fix if there is no match.
  */
-export async function findRestoreProgram(host: Where): Promise<RestoreProgram> {
-  const etcd = await etcdFacts(host);
+export async function findRestoreTool(host: Host): Promise<RestoreTool> {
+  const etcd = await inspectActiveBinary(host);
   const version = etcd.kind === 'found' ? parseEtcdVersion(etcd.version) : undefined;
   if (version === undefined) {
     const why = etcd.kind === 'broken' ? etcd.why : `${etcd.path} does not exist`;
     throw new Fault('failed', why, 'coordinator etcd install');
   }
   const { restorePrograms } = featuresOf(version);
-  const places = [dirname(etcd.path), ...plainEnvironment.PATH!.split(':')];
+  const directories = [dirname(etcd.path), ...minimalEnvironment.PATH!.split(':')];
   const others: string[] = [];
-  for (const place of new Set(places)) {
+  for (const directory of new Set(directories)) {
     for (const name of restorePrograms) {
-      const path = join(place, name);
+      const path = join(directory, name);
       if (!(await host.files.exists(path))) continue;
       const result = await queryVersion(host, path, 'version', restoreEnvironment);
       if (result.kind !== 'exited') {
-        others.push(describeResult(path, result));
+        others.push(describeProgramResult(path, result));
         continue;
       }
       const found = versionIn(result);

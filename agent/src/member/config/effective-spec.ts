@@ -6,8 +6,8 @@
  */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { Journal } from '../../host/state/journal.js';
-import type { Trial } from '../../host/state/store.js';
+import type { RepairJournal } from '../../host/state/journal.js';
+import type { ConfigTrial } from '../../host/state/store.js';
 
 /**
  * Returns the stored member spec, updated to use the current member ID and etcd settings. Returns undefined if there is
@@ -26,7 +26,7 @@ export async function effectiveSpec({
   return spec === undefined ? undefined : withMember(withRollback(spec, trial), memory.member, journal);
 }
 
-function withRollback(spec: MemberSpec, trial: Trial | undefined): MemberSpec {
+function withRollback(spec: MemberSpec, trial: ConfigTrial | undefined): MemberSpec {
   if (trial === undefined || trial.stage === 'pending') return spec;
   const cached = rolledBack.get(spec);
   if (cached?.good === trial.good) return cached.spec;
@@ -46,12 +46,15 @@ function withRollback(spec: MemberSpec, trial: Trial | undefined): MemberSpec {
  * Caches the result of `withRollback`. The same inputs must yield the same object, because callers use that object as a
  * cache key.
  */
-const rolledBack = new WeakMap<MemberSpec, { readonly good: Trial['good']; readonly spec: MemberSpec }>();
+const rolledBack = new WeakMap<
+  MemberSpec,
+  { readonly good: ConfigTrial['good']; readonly spec: MemberSpec }
+>();
 
 function withMember(
   spec: MemberSpec,
   member: { readonly bootstrapId: string; readonly memberId: string } | undefined,
-  journal: Journal | undefined,
+  journal: RepairJournal | undefined,
 ): MemberSpec {
   const { bootstrapId } = spec.cluster;
   const joining = journal?.bootstrapId === bootstrapId ? journal.newId : undefined;

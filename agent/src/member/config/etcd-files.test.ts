@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { linuxAccounts, linuxFiles, silentLogger, systemClock } from '@etcd-agent/platform';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
-import { configSchema, pathsOf } from '../../host/config.js';
+import { agentPaths, configSchema } from '../../host/config.js';
 import { backUpForeignPems } from './etcd-files.js';
 
 let dir: string;
@@ -19,7 +19,7 @@ beforeEach(() => {
   });
   host = {
     config,
-    paths: pathsOf(config),
+    paths: agentPaths(config),
     clock: systemClock,
     files: linuxFiles,
     accounts: linuxAccounts,

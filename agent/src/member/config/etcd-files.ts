@@ -9,14 +9,14 @@ import {
   parseEtcdVersion,
   renderArchitectureConf,
   renderEtcdConf,
-  replaceValues,
+  replaceEnvValues,
 } from '@etcd-agent/etcd';
 import type { WriteOptions } from '@etcd-agent/platform';
 import { Fault, type MemberSpec, type NodeObservation } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { AgentPaths } from '../../host/config.js';
 import { memoizeByText } from '../../host/memoize-by-text.js';
-import { optionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/optional-text.js';
 import { etcdWalSetting, linkExistingWal } from '../data/wal-links.js';
 import { etcdFilePermissions } from './etcd-access.js';
 import { damagedRevocationLists, hasRevocationLists, installRevocationFiles } from './revocation-files.js';
@@ -53,10 +53,10 @@ export async function backUpForeignPems(host: AgentHost): Promise<void> {
 }
 
 async function keepForeign({ files, clock }: AgentHost, path: string, options: WriteOptions): Promise<void> {
-  const text = await optionalText(files, path);
+  const text = await readOptionalText(files, path);
   if (text === undefined) return;
   const keep = `${path}.before-etcd-agent`;
-  const kept = await optionalText(files, keep);
+  const kept = await readOptionalText(files, keep);
   if (kept === text) return;
   const name = kept === undefined ? keep : `${keep}-${clock.now().toISOString().replace(/[:.]/g, '')}`;
   await files.writeAtomic(name, text, options);
@@ -96,7 +96,7 @@ export async function installConf(
   const access = await etcdFilePermissions(host);
   await linkExistingWal(files, spec.etcd);
   const text = confText(host, spec, state, await startFacts(host, spec));
-  const current = await optionalText(host.files, paths.etcdConf);
+  const current = await readOptionalText(host.files, paths.etcdConf);
   if (current === text) return false;
   if (current !== undefined && !current.startsWith(confHeader) && !host.keepsForeignCopy?.(paths.etcdConf))
     await keepForeign(host, paths.etcdConf, access.secret);
@@ -106,23 +106,27 @@ export async function installConf(
 }
 
 /** Changes the initial cluster state in `etcd.conf` from `new` to `existing`, leaving everything else untouched. */
-export async function flipConfToExisting(host: AgentHost): Promise<void> {
+export async function setClusterStateExisting(host: AgentHost): Promise<void> {
   const { files, paths } = host;
   const text = await files.readText(paths.etcdConf);
-  await files.writeAtomic(paths.etcdConf, withExistingState(text), (await etcdFilePermissions(host)).public);
+  await files.writeAtomic(
+    paths.etcdConf,
+    withClusterStateExisting(text),
+    (await etcdFilePermissions(host)).public,
+  );
 }
 
 /** Throws RangeError if the text does not set the initial cluster state. */
-export function withExistingState(text: string): string {
-  return replaceValues(text, { [stateKey]: 'existing' });
+export function withClusterStateExisting(text: string): string {
+  return replaceEnvValues(text, { [stateKey]: 'existing' });
 }
 
 const clusterStateOf = memoizeByText((text) => parseEnvFile(text).values.get(stateKey));
 
 /** Summarizes `etcd.conf` for the node's status report. */
-export async function viewConf(host: AgentHost): Promise<NodeObservation['conf']> {
+export async function summarizeEtcdConf(host: AgentHost): Promise<NodeObservation['conf']> {
   try {
-    const text = await optionalText(host.files, host.paths.etcdConf);
+    const text = await readOptionalText(host.files, host.paths.etcdConf);
     if (text === undefined) return { kind: 'missing' };
     const state = clusterStateOf(text);
     return state === undefined
@@ -142,7 +146,7 @@ export const firstStartKeys = ['ETCD_INITIAL_CLUSTER', stateKey, 'ETCD_INITIAL_C
 /** Returns the paths of etcd files that are missing or do not match `spec` and `pems`. */
 export async function damagedFiles(host: AgentHost, spec: MemberSpec, pems: NodePems): Promise<string[]> {
   const { paths } = host;
-  const wanted: [string, string][] = [
+  const desired: [string, string][] = [
     [paths.etcdKey, pems.etcdKey],
     [paths.peerKey, pems.peerKey],
     [paths.etcdCa, pems.etcdCa],
@@ -151,12 +155,12 @@ export async function damagedFiles(host: AgentHost, spec: MemberSpec, pems: Node
     [paths.peerCert, pems.peer],
   ];
   const differs = await Promise.all(
-    wanted.map(async ([path, text]) => (await optionalText(host.files, path)) !== text),
+    desired.map(async ([path, text]) => (await readOptionalText(host.files, path)) !== text),
   );
-  const pemsDamaged = wanted.filter((_, at) => differs[at]).map(([path]) => path);
+  const pemsDamaged = desired.filter((_, at) => differs[at]).map(([path]) => path);
   const damaged = [...pemsDamaged, ...(await damagedRevocationLists(host))];
-  const conf = await optionalText(host.files, paths.etcdConf);
-  return settingsOf(conf ?? '') === (await wantedSettings(host, spec))
+  const conf = await readOptionalText(host.files, paths.etcdConf);
+  return settingsOf(conf ?? '') === (await desiredSettings(host, spec))
     ? damaged
     : [...damaged, paths.etcdConf];
 }
@@ -166,7 +170,7 @@ const settingsOf = memoizeByText((conf) => {
   return JSON.stringify([...values].filter(([key]) => !firstStartKeys.includes(key)).sort());
 });
 
-interface Wanted {
+interface DesiredSettings {
   readonly paths: AgentPaths;
   readonly version: string;
   readonly hasLists: boolean;
@@ -183,21 +187,21 @@ async function startFacts(host: AgentHost, spec: MemberSpec): Promise<StartFacts
   const [version, hasLists] = await Promise.all([versionToStart(host, spec), hasRevocationLists(host)]);
   return { version, hasLists };
 }
-const wantedOf = new WeakMap<MemberSpec, Wanted>();
+const desiredBySpec = new WeakMap<MemberSpec, DesiredSettings>();
 
 /**
  * Returns the settings that etcd.conf should contain. This runs every 10 s, so the result is cached per spec and etcd
  * version.
  */
-async function wantedSettings(host: AgentHost, spec: MemberSpec): Promise<string> {
+async function desiredSettings(host: AgentHost, spec: MemberSpec): Promise<string> {
   const facts = await startFacts(host, spec);
   const { version, hasLists } = facts;
   const { paths } = host;
-  let known = wantedOf.get(spec);
+  let known = desiredBySpec.get(spec);
   if (known?.paths !== paths || known.version !== version.text || known.hasLists !== hasLists) {
     const settings = settingsOf(confText(host, spec, 'existing', facts));
     known = { paths, version: version.text, hasLists, settings };
-    wantedOf.set(spec, known);
+    desiredBySpec.set(spec, known);
   }
   return known.settings;
 }

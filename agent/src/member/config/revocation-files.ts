@@ -93,7 +93,7 @@ export async function extendRevocationLists(host: AgentHost, added: Revocations)
  * Extracts the serial numbers from the base64-encoded CRLs that older coordinators send. Throws a Fault unless each CRL
  * is signed by one of the node's CAs.
  */
-export async function readSignedLists(
+export async function readSignedRevocationLists(
   host: AgentHost,
   given: Readonly<Record<keyof Revocations, string>>,
 ): Promise<Revocations> {
@@ -139,8 +139,8 @@ export async function hasRevocationLists(host: AgentHost): Promise<boolean> {
 export async function damagedRevocationLists(host: AgentHost): Promise<string[]> {
   const damaged = await Promise.all(
     Object.values(listsOf(host)).map(async ({ path, copy }) => {
-      const [wanted, found] = await Promise.all([readList(host, copy), readList(host, path)]);
-      const same = wanted === undefined || (found !== undefined && Buffer.compare(wanted, found) === 0);
+      const [desired, found] = await Promise.all([readList(host, copy), readList(host, path)]);
+      const same = desired === undefined || (found !== undefined && Buffer.compare(desired, found) === 0);
       return same ? [] : [path];
     }),
   );

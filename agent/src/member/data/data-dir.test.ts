@@ -20,17 +20,17 @@ import {
 import { healingPolicySchema, type MemberSpec } from '@etcd-agent/protocol';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
-import { configSchema, pathsOf } from '../../host/config.js';
+import { agentPaths, configSchema } from '../../host/config.js';
 import { HealStore } from '../../host/state/memory.js';
-import { Store } from '../../host/state/store.js';
+import { AgentStore } from '../../host/state/store.js';
 import { linuxSystemPorts } from '../../linux-host.js';
 import { quarantine, startEtcd } from '../service/start-etcd.js';
 import { claimDataDir, classifyDataDir, quarantineDataDir, readWal } from './data-dir.js';
 
 // These tests use the real file system. They do not involve etcd, so the service manager is a stub that counts calls.
 
-const bootstrapId = '5f0d8a52-9d0e-4c3f-8f3e-3a0f5e1c2b7a';
-const otherBootstrapId = '0c3f9f5e-6a5b-4d0e-9b0a-1d2e3f4a5b6c';
+const incarnationId = '5f0d8a52-9d0e-4c3f-8f3e-3a0f5e1c2b7a';
+const otherIncarnationId = '0c3f9f5e-6a5b-4d0e-9b0a-1d2e3f4a5b6c';
 
 let dir: string;
 let host: AgentHost;
@@ -44,7 +44,7 @@ beforeEach(async () => {
     etcdConfigDir: join(dir, 'etc'),
     etcdUser: '',
   });
-  const paths = pathsOf(config);
+  const paths = agentPaths(config);
   started = 0;
   const services = {
     kind: 'process',
@@ -56,7 +56,7 @@ beforeEach(async () => {
     },
     stop: async () => {},
   } as unknown as ServiceManager;
-  const store = new Store(linuxFiles, paths);
+  const store = new AgentStore(linuxFiles, paths);
   host = {
     config,
     paths,
@@ -115,7 +115,11 @@ describe('data directory classification', () => {
   it('treats a directory that the agent has claimed for its member as its own, even without a WAL', async () => {
     await claimDataDir(host, spec(), undefined);
     mkdirSync(join(dataDir(), 'member', 'snap'), { recursive: true });
-    expect(await classify()).toMatchObject({ kind: 'ours', bootstrapId, wal: { kind: 'none' } });
+    expect(await classify()).toMatchObject({
+      kind: 'ours',
+      bootstrapId: incarnationId,
+      wal: { kind: 'none' },
+    });
   });
 
   it('treats a directory as foreign if it has replaced the one that the agent claimed at that path', async () => {
@@ -141,7 +145,7 @@ describe("claiming a data directory for the agent's member", () => {
     await claimDataDir(host, spec(), undefined);
     expect(await host.store.dataDirRecord()).toMatchObject({
       path: dataDir(),
-      bootstrapId,
+      bootstrapId: incarnationId,
       stage: 'claimed',
     });
     expect(await linuxFiles.stat(dataDir())).toMatchObject({ mode: 0o700 });
@@ -166,18 +170,18 @@ describe('starting etcd', () => {
     const record = (await host.store.dataDirRecord())!;
     await host.store.saveDataDirRecord({ ...record, stage: 'begun' });
     const awaitsRepair = { kind: 'refused', hint: expect.stringContaining('coordinator explain') };
-    await expect(startEtcd(host, bootstrapId)).rejects.toMatchObject(awaitsRepair);
+    await expect(startEtcd(host, incarnationId)).rejects.toMatchObject(awaitsRepair);
     rmSync(dataDir(), { recursive: true });
-    await expect(startEtcd(host, bootstrapId)).rejects.toMatchObject(awaitsRepair);
+    await expect(startEtcd(host, incarnationId)).rejects.toMatchObject(awaitsRepair);
     expect(started).toBe(0);
     expect(await linuxFiles.exists(host.paths.firstStartPermit)).toBe(false);
   });
 
   it('is refused if the request is for a different cluster bootstrap than the node is configured for', async () => {
     await host.store.saveSpec(spec());
-    await expect(startEtcd(host, otherBootstrapId)).rejects.toMatchObject({
+    await expect(startEtcd(host, otherIncarnationId)).rejects.toMatchObject({
       kind: 'refused',
-      message: expect.stringContaining(otherBootstrapId),
+      message: expect.stringContaining(otherIncarnationId),
       hint: expect.stringContaining('coordinator bootstrap'),
     });
     expect(started).toBe(0);
@@ -185,7 +189,7 @@ describe('starting etcd', () => {
 
   it('on an empty data directory writes the file that permits this member ID to start without data', async () => {
     await host.store.saveSpec(spec());
-    await startEtcd(host, bootstrapId);
+    await startEtcd(host, incarnationId);
     expect(started).toBe(1);
     expect(readFileSync(host.paths.firstStartPermit, 'utf8')).toBe(`${spec().memberId}\n`);
     expect(readFileSync(host.paths.etcdConf, 'utf8')).toContain('ETCD_INITIAL_CLUSTER_STATE="new"');
@@ -201,7 +205,7 @@ describe('quarantining a data directory', () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
     writeFileSync(join(dataDir(), 'something'), 'kept');
-    const { movedTo } = await quarantine(host, bootstrapId);
+    const { movedTo } = await quarantine(host, incarnationId);
     expect(readFileSync(join(movedTo!, 'something'), 'utf8')).toBe('kept');
     expect(readdirSync(dir)).not.toContain('data');
   });
@@ -210,16 +214,16 @@ describe('quarantining a data directory', () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
     writeFileSync(join(dataDir(), 'something'), 'kept');
-    await expect(quarantine(host, otherBootstrapId)).rejects.toMatchObject({
+    await expect(quarantine(host, otherIncarnationId)).rejects.toMatchObject({
       kind: 'refused',
-      message: expect.stringContaining(otherBootstrapId),
+      message: expect.stringContaining(otherIncarnationId),
     });
     rmSync(host.paths.dataDirRecord);
     // Simulate a restarted agent with an empty cache.
-    host = { ...host, store: new Store(linuxFiles, host.paths) };
-    await expect(quarantine(host, bootstrapId)).rejects.toMatchObject({
+    host = { ...host, store: new AgentStore(linuxFiles, host.paths) };
+    await expect(quarantine(host, incarnationId)).rejects.toMatchObject({
       kind: 'refused',
-      message: expect.stringContaining(bootstrapId),
+      message: expect.stringContaining(incarnationId),
     });
     expect(readFileSync(join(dataDir(), 'something'), 'utf8')).toBe('kept');
   });
@@ -228,11 +232,11 @@ describe('quarantining a data directory', () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
     writeFileSync(join(dataDir(), 'something'), 'kept');
-    await quarantine(host, bootstrapId);
+    await quarantine(host, incarnationId);
     const awaitsReset = { kind: 'refused', hint: expect.stringContaining('coordinator bootstrap --reset') };
-    await expect(startEtcd(host, bootstrapId)).rejects.toMatchObject(awaitsReset);
-    await quarantine(host, bootstrapId);
-    await expect(startEtcd(host, bootstrapId)).rejects.toMatchObject(awaitsReset);
+    await expect(startEtcd(host, incarnationId)).rejects.toMatchObject(awaitsReset);
+    await quarantine(host, incarnationId);
+    await expect(startEtcd(host, incarnationId)).rejects.toMatchObject(awaitsReset);
     expect(started).toBe(0);
   });
 
@@ -242,13 +246,13 @@ describe('quarantining a data directory', () => {
     writeFileSync(join(dataDir(), 'something'), 'kept');
     const record = (await host.store.dataDirRecord())!;
     await host.store.saveDataDirRecord({ ...record, stage: 'retired' });
-    expect(await classify()).toMatchObject({ kind: 'ours', bootstrapId });
-    const { movedTo } = await quarantine(host, bootstrapId);
+    expect(await classify()).toMatchObject({ kind: 'ours', bootstrapId: incarnationId });
+    const { movedTo } = await quarantine(host, incarnationId);
     expect(readFileSync(join(movedTo!, 'something'), 'utf8')).toBe('kept');
   });
 
   it('does nothing if the directory does not exist', async () => {
-    expect(await quarantineDataDir(host, dataDir(), bootstrapId)).toBeNull();
+    expect(await quarantineDataDir(host, dataDir(), incarnationId)).toBeNull();
   });
 });
 
@@ -266,7 +270,12 @@ function spec(): MemberSpec {
   return {
     generation: 1,
     node: 'etcd0',
-    cluster: { name: 'c', bootstrapId, token: 'c-0123456789abcdef', clusterId: '0123456789abcdef' },
+    cluster: {
+      name: 'c',
+      bootstrapId: incarnationId,
+      token: 'c-0123456789abcdef',
+      clusterId: '0123456789abcdef',
+    },
     memberId: 'fedcba9876543210',
     etcd: {
       version: '3.5.16',

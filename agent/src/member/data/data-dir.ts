@@ -3,20 +3,20 @@
  * never write to a data directory that etcd-agent did not create.
  */
 import { basename, dirname, join } from 'node:path';
-import { isWalSegment, latin1, readWalMetadata, walHeadBytes } from '@etcd-agent/etcd';
-import { FileError, type FileStatus, type Files, ignoreErrors, type Owner } from '@etcd-agent/platform';
+import { decodeLatin1, isWalSegment, readWalMetadata, walHeadBytes } from '@etcd-agent/etcd';
+import { FileError, type FileOwner, type FileStatus, type Files, ignoreErrors } from '@etcd-agent/platform';
 import { type DataDirView, Fault, type MemberSpec, type OperationView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { memoizeByText } from '../../host/memoize-by-text.js';
 import type { DataDirRecord } from '../../host/state/store.js';
-import { linkedWalHome } from './wal-links.js';
+import { linkedWalParentDir } from './wal-links.js';
 
 /**
  * The information used to decide whether a data directory belongs to this agent. `record` identifies the directory that
  * the agent set up. `spec` provides the expected cluster ID, which is unique because it is derived from a random
  * cluster token.
  */
-export interface Ownership {
+export interface DataDirOwnership {
   readonly record: DataDirRecord | undefined;
   readonly spec: MemberSpec | undefined;
 }
@@ -28,17 +28,17 @@ export interface Ownership {
 export async function classifyDataDir(
   files: Files,
   { dataDir }: { readonly dataDir: string },
-  { record, spec }: Ownership,
+  { record, spec }: DataDirOwnership,
 ): Promise<DataDirView> {
   const status = await files.stat(dataDir);
   if (status.kind === 'missing') return { kind: 'missing' };
   if (status.kind === 'denied') return { kind: 'unknown', why: `no access (${status.code})` };
   if (status.kind !== 'directory') return { kind: 'foreign', why: 'it is not a directory' };
-  const content = (await files.list(dataDir)).filter(isContent);
+  const content = (await files.list(dataDir)).filter(isDataEntry);
   const recorded = record?.path === dataDir && record.dev === status.dev && record.ino === status.ino;
-  const wal = await readWal(files, join(dataDir, 'member', 'wal')).catch(unseen);
+  const wal = await readWal(files, join(dataDir, 'member', 'wal')).catch(unknownFromError);
   if (wal.kind === 'unknown') return wal;
-  if (wal.kind === 'present') return judgeWal(wal, spec);
+  if (wal.kind === 'present') return evaluateWal(wal, spec);
   // Even without a WAL, the directory is ours if the agent set it up. The exception is a directory that is empty
   // because its data was quarantined (stage `retired`), as happens when the data directory is a mount point.
   if (recorded && (record.stage !== 'retired' || content.length > 0)) {
@@ -51,7 +51,7 @@ export async function classifyDataDir(
   };
 }
 
-function unseen(error: unknown): { readonly kind: 'unknown'; readonly why: string } {
+function unknownFromError(error: unknown): { readonly kind: 'unknown'; readonly why: string } {
   if (error instanceof FileError) return { kind: 'unknown', why: error.message };
   throw error;
 }
@@ -60,7 +60,7 @@ function unseen(error: unknown): { readonly kind: 'unknown'; readonly why: strin
  * Classifies a WAL as ours only if both its cluster ID and member ID match the spec. Without this check, the agent
  * could start etcd on a copy of another node's data, and two processes would share one member ID.
  */
-function judgeWal(wal: Extract<WalView, { kind: 'present' }>, spec: MemberSpec | undefined): DataDirView {
+function evaluateWal(wal: Extract<WalView, { kind: 'present' }>, spec: MemberSpec | undefined): DataDirView {
   if (spec?.cluster.clusterId === wal.clusterId && spec.memberId === wal.memberId) {
     return { kind: 'ours', bootstrapId: spec.cluster.bootstrapId, wal };
   }
@@ -75,7 +75,7 @@ function judgeWal(wal: Extract<WalView, { kind: 'present' }>, spec: MemberSpec |
  * Returns true if a directory entry counts as data. `lost+found` and the agent's own `.quarantine-*` and `.restore-*`
  * directories do not count.
  */
-export function isContent(name: string): boolean {
+export function isDataEntry(name: string): boolean {
   return name !== 'lost+found' && !/^\.(quarantine|restore)-/.test(name);
 }
 
@@ -86,7 +86,7 @@ export function isContent(name: string): boolean {
 export async function claimDataDir(
   host: AgentHost,
   spec: MemberSpec,
-  owner: Owner | undefined,
+  owner: FileOwner | undefined,
 ): Promise<void> {
   const { files, store } = host;
   const { dataDir } = spec.etcd;
@@ -97,7 +97,7 @@ export async function claimDataDir(
     throw new Fault(
       'refused',
       `data directory ${dataDir} is not empty and is not managed by this agent: ${view.why}`,
-      notOurs(dataDir),
+      foreignDataHint(dataDir),
     );
   }
   const options = owner === undefined ? { mode: 0o700 } : { mode: 0o700, owner };
@@ -129,11 +129,11 @@ export async function recordDataDir(
 export function quarantineDataDir(
   { files, clock }: Pick<AgentHost, 'files' | 'clock'>,
   dataDir: string,
-  bootstrapId: string,
+  incarnationId: string,
   beforeMove: (to: string) => Promise<void> = async () => {},
 ): Promise<string | null> {
-  const mark = `${clock.now().toISOString().replace(/[:.]/g, '')}-${bootstrapId.slice(0, 8)}`;
-  return moveAside(files, dataDir, mark, beforeMove);
+  const mark = `${clock.now().toISOString().replace(/[:.]/g, '')}-${incarnationId.slice(0, 8)}`;
+  return moveToQuarantine(files, dataDir, mark, beforeMove);
 }
 
 /**
@@ -151,7 +151,7 @@ export function quarantinePaths(dataDir: string, mark: string): { sibling: strin
  * Like `quarantineDataDir`, but uses `mark` as the suffix of the destination's name. If the move is interrupted, call
  * this function again to complete it.
  */
-export async function moveAside(
+export async function moveToQuarantine(
   files: Files,
   dataDir: string,
   mark: string,
@@ -160,7 +160,7 @@ export async function moveAside(
   const status = await files.stat(dataDir);
   if (status.kind === 'missing') return null;
   if (status.kind !== 'directory') throw new Fault('refused', `${dataDir} is not a directory`);
-  const content = (await files.list(dataDir)).filter(isContent);
+  const content = (await files.list(dataDir)).filter(isDataEntry);
   if (content.length === 0) return null;
   const { sibling, inside } = quarantinePaths(dataDir, mark);
   const parent = await files.stat(dirname(dataDir));
@@ -175,7 +175,7 @@ export async function moveAside(
   return inside;
 }
 
-function notOurs(dataDir: string): string {
+function foreignDataHint(dataDir: string): string {
   return `Inspect the directory, then move it aside (mv ${dataDir} ${dataDir}.old) or set a different dataDir for the node.`;
 }
 
@@ -193,14 +193,14 @@ export async function readWal(files: Files, walDir: string): Promise<WalView> {
     await inspectAll(files, dirname(walDir));
     return { kind: 'none' };
   }
-  const isOwnLink = async () => (await linkedWalHome(files, walDir)) !== undefined;
+  const isOwnLink = async () => (await linkedWalParentDir(files, walDir)) !== undefined;
   if (status.kind === 'danglingLink' && (await isOwnLink())) return { kind: 'none' };
-  if (status.kind !== 'directory') throw cannotTell(walDir, status);
+  if (status.kind !== 'directory') throw inspectionError(walDir, status);
   const newest = (await files.list(walDir)).filter(isWalSegment).at(-1);
   if (newest === undefined && status.link && !(await isOwnLink()))
     throw new FileError('read', walDir, 'ENOENT', 'it is a symlink to a directory without WAL files');
   if (newest === undefined) return { kind: 'none' };
-  const metadata = metadataIn(latin1(await files.readHead(join(walDir, newest), walHeadBytes)));
+  const metadata = metadataIn(decodeLatin1(await files.readHead(join(walDir, newest), walHeadBytes)));
   switch (metadata.kind) {
     case 'ok':
       return { kind: 'present', clusterId: metadata.clusterId, memberId: metadata.nodeId };
@@ -217,10 +217,10 @@ const metadataIn = memoizeByText((head) => readWalMetadata(Buffer.from(head, 'la
 /** Throws if the directory cannot be inspected, so that unreadable data is not mistaken for missing data. */
 async function inspectAll(files: Files, directory: string): Promise<void> {
   const status = await files.stat(directory);
-  if (status.kind !== 'missing' && status.kind !== 'directory') throw cannotTell(directory, status);
+  if (status.kind !== 'missing' && status.kind !== 'directory') throw inspectionError(directory, status);
 }
 
-function cannotTell(path: string, status: Exclude<FileStatus, { kind: 'missing' }>): FileError {
+function inspectionError(path: string, status: Exclude<FileStatus, { kind: 'missing' }>): FileError {
   switch (status.kind) {
     case 'denied':
       return new FileError('inspect', path, status.code, 'permission denied');

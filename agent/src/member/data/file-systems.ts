@@ -8,14 +8,14 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Files } from '@etcd-agent/platform';
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { HealMemory } from '../../host/state/memory.js';
-import { type MemberDirectories, modifiableWalHome, walPathOf } from './wal-links.js';
+import type { StoredHealState } from '../../host/state/memory.js';
+import { type MemberDirectories, modifiableWalParentDir, walPathOf } from './wal-links.js';
 
 /** Compares the file systems with the recorded ones. An unmounted `walDir` always counts as `other`. */
 export async function compareFileSystems(
   { machine }: Pick<AgentHost, 'machine'>,
   directories: MemberDirectories,
-  known: HealMemory['fileSystem'],
+  known: StoredHealState['fileSystem'],
 ): Promise<'same' | 'other' | 'neverSeen'> {
   if ((await unmountedWalDisk({ machine }, directories)) !== undefined) return 'other';
   const { id } = await machine.fileSystemOf(directories.dataDir);
@@ -26,12 +26,12 @@ export async function compareFileSystems(
 }
 
 /** Records the current file systems as the correct ones, and returns the record. */
-export async function rememberFileSystems(
+export async function recordFileSystems(
   { machine, files, heal }: Pick<AgentHost, 'machine' | 'files' | 'heal'>,
   { dataDir, walDir }: MemberDirectories,
-): Promise<NonNullable<HealMemory['fileSystem']>> {
+): Promise<NonNullable<StoredHealState['fileSystem']>> {
   // A repair quarantines the recorded home, which is later deleted.
-  const home = await modifiableWalHome(files, walPathOf(dataDir));
+  const home = await modifiableWalParentDir(files, walPathOf(dataDir));
   const path = home !== undefined && (await files.exists(home)) ? home : walDir;
   const fileSystem = {
     dataDir,

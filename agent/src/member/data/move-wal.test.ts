@@ -17,9 +17,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { pruneQuarantines } from '../../heal/execute/quarantines.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { HealStore } from '../../host/state/memory.js';
-import { moveAside, readWal } from './data-dir.js';
+import { moveToQuarantine, readWal } from './data-dir.js';
 import { cleanUpWalMove, isWalMisplaced, moveWal } from './move-wal.js';
-import { etcdWalSetting, linkExistingWal, linkNewWal, walHomeOf, walPathOf } from './wal-links.js';
+import { etcdWalSetting, linkExistingWal, linkNewWal, walParentDirOf, walPathOf } from './wal-links.js';
 
 const segment = '0000000000000000-0000000000000000.wal';
 const chance = { uuid: randomUUID } as AgentHost['chance'];
@@ -96,7 +96,7 @@ test('one rename quarantines both the data directory and its separate WAL, and t
   const dir = scratch();
   await createMember(dir, 'disk');
   const directories = directoriesIn(dir, 'disk');
-  const aside = (await moveAside(losingPower(1), directories.dataDir, 'x'))!;
+  const aside = (await moveToQuarantine(losingPower(1), directories.dataDir, 'x'))!;
   await linkNewWal(host, directories, undefined);
   expect(await readWal(linuxFiles, walPathOf(directories.dataDir))).toEqual({ kind: 'none' });
   expect(readFileSync(join(walPathOf(aside), segment), 'utf8')).toBe('entries');
@@ -108,9 +108,9 @@ test('pruning a quarantined data directory also deletes its separate WAL, unless
   const paths: string[] = [];
   for (const mark of ['a', 'b', 'c']) {
     await createMember(dir, 'disk');
-    paths.push((await moveAside(linuxFiles, etcd.dataDir, mark))!);
+    paths.push((await moveToQuarantine(linuxFiles, etcd.dataDir, mark))!);
   }
-  const homes = await Promise.all(paths.map(async (path) => (await walHomeOf(linuxFiles, path))!));
+  const homes = await Promise.all(paths.map(async (path) => (await walParentDirOf(linuxFiles, path))!));
   mkdirSync(join(etcd.dataDir, 'member'), { recursive: true });
   await linuxFiles.writeLink(walPathOf(etcd.dataDir), join(homes[1]!, 'wal'));
   const history = paths.map((path) => ({ quarantines: [path], endedAt: '2020-01-01T00:00:00Z' }));

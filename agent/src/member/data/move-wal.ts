@@ -8,24 +8,24 @@ import { dirname, join } from 'node:path';
 import { isWalSegment } from '@etcd-agent/etcd';
 import {
   chownAndSyncTree,
+  type FileOwner,
   type Files,
-  type Owner,
-  withSafeEntry,
-  withSafeTarget,
+  withSymlinkSafeEntry,
+  withSymlinkSafeTarget,
 } from '@etcd-agent/platform';
 import type { AgentHost } from '../../host/agent-host.js';
 import {
   type MemberDirectories,
-  modifiableWalHome,
-  newWalHome,
-  walHomeOf,
+  modifiableWalParentDir,
+  newWalParentDir,
+  walParentDirOf,
   walParentName,
   walPathOf,
 } from './wal-links.js';
 
 /** Whether the member has a WAL that is not in the configured location. */
 export async function isWalMisplaced(files: Files, { dataDir, walDir }: MemberDirectories): Promise<boolean> {
-  const home = await walHomeOf(files, dataDir);
+  const home = await walParentDirOf(files, dataDir);
   if ((home && dirname(home)) === walDir) return false;
   // An adopted member keeps its original WAL directory, which has no home.
   const adopted = await files.readLink(walPathOf(dataDir));
@@ -37,14 +37,14 @@ export async function isWalMisplaced(files: Files, { dataDir, walDir }: MemberDi
 export async function moveWal(
   host: Pick<AgentHost, 'files' | 'chance'>,
   directories: MemberDirectories,
-  owner: Owner | undefined,
+  owner: FileOwner | undefined,
 ): Promise<void> {
   const { files } = host;
   const { dataDir, walDir } = directories;
   await cleanUpWalMove(files, dataDir);
   if (!(await isWalMisplaced(files, directories))) return;
   const { wal, next, previous } = pathsOf(dataDir);
-  const home = walDir === undefined ? undefined : newWalHome(host, walDir);
+  const home = walDir === undefined ? undefined : newWalParentDir(host, walDir);
   const copy = home === undefined ? next : join(home, 'wal');
   try {
     // Create the link first, so that the cleanup can find a partial copy.
@@ -70,17 +70,17 @@ export async function cleanUpWalMove(files: Files, dataDir: string): Promise<voi
   if ((await files.exists(previous)) && !(await files.exists(wal))) await files.move(previous, wal);
   for (const unused of [next, previous]) {
     if (!(await files.exists(unused))) continue;
-    const home = await modifiableWalHome(files, unused);
+    const home = await modifiableWalParentDir(files, unused);
     // An interrupted rename of a symlink leaves both names, so this link can point to the live WAL.
-    if (home !== undefined && home !== (await walHomeOf(files, dataDir))) await files.removeTree(home);
+    if (home !== undefined && home !== (await walParentDirOf(files, dataDir))) await files.removeTree(home);
     await files.removeTree(unused);
   }
 }
 
 /** The etcd user receives the copy, so the source must not be a symlink to another user's file. */
 function copySegment(from: string, to: string): Promise<void> {
-  return withSafeTarget(from, (source) =>
-    withSafeEntry(to, (copy) => copyFile(source, copy, constants.COPYFILE_EXCL)),
+  return withSymlinkSafeTarget(from, (source) =>
+    withSymlinkSafeEntry(to, (copy) => copyFile(source, copy, constants.COPYFILE_EXCL)),
   );
 }
 

@@ -10,10 +10,10 @@ import type { AgentHost } from '../../host/agent-host.js';
  * Maximum numbers of read attempts. A read takes about 1 ms, and etcd commits every 100 ms. On an overloaded host, a
  * read can take longer than that, so a caller that will not poll again needs many more attempts.
  */
-export const readAttempts = { polled: 5, once: 60 } as const;
-const againMs = 30;
+export const databaseReadAttempts = { polled: 5, once: 60 } as const;
+const retryMs = 30;
 
-export function databaseOf(dataDir: string): string {
+export function databasePath(dataDir: string): string {
   return join(dataDir, 'member', 'snap', 'db');
 }
 
@@ -24,15 +24,15 @@ export function databaseOf(dataDir: string): string {
 export async function readDatabase(
   { files, clock }: Pick<AgentHost, 'files' | 'clock'>,
   dataDir: string,
-  triesMax: number = readAttempts.polled,
+  triesMax: number = databaseReadAttempts.polled,
 ): Promise<Backend> {
-  const path = databaseOf(dataDir);
+  const path = databasePath(dataDir);
   for (let tries = 1; ; tries += 1) {
     try {
       return await readBackend((offset, length) => files.readRange(path, offset, length));
     } catch (error) {
       if (!(error instanceof BoltError) || tries === triesMax) throw error;
-      await clock.sleep(againMs);
+      await clock.sleep(retryMs);
     }
   }
 }

@@ -12,7 +12,7 @@
  * ETCD_WAL_DIR is `member/wal-parent/wal`.
  */
 import { basename, dirname, join } from 'node:path';
-import { type Files, isSafeLinkTarget, type Owner } from '@etcd-agent/platform';
+import { type FileOwner, type Files, isSafeLinkTarget } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 
@@ -29,37 +29,37 @@ export function etcdWalSetting({ dataDir, walDir }: MemberDirectories): { readon
   return walDir === undefined ? {} : { walDir: join(dataDir, 'member', walParentName, 'wal') };
 }
 
-export function newWalHome({ chance }: Pick<AgentHost, 'chance'>, walDir: string): string {
+export function newWalParentDir({ chance }: Pick<AgentHost, 'chance'>, walDir: string): string {
   return join(walDir, `etcd-wal-${chance.uuid()}`);
 }
 
 /** Whether the agent generated this path. The agent deletes no other directory on a WAL disk. */
-export function isWalHome(path: string): boolean {
+export function isWalParentDir(path: string): boolean {
   return /^\/.*\/etcd-wal-[0-9a-f-]{36}$/.test(path);
 }
 
 /** Returns the WAL home that `link` points into, which may not exist. Returns undefined for any other entry. */
-export async function linkedWalHome(files: Files, link: string): Promise<string | undefined> {
+export async function linkedWalParentDir(files: Files, link: string): Promise<string | undefined> {
   const target = await files.readLink(link);
-  return target !== undefined && basename(target) === 'wal' && isWalHome(dirname(target))
+  return target !== undefined && basename(target) === 'wal' && isWalParentDir(dirname(target))
     ? dirname(target)
     : undefined;
 }
 
-/** Like `linkedWalHome`, for deleting a home or changing its owner. Ignores the etcd user's link to another user's home. */
-export async function modifiableWalHome(files: Files, link: string): Promise<string | undefined> {
-  const home = await linkedWalHome(files, link);
+/** Like `linkedWalParentDir`, for deleting a home or changing its owner. Ignores the etcd user's link to another user's home. */
+export async function modifiableWalParentDir(files: Files, link: string): Promise<string | undefined> {
+  const home = await linkedWalParentDir(files, link);
   return home !== undefined && (await isSafeLinkTarget(link, home)) ? home : undefined;
 }
 
 /** Returns the WAL home of a live or quarantined data directory, if it has one. */
-export function walHomeOf(files: Files, dataDir: string): Promise<string | undefined> {
-  return linkedWalHome(files, walPathOf(dataDir));
+export function walParentDirOf(files: Files, dataDir: string): Promise<string | undefined> {
+  return linkedWalParentDir(files, walPathOf(dataDir));
 }
 
 /** Returns the disk usage of a data directory, including a WAL on a separate disk. */
 export async function usedBytesWithWal(files: Files, dataDir: string): Promise<number> {
-  const home = await walHomeOf(files, dataDir);
+  const home = await walParentDirOf(files, dataDir);
   return (await files.usedBytes(dataDir)) + (home === undefined ? 0 : await files.usedBytes(home));
 }
 
@@ -67,16 +67,17 @@ export async function usedBytesWithWal(files: Files, dataDir: string): Promise<n
 export async function linkNewWal(
   host: Pick<AgentHost, 'files' | 'chance'>,
   { dataDir, walDir }: MemberDirectories,
-  owner: Owner | undefined,
+  owner: FileOwner | undefined,
 ): Promise<void> {
   const { files } = host;
-  const linked = await walHomeOf(files, dataDir);
+  const linked = await walParentDirOf(files, dataDir);
   if (walDir === undefined) {
     if (linked !== undefined) await files.remove(walPathOf(dataDir));
     return;
   }
-  const reusable = await modifiableWalHome(files, walPathOf(dataDir));
-  const home = reusable !== undefined && dirname(reusable) === walDir ? reusable : newWalHome(host, walDir);
+  const reusable = await modifiableWalParentDir(files, walPathOf(dataDir));
+  const home =
+    reusable !== undefined && dirname(reusable) === walDir ? reusable : newWalParentDir(host, walDir);
   const options = { mode: 0o700, ...(owner && { owner }) };
   await files.makeDirectory(join(dataDir, 'member'), options);
   await files.writeLink(walPathOf(dataDir), join(home, 'wal'));
@@ -91,11 +92,11 @@ export async function linkNewWal(
 export async function linkExistingWal(files: Files, directories: MemberDirectories): Promise<void> {
   const { walDir: configured } = etcdWalSetting(directories);
   if (configured === undefined) return;
-  const [wal, reached] = await Promise.all([
+  const [wal, resolved] = await Promise.all([
     files.stat(walPathOf(directories.dataDir)),
     files.stat(configured),
   ]);
   if (wal.kind !== 'directory') return;
-  if (reached.kind !== 'directory' || reached.dev !== wal.dev || reached.ino !== wal.ino)
+  if (resolved.kind !== 'directory' || resolved.dev !== wal.dev || resolved.ino !== wal.ino)
     await files.writeLink(dirname(configured), '.');
 }

@@ -100,8 +100,8 @@ export class WalTracker {
     const { paths, clock } = this.host;
     if (this.mark === undefined) return undefined;
     const walDir = join(dataDir, 'member', 'wal');
-    const looked = [paths.diskVerified, dataDir, walDir, join(walDir, this.mark.segment)];
-    const states = (await Promise.all(looked.map((path) => files.stat(path)))).map((each) =>
+    const watchedPaths = [paths.diskVerified, dataDir, walDir, join(walDir, this.mark.segment)];
+    const states = (await Promise.all(watchedPaths.map((path) => files.stat(path)))).map((each) =>
       fileChangeTag(each, clock),
     );
     return states.includes(undefined) ? undefined : [pid, memberId, ...states].join();
@@ -179,8 +179,8 @@ export class WalTracker {
   async isCut(dataDir: string, memberId: MemberId, isDamaged: boolean): Promise<boolean> {
     const { files, paths, machine } = this.host;
     try {
-      const place = { diskVerifiedFile: paths.diskVerified, walDir: join(dataDir, 'member', 'wal') };
-      if (await contradictsStopMark(files, place, await machine.bootId())) return true;
+      const locations = { diskVerifiedFile: paths.diskVerified, walDir: join(dataDir, 'member', 'wal') };
+      if (await contradictsStopMark(files, locations, await machine.bootId())) return true;
       if (this.mark?.member !== memberId) return false;
       await this.keep();
       if (isDamaged) return true;

@@ -10,7 +10,7 @@ import {
   systemClock,
 } from '@etcd-agent/platform';
 import { expect, onTestFinished, test } from 'vitest';
-import { configSchema, pathsOf } from '../../host/config.js';
+import { agentPaths, configSchema } from '../../host/config.js';
 import type { EventLog } from '../../host/state/events.js';
 import { DependentTracker } from './dependent-tracker.js';
 
@@ -30,7 +30,7 @@ async function host() {
   let nowMs = 0;
   const ports = {
     files: linuxFiles,
-    paths: pathsOf(configSchema.parse({ stateDir })),
+    paths: agentPaths(configSchema.parse({ stateDir })),
     clock: { ...systemClock, monotonicMs: () => nowMs },
     log: silentLogger,
   };

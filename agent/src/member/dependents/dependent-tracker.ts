@@ -11,12 +11,12 @@ import {
   type ServiceManager,
   type ServiceState,
 } from '@etcd-agent/platform';
-import type { DependentView, Waiting } from '@etcd-agent/protocol';
+import type { DependentUnitView, WaitReason } from '@etcd-agent/protocol';
 import * as z from 'zod';
-import type { AgentHost, Dependents } from '../../host/agent-host.js';
+import type { AgentHost, DependentServices } from '../../host/agent-host.js';
 import type { EventLog } from '../../host/state/events.js';
 import { StateFile } from '../../host/state/state-file.js';
-import { nextPhase, type Phase } from './plan/plan-dependent.js';
+import { type DependentUnitPhase, nextDependentUnitPhase } from './plan/plan-dependent.js';
 
 type Ports = Pick<AgentHost, 'files' | 'paths' | 'clock' | 'log'>;
 
@@ -25,10 +25,13 @@ const recordSchema = z.object({ units: z.array(z.string()) });
 const checkMs = 900;
 /** The interval if no unit is waiting for its start. */
 const idleCheckMs = 10_000;
-const pendingPhases: readonly Phase[] = ['unaffected', 'stopped', 'starting'];
+const pendingPhases: readonly DependentUnitPhase[] = ['unaffected', 'stopped', 'starting'];
 
-export class DependentTracker implements Dependents {
-  private readonly tracked = new Map<string, { readonly phase: Phase; readonly sinceMs: number }>();
+export class DependentTracker implements DependentServices {
+  private readonly tracked = new Map<
+    string,
+    { readonly phase: DependentUnitPhase; readonly sinceMs: number }
+  >();
   private readonly file: StateFile<z.infer<typeof recordSchema>>;
   private saved = '';
   private lastCrash: string | undefined;
@@ -64,7 +67,7 @@ export class DependentTracker implements Dependents {
     };
   }
 
-  async list(): Promise<DependentView[]> {
+  async list(): Promise<DependentUnitView[]> {
     return (await this.observe()).map((unit) => {
       const { name, state, isBound } = unit;
       return { name, state, isBound, restart: this.restartOf(unit) };
@@ -75,7 +78,7 @@ export class DependentTracker implements Dependents {
     return (await this.observe()).filter(({ isBound, isUp }) => isBound && isUp).map(({ name }) => name);
   }
 
-  waiting(): Waiting[] {
+  waiting(): WaitReason[] {
     const failed = [...this.tracked].filter(([, { phase }]) => phase === 'failed');
     return failed.map(([name]) => ({ rule: 'dependentUnits', reason: failureText(name) }));
   }
@@ -130,18 +133,18 @@ export class DependentTracker implements Dependents {
     if (next === 'failed') await events.record('failed', 'dependentUnits', failureText(name));
   }
 
-  private planFor(unit: DependentUnit): Phase | 'done' {
+  private planFor(unit: DependentUnit): DependentUnitPhase | 'done' {
     const known = this.tracked.get(unit.name);
     return known === undefined
       ? 'done'
-      : nextPhase(known.phase, this.host.clock.monotonicMs() - known.sinceMs, unit);
+      : nextDependentUnitPhase(known.phase, this.host.clock.monotonicMs() - known.sinceMs, unit);
   }
 
-  private enter(name: string, phase: Phase): void {
+  private enter(name: string, phase: DependentUnitPhase): void {
     this.tracked.set(name, { phase, sinceMs: this.host.clock.monotonicMs() });
   }
 
-  private restartOf(unit: DependentUnit): DependentView['restart'] {
+  private restartOf(unit: DependentUnit): DependentUnitView['restart'] {
     if (this.pending().includes(unit.name)) return 'pending';
     return this.planFor(unit) === 'failed' ? 'failed' : 'none';
   }

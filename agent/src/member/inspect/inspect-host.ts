@@ -14,9 +14,9 @@ import {
 } from '@etcd-agent/platform';
 import type { HostInspection, RunningEtcd } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { findLaunch, type LaunchSources } from './launcher.js';
+import { findEtcdLaunchInfo, type LaunchSources } from './launcher.js';
 import { parseConfigFile, parseFlags, resolveSettings } from './settings.js';
-import { inspectTlsFiles, ownedPath } from './tls-files.js';
+import { inspectPathOwnership, inspectTlsFiles } from './tls-files.js';
 
 /** A start time is accurate to a few clock ticks, and a file is often written just before etcd starts. */
 const startToleranceMs = 500;
@@ -32,10 +32,10 @@ export async function inspectHost({
   const servers = (await runningPrograms(/^etcd(-v?\d[\d.]*)?$/)).filter(({ argv, pid }) =>
     own?.kind === 'active' ? pid === own.pid : (argv[1]?.startsWith('-') ?? true),
   );
-  const etcds = await Promise.all(
+  const versionsDir = await Promise.all(
     servers.map((each) => inspectEtcd({ files, unitSources: units, modifiedAt }, each)),
   );
-  return { hostname: hostname(), etcds };
+  return { hostname: hostname(), etcds: versionsDir };
 }
 
 interface HostSources extends LaunchSources {
@@ -45,7 +45,7 @@ interface HostSources extends LaunchSources {
 
 export async function inspectEtcd(sources: HostSources, etcd: RunningProgram): Promise<RunningEtcd> {
   const { files } = sources;
-  const launch = await findLaunch(sources, etcd);
+  const launch = await findEtcdLaunchInfo(sources, etcd);
   const flags = parseFlags(etcd.argv.slice(1));
   const environment = etcd.environment ?? launch.environment?.variables;
   const named = flags.get('ETCD_CONFIG_FILE') || environment?.get('ETCD_CONFIG_FILE');
@@ -112,7 +112,7 @@ export async function inspectEtcd(sources: HostSources, etcd: RunningProgram): P
         isChanged: await isChanged(each.path),
       })),
     ),
-    dataDir: data === undefined ? null : await ownedPath(files, launch.onHost(data)),
+    dataDir: data === undefined ? null : await inspectPathOwnership(files, launch.onHost(data)),
     wal,
     certificates: tls.certificates,
     keys: tls.keys,
@@ -123,7 +123,7 @@ export async function inspectEtcd(sources: HostSources, etcd: RunningProgram): P
 
 async function inspectWal(files: Files, directory: string): Promise<RunningEtcd['wal']> {
   const segment = (await files.list(directory).catch(() => [])).filter(isWalSegment).sort().at(-1);
-  const owned = await ownedPath(files, directory);
+  const owned = await inspectPathOwnership(files, directory);
   if (segment === undefined || owned === null) return null;
   const ids = readWalMetadata(
     await files.readHead(join(directory, segment), walHeadBytes).catch(() => new Uint8Array()),

@@ -1,17 +1,17 @@
 /** Finds the systemd unit or static pod that started an etcd, and the environment that it defines. */
 import { join, posix } from 'node:path';
-import { commandWords, parseEnvFile } from '@etcd-agent/etcd';
+import { parseEnvFile, splitUnitCommand } from '@etcd-agent/etcd';
 import type { Files, RunningProgram, UnitSources } from '@etcd-agent/platform';
 import type { RunningEtcd } from '@etcd-agent/protocol';
 import { readLenientYaml } from '@etcd-agent/strict-yaml';
 import * as z from 'zod';
-import type { Options } from './settings.js';
+import type { EtcdOptionMap } from './settings.js';
 
-export interface Launch {
+export interface EtcdLaunchInfo {
   readonly launcher: RunningEtcd['launcher'];
   readonly files: readonly Omit<RunningEtcd['files'][number], 'isChanged'>[];
   /** The environment that a restart would give etcd, if it can be determined. */
-  readonly environment?: { readonly from: 'unit' | 'manifest'; readonly variables: Options };
+  readonly environment?: { readonly from: 'unit' | 'manifest'; readonly variables: EtcdOptionMap };
   readonly unreadable: readonly string[];
   /** Converts a path in etcd's options to an absolute path on the host. */
   onHost(path: string): string;
@@ -22,7 +22,10 @@ export interface LaunchSources {
   readonly unitSources: (unit: string) => Promise<UnitSources | undefined>;
 }
 
-export async function findLaunch(sources: LaunchSources, etcd: RunningProgram): Promise<Launch> {
+export async function findEtcdLaunchInfo(
+  sources: LaunchSources,
+  etcd: RunningProgram,
+): Promise<EtcdLaunchInfo> {
   const isContainer = /kubepods|docker[-/][0-9a-f]{12}|libpod-|cri-containerd|crio-/.test(etcd.cgroup);
   const found = (await staticPod(sources, etcd)) ?? (isContainer ? undefined : await unit(sources, etcd));
   return (
@@ -38,12 +41,12 @@ export async function findLaunch(sources: LaunchSources, etcd: RunningProgram): 
 async function unit(
   { files, unitSources }: LaunchSources,
   etcd: RunningProgram,
-): Promise<Launch | undefined> {
+): Promise<EtcdLaunchInfo | undefined> {
   const name = /\/(\w[^/\n]*\.service)$/m.exec(etcd.cgroup)?.[1];
   const sources = name === undefined ? undefined : await unitSources(name);
   if (name === undefined || sources === undefined) return undefined;
   const variables = new Map(
-    commandWords(sources.environment, new Map()).map((word) => [
+    splitUnitCommand(sources.environment, new Map()).map((word) => [
       word.split('=', 1)[0]!,
       word.slice(word.indexOf('=') + 1),
     ]),
@@ -87,7 +90,10 @@ const podSchema = z.object({
   }),
 });
 
-async function staticPod({ files }: LaunchSources, etcd: RunningProgram): Promise<Launch | undefined> {
+async function staticPod(
+  { files }: LaunchSources,
+  etcd: RunningProgram,
+): Promise<EtcdLaunchInfo | undefined> {
   const containers = [];
   for (const name of await files.list(manifests).catch(() => [])) {
     // The kubelet skips hidden files.

@@ -1,10 +1,10 @@
 /** Works out which options are in effect for an etcd, following etcd's precedence. This module does no I/O. */
-import { knownOptions, variableOf } from '@etcd-agent/etcd';
+import { envVariableOf, knownOptions } from '@etcd-agent/etcd';
 import type { RunningEtcd } from '@etcd-agent/protocol';
 import { readLenientYaml } from '@etcd-agent/strict-yaml';
 
 /** Option values, keyed by environment variable name. */
-export type Options = ReadonlyMap<string, string>;
+export type EtcdOptionMap = ReadonlyMap<string, string>;
 
 type Source = RunningEtcd['settings'][number]['source'];
 
@@ -13,14 +13,14 @@ type Source = RunningEtcd['settings'][number]['source'];
  * flag overrides its variable (etcd 3.4 and later refuse to start with both).
  */
 export function resolveSettings(
-  flags: Options,
-  environment: Options,
-  file: Options | undefined,
+  flags: EtcdOptionMap,
+  environment: EtcdOptionMap,
+  file: EtcdOptionMap | undefined,
 ): Pick<RunningEtcd, 'settings' | 'ignored'> {
   const variables = new Map(
     [...environment].filter(([name, value]) => name.startsWith('ETCD_') && value !== ''),
   );
-  const layers: readonly (readonly [Source, Options])[] = [
+  const layers: readonly (readonly [Source, EtcdOptionMap])[] = [
     ['file', file ?? new Map()],
     ['flag', flags],
     ['environment', variables],
@@ -49,14 +49,14 @@ function reportable(name: string, value: string): string | null {
 }
 
 /** Parses the arguments of a running etcd. It accepts no positional arguments, so a word after a flag is its value. */
-export function parseFlags(args: readonly string[]): Options {
+export function parseFlags(args: readonly string[]): EtcdOptionMap {
   const flags = new Map<string, string>();
   const isFlag = (word: string) => /^--?[a-z]/.test(word);
   for (const [at, word] of args.entries()) {
     const [, name, inline] = /^--?([a-z][a-z0-9-]*)(?:=(.*))?$/s.exec(word) ?? [];
     const next = args[at + 1];
     if (name !== undefined)
-      flags.set(variableOf(name), inline ?? (next === undefined || isFlag(next) ? 'true' : next));
+      flags.set(envVariableOf(name), inline ?? (next === undefined || isFlag(next) ? 'true' : next));
   }
   return flags;
 }
@@ -65,7 +65,7 @@ export function parseFlags(args: readonly string[]): Options {
  * Parses the file given to `--config-file`, which is YAML whatever its name. Returns undefined if it is not a mapping.
  * Keys that etcd does not read keep their spelling, so that `resolveSettings` reports them as unknown.
  */
-export function parseConfigFile(text: string): Options | undefined {
+export function parseConfigFile(text: string): EtcdOptionMap | undefined {
   const document = readLenientYaml(text);
   if (!isMapping(document)) return undefined;
   const options = new Map<string, string>();
@@ -80,12 +80,12 @@ export function parseConfigFile(text: string): Options | undefined {
       const isRead =
         /^[a-z0-9-]+$/.test(key) &&
         !tlsKey.test(key.replace(/^peer-/, '')) &&
-        knownOptions.has(variableOf(key));
-      add(isRead ? variableOf(key) : `key ${key}`, value);
+        knownOptions.has(envVariableOf(key));
+      add(isRead ? envVariableOf(key) : `key ${key}`, value);
     } else if (isMapping(value))
       for (const [inner, each] of Object.entries(value)) {
         const flag = inner.startsWith('allowed-') ? `${prefix || 'client-'}cert-${inner}` : prefix + inner;
-        add(tlsKey.test(inner) ? variableOf(flag) : `key ${key}.${inner}`, each);
+        add(tlsKey.test(inner) ? envVariableOf(flag) : `key ${key}.${inner}`, each);
       }
   }
   return options;

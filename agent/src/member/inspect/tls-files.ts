@@ -22,16 +22,16 @@ export async function inspectTlsFiles(
       keyKinds.set(path, 'member');
       continue;
     }
-    const pems = await certificatesIn(files, path);
+    const pems = await readCertificates(files, path);
     if (pems.length === 0) unreadable.push(path);
     certificates.push(...pems.slice(0, certificatesPerFileMax).map((pem) => ({ setting, path, pem })));
   }
   const authorities = certificates.map(({ pem }) => pem).filter((pem) => readCertificate(pem).isCA);
   for (const path of await nearbyFiles(files, [...paths.values()]))
-    if ((await keyOf(files, path, authorities)) !== undefined) keyKinds.set(path, 'ca');
+    if ((await findMatchingKey(files, path, authorities)) !== undefined) keyKinds.set(path, 'ca');
   const keys: RunningEtcd['keys'] = [];
   for (const [path, kind] of keyKinds) {
-    const owned = await ownedPath(files, path);
+    const owned = await inspectPathOwnership(files, path);
     if (owned === null) unreadable.push(path);
     else keys.push({ ...owned, kind, isWorldReadable: await isOpenToOthers(files, path, 0o004) });
   }
@@ -39,14 +39,14 @@ export async function inspectTlsFiles(
 }
 
 /** Returns the certificates in a file, which may also contain a key. Returns none if the file is unreadable. */
-export async function certificatesIn(files: Files, path: string): Promise<string[]> {
+export async function readCertificates(files: Files, path: string): Promise<string[]> {
   return blocks(await files.readText(path).catch(() => ''), 'CERTIFICATE')
     .filter((pem) => succeeds(() => readCertificate(pem)))
     .flatMap(splitCertificates);
 }
 
 /** Finds a key in the file that matches one of the certificates, and converts it to PKCS#8. */
-export async function keyOf(
+export async function findMatchingKey(
   files: Files,
   path: string,
   certificates: readonly string[],
@@ -58,7 +58,7 @@ export async function keyOf(
   return undefined;
 }
 
-export async function ownedPath(files: Files, path: string): Promise<RunningEtcd['dataDir']> {
+export async function inspectPathOwnership(files: Files, path: string): Promise<RunningEtcd['dataDir']> {
   const status = await files.stat(path).catch(() => undefined);
   if (status === undefined || !('uid' in status)) return null;
   return {

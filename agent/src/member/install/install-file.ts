@@ -11,18 +11,18 @@
 import { join } from 'node:path';
 import { elfArchitecture, elfHeadBytes } from '@etcd-agent/etcd';
 import {
-  describeResult,
+  describeProgramResult,
   FileError,
   type Files,
   type Logger,
+  replaceSymlink,
   runProgram,
   sha256OfFile,
-  switchLink,
 } from '@etcd-agent/platform';
-import { Fault, type InstalledFile, installedFileSchema } from '@etcd-agent/protocol';
-import { partialPath } from '../../host/file-upload.js';
+import { Fault, type InstalledReleaseFile, installedReleaseFileSchema } from '@etcd-agent/protocol';
+import { partialUploadPath } from '../../host/file-upload.js';
 import type { LauncherHost } from '../../host/launcher.js';
-import { optionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/optional-text.js';
 import { StateFile } from '../../host/state/state-file.js';
 import { inspectEtcdBinary } from '../binary/etcd-program.js';
 import { UnpackError, unpackEtcd } from './unpack.js';
@@ -30,7 +30,7 @@ import { incomingDirectory } from './upload-etcd.js';
 
 const relabelMsMax = 30_000;
 
-export interface FileInstall {
+export interface FileInstallOptions {
   readonly host: LauncherHost;
   readonly files: Files;
   readonly log: Logger;
@@ -47,26 +47,26 @@ export interface FileInstall {
  * Finds the etcd installation that came from the file with this checksum. Returns undefined if the installation is
  * missing or incomplete.
  */
-export async function findInstalled(
+export async function findInstalledEtcd(
   files: Files,
-  etcds: string,
+  versionsDir: string,
   sha256: string,
-): Promise<(InstalledFile & { readonly name: string }) | undefined> {
-  return (await listInstalled(files, etcds)).find((each) => each.sha256 === sha256);
+): Promise<(InstalledReleaseFile & { readonly name: string }) | undefined> {
+  return (await listInstalledEtcd(files, versionsDir)).find((each) => each.sha256 === sha256);
 }
 
 /**
  * Lists the etcd versions that were installed from uploaded files, along with their directory names. Skips incomplete
  * installations.
  */
-export async function listInstalled(
+export async function listInstalledEtcd(
   files: Files,
-  etcds: string,
-): Promise<(InstalledFile & { readonly name: string })[]> {
-  if (!(await files.exists(etcds))) return [];
+  versionsDir: string,
+): Promise<(InstalledReleaseFile & { readonly name: string })[]> {
+  if (!(await files.exists(versionsDir))) return [];
   const installed = [];
-  for (const name of await files.list(etcds)) {
-    const source = name === 'current' ? undefined : await sourceOf(files, join(etcds, name));
+  for (const name of await files.list(versionsDir)) {
+    const source = name === 'current' ? undefined : await sourceOf(files, join(versionsDir, name));
     if (source !== undefined) installed.push({ ...source, name });
   }
   return installed;
@@ -76,13 +76,16 @@ export async function listInstalled(
  * Returns the active etcd version and the checksum of the file it was installed from. Returns undefined if etcd was not
  * installed from an uploaded file.
  */
-export function installedFile(files: Files, etcds: string): Promise<InstalledFile | undefined> {
-  return sourceOf(files, join(etcds, 'current'));
+export function installedEtcdFile(
+  files: Files,
+  versionsDir: string,
+): Promise<InstalledReleaseFile | undefined> {
+  return sourceOf(files, join(versionsDir, 'current'));
 }
 
-function sourceFile(files: Files, directory: string): StateFile<InstalledFile> {
+function sourceFile(files: Files, directory: string): StateFile<InstalledReleaseFile> {
   return new StateFile(files, join(directory, 'source.json'), {
-    schema: installedFileSchema,
+    schema: installedReleaseFileSchema,
     onDamage: 'absent',
     onReadError: 'absent',
     layout: 'line',
@@ -90,23 +93,23 @@ function sourceFile(files: Files, directory: string): StateFile<InstalledFile> {
   });
 }
 
-async function sourceOf(files: Files, directory: string): Promise<InstalledFile | undefined> {
+async function sourceOf(files: Files, directory: string): Promise<InstalledReleaseFile | undefined> {
   const source = await sourceFile(files, directory).read();
   // If the etcd binary is missing, treat this version as not installed so that it gets reinstalled.
   return source !== undefined && (await files.exists(join(directory, 'etcd'))) ? source : undefined;
 }
 
 /** Verifies, unpacks and installs the uploaded file. If the file is invalid, deletes it and throws a Fault. */
-export async function installFile(install: FileInstall): Promise<InstalledFile> {
+export async function installEtcdFile(install: FileInstallOptions): Promise<InstalledReleaseFile> {
   const { files, etcds, sha256 } = install;
-  const part = partialPath(incomingDirectory(etcds), sha256);
+  const part = partialUploadPath(incomingDirectory(etcds), sha256);
   const unpacked = join(incomingDirectory(etcds), 'unpacked');
   try {
     await verify(install, part);
     await files.removeTree(unpacked);
     await files.makeDirectory(unpacked, { mode: 0o755 });
     await unpack(part, unpacked);
-    return await installUnpacked(install, unpacked);
+    return await installUnpackedEtcd(install, unpacked);
   } catch (error) {
     if (error instanceof Fault && error.kind !== 'failed') throw error;
     // Delete the unpacked files to free disk space. Unless the uploaded file is invalid, keep it so that a retry can
@@ -118,19 +121,22 @@ export async function installFile(install: FileInstall): Promise<InstalledFile> 
 }
 
 /** Installs the synced binaries in `unpacked`, which must be inside the `incoming` directory. */
-export async function installUnpacked(install: FileInstall, unpacked: string): Promise<InstalledFile> {
+export async function installUnpackedEtcd(
+  install: FileInstallOptions,
+  unpacked: string,
+): Promise<InstalledReleaseFile> {
   const { files, etcds, sha256 } = install;
-  const source: InstalledFile = { version: await versionOf(install, unpacked), sha256 };
+  const source: InstalledReleaseFile = { version: await versionOf(install, unpacked), sha256 };
   // Write this file last, because it marks the directory as complete and synced.
   await sourceFile(files, unpacked).save(source);
   const name = await publish(install, unpacked, source);
   await relabel(install);
-  await install.whenFree?.(() => switchLink(join(etcds, 'current'), name));
+  await install.whenFree?.(() => replaceSymlink(join(etcds, 'current'), name));
   await files.removeTree(incomingDirectory(etcds));
   return source;
 }
 
-async function verify({ files, sha256 }: FileInstall, part: string): Promise<void> {
+async function verify({ files, sha256 }: FileInstallOptions, part: string): Promise<void> {
   if (!(await files.exists(part)))
     throw new Fault(
       'refused',
@@ -158,7 +164,7 @@ async function unpack(part: string, into: string): Promise<void> {
 }
 
 /** Checks that the unpacked etcd can run on this host, and returns the version that it reports. */
-async function versionOf({ host, files, etcds }: FileInstall, directory: string): Promise<string> {
+async function versionOf({ host, files, etcds }: FileInstallOptions, directory: string): Promise<string> {
   const etcd = join(directory, 'etcd');
   const built = elfArchitecture(await files.readHead(etcd, elfHeadBytes));
   if (built !== process.arch)
@@ -186,9 +192,9 @@ const wrongFile =
  * a different file, a short checksum is appended to the name.
  */
 async function publish(
-  { files, etcds }: FileInstall,
+  { files, etcds }: FileInstallOptions,
   unpacked: string,
-  { version, sha256 }: InstalledFile,
+  { version, sha256 }: InstalledReleaseFile,
 ): Promise<string> {
   for (const name of [version, `${version}-${sha256.slice(0, 12)}`]) {
     const path = join(etcds, name);
@@ -196,8 +202,8 @@ async function publish(
       await files.move(unpacked, path);
       return name;
     }
-    const there = await optionalText(files, sourceFile(files, path).path);
-    if (there?.includes(sha256) === true) return name;
+    const existing = await readOptionalText(files, sourceFile(files, path).path);
+    if (existing?.includes(sha256) === true) return name;
   }
   throw new Fault(
     'refused',
@@ -207,9 +213,12 @@ async function publish(
 }
 
 /** Restores SELinux labels, because renamed files keep the label of the directory where they were created. */
-async function relabel({ files, log, etcds }: FileInstall): Promise<void> {
+async function relabel({ files, log, etcds }: FileInstallOptions): Promise<void> {
   if (!(await files.exists('/sys/fs/selinux/enforce'))) return;
   const result = await runProgram('restorecon', ['-R', etcds], { timeoutMs: relabelMsMax });
   if (result.kind !== 'exited' || result.code !== 0)
-    log.warn({ path: etcds, why: describeResult('restorecon', result) }, 'SELinux labels could not be set');
+    log.warn(
+      { path: etcds, why: describeProgramResult('restorecon', result) },
+      'SELinux labels could not be set',
+    );
 }

@@ -18,10 +18,10 @@ class Machine {
   masked = false;
   enabled = false;
   installed = false;
-  tried: string[] = [];
+  attempted: string[] = [];
   /** For example, etcd was installed from a file after an interrupted package installation. */
   hasMember = false;
-  answer: 'works' | 'fails' | 'doesNotEnd' = 'works';
+  outcome: 'works' | 'fails' | 'doesNotEnd' = 'works';
   /** An administrator's unit file at the path that the mask would use. */
   ownUnit: string | undefined;
   cutAt = Number.POSITIVE_INFINITY;
@@ -97,10 +97,10 @@ class Machine {
   }
 
   private transient({ name }: TransientUnit) {
-    this.tried.push(name);
+    this.attempted.push(name);
     if (name !== `etcd-agent-${this.manager}-install`) return { kind: 'succeeded' } as const;
-    if (this.answer === 'fails') return { ...failed, tail: programs[this.manager].noEtcd, mayRun: false };
-    if (this.answer === 'doesNotEnd') return { ...failed, tail: '', mayRun: true };
+    if (this.outcome === 'fails') return { ...failed, tail: programs[this.manager].noEtcd, mayRun: false };
+    if (this.outcome === 'doesNotEnd') return { ...failed, tail: '', mayRun: true };
     this.effect(() => {
       this.installed = true;
       this.enabled = true;
@@ -136,7 +136,7 @@ describe.each(['apt', 'dnf'] as const)('package installation with %s', (manager)
     await install();
     expect(host).toMatchObject({ installed: true, enabled: false, masked: false });
     expect(await host.installer().unfinished()).toBe(false);
-    expect(host.tried).toEqual(packageSteps(manager, false).map(({ name }) => name));
+    expect(host.attempted).toEqual(packageSteps(manager, false).map(({ name }) => name));
   });
 
   it("is refused without side effects if an administrator's unit file prevents masking", async () => {
@@ -145,19 +145,19 @@ describe.each(['apt', 'dnf'] as const)('package installation with %s', (manager)
       kind: 'refused',
       message: expect.stringContaining('prevents masking the unit'),
     });
-    expect(host).toMatchObject({ effects: 0, tried: [] });
+    expect(host).toMatchObject({ effects: 0, attempted: [] });
     expect(await host.installer().unfinished()).toBe(false);
   });
 
   it('keeps the unit masked while the package manager may still be running', async () => {
-    host.answer = 'doesNotEnd';
+    host.outcome = 'doesNotEnd';
     await expect(host.installer().install()).rejects.toMatchObject({
       kind: 'failed',
       message: expect.stringContaining('may still be running'),
     });
     expect(host.masked).toBe(true);
     // The package manager eventually finishes.
-    Object.assign(host, { installed: true, enabled: true, answer: 'works' });
+    Object.assign(host, { installed: true, enabled: true, outcome: 'works' });
     await host.installer().finishInterrupted();
     expect(host).toMatchObject({ installed: true, enabled: false, masked: false });
   });
@@ -169,7 +169,7 @@ describe.each(['apt', 'dnf'] as const)('package installation with %s', (manager)
   });
 
   it('leaves the unit unmasked and no unfinished installation if the package is not found', async () => {
-    host.answer = 'fails';
+    host.outcome = 'fails';
     await expect(host.installer().install()).rejects.toMatchObject({
       kind: 'failed',
       message: expect.stringContaining('have no etcd'),

@@ -11,22 +11,22 @@ import {
   runProgram,
   type SystemdServiceManager,
   type TransientUnits,
-  unitFileHead,
+  unitFileHeader,
 } from '@etcd-agent/platform';
-import { Fault, type PackageChoice } from '@etcd-agent/protocol';
+import { type EtcdPackageChoice, Fault } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentHost } from '../../host/agent-host.js';
-import { optionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/optional-text.js';
 import { StateFile } from '../../host/state/state-file.js';
-import { etcdFacts } from '../binary/etcd-program.js';
+import { inspectActiveBinary } from '../binary/etcd-program.js';
 import {
   aptConfigureEtcd,
   explainPackageFailure,
-  type Manager,
+  type PackageManager,
   type PackageStep,
   packageChoice,
   packageEnvironment,
-  packagePrograms,
+  packageManagerPaths,
   packageSteps,
 } from './plan/packages.js';
 
@@ -54,12 +54,12 @@ export class PackageInstaller {
     private readonly packageStatus: () => Promise<string> = debianStatus,
   ) {}
 
-  async choice(): Promise<PackageChoice> {
+  async choice(): Promise<EtcdPackageChoice> {
     const { files, services } = this.host;
-    const there = await Promise.all(packagePrograms.map((path) => files.exists(path)));
+    const present = await Promise.all(packageManagerPaths.map((path) => files.exists(path)));
     const choice = packageChoice({
-      osRelease: (await optionalText(files, '/etc/os-release')) ?? '',
-      programs: packagePrograms.filter((_path, index) => there[index]),
+      osRelease: (await readOptionalText(files, '/etc/os-release')) ?? '',
+      programs: packageManagerPaths.filter((_path, index) => present[index]),
       systemd: services.kind === 'systemd',
     });
     // A custom unit file prevents the service from being masked, so installing the package would start etcd, either
@@ -81,18 +81,18 @@ export class PackageInstaller {
     const choice = await this.choice();
     if (choice.kind === 'unavailable')
       throw new Fault('refused', choice.why, 'add etcd: { install: { from: file, ... } } to the topology');
-    const former = await this.recordFile.read();
-    const masked = await this.maskIsOurs(former);
+    const previous = await this.recordFile.read();
+    const masked = await this.isMaskedByAgent(previous);
     await this.recordFile.save({ manager: choice.manager, masked, disabled: false });
     if (masked)
       await this.services.mask().catch(async (error: unknown) => {
-        if (former === undefined) await this.recordFile.save(undefined);
+        if (previous === undefined) await this.recordFile.save(undefined);
         throw error;
       });
-    for (const step of packageSteps(choice.manager, former !== undefined))
+    for (const step of packageSteps(choice.manager, previous !== undefined))
       await this.run(step, choice.manager);
     await this.unmaskService();
-    const etcd = await etcdFacts(this.host);
+    const etcd = await inspectActiveBinary(this.host);
     if (etcd.kind !== 'found')
       throw new Fault(
         'failed',
@@ -114,7 +114,7 @@ export class PackageInstaller {
     await this.unmaskWhereComplete(record.manager);
   }
 
-  private async unmaskWhereComplete(manager: Manager): Promise<void> {
+  private async unmaskWhereComplete(manager: PackageManager): Promise<void> {
     const { log } = this.host;
     if (manager === 'apt') {
       const status = await this.packageStatus();
@@ -134,8 +134,8 @@ export class PackageInstaller {
    * Whether the agent is responsible for masking etcd.service. False if something else already prevents the service
    * from starting.
    */
-  private async maskIsOurs(former: InstallRecord | undefined): Promise<boolean> {
-    if (former?.masked === true) return true;
+  private async isMaskedByAgent(previous: InstallRecord | undefined): Promise<boolean> {
+    if (previous?.masked === true) return true;
     const unit = await this.services.readUnit();
     // If an operator has already masked the service, leave that mask in place.
     if (unit.kind === 'masked') return false;
@@ -150,12 +150,12 @@ export class PackageInstaller {
    */
   private async ownUnit(): Promise<'none' | 'ours' | 'foreign'> {
     if (this.host.services.kind !== 'systemd') return 'none';
-    const text = (await optionalText(this.host.files, ownUnitFile)) ?? '';
+    const text = (await readOptionalText(this.host.files, ownUnitFile)) ?? '';
     if (text === '') return 'none';
-    return text.startsWith(unitFileHead) ? 'ours' : 'foreign';
+    return text.startsWith(unitFileHeader) ? 'ours' : 'foreign';
   }
 
-  private async run(step: PackageStep, manager: Manager): Promise<void> {
+  private async run(step: PackageStep, manager: PackageManager): Promise<void> {
     const { log } = this.host;
     log.info({ argv: step.argv }, 'package manager');
     const end = await this.transient.run(this.unit(step));
@@ -174,8 +174,12 @@ export class PackageInstaller {
     await this.unmaskWhereComplete(manager).catch((error: unknown) =>
       log.error({ err: error }, 'cannot clean up the failed installation'),
     );
-    const said = end.tail.split('\n').slice(-12).join('\n');
-    throw new Fault('failed', `${manager} did not install etcd (${end.why}): ${cause}\n${said}`.trim(), next);
+    const output = end.tail.split('\n').slice(-12).join('\n');
+    throw new Fault(
+      'failed',
+      `${manager} did not install etcd (${end.why}): ${cause}\n${output}`.trim(),
+      next,
+    );
   }
 
   private unit(step: PackageStep) {
@@ -200,8 +204,8 @@ export class PackageInstaller {
     if (record.masked && !record.disabled) {
       const isMembers = (await this.host.store.spec()) !== undefined;
       // The unit may not exist if the host lost power before the agent masked the service or installed the package.
-      const isThere = (await this.services.readUnit()).kind !== 'missing';
-      if (isThere && !isMembers) await this.services.disable();
+      const unitExists = (await this.services.readUnit()).kind !== 'missing';
+      if (unitExists && !isMembers) await this.services.disable();
       await this.recordFile.save({ ...record, disabled: true });
     }
     if (record.masked) await this.services.unmask();

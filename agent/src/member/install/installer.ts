@@ -1,16 +1,16 @@
 /** Handles etcd installation requests one at a time, and cleans up interrupted installations at startup. */
 import { join } from 'node:path';
 import { type TransientUnits, transientUnits } from '@etcd-agent/platform';
-import { type EtcdInstallation, Fault, type InstallResult, type Piece } from '@etcd-agent/protocol';
+import { type EtcdInstallation, Fault, type FileChunk, type InstallResult } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { type AnnouncedFile, receivePiece } from '../../host/file-upload.js';
+import { receiveUploadChunk, type UploadMetadata } from '../../host/file-upload.js';
 import type { Mutex } from '../../host/mutex.js';
 import { SingleTask } from '../../host/single-task.js';
-import { currentEtcd, etcdFacts, etcdVersionsDirectory } from '../binary/etcd-program.js';
+import { currentEtcdLink, etcdVersionsDirectory, inspectActiveBinary } from '../binary/etcd-program.js';
 import { effectiveSpec } from '../config/effective-spec.js';
 import { classifyDataDir } from '../data/data-dir.js';
 import { ensureAccount } from './account.js';
-import { findInstalled, installedFile, installFile } from './install-file.js';
+import { findInstalledEtcd, installEtcdFile, installedEtcdFile } from './install-file.js';
 import { PackageInstaller } from './install-package.js';
 import { beginEtcdUpload, incomingDirectory } from './upload-etcd.js';
 
@@ -45,26 +45,26 @@ export class Installer {
 
   async observe(): Promise<EtcdInstallation> {
     const { files, config } = this.host;
-    const [etcd, held, choice, installed, unfinished] = await Promise.all([
-      etcdFacts(this.host),
+    const [etcd, blocker, choice, installed, unfinished] = await Promise.all([
+      inspectActiveBinary(this.host),
       installBlocker(this.host),
       this.packages.choice(),
-      installedFile(files, this.etcds),
+      installedEtcdFile(files, this.versionsDir),
       this.packages.unfinished(),
     ]);
     const takesFiles = config.etcdBinary === 'auto';
     return {
       etcd,
       installed: takesFiles ? (installed ?? null) : null,
-      directory: takesFiles ? this.etcds : null,
+      directory: takesFiles ? this.versionsDir : null,
       architecture: process.arch,
       installPackage: choice,
-      held: held ?? null,
+      held: blocker ?? null,
       unfinished,
     };
   }
 
-  async beginUpload({ forLater, ...installFile }: AnnouncedFile & ForLater): Promise<{ received: number }> {
+  async beginUpload({ forLater, ...installFile }: UploadMetadata & ForLater): Promise<{ received: number }> {
     const { etcdBinary } = this.host.config;
     if (etcdBinary !== 'auto') {
       throw new Fault(
@@ -73,55 +73,55 @@ export class Installer {
         'remove etcdBinary from agent.yaml on that host and restart etcd-agent',
       );
     }
-    if (forLater !== true) await this.refuseWhereBlocked();
-    else if ((await findInstalled(this.host.files, this.etcds, installFile.sha256)) !== undefined)
+    if (forLater !== true) await this.refuseIfBlocked();
+    else if ((await findInstalledEtcd(this.host.files, this.versionsDir, installFile.sha256)) !== undefined)
       return { received: installFile.bytes };
     return this.task.run('receiving a file', async () => ({
-      received: await beginEtcdUpload(this.host.files, this.etcds, installFile),
+      received: await beginEtcdUpload(this.host.files, this.versionsDir, installFile),
     }));
   }
 
-  receivePiece(piece: Piece) {
+  receivePiece(piece: FileChunk) {
     return this.task.run('receiving a file', async () => ({
-      received: await receivePiece(this.host.files, incomingDirectory(this.etcds), piece),
+      received: await receiveUploadChunk(this.host.files, incomingDirectory(this.versionsDir), piece),
     }));
   }
 
   /** Installs etcd from an uploaded file without changing the active version. Safe to call while etcd is running. */
   async fileForLater(sha256: string): Promise<InstallResult> {
-    const { etcds } = this;
+    const { versionsDir } = this;
     const { files, log } = this.host;
-    const before = await findInstalled(files, etcds, sha256);
+    const before = await findInstalledEtcd(files, versionsDir, sha256);
     if (before !== undefined)
-      return { version: before.version, path: join(etcds, before.name, 'etcd'), changed: false };
+      return { version: before.version, path: join(versionsDir, before.name, 'etcd'), changed: false };
     return this.task.run('installing a file', async () => {
-      await installFile({ host: this.host, files, log, etcds, sha256, whenFree: undefined });
-      const { version, name } = (await findInstalled(files, etcds, sha256))!;
+      await installEtcdFile({ host: this.host, files, log, etcds: versionsDir, sha256, whenFree: undefined });
+      const { version, name } = (await findInstalledEtcd(files, versionsDir, sha256))!;
       log.info({ version, sha256 }, 'etcd staged for an upgrade');
-      return { version, path: join(etcds, name, 'etcd'), changed: true };
+      return { version, path: join(versionsDir, name, 'etcd'), changed: true };
     });
   }
 
   async file(sha256: string): Promise<InstallResult> {
-    const { host, etcds } = this;
-    const path = join(currentEtcd(host), 'etcd');
-    const before = await installedFile(host.files, etcds);
+    const { host, versionsDir } = this;
+    const path = join(currentEtcdLink(host), 'etcd');
+    const before = await installedEtcdFile(host.files, versionsDir);
     if (before?.sha256 === sha256) return { version: before.version, path, changed: false };
-    await this.refuseWhereBlocked();
+    await this.refuseIfBlocked();
     return this.task.run('installing a file', async () => {
       const whenFree = (change: () => Promise<void>) =>
         this.mutex.run(async () => {
-          await this.refuseWhereBlocked();
+          await this.refuseIfBlocked();
           await change();
         });
       // Create the etcd account first, because the installation counts as complete as soon as the `current` symlink is
       // switched.
       await ensureAccount(host, this.transient);
-      const { version } = await installFile({
+      const { version } = await installEtcdFile({
         host,
         files: host.files,
         log: host.log,
-        etcds,
+        etcds: versionsDir,
         sha256,
         whenFree,
       });
@@ -132,7 +132,7 @@ export class Installer {
 
   async package(): Promise<InstallResult> {
     const { host } = this;
-    const before = await etcdFacts(host);
+    const before = await inspectActiveBinary(host);
     if (before.kind === 'broken')
       throw new Fault(
         'refused',
@@ -141,26 +141,26 @@ export class Installer {
       );
     const unfinished = await this.packages.unfinished();
     if (before.kind === 'missing' || unfinished) {
-      await this.refuseWhereBlocked();
+      await this.refuseIfBlocked();
       await this.task.run('installing a package', () => this.packages.install());
     }
     await ensureAccount(host, this.transient);
-    const after = await etcdFacts(host);
+    const after = await inspectActiveBinary(host);
     if (after.kind !== 'found') throw new Fault('failed', `${after.path} is missing or unusable`);
     host.log.info({ version: after.version, path: after.path }, 'etcd installed from a package');
     return { version: after.version, path: after.path, changed: before.kind === 'missing' };
   }
 
-  private get etcds(): string {
+  private get versionsDir(): string {
     return etcdVersionsDirectory(this.host);
   }
 
-  private async refuseWhereBlocked(): Promise<void> {
-    const held = await installBlocker(this.host);
-    if (held === undefined) return;
+  private async refuseIfBlocked(): Promise<void> {
+    const blocker = await installBlocker(this.host);
+    if (blocker === undefined) return;
     throw new Fault(
       'refused',
-      `cannot replace etcd: ${held}`,
+      `cannot replace etcd: ${blocker}`,
       'this command cannot change the etcd version of a running member; to upgrade, see /usr/share/doc/etcd-agent/guides/upgrade.md',
     );
   }

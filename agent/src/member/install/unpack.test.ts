@@ -121,7 +121,7 @@ describe('a malicious or invalid file', () => {
 
   it('with an oversized binary is rejected from its header, before anything is written', async () => {
     const path = await archive([{ name: 'etcd' }, 'x'.repeat(2_000)]);
-    expect(await refusal(path, { ...unpackLimits, programBytesMax: 1_999 })).toMatch(/2000 bytes.*1999/);
+    expect(await refusal(path, { ...unpackLimits, binaryBytesMax: 1_999 })).toMatch(/2000 bytes.*1999/);
     expect(readdirSync(into)).toEqual([]);
   });
 

@@ -12,18 +12,18 @@ import { createGunzip } from 'node:zlib';
 import { elfArchitecture, elfHeadBytes } from '@etcd-agent/etcd';
 import { extract, type Headers } from 'tar-stream';
 
-const wantedPrograms: ReadonlySet<string> = new Set(['etcd', 'etcdctl', 'etcdutl']);
+const etcdBinaryNames: ReadonlySet<string> = new Set(['etcd', 'etcdctl', 'etcdutl']);
 
 export interface UnpackLimits {
   /** Size limit per binary. etcd itself is about 25 MB. */
-  readonly programBytesMax: number;
+  readonly binaryBytesMax: number;
   /** Size limit for the whole uncompressed archive. */
   readonly archiveBytesMax: number;
   readonly entriesMax: number;
 }
 
 export const unpackLimits: UnpackLimits = {
-  programBytesMax: 256 * 1024 ** 2,
+  binaryBytesMax: 256 * 1024 ** 2,
   archiveBytesMax: 1024 ** 3,
   entriesMax: 10_000,
 };
@@ -46,7 +46,7 @@ export async function unpackEtcd(
   if (head[0] === 0x1f && head[1] === 0x8b) return unpackArchive(file, into, limits);
   if (elfArchitecture(head) === undefined)
     throw new UnpackError('it is neither a .tar.gz nor a Linux binary');
-  await writeProgram(join(into, 'etcd'), createReadStream(file), limits.programBytesMax);
+  await writeBinary(join(into, 'etcd'), createReadStream(file), limits.binaryBytesMax);
   return ['etcd'];
 }
 
@@ -68,13 +68,13 @@ async function unpackArchive(file: string, into: string, limits: UnpackLimits): 
       entries += 1;
       if (entries > limits.entriesMax)
         throw new UnpackError(`the archive has more than ${limits.entriesMax} entries`);
-      const name = programName(entry.header, limits);
+      const name = binaryName(entry.header, limits);
       if (name === undefined) {
         entry.resume();
       } else if (found.includes(name)) {
         throw new UnpackError(`it contains two binaries named ${name}`);
       } else {
-        await writeProgram(join(into, name), entry as unknown as Readable, limits.programBytesMax);
+        await writeBinary(join(into, name), entry as unknown as Readable, limits.binaryBytesMax);
         found.push(name);
       }
     }
@@ -93,22 +93,22 @@ async function unpackArchive(file: string, into: string, limits: UnpackLimits): 
 }
 
 /** Returns the name of the executable in a tar entry, or undefined if the entry should be skipped. */
-function programName(header: Headers, { programBytesMax }: UnpackLimits): string | undefined {
+function binaryName(header: Headers, { binaryBytesMax }: UnpackLimits): string | undefined {
   const parts = header.name.split('/').filter((part) => part !== '' && part !== '.');
   if (header.name.startsWith('/') || parts.includes('..') || header.name.includes('\0'))
     throw new UnpackError(`it contains the unsafe path ${JSON.stringify(header.name.slice(0, 100))}`);
   const name = parts.at(-1) ?? '';
-  if (!wantedPrograms.has(name) || header.type === 'directory') return undefined;
+  if (!etcdBinaryNames.has(name) || header.type === 'directory') return undefined;
   if (header.type !== 'file' && header.type !== 'contiguous-file')
     throw new UnpackError(`archive entry ${name} is a ${header.type ?? 'special entry'}, not a file`);
-  if ((header.size ?? 0) > programBytesMax)
+  if ((header.size ?? 0) > binaryBytesMax)
     throw new UnpackError(
-      `archive entry ${name} is ${header.size} bytes, which exceeds the limit of ${programBytesMax}`,
+      `archive entry ${name} is ${header.size} bytes, which exceeds the limit of ${binaryBytesMax}`,
     );
   return name;
 }
 
-async function writeProgram(path: string, from: Readable, bytesMax: number): Promise<void> {
+async function writeBinary(path: string, from: Readable, bytesMax: number): Promise<void> {
   const flags = constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL | constants.O_NOFOLLOW;
   const handle = await open(path, flags, 0o600);
   try {
@@ -130,12 +130,12 @@ async function writeAll(handle: FileHandle, from: Readable, bytesMax: number): P
   }
 }
 
-function bounded(bytesMax: number, complaint: string): Transform {
+function bounded(bytesMax: number, errorMessage: string): Transform {
   let total = 0;
   return new Transform({
     transform(chunk: Buffer, _encoding, done) {
       total += chunk.length;
-      if (total > bytesMax) done(new UnpackError(complaint));
+      if (total > bytesMax) done(new UnpackError(errorMessage));
       else done(null, chunk);
     },
   });

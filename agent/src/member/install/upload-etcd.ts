@@ -4,8 +4,8 @@
  */
 import { dirname, join } from 'node:path';
 import type { Files } from '@etcd-agent/platform';
-import { type AnnouncedFile, beginUpload } from '../../host/file-upload.js';
-import { sharedDirectory } from '../binary/etcd-program.js';
+import { beginUpload, type UploadMetadata } from '../../host/file-upload.js';
+import { sharedBinariesDirectory } from '../binary/etcd-program.js';
 
 /**
  * Disk space required to unpack an etcd archive, as a multiple of the archive's size. This is an upper bound, because
@@ -13,18 +13,22 @@ import { sharedDirectory } from '../binary/etcd-program.js';
  */
 const unpackedFactor = 3;
 
-export function incomingDirectory(etcds: string): string {
-  return join(etcds, 'incoming');
+export function incomingDirectory(versionsDir: string): string {
+  return join(versionsDir, 'incoming');
 }
 
 /**
  * Starts or resumes the upload of an etcd archive or binary, after checking that there is enough disk space to receive
  * and unpack it.
  */
-export async function beginEtcdUpload(files: Files, etcds: string, file: AnnouncedFile): Promise<number> {
-  await makeReadable(files, etcds);
+export async function beginEtcdUpload(
+  files: Files,
+  versionsDir: string,
+  file: UploadMetadata,
+): Promise<number> {
+  await makeReadable(files, versionsDir);
   const purpose = { verb: 'unpack', bytes: unpackedFactor * file.bytes };
-  return beginUpload(files, incomingDirectory(etcds), file, purpose);
+  return beginUpload(files, incomingDirectory(versionsDir), file, purpose);
 }
 
 /**
@@ -32,7 +36,8 @@ export async function beginEtcdUpload(files: Files, etcds: string, file: Announc
  * parent gets the same mode unless it is the agent's private state directory. Binaries are stored there only if etcd
  * and the agent run as the same user.
  */
-export async function makeReadable(files: Files, etcds: string): Promise<void> {
-  if (etcds === sharedDirectory) await files.makeDirectory(dirname(etcds), { mode: 0o755 });
-  await files.makeDirectory(etcds, { mode: 0o755 });
+export async function makeReadable(files: Files, versionsDir: string): Promise<void> {
+  if (versionsDir === sharedBinariesDirectory)
+    await files.makeDirectory(dirname(versionsDir), { mode: 0o755 });
+  await files.makeDirectory(versionsDir, { mode: 0o755 });
 }

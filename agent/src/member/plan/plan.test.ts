@@ -1,28 +1,34 @@
 /**
- * Tests the rules exhaustively. `Local` is small enough to enumerate, including contradictory states such as a WAL in a
+ * Tests the rules exhaustively. `ReconcileInput` is small enough to enumerate, including contradictory states such as a WAL in a
  * missing data directory.
  */
 import { describe, expect, it } from 'vitest';
-import { type Local, type Plan, plan, rules, type Step } from './plan.js';
+import {
+  planReconcile,
+  type ReconcileInput,
+  type ReconcilePlan,
+  type ReconcileStep,
+  reconcileRules,
+} from './plan.js';
 
 const flags = [false, true];
 const dirKinds = ['missing', 'empty', 'ours', 'foreign', 'unknown'] as const;
 const stages = ['none', 'claimed', 'begun', 'retired'] as const;
 const confStates = ['new', 'existing', 'something else', undefined];
 
-const all: Local[] = flags.flatMap((hasSpec) =>
+const all: ReconcileInput[] = flags.flatMap((hasSpec) =>
   dirKinds.flatMap((kind) =>
     flags.flatMap((hasWal) =>
       stages.flatMap((stage) =>
         confStates.flatMap((confState) =>
-          flags.flatMap((permit) =>
+          flags.flatMap((firstStartPermit) =>
             flags.map((etcdMoves) => ({
               hasSpec,
               isUnderOperation: false,
               dataDir: { kind, hasWal },
               stage,
               confState,
-              firstStartPermit: permit,
+              firstStartPermit,
               etcdMoves,
             })),
           ),
@@ -33,17 +39,20 @@ const all: Local[] = flags.flatMap((hasSpec) =>
 );
 
 /** Pairs each observation with its plan, so that a failure shows both. */
-const planned: { local: Local; decided: Plan }[] = all.map((local) => ({ local, decided: plan(local) }));
-const kinds = ({ steps }: Plan) => steps.map((step) => step.kind);
-const does = (decided: Plan, kind: Step['kind']) => kinds(decided).includes(kind);
-const ourWal = ({ dataDir }: Local) => dataDir.kind === 'ours' && dataDir.hasWal;
+const planned: { local: ReconcileInput; decided: ReconcilePlan }[] = all.map((local) => ({
+  local,
+  decided: planReconcile(local),
+}));
+const kinds = ({ steps }: ReconcilePlan) => steps.map((step) => step.kind);
+const does = (decided: ReconcilePlan, kind: ReconcileStep['kind']) => kinds(decided).includes(kind);
+const ourWal = ({ dataDir }: ReconcileInput) => dataDir.kind === 'ours' && dataDir.hasWal;
 
 /** Returns the observations that violate a property. */
-const violations = (holds: (local: Local, decided: Plan) => boolean) =>
-  planned.filter(({ local, decided }) => !holds(local, decided));
+const violations = (invariant: (local: ReconcileInput, decided: ReconcilePlan) => boolean) =>
+  planned.filter(({ local, decided }) => !invariant(local, decided));
 
 /** Predicts the observation after a step has run. */
-function after(local: Local, step: Step): Local {
+function after(local: ReconcileInput, step: ReconcileStep): ReconcileInput {
   switch (step.kind) {
     case 'recordBegun':
       return { ...local, stage: 'begun' };
@@ -93,11 +102,11 @@ describe("the steps that follow etcd's first start, for every possible local sta
   });
 
   it('the file that permits etcd to start without data is kept, with a reported wait, while etcd is starting without a WAL', () => {
-    const underWay = planned.filter(
+    const inProgress = planned.filter(
       ({ local }) => local.firstStartPermit && local.etcdMoves && !local.dataDir.hasWal,
     );
-    expect(underWay.length).toBeGreaterThan(0);
-    for (const { local, decided } of underWay) {
+    expect(inProgress.length).toBeGreaterThan(0);
+    for (const { local, decided } of inProgress) {
       expect(does(decided, 'removePermit'), JSON.stringify(local)).toBe(false);
       expect(
         decided.waiting.map(({ rule }) => rule),
@@ -141,13 +150,13 @@ describe("the steps that follow etcd's first start, for every possible local sta
 
   it('nothing is planned during a cluster-wide operation', () => {
     for (const { local } of planned)
-      expect(plan({ ...local, isUnderOperation: true })).toEqual({ steps: [], waiting: [] });
+      expect(planReconcile({ ...local, isUnderOperation: true })).toEqual({ steps: [], waiting: [] });
   });
 
   it('planning is deterministic and does not mutate its input', () => {
     for (const { local, decided } of planned) {
       const frozen = Object.freeze({ ...local, dataDir: Object.freeze({ ...local.dataDir }) });
-      expect(plan(frozen)).toEqual(decided);
+      expect(planReconcile(frozen)).toEqual(decided);
     }
   });
 
@@ -155,7 +164,7 @@ describe("the steps that follow etcd's first start, for every possible local sta
     for (const { decided } of planned) {
       expect(JSON.parse(JSON.stringify(decided))).toEqual(decided);
       for (const { rule, reason } of decided.waiting) {
-        expect(Object.keys(rules)).toContain(rule);
+        expect(Object.keys(reconcileRules)).toContain(rule);
         expect(reason).not.toBe('');
       }
     }
@@ -165,23 +174,23 @@ describe("the steps that follow etcd's first start, for every possible local sta
 describe('after a crash between any two steps', () => {
   it('the next plan contains exactly the remaining steps', () => {
     for (const { local, decided } of planned) {
-      let seen = local;
+      let state = local;
       for (const [index, step] of decided.steps.entries()) {
-        expect(plan(seen).steps, JSON.stringify(local)).toEqual(decided.steps.slice(index));
-        seen = after(seen, step);
+        expect(planReconcile(state).steps, JSON.stringify(local)).toEqual(decided.steps.slice(index));
+        state = after(state, step);
       }
-      expect(plan(seen).steps, JSON.stringify(local)).toEqual([]);
+      expect(planReconcile(state).steps, JSON.stringify(local)).toEqual([]);
     }
   });
 
   it('the permit to start without data is never removed while etcd.conf says "new" or the new WAL is not yet recorded', () => {
     for (const { local, decided } of planned) {
       if (!local.hasSpec || !ourWal(local) || !local.firstStartPermit) continue;
-      let seen = local;
+      let state = local;
       for (const step of decided.steps) {
-        seen = after(seen, step);
-        expect(!seen.firstStartPermit && seen.confState === 'new', JSON.stringify(local)).toBe(false);
-        expect(!seen.firstStartPermit && seen.stage === 'claimed', JSON.stringify(local)).toBe(false);
+        state = after(state, step);
+        expect(!state.firstStartPermit && state.confState === 'new', JSON.stringify(local)).toBe(false);
+        expect(!state.firstStartPermit && state.stage === 'claimed', JSON.stringify(local)).toBe(false);
       }
     }
   });

@@ -4,7 +4,7 @@
  */
 
 /** The local node state that the reconciler's rules take as input. */
-export interface Local {
+export interface ReconcileInput {
   readonly hasSpec: boolean;
   /** True if this node is taking part in a cluster-wide operation, such as a restore. */
   readonly isUnderOperation: boolean;
@@ -29,7 +29,7 @@ export interface Local {
 }
 
 /** Steps that the agent takes automatically. */
-export type Step =
+export type ReconcileStep =
   /** Permanently mark the data directory as initialized, now that it contains a WAL. */
   | { readonly kind: 'recordBegun' }
   /** Change the cluster state in etcd.conf from `new` to `existing`. */
@@ -38,32 +38,32 @@ export type Step =
   | { readonly kind: 'removePermit'; readonly why: string };
 
 type RuleOutcome =
-  | { readonly kind: 'step'; readonly step: Step }
+  | { readonly kind: 'step'; readonly step: ReconcileStep }
   | { readonly kind: 'waiting'; readonly reason: string }
   | { readonly kind: 'nothing' };
 
-export interface Waiting {
+export interface ReconcileWait {
   readonly rule: string;
   readonly reason: string;
 }
 
-export interface Plan {
-  readonly steps: readonly Step[];
-  readonly waiting: readonly Waiting[];
+export interface ReconcilePlan {
+  readonly steps: readonly ReconcileStep[];
+  readonly waiting: readonly ReconcileWait[];
 }
 
 /** The rules, in execution order. Rules that persist state run before the rules that depend on that state. */
-export const rules: Readonly<Record<string, (local: Local) => RuleOutcome>> = {
+export const reconcileRules: Readonly<Record<string, (local: ReconcileInput) => RuleOutcome>> = {
   beginDataDir,
   flipToExisting,
   retirePermit: retireFirstStartPermit,
 };
 
-export function plan(local: Local): Plan {
-  const steps: Step[] = [];
-  const waiting: Waiting[] = [];
+export function planReconcile(local: ReconcileInput): ReconcilePlan {
+  const steps: ReconcileStep[] = [];
+  const waiting: ReconcileWait[] = [];
   if (local.isUnderOperation) return { steps, waiting };
-  for (const [rule, decide] of Object.entries(rules)) {
+  for (const [rule, decide] of Object.entries(reconcileRules)) {
     const outcome = decide(local);
     if (outcome.kind === 'step') steps.push(outcome.step);
     if (outcome.kind === 'waiting') waiting.push({ rule, reason: outcome.reason });
@@ -78,7 +78,7 @@ export function plan(local: Local): Plan {
  * The directory is not marked if the agent originally set it up for a different cluster. The healing rule
  * `rejoinMisled` handles that case.
  */
-function beginDataDir({ dataDir, stage }: Local): RuleOutcome {
+function beginDataDir({ dataDir, stage }: ReconcileInput): RuleOutcome {
   if (dataDir.kind === 'ours' && dataDir.hasWal && stage !== 'begun' && stage !== 'claimedForOther') {
     return { kind: 'step', step: { kind: 'recordBegun' } };
   }
@@ -90,7 +90,7 @@ function beginDataDir({ dataDir, stage }: Local): RuleOutcome {
  * etcd ignores this setting as long as the WAL exists. If the data were lost, however, `new` would cause etcd to
  * bootstrap a separate single-member cluster.
  */
-function flipToExisting({ hasSpec, dataDir, confState }: Local): RuleOutcome {
+function flipToExisting({ hasSpec, dataDir, confState }: ReconcileInput): RuleOutcome {
   if (!hasSpec || confState !== 'new') return { kind: 'nothing' };
   if (dataDir.kind === 'ours' && dataDir.hasWal) return { kind: 'step', step: { kind: 'flipConf' } };
   return {
@@ -104,7 +104,7 @@ function flipToExisting({ hasSpec, dataDir, confState }: Local): RuleOutcome {
  * deleted as soon as etcd has created a WAL or has stopped. If etcd crashes before writing anything, the file is kept
  * for up to a minute so that the start can be retried.
  */
-function retireFirstStartPermit({ firstStartPermit, dataDir, etcdMoves }: Local): RuleOutcome {
+function retireFirstStartPermit({ firstStartPermit, dataDir, etcdMoves }: ReconcileInput): RuleOutcome {
   if (!firstStartPermit) return { kind: 'nothing' };
   if (dataDir.hasWal)
     return { kind: 'step', step: { kind: 'removePermit', why: 'etcd has written its WAL' } };

@@ -1,20 +1,20 @@
 import { type EtcdUnit, linuxFiles, type ServiceManager, silentLogger } from '@etcd-agent/platform';
 import { expect, it, vi } from 'vitest';
 import type { AgentPaths } from '../../host/config.js';
-import { withLabels } from './label-directories.js';
-import { neededType, type Run } from './labels.js';
+import { withSelinuxLabels } from './label-directories.js';
+import { type CommandRunner, requiredSelinuxType } from './labels.js';
 
 /** Starts etcd on a fake SELinux host whose policy assigns `types`. Returns the commands that change the host. */
 async function start(unit: Partial<EtcdUnit>, types: Record<string, string>): Promise<string[]> {
   const commands: string[] = [];
-  const run: Run = async (program, args) => {
+  const run: CommandRunner = async (program, args) => {
     const type = program === 'stat' ? 'user_home_t' : types[args.at(-1)!];
     if (program !== 'stat' && program !== 'matchpathcon') commands.push([program, ...args].join(' '));
     if (type === undefined) return { kind: 'exited', code: 1, stdout: '', stderr: 'failed' };
     return { kind: 'exited', code: 0, stdout: type === '<<none>>' ? type : `u:r:${type}:s0`, stderr: '' };
   };
   const inner = { install: async () => ({ changed: true }), start: async () => void commands.push('start') };
-  const services = withLabels(
+  const services = withSelinuxLabels(
     inner as unknown as ServiceManager,
     {
       files: { ...linuxFiles, readText: async () => '1' },
@@ -73,6 +73,6 @@ it.each([
 ] as const)(
   'a %s path with the SELinux type %s needs a file context rule for this type, if any: %s',
   (role, type, needed) => {
-    expect(neededType(role, type)).toBe(needed);
+    expect(requiredSelinuxType(role, type)).toBe(needed);
   },
 );

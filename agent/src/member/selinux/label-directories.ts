@@ -4,16 +4,16 @@
  */
 import { dirname, join } from 'node:path';
 import {
-  describeResult,
+  describeProgramResult,
   type EtcdUnit,
   runProgram,
   type ServiceManager,
   type TransientUnits,
   transientUnits,
 } from '@etcd-agent/platform';
-import { fileContextPattern, pathSchema, type SelinuxLabel } from '@etcd-agent/protocol';
+import { pathSchema, type SelinuxLabel, selinuxFileContextPattern } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { type Role, type Run, readLabel, selinuxMode } from './labels.js';
+import { type CommandRunner, readSelinuxLabel, type SelinuxPathRole, selinuxMode } from './labels.js';
 
 type Host = Pick<AgentHost, 'files' | 'log' | 'paths'>;
 
@@ -22,10 +22,10 @@ const relabelMsMax = 30_000;
 const semanageMsMax = 900_000;
 
 /** Returns a service manager that labels the directories of the installed unit before it starts etcd. */
-export function withLabels<T extends ServiceManager>(
+export function withSelinuxLabels<T extends ServiceManager>(
   services: T,
   host: Host,
-  tools: { readonly run: Run; readonly transient: TransientUnits } = {
+  tools: { readonly run: CommandRunner; readonly transient: TransientUnits } = {
     run: runProgram,
     transient: transientUnits(),
   },
@@ -51,9 +51,9 @@ export function withLabels<T extends ServiceManager>(
     },
   };
 
-  async function label(role: Role, given: string): Promise<void> {
+  async function label(role: SelinuxPathRole, given: string): Promise<void> {
     if ((await selinuxMode(host.files)) === undefined) return;
-    const found = await readLabel(role, given, tools.run);
+    const found = await readSelinuxLabel(role, given, tools.run);
     if (found.actual === null) return;
     // chcon takes effect immediately, so that etcd does not have to wait for the persistent rule.
     const [program, ...args] = found.needed === undefined ? ['restorecon'] : ['chcon', '-t', found.needed];
@@ -62,7 +62,8 @@ export function withLabels<T extends ServiceManager>(
       queued.add(found.path);
       rules = rules.then(() => addRule(found)).finally(() => queued.delete(found.path));
     }
-    if (result.kind !== 'exited' || result.code !== 0) throw new Error(describeResult(program, result));
+    if (result.kind !== 'exited' || result.code !== 0)
+      throw new Error(describeProgramResult(program, result));
   }
 
   /** Adds a rule that survives a relabel. Never rejects. If the rule is not added, the next start tries again. */
@@ -73,7 +74,15 @@ export function withLabels<T extends ServiceManager>(
     await tools.transient.waitForEnd(name);
     const result = await tools.transient.run({
       name,
-      argv: ['/usr/bin/env', 'semanage', 'fcontext', '-a', '-t', needed!, fileContextPattern(path, 'tree')],
+      argv: [
+        '/usr/bin/env',
+        'semanage',
+        'fcontext',
+        '-a',
+        '-t',
+        needed!,
+        selinuxFileContextPattern(path, 'tree'),
+      ],
       timeoutMs: semanageMsMax,
       outputFile: join(host.paths.runDir, 'semanage.log'),
     });
@@ -88,8 +97,8 @@ export function withLabels<T extends ServiceManager>(
 }
 
 /** Parents come first, so that a nested directory keeps its own label. */
-function directoriesOf({ dataDir, walDisks = [], environmentFile }: EtcdUnit): [Role, string][] {
-  const all: [Role, string][] = [
+function directoriesOf({ dataDir, walDisks = [], environmentFile }: EtcdUnit): [SelinuxPathRole, string][] {
+  const all: [SelinuxPathRole, string][] = [
     ['config', dirname(environmentFile)],
     ['data', dataDir],
   ];

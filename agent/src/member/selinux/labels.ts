@@ -8,19 +8,19 @@
  */
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { describeResult, type Files, runProgram } from '@etcd-agent/platform';
+import { describeProgramResult, type Files, runProgram } from '@etcd-agent/platform';
 import type { SelinuxLabel } from '@etcd-agent/protocol';
-import { optionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/optional-text.js';
 
-export type Role = SelinuxLabel['role'];
-export type Run = typeof runProgram;
+export type SelinuxPathRole = SelinuxLabel['role'];
+export type CommandRunner = typeof runProgram;
 
 const toolMsMax = 30_000;
 const untyped = ['default_t', 'unlabeled_t', 'file_t', 'mnt_t'];
 
 /** Returns undefined if SELinux is disabled. */
 export async function selinuxMode(files: Files): Promise<'enforcing' | 'permissive' | undefined> {
-  const text = await optionalText(files, '/sys/fs/selinux/enforce');
+  const text = await readOptionalText(files, '/sys/fs/selinux/enforce');
   if (text === undefined) return undefined;
   return text.trim() === '1' ? 'enforcing' : 'permissive';
 }
@@ -29,7 +29,7 @@ export async function selinuxMode(files: Files): Promise<'enforcing' | 'permissi
  * Returns the type that a path needs, or undefined if the policy's type works. A specific type for a directory, such as
  * one from the operator's own policy, is never overridden.
  */
-export function neededType(role: Role, byPolicy: string | null): string | undefined {
+export function requiredSelinuxType(role: SelinuxPathRole, byPolicy: string | null): string | undefined {
   const type = byPolicy ?? 'unlabeled_t';
   switch (role) {
     case 'program':
@@ -42,28 +42,32 @@ export function neededType(role: Role, byPolicy: string | null): string | undefi
 }
 
 /** Inspects a path, which need not exist. Throws if the SELinux tools fail. */
-export async function readLabel(role: Role, given: string, run: Run = runProgram): Promise<SelinuxLabel> {
+export async function readSelinuxLabel(
+  role: SelinuxPathRole,
+  given: string,
+  run: CommandRunner = runProgram,
+): Promise<SelinuxLabel> {
   const path = await resolved(given);
   const [current, policy] = await Promise.all([
     run('stat', ['-c', '%C', path], { timeoutMs: toolMsMax }),
     run('matchpathcon', ['-n', '-m', role === 'program' ? 'file' : 'dir', path], { timeoutMs: toolMsMax }),
   ]);
   // matchpathcon prints <<none>> for a path that the policy leaves alone, such as one below /mnt.
-  const byPolicy = typeOf(policy.stdout);
+  const byPolicy = selinuxTypeOf(policy.stdout);
   if (byPolicy === null && !policy.stdout.includes('<<none>>'))
-    throw new Error(describeResult('matchpathcon', policy));
-  const needed = neededType(role, byPolicy);
+    throw new Error(describeProgramResult('matchpathcon', policy));
+  const needed = requiredSelinuxType(role, byPolicy);
   return {
     role,
     path,
-    actual: typeOf(current.stdout),
+    actual: selinuxTypeOf(current.stdout),
     byPolicy,
     ...(needed === undefined ? {} : { needed }),
   };
 }
 
 /** Extracts the type from a context such as `system_u:object_r:bin_t:s0`. */
-export function typeOf(context: string): string | null {
+export function selinuxTypeOf(context: string): string | null {
   return /^[\w.]+:[\w.]+:([\w.]+)/.exec(context)?.[1] ?? null;
 }
 

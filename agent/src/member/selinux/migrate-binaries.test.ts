@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Files, linuxFiles, type ServiceManager, silentLogger } from '@etcd-agent/platform';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { findInstalled, installedFile } from '../install/install-file.js';
+import { findInstalledEtcd, installedEtcdFile } from '../install/install-file.js';
 import { migrateBinaries } from './migrate-binaries.js';
 
 const checksums = { '3.5.16': 'a'.repeat(64), '3.5.30': 'b'.repeat(64) };
@@ -46,9 +46,9 @@ function migrate(files: Files): Promise<void> {
 }
 
 async function expectComplete(directory: string): Promise<void> {
-  expect(await installedFile(linuxFiles, directory)).toMatchObject({ version: '3.5.30' });
+  expect(await installedEtcdFile(linuxFiles, directory)).toMatchObject({ version: '3.5.30' });
   // A rollback finds the previous binary by its checksum.
-  const previous = await findInstalled(linuxFiles, directory, checksums['3.5.16']);
+  const previous = await findInstalledEtcd(linuxFiles, directory, checksums['3.5.16']);
   const binary = join(directory, previous!.name, 'etcd');
   expect(readFileSync(binary, 'utf8')).toBe('3.5.16');
   expect(statSync(binary).mode).toBe(statSync(join(from, '3.5.16/etcd')).mode);

@@ -5,24 +5,24 @@
  */
 import { copyFile, readlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { chownAndSyncTree, type Files, switchLink } from '@etcd-agent/platform';
+import { chownAndSyncTree, type Files, replaceSymlink } from '@etcd-agent/platform';
 import type { AgentHost } from '../../host/agent-host.js';
-import { selinuxDirectory, sharedDirectory } from '../binary/etcd-program.js';
-import { listInstalled } from '../install/install-file.js';
+import { selinuxBinariesDirectory, sharedBinariesDirectory } from '../binary/etcd-program.js';
+import { listInstalledEtcd } from '../install/install-file.js';
 import { selinuxMode } from './labels.js';
 
 /** Must finish before the agent writes etcd's unit. Never rejects: after a failure, the old directory stays in use. */
 export async function migrateBinaries(
   { files, log, services }: Pick<AgentHost, 'files' | 'log' | 'services'>,
-  from = sharedDirectory,
-  to = selinuxDirectory,
+  from = sharedBinariesDirectory,
+  to = selinuxBinariesDirectory,
 ): Promise<void> {
   const staging = `${to}.new`;
   try {
     if (services.kind !== 'systemd' || (await selinuxMode(files)) === undefined) return;
     if (await files.exists(to)) return;
     for (const directory of [dirname(to), staging]) await files.makeDirectory(directory, { mode: 0o755 });
-    const versions = await listInstalled(files, from);
+    const versions = await listInstalledEtcd(files, from);
     for (const { name } of versions) await copyVersion(files, join(from, name), join(staging, name));
     await copyCurrent(files, from, staging);
     await files.move(staging, to);
@@ -50,6 +50,6 @@ async function copyCurrent(files: Files, from: string, to: string): Promise<void
   const before = join(from, 'current');
   const after = join(to, 'current');
   if (!(await files.exists(before))) return files.remove(after);
-  await switchLink(after, await readlink(before));
+  await replaceSymlink(after, await readlink(before));
   if (!(await files.exists(join(after, 'etcd')))) throw new Error(`${before} is not a complete installation`);
 }

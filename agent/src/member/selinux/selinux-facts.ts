@@ -1,9 +1,9 @@
 /** Collects the SELinux facts for `coordinator check`. */
-import type { SecurityQuery, SelinuxFacts } from '@etcd-agent/protocol';
+import type { HostSecurityQuery, SelinuxFacts } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { optionalText } from '../../host/optional-text.js';
-import { etcdProgram } from '../binary/etcd-program.js';
-import { readLabel, selinuxMode, typeOf } from './labels.js';
+import { readOptionalText } from '../../host/optional-text.js';
+import { etcdBinaryPath } from '../binary/etcd-program.js';
+import { readSelinuxLabel, selinuxMode, selinuxTypeOf } from './labels.js';
 
 /** Node.js needs executable memory. Enterprise Linux has the first boolean, and Debian has the second. */
 const booleans = [
@@ -14,24 +14,24 @@ const booleans = [
 /** Returns undefined if SELinux is disabled, or if the agent runs etcd without systemd. */
 export async function selinuxFacts(
   host: AgentHost,
-  { dataDir, walDir }: SecurityQuery,
+  { dataDir, walDir }: HostSecurityQuery,
 ): Promise<SelinuxFacts | undefined> {
   const { files, paths, services } = host;
   const mode = services.kind === 'systemd' ? await selinuxMode(files) : undefined;
   if (mode === undefined) return undefined;
   const labels = await Promise.all([
-    readLabel('program', await etcdProgram(host)),
-    readLabel('config', paths.etcdConfigDir),
-    ...[dataDir, walDir].flatMap((path) => (path === undefined ? [] : [readLabel('data', path)])),
+    readSelinuxLabel('program', await etcdBinaryPath(host)),
+    readSelinuxLabel('config', paths.etcdConfigDir),
+    ...[dataDir, walDir].flatMap((path) => (path === undefined ? [] : [readSelinuxLabel('data', path)])),
   ]);
   // Each file contains the active value followed by the pending value.
   const values = await Promise.all(
-    booleans.map(({ name }) => optionalText(files, `/sys/fs/selinux/booleans/${name}`)),
+    booleans.map(({ name }) => readOptionalText(files, `/sys/fs/selinux/booleans/${name}`)),
   );
   const state = await services.observe();
   const context =
     state.kind === 'active' ? await files.readText(`/proc/${state.pid}/attr/current`).catch(() => '') : '';
-  const domain = typeOf(context);
+  const domain = selinuxTypeOf(context);
   return {
     mode,
     labels,

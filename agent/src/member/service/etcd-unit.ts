@@ -1,21 +1,21 @@
 /** Describes how to run etcd on this host, independently of the service manager. */
 import { dirname } from 'node:path';
-import { type EtcdUnit, recordStart } from '@etcd-agent/platform';
+import { type EtcdUnit, recordStartupConfig } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { bootPermitFile } from '../../host/state/boot-permit.js';
-import { etcdProgram } from '../binary/etcd-program.js';
-import { etcdWalSetting, walHomeOf } from '../data/wal-links.js';
+import { etcdBinaryPath } from '../binary/etcd-program.js';
+import { etcdWalSetting, walParentDirOf } from '../data/wal-links.js';
 
 export async function etcdUnit(host: AgentHost, spec: MemberSpec): Promise<EtcdUnit> {
   const { config, paths } = host;
   // Until the WAL has been moved to a new `walDir`, etcd also needs the old location.
-  const home = await walHomeOf(host.files, spec.etcd.dataDir).catch(() => undefined);
+  const home = await walParentDirOf(host.files, spec.etcd.dataDir).catch(() => undefined);
   const walDisks = [...new Set([spec.etcd.walDir, home && dirname(home)])].filter(
     (each) => each !== undefined,
   );
   return {
-    binary: await etcdProgram(host),
+    binary: await etcdBinaryPath(host),
     environmentFile: paths.etcdConf,
     dataDir: spec.etcd.dataDir,
     ...etcdWalSetting(spec.etcd),
@@ -47,7 +47,7 @@ export async function refreshUnit(host: AgentHost): Promise<void> {
     // current settings. This is safe because older agents restarted etcd after every change.
     const state = await services.observe();
     if (state.kind === 'active' && state.startedAt !== undefined && !(await files.exists(paths.startedWith)))
-      await recordStart(files, unit, state.startedAt);
+      await recordStartupConfig(files, unit, state.startedAt);
   } catch (error) {
     log.warn({ err: error }, 'cannot write the etcd unit');
   }

@@ -3,7 +3,7 @@
  * the next restart.
  */
 import { parseEnvFile } from '@etcd-agent/etcd';
-import { readStartedWith, wouldStartWith } from '@etcd-agent/platform';
+import { nextStartupConfig, readStartupConfig } from '@etcd-agent/platform';
 import type { MemberSpec, NodeObservation } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { firstStartKeys } from '../config/etcd-files.js';
@@ -18,19 +18,19 @@ export async function pendingRestart(
   host: AgentHost,
   spec: MemberSpec,
 ): Promise<NodeObservation['pendingRestart']> {
-  const running = await readStartedWith(host.files, host.paths.startedWith);
+  const running = await readStartupConfig(host.files, host.paths.startedWith);
   if (running === undefined) return undefined;
-  const next = await wouldStartWith(host.files, await etcdUnit(host, spec)).catch(() => undefined);
+  const next = await nextStartupConfig(host.files, await etcdUnit(host, spec)).catch(() => undefined);
   if (next === undefined) return undefined;
-  const program = running.program !== next.program;
-  const etcd = program ? await host.installedEtcd() : undefined;
+  const binaryChanged = running.program !== next.program;
+  const etcd = binaryChanged ? await host.installedEtcd() : undefined;
   const moves = await isWalMisplaced(host.files, spec.etcd).catch(() => false);
   return {
     settings: [
       ...new Set([...changedSettings(running.settings, next.settings), ...(moves ? ['ETCD_WAL_DIR'] : [])]),
     ],
     trust: running.trust !== next.trust,
-    program,
+    program: binaryChanged,
     ...(etcd === undefined ? {} : { etcd }),
   };
 }

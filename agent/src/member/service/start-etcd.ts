@@ -8,9 +8,9 @@ import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
 import { effectiveSpec } from '../config/effective-spec.js';
 import { installConf } from '../config/etcd-files.js';
 import { claimDataDir, classifyDataDir, quarantineDataDir, recordDataDir } from '../data/data-dir.js';
-import { rememberFileSystems, requireWalDisk } from '../data/file-systems.js';
+import { recordFileSystems, requireWalDisk } from '../data/file-systems.js';
 import { linkExistingWal, linkNewWal } from '../data/wal-links.js';
-import { killMs } from './stop-deadlines.js';
+import { immediateKillMs } from './stop-deadlines.js';
 
 /** How long to wait for etcd to launch after the service manager has accepted the start request. */
 const startMsMax = 5_000;
@@ -24,26 +24,26 @@ const startMsMax = 5_000;
  */
 export async function startEtcd(
   host: AgentHost,
-  bootstrapId: string,
+  incarnationId: string,
   /**
    * Callback that returns a reason not to start etcd with the existing WAL, or undefined to allow the start. One such
    * reason is that the WAL is behind the raft position that other agents recorded for this member.
    */
-  objection: () => Promise<string | undefined> = async () => undefined,
+  findBlocker: () => Promise<string | undefined> = async () => undefined,
 ): Promise<{ started: boolean }> {
   const { store, files, services, paths } = host;
   const spec = await effectiveSpec(host);
-  if (spec === undefined || spec.cluster.bootstrapId !== bootstrapId) {
+  if (spec === undefined || spec.cluster.bootstrapId !== incarnationId) {
     throw new Fault(
       'refused',
-      `this node has not received its configuration for bootstrap ${bootstrapId}`,
+      `this node has not received its configuration for bootstrap ${incarnationId}`,
       'Run coordinator bootstrap again.',
     );
   }
   const state = await services.observe();
   if (state.kind === 'active' || state.kind === 'activating') return { started: false };
   const [repair, memory] = await Promise.all([host.heal.journal(), host.heal.read()]);
-  if (repair?.bootstrapId === bootstrapId) {
+  if (repair?.bootstrapId === incarnationId) {
     throw new Fault(
       'refused',
       `this node is being repaired (${repair.stage}); the repair will start etcd`,
@@ -54,8 +54,8 @@ export async function startEtcd(
   const view = await classifyDataDir(files, spec.etcd, { record, spec });
   const hasWal = view.kind === 'ours' && view.wal.kind === 'present';
   if (!hasWal) {
-    const joined = memory.member?.bootstrapId === bootstrapId;
-    if (joined || (record?.bootstrapId === bootstrapId && record.stage !== 'claimed')) {
+    const joined = memory.member?.bootstrapId === incarnationId;
+    if (joined || (record?.bootstrapId === incarnationId && record.stage !== 'claimed')) {
       throw new Fault(
         'refused',
         `data directory ${spec.etcd.dataDir} no longer contains the data of member ${spec.memberId}: starting etcd without that data would lose acknowledged writes`,
@@ -71,7 +71,7 @@ export async function startEtcd(
     await installConf(host, spec, 'new');
     await writeForThisBoot(host, paths.firstStartPermit, spec.memberId);
   }
-  const why = hasWal ? await objection() : undefined;
+  const why = hasWal ? await findBlocker() : undefined;
   if (why !== undefined)
     throw new Fault(
       'refused',
@@ -79,7 +79,7 @@ export async function startEtcd(
       `coordinator explain ${spec.node}`,
     );
   await linkExistingWal(files, spec.etcd);
-  await rememberFileSystems(host, spec.etcd);
+  await recordFileSystems(host, spec.etcd);
   await markDiskVerified(host);
   await services.enable();
   await services.start();
@@ -122,23 +122,26 @@ export async function waitForStartJob({ services, clock }: AgentHost): Promise<v
  * `bootstrapId`. Before the move, the agent records the directory as `retired`, which prevents etcd from starting with
  * an empty data directory under the same bootstrap ID.
  */
-export async function quarantine(host: AgentHost, bootstrapId: string): Promise<{ movedTo: string | null }> {
+export async function quarantine(
+  host: AgentHost,
+  incarnationId: string,
+): Promise<{ movedTo: string | null }> {
   const { store, files, services, paths } = host;
   const [spec, record] = await Promise.all([effectiveSpec(host), store.dataDirRecord()]);
   if (spec === undefined) return { movedTo: null };
   const { dataDir } = spec.etcd;
   const view = await classifyDataDir(files, spec.etcd, { record, spec });
-  const ours = view.kind === 'ours' && view.bootstrapId === bootstrapId;
-  if (view.kind !== 'missing' && view.kind !== 'empty' && !ours) {
+  const isSameIncarnation = view.kind === 'ours' && view.bootstrapId === incarnationId;
+  if (view.kind !== 'missing' && view.kind !== 'empty' && !isSameIncarnation) {
     throw new Fault(
       'refused',
-      `data directory ${dataDir} was not created by this bootstrap (${bootstrapId}) and was left unchanged`,
+      `data directory ${dataDir} was not created by this bootstrap (${incarnationId}) and was left unchanged`,
     );
   }
-  await services.stop(killMs);
+  await services.stop(immediateKillMs);
   await files.remove(paths.firstStartPermit);
-  if (spec.cluster.bootstrapId === bootstrapId) await recordDataDir(host, spec, 'retired');
-  return { movedTo: ours ? await quarantineDataDir(host, dataDir, bootstrapId) : null };
+  if (spec.cluster.bootstrapId === incarnationId) await recordDataDir(host, spec, 'retired');
+  return { movedTo: isSameIncarnation ? await quarantineDataDir(host, dataDir, incarnationId) : null };
 }
 
 /**

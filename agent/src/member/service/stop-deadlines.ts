@@ -9,7 +9,7 @@
  */
 
 /** Kill etcd immediately when its data is about to be moved aside. A grace period would only prolong the outage. */
-export const killMs = 0;
+export const immediateKillMs = 0;
 
 /**
  * Grace period for a normal etcd shutdown. When it expires, etcd is killed, and any remaining clients reconnect or fail

@@ -2,7 +2,7 @@
 import type { ServiceState } from '@etcd-agent/platform';
 import type { ServiceStateView } from '@etcd-agent/protocol';
 
-export function viewService(state: ServiceState): ServiceStateView {
+export function summarizeService(state: ServiceState): ServiceStateView {
   const pid = 'pid' in state && state.pid !== undefined ? { pid: state.pid } : {};
   const detail = detailOf(state);
   return { kind: state.kind, ...pid, ...(detail === '' ? {} : { detail: detail.slice(0, 500) }) };

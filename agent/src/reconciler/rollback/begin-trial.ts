@@ -5,10 +5,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { Trial } from '../../host/state/store.js';
+import type { ConfigTrial } from '../../host/state/store.js';
 import { etcdVersionsDirectory } from '../../member/binary/etcd-program.js';
-import { installedFile } from '../../member/install/install-file.js';
-import type { EtcdChoice } from '../../member/install/use-etcd.js';
+import { installedEtcdFile } from '../../member/install/install-file.js';
+import type { BinarySelector } from '../../member/install/use-etcd.js';
 
 type Settings = MemberSpec['etcd'];
 
@@ -55,16 +55,16 @@ async function carryTrial(store: AgentHost['store'], { cluster, etcd, hold }: Me
 export async function beginRestartTrial(
   host: AgentHost,
   { cluster, etcd }: MemberSpec,
-  next: EtcdChoice | undefined,
+  next: BinarySelector | undefined,
 ): Promise<void> {
   const trial = await host.store.trial();
   if (trial === undefined && next === undefined) return;
-  const program =
-    (trial?.stage === 'pending' ? trial.program : undefined) ?? (await replacedProgram(host, next));
+  const binary =
+    (trial?.stage === 'pending' ? trial.program : undefined) ?? (await replacedBinary(host, next));
   await host.store.saveTrial({
     bootstrapId: cluster.bootstrapId,
     good: trial?.good ?? etcd,
-    program,
+    program: binary,
     stage: 'pending',
   });
 }
@@ -77,9 +77,12 @@ export function sameSettings(a: Settings, b: Settings): boolean {
   return isDeepStrictEqual({ ...a, version: '' }, { ...b, version: '' });
 }
 
-async function replacedProgram(host: AgentHost, next: EtcdChoice | undefined): Promise<Trial['program']> {
+async function replacedBinary(
+  host: AgentHost,
+  next: BinarySelector | undefined,
+): Promise<ConfigTrial['program']> {
   if (next === undefined) return undefined;
-  const choice = (await installedFile(host.files, etcdVersionsDirectory(host)))?.sha256 ?? 'package';
+  const choice = (await installedEtcdFile(host.files, etcdVersionsDirectory(host)))?.sha256 ?? 'package';
   const version = await host.installedEtcd();
   return choice === next || version === undefined ? undefined : { choice, version };
 }

@@ -4,14 +4,14 @@
  * failure.
  */
 import { effectiveQuota } from '@etcd-agent/etcd';
-import type { Assessment } from '../../heal/assessment.js';
+import type { HealAssessment } from '../../heal/assessment.js';
 import { initialCluster } from '../../heal/execute/execute-heal.js';
 import { healthyVotersExcept } from '../../heal/execute/membership-calls.js';
 import type { Healer } from '../../heal/healer.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { Trial } from '../../host/state/store.js';
+import type { ConfigTrial } from '../../host/state/store.js';
 import { installConf } from '../../member/config/etcd-files.js';
-import { useEtcd } from '../../member/install/use-etcd.js';
+import { activateEtcdBinary } from '../../member/install/use-etcd.js';
 import { startEtcd } from '../../member/service/start-etcd.js';
 import { gracefulStopMsMax } from '../../member/service/stop-deadlines.js';
 import { sameSettings } from './begin-trial.js';
@@ -20,7 +20,7 @@ import { sameSettings } from './begin-trial.js';
 export async function revertMember(
   host: AgentHost,
   healer: Healer,
-  trial: Trial,
+  trial: ConfigTrial,
   onStart: () => void,
 ): Promise<void> {
   const spec = (await healer.spec())!;
@@ -34,11 +34,11 @@ export async function revertMember(
   }
   if (cluster === undefined) return;
   await host.services.stop(gracefulStopMsMax);
-  await useEtcd(host, spec, trial.program?.choice);
+  await activateEtcdBinary(host, spec, trial.program?.choice);
   // Mark this rollback step as done even if a safety check prevents etcd from starting. The healing loop takes over in
   // that case.
   try {
-    await startEtcd(host, spec.cluster.bootstrapId, () => healer.objectionToStart());
+    await startEtcd(host, spec.cluster.bootstrapId, () => healer.startBlocker());
   } finally {
     await reverted();
     onStart();
@@ -51,8 +51,8 @@ export async function revertMember(
  */
 export async function revertCluster(
   host: AgentHost,
-  trial: Trial,
-  assessment: Assessment | undefined,
+  trial: ConfigTrial,
+  assessment: HealAssessment | undefined,
 ): Promise<void> {
   if (assessment === undefined || !sameSettings(assessment.spec.etcd, trial.good)) return;
   const {

@@ -4,24 +4,29 @@
  */
 import { EtcdError, effectiveQuota } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
-import type { Assessment } from '../../heal/assessment.js';
-import { count } from '../../heal/execute/execute-heal.js';
-import { proveWrite } from '../../heal/execute/membership-calls.js';
+import type { HealAssessment } from '../../heal/assessment.js';
+import { incrementCounter } from '../../heal/execute/execute-heal.js';
+import { verifyWritable } from '../../heal/execute/membership-calls.js';
 import type { Healer } from '../../heal/healer.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { Trial } from '../../host/state/store.js';
-import { addressIsHere } from '../../member/addresses.js';
-import { databaseOf, readDatabase } from '../../member/data/read-database.js';
-import type { Waiting } from '../../member/plan/plan.js';
+import type { ConfigTrial } from '../../host/state/store.js';
+import { hasLocalAddress } from '../../member/addresses.js';
+import { databasePath, readDatabase } from '../../member/data/read-database.js';
+import type { ReconcileWait } from '../../member/plan/plan.js';
 import { pendingRestart } from '../../member/service/pending-restart.js';
 import { sameSettings } from './begin-trial.js';
-import type { TrialFacts } from './plan/plan-rollback.js';
-import { canServe, planRollback, quotaReason } from './plan/plan-rollback.js';
+import type { ConfigTrialFacts } from './plan/plan-rollback.js';
+import { canServe, planRollback, quotaRollbackReason } from './plan/plan-rollback.js';
 import { revertCluster, revertMember } from './revert.js';
 
-export class TrialWatch {
+export class ConfigTrialWatch {
   private watched:
-    | { readonly trial: Trial; readonly spec: MemberSpec; readonly sinceMs: number; failingSinceMs: number }
+    | {
+        readonly trial: ConfigTrial;
+        readonly spec: MemberSpec;
+        readonly sinceMs: number;
+        failingSinceMs: number;
+      }
     | undefined;
 
   constructor(
@@ -34,11 +39,11 @@ export class TrialWatch {
    * If a configuration change is being verified or rolled back, runs the next step. The caller must hold the agent's
    * mutex.
    */
-  async advance(assess: () => Promise<Assessment | undefined>): Promise<void> {
+  async advance(assess: () => Promise<HealAssessment | undefined>): Promise<void> {
     const { host, healer } = this;
     const trial = await host.store.trial();
     if (trial === undefined) return;
-    if (trial.stage === 'pending') return this.judge(trial, assess);
+    if (trial.stage === 'pending') return this.evaluate(trial, assess);
     if (trial.stage === 'reverting') return revertMember(host, healer, trial, this.onStart);
     if (trial.stage === 'reverted') return revertCluster(host, trial, await assess());
   }
@@ -47,13 +52,16 @@ export class TrialWatch {
    * Reports that a configuration change was rolled back. The report persists until the failed settings are removed from
    * the stored member spec.
    */
-  async waiting(): Promise<Waiting[]> {
+  async waiting(): Promise<ReconcileWait[]> {
     const trial = await this.host.store.trial();
     if (trial?.why === undefined || sameSettings(trial.good, (await this.host.store.spec())!.etcd)) return [];
     return [{ rule: 'rolledBack', reason: `the new configuration was rolled back: ${trial.why}` }];
   }
 
-  private async judge(trial: Trial, assess: () => Promise<Assessment | undefined>): Promise<void> {
+  private async evaluate(
+    trial: ConfigTrial,
+    assess: () => Promise<HealAssessment | undefined>,
+  ): Promise<void> {
     const { host, healer } = this;
     const spec = (await healer.spec())!;
     if (trial.program === undefined && sameSettings(trial.good, spec.etcd))
@@ -70,12 +78,12 @@ export class TrialWatch {
     if (assessment === undefined || assessment.atMs < watched.sinceMs) return;
     if (!canServe(assessment.observed)) watched.failingSinceMs = assessment.atMs;
     const facts = await trialFacts(host, trial, assessment, assessment.atMs - watched.failingSinceMs);
-    if (quotaReason(facts) === undefined && (await serves(assessment, facts)))
+    if (quotaRollbackReason(facts) === undefined && (await serves(assessment, facts)))
       return host.store.saveTrial(undefined);
     const why = planRollback(facts)?.slice(0, 400);
     if (why === undefined) return;
     await host.store.saveTrial({ ...trial, stage: 'reverting', why });
-    await count(host, host.heal, 'rollbacks_total');
+    await incrementCounter(host, host.heal, 'rollbacks_total');
     await healer.events.record(
       'decided',
       'rolledBack',
@@ -90,13 +98,13 @@ export class TrialWatch {
  * unless the configuration change could have caused the alarm.
  */
 async function serves(
-  { spec, observation, observed }: Assessment,
-  { lowersQuota }: TrialFacts,
+  { spec, observation, observed }: HealAssessment,
+  { lowersQuota }: ConfigTrialFacts,
 ): Promise<boolean> {
   const own = observation.endpoints.find(({ node }) => node === spec.node);
   if (own?.admin === undefined || own.list === undefined || observed.files.kind === 'damaged') return false;
   try {
-    await proveWrite(own.admin, spec.node);
+    await verifyWritable(own.admin, spec.node);
     if (!lowersQuota) return true;
     // Check the database size as well as the alarms, because etcd starts rejecting writes before the NOSPACE alarm
     // appears.
@@ -111,12 +119,12 @@ async function serves(
 
 async function trialFacts(
   host: AgentHost,
-  { good, program }: Trial,
-  { spec, observed, observation }: Assessment,
+  { good, program }: ConfigTrial,
+  { spec, observed, observation }: HealAssessment,
   failingMs: number,
-): Promise<TrialFacts> {
+): Promise<ConfigTrialFacts> {
   const { dataDir } = spec.etcd;
-  const database = await host.files.stat(databaseOf(dataDir));
+  const database = await host.files.stat(databasePath(dataDir));
   const others = observation.endpoints.filter(
     ({ node }) => node !== spec.node && !spec.unwanted.includes(node),
   );
@@ -125,7 +133,7 @@ async function trialFacts(
     failingMs,
     databaseBytes: database.kind === 'file' ? database.size : 0,
     lowersQuota: effectiveQuota(spec.etcd) < effectiveQuota(good),
-    hasPreviousAddress: addressIsHere({ etcd: good }, host.machine.addresses()),
+    hasPreviousAddress: hasLocalAddress({ etcd: good }, host.machine.addresses()),
     versions: program && {
       previous: program.version,
       installed: await host.installedEtcd(),

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { createAuthority } from '@etcd-agent/pki';
 import { linuxFiles, silentLogger, systemClock } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
-import type { Assessment } from '../../heal/assessment.js';
+import type { HealAssessment } from '../../heal/assessment.js';
 import { observed } from '../../heal/plan/testdata/observed-states.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { configSchema, pathsOf } from '../../host/config.js';
-import { Store } from '../../host/state/store.js';
+import { agentPaths, configSchema } from '../../host/config.js';
+import { AgentStore } from '../../host/state/store.js';
 import { ActivityReport } from './activity-report.js';
 
 test('the status line stops saying healthy as soon as a stored certificate expires', async ({
@@ -16,8 +16,8 @@ test('the status line stops saying healthy as soon as a stored certificate expir
 }) => {
   const dir = mkdtempSync(join(tmpdir(), 'activity-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  const paths = pathsOf(configSchema.parse({ stateDir: join(dir, 'state'), runDir: join(dir, 'run') }));
-  const store = new Store(linuxFiles, paths);
+  const paths = agentPaths(configSchema.parse({ stateDir: join(dir, 'state'), runDir: join(dir, 'run') }));
+  const store = new AgentStore(linuxFiles, paths);
   await store.prepare();
   let now = new Date();
   const key = { algo: 'ecdsa', size: 256 } as const;
@@ -29,7 +29,7 @@ test('the status line stops saying healthy as soon as a stored certificate expir
     spec: { generation: 1 },
     observed: observed(),
     plan: { waiting: [] },
-  } as unknown as Assessment;
+  } as unknown as HealAssessment;
   const loops = { healer: { lastAssessment: () => assessment }, waiting: () => [] };
   const report = new ActivityReport(host, loops, () => ({ cluster: 'prod', node: 'etcd2' }));
   report.start();

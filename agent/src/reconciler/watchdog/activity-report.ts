@@ -5,12 +5,12 @@
 import { certificateUse, type NodeObservation } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { certificateViews } from '../../certificates/node-keys.js';
-import type { Assessment } from '../../heal/assessment.js';
+import type { HealAssessment } from '../../heal/assessment.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
 import { hasLostSpec } from '../../host/state/lost-spec.js';
 import { StateFile } from '../../host/state/state-file.js';
-import { type StatusFacts, statusLine } from './status-line.js';
+import { type StatusLineFacts, statusLine } from './status-line.js';
 
 const everyMs = 2_000;
 /** Unexpired certificates are read rarely, because their expiry time is known. */
@@ -24,9 +24,9 @@ const activitySchema = z.object({
   pausedUntil: z.string().nullable(),
   waiting: z.array(z.object({ rule: z.string(), reason: z.string() })),
 });
-export type Activity = z.infer<typeof activitySchema>;
+export type AgentActivity = z.infer<typeof activitySchema>;
 
-export function activityFile({ files, paths }: Pick<AgentHost, 'files' | 'paths'>): StateFile<Activity> {
+export function activityFile({ files, paths }: Pick<AgentHost, 'files' | 'paths'>): StateFile<AgentActivity> {
   return new StateFile(files, paths.activity, {
     schema: activitySchema,
     onDamage: 'absent',
@@ -35,8 +35,11 @@ export function activityFile({ files, paths }: Pick<AgentHost, 'files' | 'paths'
 }
 
 interface Loops {
-  readonly healer: { lastAssessment(): Assessment | undefined; readonly stepFailure?: string | undefined };
-  waiting(): StatusFacts['waiting'];
+  readonly healer: {
+    lastAssessment(): HealAssessment | undefined;
+    readonly stepFailure?: string | undefined;
+  };
+  waiting(): StatusLineFacts['waiting'];
 }
 
 export class ActivityReport {
@@ -49,7 +52,7 @@ export class ActivityReport {
   constructor(
     private readonly host: AgentHost,
     private readonly loops: Loops,
-    private readonly identity: () => StatusFacts['identity'],
+    private readonly identity: () => StatusLineFacts['identity'],
   ) {}
 
   start(): void {
@@ -65,13 +68,13 @@ export class ActivityReport {
   }
 
   statusLine(): string {
-    const seen = this.loops.healer.lastAssessment();
+    const assessment = this.loops.healer.lastAssessment();
     return statusLine({
       identity: this.identity(),
-      seen,
+      seen: assessment,
       waiting: this.loops.waiting(),
       expired: this.expired(),
-      isSpecLost: this.isSpecLost && seen === undefined,
+      isSpecLost: this.isSpecLost && assessment === undefined,
     });
   }
 
@@ -99,7 +102,7 @@ export class ActivityReport {
     this.written = text;
   }
 
-  private activity(): Activity {
+  private activity(): AgentActivity {
     const { observed, plan } = this.loops.healer.lastAssessment() ?? {};
     const repair = observed?.journal && `repairing, ${observed.journal.stage} (${observed.journal.rule})`;
     const step = plan?.decision && `${plan.decision.step.kind}: ${plan.decision.why}`;

@@ -3,9 +3,9 @@
  * hangs, the pings stop and systemd restarts the agent. The new process resumes from the state on disk.
  */
 
-import type { Clock, Logger, Notify } from '@etcd-agent/platform';
+import type { Clock, Logger, ServiceNotifier } from '@etcd-agent/platform';
 import { Loop } from '../../host/loop.js';
-import { findStall, type LoopHeartbeat, type Stall } from './stalled-loops.js';
+import { findLoopStall, type LoopHeartbeat, type LoopStall } from './stalled-loops.js';
 
 /** Maximum interval between checks for a stalled background loop. */
 const checkMsMax = 1_000;
@@ -41,7 +41,7 @@ const earlyPings = 3;
 export interface NotifierOptions {
   readonly clock: Clock;
   readonly log: Pick<Logger, 'warn' | 'error'>;
-  readonly notify: Notify;
+  readonly notify: ServiceNotifier;
   readonly watchdogMs: number | undefined;
   readonly heartbeats: () => readonly LoopHeartbeat[];
   readonly statusLine: () => string;
@@ -62,10 +62,10 @@ export function startNotifier(parts: NotifierOptions): SystemdNotifier {
   let sent = 0;
   let sentMs = Number.NEGATIVE_INFINITY;
   let sentStatus = '';
-  let last: Stall['kind'] = 'none';
+  let last: LoopStall['kind'] = 'none';
   let late = 0;
   let deaf = false;
-  loop.start(clock, { iterate: look, delayMs: () => Math.min(checkMsMax, pingMs / 2) });
+  loop.start(clock, { iterate: poll, delayMs: () => Math.min(checkMsMax, pingMs / 2) });
   return {
     async stop() {
       await loop.close();
@@ -73,16 +73,16 @@ export function startNotifier(parts: NotifierOptions): SystemdNotifier {
     },
   };
 
-  async function look(): Promise<void> {
+  async function poll(): Promise<void> {
     const nowMs = clock.monotonicMs();
-    const seen = findStall(
+    const currentStall = findLoopStall(
       parts.heartbeats(),
       nowMs,
       watchdogMs * watchdogsPerHeartbeat,
       parts.waitingForDisk,
     );
-    late = seen.kind === 'none' ? 0 : late + 1;
-    const still: Stall = late < lateChecksMin ? { kind: 'none' } : seen;
+    late = currentStall.kind === 'none' ? 0 : late + 1;
+    const still: LoopStall = late < lateChecksMin ? { kind: 'none' } : currentStall;
     const isNew = still.kind !== last;
     last = still.kind;
     if (still.kind === 'hangs') {
@@ -103,7 +103,7 @@ export function startNotifier(parts: NotifierOptions): SystemdNotifier {
     await send({ READY: '1', WATCHDOG: '1', STATUS: status });
   }
 
-  async function send(message: Parameters<Notify>[0]): Promise<void> {
+  async function send(message: Parameters<ServiceNotifier>[0]): Promise<void> {
     try {
       await notify(message);
       deaf = false;

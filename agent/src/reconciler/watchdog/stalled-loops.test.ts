@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findStall } from './stalled-loops.js';
+import { findLoopStall } from './stalled-loops.js';
 
 const heartbeats = (localMs: number, healingMs: number) => [
   { loop: 'local files', atMs: localMs },
@@ -8,22 +8,22 @@ const heartbeats = (localMs: number, healingMs: number) => [
 const noDiskWait = () => undefined;
 
 test('no stall is reported while the loops run, even if the disk is slow', () => {
-  expect(findStall(heartbeats(900, 500), 1_000, 500, () => 'libuv-worker')).toEqual({ kind: 'none' });
+  expect(findLoopStall(heartbeats(900, 500), 1_000, 500, () => 'libuv-worker')).toEqual({ kind: 'none' });
 });
 
 test('a single stalled loop is reported as a hang, and every stalled loop is named', () => {
-  expect(findStall(heartbeats(999, 400), 1_000, 500, noDiskWait)).toEqual({
+  expect(findLoopStall(heartbeats(999, 400), 1_000, 500, noDiskWait)).toEqual({
     kind: 'hangs',
     why: expect.stringContaining('from the healing loop for'),
   });
-  expect(findStall(heartbeats(0, 0), 1_000, 500, noDiskWait)).toMatchObject({
+  expect(findLoopStall(heartbeats(0, 0), 1_000, 500, noDiskWait)).toMatchObject({
     kind: 'hangs',
     why: expect.stringMatching(/local files.*healing/),
   });
 });
 
 test('a loop blocked on disk I/O is not reported as a hang', () => {
-  expect(findStall(heartbeats(0, 999), 1_000, 500, () => 'libuv-worker')).toEqual({
+  expect(findLoopStall(heartbeats(0, 999), 1_000, 500, () => 'libuv-worker')).toEqual({
     kind: 'waitsForDisk',
     why: expect.stringContaining('libuv-worker'),
   });

@@ -6,7 +6,7 @@ export interface LoopHeartbeat {
   readonly atMs: number;
 }
 
-export type Stall =
+export type LoopStall =
   | { readonly kind: 'none' }
   /** A loop is blocked on disk I/O. Restarting the agent would not help, because the new process would block too. */
   | { readonly kind: 'waitsForDisk'; readonly why: string }
@@ -14,18 +14,18 @@ export type Stall =
   | { readonly kind: 'hangs'; readonly why: string };
 
 /**
- * Reports a stall if any background loop's last heartbeat is older than `turnMsMax`. Uses `waitingForDisk` to
+ * Reports a stall if any background loop's last heartbeat is older than `heartbeatMsMax`. Uses `waitingForDisk` to
  * distinguish blocked disk I/O from a hang in the agent itself.
  */
-export function findStall(
-  turns: readonly LoopHeartbeat[],
+export function findLoopStall(
+  heartbeats: readonly LoopHeartbeat[],
   nowMs: number,
-  turnMsMax: number,
+  heartbeatMsMax: number,
   waitingForDisk: () => string | undefined,
-): Stall {
-  const late = turns.filter(({ atMs }) => nowMs - atMs > turnMsMax).map(({ loop }) => loop);
+): LoopStall {
+  const late = heartbeats.filter(({ atMs }) => nowMs - atMs > heartbeatMsMax).map(({ loop }) => loop);
   if (late.length === 0) return { kind: 'none' };
-  const why = `no heartbeat from the ${late.join(' loop or the ')} loop for ${turnMsMax / 1000} s`;
+  const why = `no heartbeat from the ${late.join(' loop or the ')} loop for ${heartbeatMsMax / 1000} s`;
   const thread = waitingForDisk();
   return thread === undefined
     ? { kind: 'hangs', why }

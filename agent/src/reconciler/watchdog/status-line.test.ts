@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { type StatusInputs, statusLine } from './status-line.js';
+import { type StatusLineInputs, statusLine } from './status-line.js';
 
 const identity = { cluster: 'etcd-cluster', node: 'etcd1' };
 const memberId = '8e9e05c52164694d' as never;
-const healthy: StatusInputs = {
+const healthy: StatusLineInputs = {
   spec: { generation: 3 },
   observed: {
     journal: undefined,
@@ -23,7 +23,7 @@ const healthy: StatusInputs = {
   plan: { decision: undefined, waiting: [] },
 };
 const idle = { waiting: [], expired: [], isSpecLost: false };
-const line = (change: Partial<StatusInputs['observed']>, plan: Partial<StatusInputs['plan']> = {}) =>
+const line = (change: Partial<StatusLineInputs['observed']>, plan: Partial<StatusLineInputs['plan']> = {}) =>
   statusLine({
     identity,
     seen: { ...healthy, observed: { ...healthy.observed, ...change }, plan: { ...healthy.plan, ...plan } },
@@ -42,7 +42,7 @@ test('shows the node, cluster and generation of a healthy node', () => {
 });
 
 test('shows the stage and rule of a repair', () => {
-  const journal = { stage: 'joining', rule: 'rejoinDataGone' } as StatusInputs['observed']['journal'];
+  const journal = { stage: 'joining', rule: 'rejoinDataGone' } as StatusLineInputs['observed']['journal'];
   expect(line({ journal })).toBe('etcd1 of etcd-cluster, generation 3: repairing, joining (rejoinDataGone)');
 });
 
@@ -60,7 +60,7 @@ test('does not call a slow member healthy', () => {
 });
 
 test('shows that healing is paused', () => {
-  const pause = {} as NonNullable<StatusInputs['observed']['pause']>;
+  const pause = {} as NonNullable<StatusLineInputs['observed']['pause']>;
   expect(line({ pause })).toContain('healthy (healing is paused)');
 });
 

@@ -2,40 +2,40 @@
  * Formats the status line shown by `systemctl status etcd-agent`: the node's name, its health, and anything the agent
  * is waiting for.
  */
-import type { MemberSpec, Waiting } from '@etcd-agent/protocol';
-import type { Assessment } from '../../heal/assessment.js';
+import type { MemberSpec, WaitReason } from '@etcd-agent/protocol';
+import type { HealAssessment } from '../../heal/assessment.js';
 import { lostSpecText } from '../../host/state/lost-spec.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 
-export interface StatusFacts {
+export interface StatusLineFacts {
   readonly identity: Pick<StoredIdentity, 'cluster' | 'node'> | undefined;
   /**
    * The result of the healing loop's latest iteration. Undefined if the loop has not run yet or this node has no member
    * spec.
    */
-  readonly seen: StatusInputs | undefined;
+  readonly seen: StatusLineInputs | undefined;
   /** Conditions that the agent is waiting for before it can update this node's files. */
-  readonly waiting: readonly Waiting[];
+  readonly waiting: readonly WaitReason[];
   /** The names of the expired certificates that this node uses. */
   readonly expired: readonly string[];
   readonly isSpecLost: boolean;
 }
 
 /** The healing loop results from which the status line is built. */
-export interface StatusInputs {
+export interface StatusLineInputs {
   readonly spec: Pick<MemberSpec, 'generation'>;
-  readonly observed: Pick<Assessment['observed'], 'journal' | 'own' | 'pause'> & {
-    readonly service: Pick<Assessment['observed']['service'], 'kind'>;
+  readonly observed: Pick<HealAssessment['observed'], 'journal' | 'own' | 'pause'> & {
+    readonly service: Pick<HealAssessment['observed']['service'], 'kind'>;
   };
-  readonly plan: Pick<Assessment['plan'], 'decision' | 'waiting'>;
+  readonly plan: Pick<HealAssessment['plan'], 'decision' | 'waiting'>;
 }
 
-export function statusLine({ identity, seen, waiting, expired, isSpecLost }: StatusFacts): string {
+export function statusLine({ identity, seen, waiting, expired, isSpecLost }: StatusLineFacts): string {
   if (identity === undefined)
     return 'not enrolled yet: waiting for a join token and a connection from the coordinator';
-  const who = `${identity.node} of ${identity.cluster}`;
-  if (isSpecLost) return `${who}: ${lostSpecText}; run coordinator apply -f FILE`;
-  if (seen === undefined) return `${who}: waiting for a coordinator to start or resume the bootstrap`;
+  const nodeLabel = `${identity.node} of ${identity.cluster}`;
+  if (isSpecLost) return `${nodeLabel}: ${lostSpecText}; run coordinator apply -f FILE`;
+  if (seen === undefined) return `${nodeLabel}: waiting for a coordinator to start or resume the bootstrap`;
   const reasons = [...seen.plan.waiting, ...waiting].map(({ rule, reason }) => `${rule}: ${reason}`);
   const waits = reasons.length === 0 ? '' : `; waiting on ${reasons.join('; ')}`;
   // Open connections outlive their certificates, so the agent's own requests may still succeed.
@@ -43,11 +43,11 @@ export function statusLine({ identity, seen, waiting, expired, isSpecLost }: Sta
     expired.length === 0
       ? condition(seen, 'healthy')
       : `expired certificates (${expired.join(', ')}); ${condition(seen, 'etcd serves open connections')}`;
-  return `${who}, generation ${seen.spec.generation}: ${state}${waits}`;
+  return `${nodeLabel}, generation ${seen.spec.generation}: ${state}${waits}`;
 }
 
 function condition(
-  { observed: { journal, own, pause, service }, plan: { decision, waiting } }: StatusInputs,
+  { observed: { journal, own, pause, service }, plan: { decision, waiting } }: StatusLineInputs,
   serving: string,
 ): string {
   const paused = pause === undefined ? '' : ' (healing is paused)';

@@ -3,7 +3,7 @@
  * evictions. A name with more than 1/500 of any total is never lost, and no count is too low by more than that.
  */
 import { createHash } from 'node:crypto';
-import { keyText } from '@etcd-agent/etcd';
+import { formatKey } from '@etcd-agent/etcd';
 import type { WriteLoad, WriteRanking } from '@etcd-agent/protocol';
 
 type Amounts = WriteLoad['total'];
@@ -13,7 +13,7 @@ const measures = ['writes', 'bytes', 'sampledWrites', 'sampledBytes'] as const;
 const keptMax = 500;
 const trackedMax = 5_000;
 
-export interface Write {
+export interface WriteSample {
   readonly bytes: number;
   readonly isSampled: boolean;
   /** Escaped for display. */
@@ -45,7 +45,7 @@ export class HeavyHitters {
     return this.counters.size;
   }
 
-  add(name: Uint8Array, write: Write): void {
+  add(name: Uint8Array, write: WriteSample): void {
     const counter = this.counterOf(name, write.user);
     accumulate(this.total, write);
     accumulate(counter, write);
@@ -65,7 +65,7 @@ export class HeavyHitters {
       .sort(([, a], [, b]) => Number(b === largest) - Number(a === largest) || share(b) - share(a))
       .slice(0, limit)
       .map(([id, { missed, lead: _lead, ...counts }]) => ({
-        name: keyText(Buffer.from(id.slice(0, this.nameBytesMax), 'latin1')),
+        name: formatKey(Buffer.from(id.slice(0, this.nameBytesMax), 'latin1')),
         truncated: id.length > this.nameBytesMax,
         ...counts,
         approximate: missed !== zero,
@@ -108,7 +108,7 @@ export class HeavyHitters {
   }
 }
 
-function accumulate(amounts: Amounts, { bytes, isSampled }: Write): void {
+function accumulate(amounts: Amounts, { bytes, isSampled }: WriteSample): void {
   amounts.writes += 1;
   amounts.bytes += bytes;
   if (!isSampled) return;

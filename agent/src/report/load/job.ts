@@ -1,16 +1,16 @@
 /** The jobs of the load worker, and the agent's side of running one. */
-import { Fault, loadLimits } from '@etcd-agent/protocol';
+import { Fault, loadReportLimits } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { runInWorker } from '../../host/worker-process.js';
 
-export interface WritesJob {
+export interface WriteLoadJob {
   readonly kind: 'writes';
   readonly walDir: string;
   readonly sampleMs: number;
   readonly limit: number;
 }
 
-export interface ReadsJob {
+export interface ReadLoadJob {
   readonly kind: 'reads';
   readonly log: { readonly unit: string } | { readonly file: string };
   readonly logLevel: string;
@@ -24,7 +24,7 @@ let workers = 0;
 
 /** Runs the job in a child process, which is killed if `signal` is aborted. Throws a Fault if the job fails. */
 export async function runLoadJob<Load>(
-  job: WritesJob | ReadsJob,
+  job: WriteLoadJob | ReadLoadJob,
   schema: z.ZodType<Load>,
   signal: AbortSignal,
 ): Promise<Load> {
@@ -33,7 +33,7 @@ export async function runLoadJob<Load>(
   workers += 1;
   const result = await runInWorker('load', job, {
     resultSchema: z.union([z.strictObject({ load: schema }), z.strictObject({ error: z.string() })]),
-    timeoutMs: loadLimits.readMsMax + (job.kind === 'writes' ? job.sampleMs : 0),
+    timeoutMs: loadReportLimits.readMsMax + (job.kind === 'writes' ? job.sampleMs : 0),
     signal,
     // The worker's output may contain keys, so it is not quoted.
     onNoResult: ({ kind }) => ({

@@ -1,22 +1,22 @@
 /** Counts the writes in a member's WAL: first those that are already there, and then those that arrive during a sample. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { keyText, prefixOf, type RaftEntry, readRaftRequest, WalEntryReader } from '@etcd-agent/etcd';
+import { formatKey, keyPrefixOf, type RaftEntry, readRaftRequest, WalEntryReader } from '@etcd-agent/etcd';
 import { modifiedAt } from '@etcd-agent/platform';
-import { loadLimits, type WriteLoad } from '@etcd-agent/protocol';
+import { loadReportLimits, type WriteLoad } from '@etcd-agent/protocol';
 import { walFiles } from '../../member/data/wal-files.js';
 import { HeavyHitters } from './heavy-hitters.js';
-import type { WritesJob } from './job.js';
+import type { WriteLoadJob } from './job.js';
 
 /** The current segment and two complete ones, which have 64 MB each. */
 const recentSegments = 3;
 /** Short enough to finish a segment before etcd deletes it. */
 const pollMs = 500;
 /** Leaves time to return partial counts before the agent kills the worker. */
-const catchUpMsMax = loadLimits.readMsMax - 30_000;
+const catchUpMsMax = loadReportLimits.readMsMax - 30_000;
 
 export async function sampleWrites(
-  { walDir, sampleMs, limit }: WritesJob,
+  { walDir, sampleMs, limit }: WriteLoadJob,
   readMsMax = catchUpMsMax,
 ): Promise<WriteLoad> {
   const files = walFiles(walDir);
@@ -25,7 +25,7 @@ export async function sampleWrites(
   if (first === undefined) throw new Error(`${walDir} contains no WAL`);
   // The WAL has no timestamps, but a segment begins when its predecessor was last modified.
   const previous = segments.at(-recentSegments - 1);
-  const beganAt = previous === undefined ? undefined : await modifiedAt(join(walDir, previous));
+  const startedAt = previous === undefined ? undefined : await modifiedAt(join(walDir, previous));
   const reader = new WalEntryReader(files, first);
   const tally = new WriteTally();
   const deadlineMs = performance.now() + readMsMax;
@@ -51,7 +51,7 @@ export async function sampleWrites(
   return {
     sampleMs: Math.max(1, Math.ceil(elapsedMs())),
     partial: !isCurrent,
-    recentMs: beganAt === undefined || !isCurrent ? null : Math.max(0, Date.now() - beganAt.getTime()),
+    recentMs: startedAt === undefined || !isCurrent ? null : Math.max(0, Date.now() - startedAt.getTime()),
     firstIndex: String(tally.firstIndex ?? 0),
     lastIndex: String(reader.lastIndex),
     total: tally.users.total,
@@ -63,10 +63,10 @@ export async function sampleWrites(
 }
 
 class WriteTally {
-  readonly keys = new HeavyHitters(loadLimits.keyBytesMax);
-  readonly prefixes = new HeavyHitters(loadLimits.keyBytesMax);
+  readonly keys = new HeavyHitters(loadReportLimits.keyBytesMax);
+  readonly prefixes = new HeavyHitters(loadReportLimits.keyBytesMax);
   /** Also counts lease requests, which have no key. */
-  readonly users = new HeavyHitters(loadLimits.userBytesMax);
+  readonly users = new HeavyHitters(loadReportLimits.userBytesMax);
   readonly operations = { puts: 0, deletes: 0, rangeDeletes: 0, leaseGrants: 0, leaseRevocations: 0 };
   firstIndex: number | undefined;
   /** Entries with a higher index belong to the sample. */
@@ -78,7 +78,7 @@ class WriteTally {
     this.firstIndex ??= entry.index;
     const request = readRaftRequest(entry);
     if (request === undefined) return;
-    const user = this.userText(request.user.subarray(0, loadLimits.userBytesMax));
+    const user = this.userText(request.user.subarray(0, loadReportLimits.userBytesMax));
     for (const each of request.writes) {
       const write = {
         user,
@@ -89,14 +89,14 @@ class WriteTally {
       this.users.add(request.user, write);
       if (!('key' in each)) continue;
       this.keys.add(each.key, write);
-      this.prefixes.add(prefixOf(each.key), write);
+      this.prefixes.add(keyPrefixOf(each.key), write);
     }
   }
 
   private userText(user: Uint8Array): string {
     if (this.userTexts.size >= userTextsMax) this.userTexts.clear();
     const id = Buffer.from(user).toString('latin1');
-    const text = this.userTexts.get(id) ?? keyText(user);
+    const text = this.userTexts.get(id) ?? formatKey(user);
     this.userTexts.set(id, text);
     return text;
   }

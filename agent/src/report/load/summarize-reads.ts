@@ -1,8 +1,8 @@
 /** Groups the slow and large reads in the member's log by client and range. */
-import { healthKey, keyText, prefixRange, type SlowRead, slowReads } from '@etcd-agent/etcd';
+import { formatKey, healthKey, prefixRange, type SlowRead, slowReads } from '@etcd-agent/etcd';
 import { linuxFiles, recentUnitLines } from '@etcd-agent/platform';
-import { loadLimits, type ReadLoad } from '@etcd-agent/protocol';
-import type { ReadsJob } from './job.js';
+import { loadReportLimits, type ReadLoad } from '@etcd-agent/protocol';
+import type { ReadLoadJob } from './job.js';
 
 /** About 20,000 lines. This also limits the number of groups. */
 const logBytesMax = 8 * 1024 ** 2;
@@ -10,7 +10,7 @@ const logBytesMax = 8 * 1024 ** 2;
 const characterBytesMax = 4;
 const portsMax = 10;
 
-export async function summarizeReads({ log, logLevel, periodMs, limit }: ReadsJob): Promise<ReadLoad> {
+export async function summarizeReads({ log, logLevel, periodMs, limit }: ReadLoadJob): Promise<ReadLoad> {
   const sinceMs = Math.max(0, Date.now() - periodMs);
   const { lines, partial } =
     'unit' in log
@@ -34,7 +34,7 @@ export function groupReads(reads: readonly SlowRead[], limit: number): Row[] {
   const total = { bytes: 1, ms: 1 };
   for (const read of reads) {
     // Health probes are slow whenever the cluster is, but they do not load it.
-    if (read.rangeEnd.length === 0 && keyText(read.key) === healthKey) continue;
+    if (read.rangeEnd.length === 0 && formatKey(read.key) === healthKey) continue;
     const [, client, port] = /^(.{1,64}):(\d{1,5})$/.exec(read.remote ?? '') ?? [];
     const id = [
       client,
@@ -61,12 +61,12 @@ export function groupReads(reads: readonly SlowRead[], limit: number): Row[] {
 function emptyRow(client: string | undefined, { key, rangeEnd }: SlowRead): Row {
   const { end } = prefixRange(key);
   return {
-    client: client === undefined ? null : keyText(Buffer.from(client)),
+    client: client === undefined ? null : formatKey(Buffer.from(client)),
     ports: [],
-    key: keyText(key.subarray(0, loadLimits.keyBytesMax)),
-    rangeEnd: keyText(rangeEnd.subarray(0, loadLimits.keyBytesMax)),
+    key: formatKey(key.subarray(0, loadReportLimits.keyBytesMax)),
+    rangeEnd: formatKey(rangeEnd.subarray(0, loadReportLimits.keyBytesMax)),
     isPrefix: end !== 'toLast' && Buffer.compare(end, rangeEnd) === 0,
-    truncated: Math.max(key.length, rangeEnd.length) > loadLimits.keyBytesMax,
+    truncated: Math.max(key.length, rangeEnd.length) > loadReportLimits.keyBytesMax,
     reads: 0,
     bytes: 0,
     totalMs: 0,

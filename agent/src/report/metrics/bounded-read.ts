@@ -7,7 +7,7 @@ import type { Clock } from '@etcd-agent/platform';
 /** How long a caller waits for a read, counted from the start of that read. */
 const waitMsMax = 1_000;
 
-export interface Freshness {
+export interface CacheFreshness {
   /** A value that is younger than this is returned without a new read. */
   readonly reuseMs: number;
   /** While reads fail or hang, the last value is returned until it is this old. */
@@ -17,7 +17,7 @@ export interface Freshness {
 /** The returned function never rejects. It returns undefined if there is no sufficiently recent value. */
 export function boundedRead<T>(
   clock: Pick<Clock, 'monotonicMs' | 'sleep'>,
-  { reuseMs, keepMs }: Freshness,
+  { reuseMs, keepMs }: CacheFreshness,
   read: () => Promise<T>,
 ): () => Promise<T | undefined> {
   let last: { readonly value: T; readonly atMs: number } | undefined;

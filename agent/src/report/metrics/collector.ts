@@ -8,17 +8,17 @@ import type { SnapshotSchedule } from '../../backup/snapshots/schedule.js';
 import type { Uploader } from '../../backup/uploads/uploader.js';
 import { clientCredentials } from '../../certificates/client-certificate.js';
 import { certificateViews } from '../../certificates/node-keys.js';
-import type { Assessment } from '../../heal/assessment.js';
+import type { HealAssessment } from '../../heal/assessment.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { withReadCache } from '../../host/cached-files.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import type { MetricsTarget } from '../../member/metrics-connection.js';
-import { ownEndpoint } from '../../member/own-endpoint.js';
+import { localEndpoint } from '../../member/own-endpoint.js';
 import { pendingRestart } from '../../member/service/pending-restart.js';
 import type { Reconciler } from '../../reconciler/reconciler.js';
 import { version } from '../../version.js';
 import { boundedRead } from './bounded-read.js';
-import { type MetricFacts, volumes } from './families/facts.js';
+import { type MetricInputs, monitoredVolumes } from './families/facts.js';
 import type { PlannedChanges } from './planned-changes.js';
 import { renderMetrics } from './render.js';
 
@@ -32,8 +32,8 @@ export interface MetricSources {
   readonly plannedChanges: PlannedChanges;
 }
 
-export interface Collector {
-  render(scrape: Pick<MetricFacts, 'monitor' | 'offsets'>): ReturnType<typeof renderMetrics>;
+export interface MetricsCollector {
+  render(scrape: Pick<MetricInputs, 'monitor' | 'offsets'>): ReturnType<typeof renderMetrics>;
   etcdTarget(): Promise<MetricsTarget | undefined>;
 }
 
@@ -41,7 +41,7 @@ const often = { reuseMs: 2_000, keepMs: 120_000 };
 const rarely = { reuseMs: 25_000, keepMs: 120_000 };
 const slowly = { reuseMs: 115_000, keepMs: 300_000 };
 
-export function openCollector(sources: MetricSources): Collector {
+export function openMetricsCollector(sources: MetricSources): MetricsCollector {
   const { reconciler, schedule, uploader, plannedChanges } = sources;
   const { healer } = reconciler;
   const { clock, heal, paths } = sources.host;
@@ -59,7 +59,7 @@ export function openCollector(sources: MetricSources): Collector {
     const status = await host.files.stat(paths.spec);
     return status.kind === 'file' ? status.changedMs : undefined;
   });
-  const spaces = volumes.map((volume) =>
+  const spaces = monitoredVolumes.map((volume) =>
     boundedRead(clock, slowly, async () => {
       const { etcd, snapshots } = await spec();
       const snapshotsDir = snapshots && (snapshots.dir ?? paths.snapshotsDir);
@@ -69,7 +69,7 @@ export function openCollector(sources: MetricSources): Collector {
       return path === undefined ? undefined : { volume, ...(await volumeSpace(path)) };
     }),
   );
-  let confirmed: Assessment | undefined;
+  let confirmed: HealAssessment | undefined;
 
   async function readLocal() {
     const [space, ...read] = await Promise.all([
@@ -97,7 +97,7 @@ export function openCollector(sources: MetricSources): Collector {
   return {
     etcdTarget: boundedRead(clock, often, async () => {
       const credentials = await clientCredentials(host);
-      return credentials && { ...credentials, endpoint: await ownEndpoint(host, await spec()) };
+      return credentials && { ...credentials, endpoint: await localEndpoint(host, await spec()) };
     }),
     async render(scrape) {
       const local = await readLocal();

@@ -6,10 +6,10 @@ import { metricsPaths } from '@etcd-agent/protocol';
 import type { StoredIdentity } from '../../host/state/store.js';
 import { revokedClientsReader } from '../../member/config/revocation-files.js';
 import { boundedRead } from './bounded-read.js';
-import type { Collector, MetricSources } from './collector.js';
-import { monitorAccess } from './monitor-access.js';
+import type { MetricSources, MetricsCollector } from './collector.js';
+import { authorizeMetricsClient } from './monitor-access.js';
 import { PeerReports } from './peer-reports.js';
-import { EtcdRelay, sendText } from './relay.js';
+import { EtcdMetricsRelay, sendTextResponse } from './relay.js';
 
 /** The limit applies to each path separately, so that a hanging etcd cannot block `/metrics`. */
 const requestsMax = 8;
@@ -20,10 +20,10 @@ export class MetricsEndpoint {
   /** Returns the serial numbers in this node's client revocation list, or undefined if it has never been readable. */
   readonly revoked: () => Promise<ReadonlySet<string> | undefined>;
   private readonly peers: PeerReports;
-  private readonly etcd = new EtcdRelay();
+  private readonly etcd = new EtcdMetricsRelay();
   private readonly running = new Map<string, number>(Object.values(metricsPaths).map((path) => [path, 0]));
   private readonly kept = new Set<Socket>();
-  private collector: Promise<Collector> | undefined;
+  private collector: Promise<MetricsCollector> | undefined;
 
   constructor(
     private readonly sources: MetricSources,
@@ -42,7 +42,7 @@ export class MetricsEndpoint {
     this.serve(path, arrival, request, response).catch((error: unknown) => {
       this.sources.host.log.error({ err: error, path }, 'cannot serve metrics');
       if (response.headersSent) response.destroy();
-      else sendText(response, 500, "cannot collect the metrics; see the agent's log");
+      else sendTextResponse(response, 500, "cannot collect the metrics; see the agent's log");
     });
     return true;
   }
@@ -61,9 +61,9 @@ export class MetricsEndpoint {
     const { clock, log } = this.sources.host;
     const refuse = (status: number, reason: string) => {
       log.warn({ remoteAddress: withoutIpv4Prefix(arrival.remoteAddress), path, reason }, 'scrape rejected');
-      sendText(response.setHeader('connection', 'close'), status, reason);
+      sendTextResponse(response.setHeader('connection', 'close'), status, reason);
     };
-    const access = await monitorAccess(arrival, {
+    const access = await authorizeMetricsClient(arrival, {
       identity: this.identity(),
       now: clock.now(),
       isRevoked: (serial) => this.isRevoked(serial),
@@ -73,7 +73,9 @@ export class MetricsEndpoint {
     if (request.socket.destroyed) return;
     if (!this.admit(path, request.socket, response)) return refuse(429, 'too many scrapes are in progress');
 
-    this.collector ??= import('./collector.js').then(({ openCollector }) => openCollector(this.sources));
+    this.collector ??= import('./collector.js').then(({ openMetricsCollector }) =>
+      openMetricsCollector(this.sources),
+    );
     const collector = await this.collector;
     if (path === metricsPaths.agent) {
       const { contentType, text } = await collector.render({
@@ -85,7 +87,7 @@ export class MetricsEndpoint {
     }
     const target = await collector.etcdTarget();
     if (target === undefined)
-      sendText(response, 502, "this node's etcd certificates are missing or unreadable");
+      sendTextResponse(response, 502, "this node's etcd certificates are missing or unreadable");
     else if (!request.socket.destroyed) this.etcd.relay(target, request.headers, response);
   }
 

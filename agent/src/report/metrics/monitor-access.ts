@@ -4,15 +4,15 @@
  */
 import { certificatePem, isIssuedBy, readCertificate, serialsOf } from '@etcd-agent/pki';
 import type { UpgradeRequest } from '@etcd-agent/platform';
-import { identityOf } from '@etcd-agent/protocol';
+import { identityFromUris } from '@etcd-agent/protocol';
 import { memoizeByText } from '../../host/memoize-by-text.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 
-export type Access =
+export type MetricsAccess =
   | { readonly kind: 'allowed'; readonly notBefore: Date; readonly notAfter: Date }
   | { readonly kind: 'refused'; readonly status: 401 | 403 | 503; readonly reason: string };
 
-export interface AccessSources {
+export interface MetricsAccessSources {
   readonly identity: StoredIdentity | undefined;
   readonly now: Date;
   /** Returns undefined if this node does not know which certificates are revoked. */
@@ -22,7 +22,7 @@ export interface AccessSources {
 const factsOf = memoizeByText((pem) => {
   const { uris, notBefore, notAfter } = readCertificate(pem);
   return {
-    claimed: identityOf(uris),
+    claimed: identityFromUris(uris),
     serial: serialsOf(pem)[0]!,
     notBefore,
     notAfter,
@@ -30,10 +30,10 @@ const factsOf = memoizeByText((pem) => {
   };
 });
 
-export async function monitorAccess(
+export async function authorizeMetricsClient(
   { verified, certificate }: Pick<UpgradeRequest, 'verified' | 'certificate'>,
-  { identity, now, isRevoked }: AccessSources,
-): Promise<Access> {
+  { identity, now, isRevoked }: MetricsAccessSources,
+): Promise<MetricsAccess> {
   const refuse = (status: 401 | 403 | 503, reason: string) => ({ kind: 'refused', status, reason }) as const;
   if (identity === undefined) return refuse(503, 'this agent is not enrolled yet');
   if (verified.kind === 'no' || certificate === undefined) {

@@ -2,13 +2,13 @@
  * Asks the other agents for their time and their revoked serial numbers, so that a node that missed a revocation still
  * enforces it. Polling starts with the first scrape and then runs at a fixed rate, however often the agent is scraped.
  */
-import type { AgentHost, SpecAgent } from '../../host/agent-host.js';
+import type { AgentHost, AgentSpecEntry } from '../../host/agent-host.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 
-const everyMs = 60_000;
+const intervalMs = 60_000;
 /** The polling interval while a peer has never responded, for example because the whole cluster is starting. */
 const incompleteMs = 10_000;
-const answerMsMax = 1_500;
+const responseMsMax = 1_500;
 /** Half of the round trip is the margin of error of a clock offset. */
 const roundTripMsMax = 500;
 
@@ -57,7 +57,7 @@ export class PeerReports {
   private async loop(first: Promise<boolean>): Promise<void> {
     const { signal } = this.closing;
     for (let isComplete = await first; ; isComplete = await this.poll()) {
-      await this.host.clock.sleep(isComplete ? everyMs : incompleteMs, signal).catch(() => {});
+      await this.host.clock.sleep(isComplete ? intervalMs : incompleteMs, signal).catch(() => {});
       if (signal.aborted) return;
     }
   }
@@ -68,21 +68,21 @@ export class PeerReports {
     const self = this.identity();
     if (spec === undefined || self === undefined) return false;
     const peers = spec.agents.filter(({ name }) => name !== spec.node && !spec.unwanted.includes(name));
-    const answers = await Promise.all(
-      peers.map(async (peer) => [peer.name, await this.ask(peer, self)] as const),
+    const responses = await Promise.all(
+      peers.map(async (peer) => [peer.name, await this.query(peer, self)] as const),
     );
     this.reports = new Map(
-      answers.flatMap(([name, report]) => (report === undefined ? [] : [[name, report]])),
+      responses.flatMap(([name, report]) => (report === undefined ? [] : [[name, report]])),
     );
     return this.reports.size === peers.length;
   }
 
-  private async ask(peer: SpecAgent, self: StoredIdentity): Promise<Report | undefined> {
+  private async query(peer: AgentSpecEntry, self: StoredIdentity): Promise<Report | undefined> {
     const previous = this.reports.get(peer.name);
     try {
-      const answer = await this.host.peers.monitoring(peer, self, answerMsMax);
-      if (answer === undefined) return { revoked: new Set(), offsetMs: undefined };
-      const { revoked, offsetMs, roundTripMs } = answer;
+      const response = await this.host.peers.monitoring(peer, self, responseMsMax);
+      if (response === undefined) return { revoked: new Set(), offsetMs: undefined };
+      const { revoked, offsetMs, roundTripMs } = response;
       return {
         revoked: new Set(revoked),
         offsetMs: roundTripMs <= roundTripMsMax ? offsetMs : previous?.offsetMs,

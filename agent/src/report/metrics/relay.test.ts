@@ -2,9 +2,15 @@ import { once } from 'node:events';
 import { createServer as createHttpServer, type RequestListener, type Server } from 'node:http';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { createAuthority, createRequest, generateKey, issue, readRequest } from '@etcd-agent/pki';
+import {
+  createAuthority,
+  createCsr,
+  generateKey,
+  issueCertificate,
+  readCertificateRequest,
+} from '@etcd-agent/pki';
 import { expect, onTestFinished, test } from 'vitest';
-import { EtcdRelay } from './relay.js';
+import { EtcdMetricsRelay } from './relay.js';
 
 async function listen(server: Server): Promise<number> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -19,9 +25,9 @@ async function relayTo(etcd: RequestListener, msMax = 60_000) {
   const now = new Date();
   const authority = await createAuthority({ subject: { CN: 'ca', names: [] }, key: spec, expiry: '1h', now });
   const key = await generateKey(spec);
-  const { publicKey } = await readRequest(await createRequest({ key, subject }));
+  const { publicKey } = await readCertificateRequest(await createCsr({ key, subject }));
   const names = { subject, hosts: ['127.0.0.1'], uris: [] };
-  const cert = await issue({
+  const cert = await issueCertificate({
     ...names,
     authority,
     publicKey,
@@ -30,7 +36,7 @@ async function relayTo(etcd: RequestListener, msMax = 60_000) {
     now,
   });
   const endpoint = `https://127.0.0.1:${await listen(createServer({ cert, key }, etcd))}`;
-  const relay = new EtcdRelay({ msMax, bytesMax: 1_000 });
+  const relay = new EtcdMetricsRelay({ msMax, bytesMax: 1_000 });
   onTestFinished(() => relay.close());
   const target = { endpoint, ca: authority.certificate, cert, key };
   const port = await listen(
@@ -57,8 +63,8 @@ test('an HTTP error, a closed connection and a timeout become gateway errors', a
   const failing = await relayTo((_, response) => response.writeHead(500).end());
   const closing = await relayTo(({ socket }) => socket.destroy());
   const hanging = await relayTo(() => {}, 50);
-  const answers = await Promise.all([failing(), closing(), hanging()]);
-  expect(answers.map(({ status }) => status)).toEqual([502, 502, 504]);
+  const responses = await Promise.all([failing(), closing(), hanging()]);
+  expect(responses.map(({ status }) => status)).toEqual([502, 502, 504]);
 });
 
 test("the metrics relay fails the response if etcd's body is oversized or truncated, so that it never looks complete", async () => {

@@ -2,11 +2,11 @@
 import Counter from 'prom-client/lib/counter.js';
 import Gauge from 'prom-client/lib/gauge.js';
 import Registry from 'prom-client/lib/registry.js';
-import type { MetricFacts } from './families/facts.js';
+import type { MetricInputs } from './families/facts.js';
 import { metricFamilies } from './families/families.js';
 
 /** Each scrape gets its own registry, so that no series outlives its cause and concurrent scrapes do not mix. */
-export async function renderMetrics(facts: MetricFacts): Promise<{ contentType: string; text: string }> {
+export async function renderMetrics(facts: MetricInputs): Promise<{ contentType: string; text: string }> {
   const registry = new Registry();
   for (const { name, help, samples } of metricFamilies(facts)) {
     const options = { name, help, labelNames: Object.keys(samples[0]!.labels), registers: [registry] };

@@ -3,20 +3,20 @@
  * even during a pause. That edit does not create a new version.
  */
 import { createHash } from 'node:crypto';
-import { withExistingState } from '../../member/config/etcd-files.js';
+import { withClusterStateExisting } from '../../member/config/etcd-files.js';
 
 /** Returns a short identifier for a version of etcd.conf that is not affected by `flipConf`. */
-export function confDigest(text: string): string {
+export function etcdConfDigest(text: string): string {
   return createHash('sha256').update(flipped(text)).digest('hex').slice(0, 8);
 }
 
-export function isFlip(before: string, after: string): boolean {
+export function isClusterStateSwitch(before: string, after: string): boolean {
   return before !== after && flipped(before) === after;
 }
 
 function flipped(text: string): string {
   try {
-    return withExistingState(text);
+    return withClusterStateExisting(text);
   } catch (error) {
     if (error instanceof RangeError) return text;
     throw error;

@@ -3,11 +3,11 @@ import { basename, join } from 'node:path';
 import type { Files } from '@etcd-agent/platform';
 
 /** Distinct versions that are kept for each file. */
-export const copiesMax = 5;
+export const foreignCopiesMax = 5;
 /** Real configuration files and certificate bundles are much smaller. Larger files are not copied. */
-export const copyBytesMax = 256 * 1024;
+export const foreignCopyBytesMax = 256 * 1024;
 
-export interface ForeignVersion {
+export interface ForeignFileVersion {
   readonly path: string;
   readonly bytes: Uint8Array;
   readonly sha256: string;
@@ -15,12 +15,12 @@ export interface ForeignVersion {
 }
 
 /** Saves the version, readable only by the agent, and returns its path. Returns undefined if it is too large. */
-export async function keepCopy(
+export async function saveForeignCopy(
   files: Files,
   directory: string,
-  { path, bytes, sha256, at }: ForeignVersion,
+  { path, bytes, sha256, at }: ForeignFileVersion,
 ): Promise<string | undefined> {
-  if (bytes.length > copyBytesMax) return undefined;
+  if (bytes.length > foreignCopyBytesMax) return undefined;
   const prefix = `${basename(path)}.`;
   const suffix = `.${sha256.slice(0, 8)}`;
   await files.makeDirectory(directory, { mode: 0o700 });
@@ -30,6 +30,6 @@ export async function keepCopy(
   if (same !== undefined) return join(directory, same);
   const copy = join(directory, `${prefix}${at.toISOString().replace(/[-:.]/g, '')}${suffix}`);
   await files.writeAtomic(copy, bytes, { mode: 0o600 });
-  for (const name of older.slice(0, 1 - copiesMax)) await files.remove(join(directory, name));
+  for (const name of older.slice(0, 1 - foreignCopiesMax)) await files.remove(join(directory, name));
   return copy;
 }

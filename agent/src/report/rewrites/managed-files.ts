@@ -11,10 +11,10 @@ import { fileChangeTag } from '../../host/cached-files.js';
 import { Mutex } from '../../host/mutex.js';
 import { confHeader } from '../../member/config/etcd-files.js';
 import { changedSettings } from '../../member/service/pending-restart.js';
-import { confDigest, isFlip } from './conf-versions.js';
-import { keepCopy } from './foreign-copies.js';
+import { etcdConfDigest, isClusterStateSwitch } from './conf-versions.js';
+import { saveForeignCopy } from './foreign-copies.js';
 import type { FileChange } from './plan/rewrite-events.js';
-import { type Written, WrittenRecord } from './written-record.js';
+import { type WrittenFile, WrittenFilesRecord } from './written-record.js';
 
 /** The largest managed file is a revocation list of up to 4 MiB. Only this much of a larger file is compared. */
 const readBytesMax = 4 * 1024 * 1024 + 1;
@@ -44,8 +44,8 @@ export class ManagedFiles {
   private constructor(
     private readonly host: Host,
     readonly unitPaths: UnitPaths,
-    private readonly record: WrittenRecord,
-    private readonly written: Map<string, Written>,
+    private readonly record: WrittenFilesRecord,
+    private readonly written: Map<string, WrittenFile>,
   ) {
     const { etcdConf, etcdCa, etcdCert, etcdKey, etcdCrl, peerCa, peerCert, peerKey, peerCrl } = host.paths;
     const all = [etcdConf, etcdCa, etcdCert, etcdKey, etcdCrl, peerCa, peerCert, peerKey, peerCrl];
@@ -65,7 +65,7 @@ export class ManagedFiles {
   }
 
   static async open(host: Host, unitPaths: UnitPaths, run: number): Promise<ManagedFiles> {
-    const record = new WrittenRecord(host.files, host.paths.writtenFiles, run);
+    const record = new WrittenFilesRecord(host.files, host.paths.writtenFiles, run);
     const managed = new ManagedFiles(host, unitPaths, record, await record.load());
     for (const path of managed.written.keys()) if (!managed.locks.has(path)) managed.written.delete(path);
     for (const path of unitPaths.dropIns)
@@ -81,7 +81,7 @@ export class ManagedFiles {
   }
 
   /** Returns what the agent last wrote to the file, or undefined if that is unknown. */
-  lastWritten(path: string): Written | undefined {
+  lastWritten(path: string): WrittenFile | undefined {
     return this.written.get(path);
   }
 
@@ -173,13 +173,13 @@ export class ManagedFiles {
     const own = this.written.get(path);
     // `flipConf` does not make a foreign etcd.conf the agent's.
     if (path === this.host.paths.etcdConf && own?.foreign !== undefined && found !== undefined)
-      if (isFlip(found.toString(), data.toString()))
+      if (isClusterStateSwitch(found.toString(), data.toString()))
         return void this.written.set(path, { ...own, foreign: { ...own.foreign, sha256: digest(data) } });
     await this.settle(path, this.describe(path, data));
   }
 
   /** Records that the file has the agent's content. */
-  private async settle(path: string, own: Written): Promise<void> {
+  private async settle(path: string, own: WrittenFile): Promise<void> {
     const wasForeign = this.written.get(path)?.foreign !== undefined;
     this.written.set(path, own);
     // The `restoreFiles` rule logs the restoration of the other files.
@@ -208,7 +208,12 @@ export class ManagedFiles {
     }
   }
 
-  private async report(path: string, own: Written, bytes: Buffer | undefined, sha256: string): Promise<void> {
+  private async report(
+    path: string,
+    own: WrittenFile,
+    bytes: Buffer | undefined,
+    sha256: string,
+  ): Promise<void> {
     const { files, clock, paths } = this.host;
     const at = clock.now();
     const status = await files.stat(bytes === undefined ? dirname(path) : path);
@@ -217,10 +222,10 @@ export class ManagedFiles {
     const conf =
       text === undefined
         ? undefined
-        : { settings: changedSettings(own.text ?? '', text), digest: confDigest(text) };
+        : { settings: changedSettings(own.text ?? '', text), digest: etcdConfDigest(text) };
     const copy =
       bytes &&
-      (await keepCopy(files, paths.rewrittenDir, { path, bytes, sha256, at }).catch((error: unknown) =>
+      (await saveForeignCopy(files, paths.rewrittenDir, { path, bytes, sha256, at }).catch((error: unknown) =>
         this.warn(path, error),
       ));
     const response = path === this.unitPaths.unit ? 'override' : 'restore';
@@ -242,7 +247,7 @@ export class ManagedFiles {
     return Buffer.from(await files.readRange(path, 0, Math.min(status.size + 1, readBytesMax)));
   }
 
-  private describe(path: string, bytes: Buffer): Written {
+  private describe(path: string, bytes: Buffer): WrittenFile {
     const { etcdConf, etcdCa, peerCa } = this.host.paths;
     const keepsText = [etcdConf, etcdCa, peerCa].includes(path);
     return { sha256: digest(bytes), ...(keepsText ? { text: bytes.toString() } : {}) };

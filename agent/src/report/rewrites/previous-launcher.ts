@@ -3,15 +3,15 @@
  * pod manifest back, or delete the drop-in or the mask that blocks a unit other than etcd.service.
  */
 import { createHash } from 'node:crypto';
-import { type Launcher, replacedLaunchers } from '../../adopt/journal.js';
+import { type PreviousLauncher, replacedLaunchers } from '../../adopt/journal.js';
 import { blockLauncher } from '../../adopt/switch-over.js';
 import type { AdoptionSystem } from '../../adopt/system.js';
-import { blockerPath, isMasked, maskPath, otherUnit } from '../../adopt/unit-files.js';
+import { blockingDropInPath, foreignUnitName, isMasked, unitMaskPath } from '../../adopt/unit-files.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { copyBytesMax, keepCopy } from './foreign-copies.js';
+import { foreignCopyBytesMax, saveForeignCopy } from './foreign-copies.js';
 import type { FileChange } from './plan/rewrite-events.js';
 
-export class PreviousLaunchers {
+export class PreviousLauncherMonitor {
   /** The paths that have been reported and are not corrected yet. */
   private readonly reported = new Set<string>();
 
@@ -38,17 +38,19 @@ export class PreviousLaunchers {
     }
   }
 
-  private async returned(): Promise<{ launcher: Launcher; path: string }[]> {
+  private async returned(): Promise<{ launcher: PreviousLauncher; path: string }[]> {
     const { host, system } = this;
     const found = [];
     for (const launcher of await replacedLaunchers(host)) {
-      const unit = otherUnit(launcher);
+      const unit = foreignUnitName(launcher);
       const path =
-        launcher.kind === 'staticPod' ? launcher.manifest : unit && blockerPath(system.unitDirectory!, unit);
+        launcher.kind === 'staticPod'
+          ? launcher.manifest
+          : unit && blockingDropInPath(system.unitDirectory!, unit);
       if (path !== undefined && (await host.files.exists(path)) === (launcher.kind === 'staticPod'))
         found.push({ launcher, path });
       else if (unit !== undefined && !(await isMasked(host.files, system.unitDirectory!, unit)))
-        found.push({ launcher, path: maskPath(system.unitDirectory!, unit) });
+        found.push({ launcher, path: unitMaskPath(system.unitDirectory!, unit) });
     }
     // `adopt undo` changes the journal before it restores the launcher, so a second read rules out that race.
     return found.length > 0 && (await replacedLaunchers(host)).length === 0 ? [] : found;
@@ -60,10 +62,10 @@ export class PreviousLaunchers {
     this.reported.add(path);
     const at = clock.now();
     const change = { path, changedMs: at.getTime(), response: 'block' } as const;
-    const bytes = await files.readRange(path, 0, copyBytesMax + 1).catch(() => undefined);
+    const bytes = await files.readRange(path, 0, foreignCopyBytesMax + 1).catch(() => undefined);
     if (bytes === undefined) return this.record({ ...change, kind: 'deleted' });
     const sha256 = createHash('sha256').update(bytes).digest('hex');
-    const copy = await keepCopy(files, paths.rewrittenDir, { path, bytes, sha256, at }).catch(
+    const copy = await saveForeignCopy(files, paths.rewrittenDir, { path, bytes, sha256, at }).catch(
       () => undefined,
     );
     await this.record({ ...change, kind: 'rewritten', ...(copy === undefined ? {} : { copy }) });

@@ -12,16 +12,16 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { linuxAccounts, linuxFiles, silentLogger, systemClock, systemdServices } from '@etcd-agent/platform';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { adoptionDirectory, saveTakeover } from '../../adopt/journal.js';
+import { adoptionDirectory, saveTakeoverJournal } from '../../adopt/journal.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { type AgentConfig, type AgentPaths, configSchema, pathsOf } from '../../host/config.js';
+import { type AgentConfig, type AgentPaths, agentPaths, configSchema } from '../../host/config.js';
 import { Mutex } from '../../host/mutex.js';
-import { openEvents } from '../../host/state/events.js';
-import { confHeader, flipConfToExisting } from '../../member/config/etcd-files.js';
+import { openEventLog } from '../../host/state/events.js';
+import { confHeader, setClusterStateExisting } from '../../member/config/etcd-files.js';
 import { etcdUnit } from '../../member/service/etcd-unit.js';
-import { copiesMax, copyBytesMax } from './foreign-copies.js';
+import { foreignCopiesMax, foreignCopyBytesMax } from './foreign-copies.js';
 import { ManagedFiles } from './managed-files.js';
-import { RewriteWatch } from './rewrite-watch.js';
+import { FileRewriteWatcher } from './rewrite-watch.js';
 
 const conf = (count: number, state = 'existing') =>
   `${confHeader}\nETCD_SNAPSHOT_COUNT="${count}"\nETCD_INITIAL_CLUSTER_STATE="${state}"\n`;
@@ -47,7 +47,7 @@ beforeEach(() => {
     etcdUser: '',
     etcdBinary: '/bin/true',
   });
-  paths = pathsOf(config);
+  paths = agentPaths(config);
   dropIn = join(dir, 'etcd.service.d', 'zz-etcd-agent.conf');
   healing = { mode: 'auto' };
   isMember = true;
@@ -67,10 +67,10 @@ async function agent(run = 1) {
     heal: { read: async () => healing, journal: async () => undefined },
     services: systemdServices({ files: managed.files, unitDirectory: dir, systemctl }),
   } as unknown as AgentHost;
-  const watch = new RewriteWatch(
+  const watch = new FileRewriteWatcher(
     host,
     managed,
-    await openEvents({ ...ports, path: paths.events }),
+    await openEventLog({ ...ports, path: paths.events }),
     new Mutex(),
   );
   watch.start();
@@ -144,7 +144,7 @@ test('an etcd.conf that another program rewrote still needs restoring after the 
   const { host, watch, write } = await agent();
   await write(paths.etcdConf, conf(1));
   writeFileSync(paths.etcdConf, conf(2, 'new'));
-  await flipConfToExisting(host);
+  await setClusterStateExisting(host);
   expect(await watch.report()).toMatchObject([{ count: 1, restorePending: true }]);
 });
 
@@ -199,11 +199,11 @@ test('the manifest of an adopted static pod is reported when it returns, and is 
     owners: {},
   } as const;
   mkdirSync(adoptionDirectory(host));
-  await saveTakeover(host, { ...journal, saved: [], stage: 'undoing' });
+  await saveTakeoverJournal(host, { ...journal, saved: [], stage: 'undoing' });
   writeFileSync(manifest, 'kind: Pod');
   await watch.poll();
   expect(await watch.report()).toEqual([]);
-  await saveTakeover(host, { ...journal, saved: [], stage: 'finished' });
+  await saveTakeoverJournal(host, { ...journal, saved: [], stage: 'finished' });
   healing = { mode: 'watch' };
   await watch.poll();
   expect(await watch.report()).toMatchObject([
@@ -219,16 +219,16 @@ test('the manifest of an adopted static pod is reported when it returns, and is 
 test('the saved copies of files that other programs rewrote are limited in number and size', async () => {
   const { watch, write } = await agent();
   await write(paths.etcdCert, 'ours');
-  const versions = Array.from({ length: copiesMax + 2 }, (_, at) => `version ${at}`);
-  for (const text of [...versions, versions.at(-2)!, 'x'.repeat(copyBytesMax + 1)]) {
+  const versions = Array.from({ length: foreignCopiesMax + 2 }, (_, at) => `version ${at}`);
+  for (const text of [...versions, versions.at(-2)!, 'x'.repeat(foreignCopyBytesMax + 1)]) {
     writeFileSync(paths.etcdCert, text);
     await watch.poll();
   }
-  expect(await watch.report()).toMatchObject([{ count: copiesMax + 4, copy: null }]);
+  expect(await watch.report()).toMatchObject([{ count: foreignCopiesMax + 4, copy: null }]);
   const kept = readdirSync(paths.rewrittenDir).map((name) =>
     readFileSync(join(paths.rewrittenDir, name), 'utf8'),
   );
-  expect(kept).toHaveLength(copiesMax);
+  expect(kept).toHaveLength(foreignCopiesMax);
   expect(kept).toContain(versions.at(-1));
 });
 

@@ -5,7 +5,7 @@
  */
 
 import { createHash } from 'node:crypto';
-import { readStartedWith } from '@etcd-agent/platform';
+import { readStartupConfig } from '@etcd-agent/platform';
 import type { MemberSpec, RewrittenFile } from '@etcd-agent/protocol';
 import { linuxAdoptionSystem } from '../../adopt/system.js';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -16,25 +16,25 @@ import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { hasRevocationLists } from '../../member/config/revocation-files.js';
 import { etcdUnit } from '../../member/service/etcd-unit.js';
 import { changedSettings } from '../../member/service/pending-restart.js';
-import { confDigest } from './conf-versions.js';
+import { etcdConfDigest } from './conf-versions.js';
 import type { ManagedFiles } from './managed-files.js';
 import {
-  type CurrentFiles,
-  eventOf,
   type FileChange,
-  reportWindowMs,
-  rewriteRule,
+  fileChangeEvent,
+  fileRewrittenRule,
+  type ManagedFilesState,
+  rewriteReportWindowMs,
   rewrittenFiles,
 } from './plan/rewrite-events.js';
-import { PreviousLaunchers } from './previous-launcher.js';
+import { PreviousLauncherMonitor } from './previous-launcher.js';
 
 /** The same interval at which the healing loop checks the files. */
-const everyMs = 10_000;
+const intervalMs = 10_000;
 
-export class RewriteWatch {
+export class FileRewriteWatcher {
   private readonly loop = new Loop();
   private isTracking = false;
-  private readonly launchers: PreviousLaunchers;
+  private readonly launchers: PreviousLauncherMonitor;
 
   constructor(
     private readonly host: AgentHost,
@@ -42,14 +42,16 @@ export class RewriteWatch {
     private readonly events: EventLog,
     private readonly mutex: Mutex,
   ) {
-    this.launchers = new PreviousLaunchers(host, linuxAdoptionSystem(host), (change) => this.record(change));
+    this.launchers = new PreviousLauncherMonitor(host, linuxAdoptionSystem(host), (change) =>
+      this.record(change),
+    );
   }
 
   start(): void {
     this.loop.start(this.host.clock, {
       prepare: () => this.managed.onChange((change) => this.record(change)),
       iterate: () => this.poll(),
-      delayMs: () => everyMs,
+      delayMs: () => intervalMs,
       onError: (error) => this.warn(error),
     });
   }
@@ -65,9 +67,9 @@ export class RewriteWatch {
     await this.managed.check();
     const launchers = await this.launchers.check();
     const { events } = this.events.read(0, Number.POSITIVE_INFINITY);
-    if (!events.some(({ rule }) => rule === rewriteRule)) return [];
+    if (!events.some(({ rule }) => rule === fileRewrittenRule)) return [];
     return rewrittenFiles(events, {
-      since: new Date(this.host.clock.now().getTime() - reportWindowMs).toISOString(),
+      since: new Date(this.host.clock.now().getTime() - rewriteReportWindowMs).toISOString(),
       unrestored: [...this.managed.unrestored(), ...launchers],
       running: await this.runningEtcd(),
     });
@@ -97,8 +99,8 @@ export class RewriteWatch {
   }
 
   private record(change: FileChange): Promise<void> {
-    const { kind, message, evidence } = eventOf(change);
-    return this.events.record(kind, rewriteRule, message, evidence);
+    const { kind, message, evidence } = fileChangeEvent(change);
+    return this.events.record(kind, fileRewrittenRule, message, evidence);
   }
 
   /** Returns the member spec, unless healing is paused or in watch mode. */
@@ -120,11 +122,11 @@ export class RewriteWatch {
       if (managed.lastWritten(path) === written) await managed.accept(path);
   }
 
-  private async runningEtcd(): Promise<CurrentFiles['running']> {
+  private async runningEtcd(): Promise<ManagedFilesState['running']> {
     const { files, paths, services } = this.host;
     const [state, started] = await Promise.all([
       services.observeCached(),
-      readStartedWith(files, paths.startedWith),
+      readStartupConfig(files, paths.startedWith),
     ]);
     if (state.kind !== 'active' && state.kind !== 'activating') return undefined;
     const authorities = [paths.etcdCa, paths.peerCa];
@@ -135,7 +137,7 @@ export class RewriteWatch {
     const trustDiffers = started !== undefined && !trusted.includes(undefined) && started.trust !== trust;
     const confDiffers = started !== undefined && changedSettings(started.settings, conf ?? '').length > 0;
     return {
-      confDigest: confDiffers ? confDigest(started.settings) : undefined,
+      confDigest: confDiffers ? etcdConfDigest(started.settings) : undefined,
       // Once the CAs are restored, the node's general pending restart reports the difference.
       authorities: trustDiffers ? authorities.filter((path) => this.managed.unrestored().includes(path)) : [],
       dropIns: this.managed.unitPaths.dropIns,

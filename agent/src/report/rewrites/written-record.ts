@@ -9,18 +9,18 @@ import * as z from 'zod';
 import { Mutex } from '../../host/mutex.js';
 import { StateFile } from '../../host/state/state-file.js';
 
-const writtenSchema = z.strictObject({
+const writtenFileSchema = z.strictObject({
   sha256: z.string(),
   /** The content of etcd.conf and the CA files, for comparison with the running etcd. Never set for a key. */
   text: z.string().optional(),
   /** The foreign version that is in place and has been reported. It is `harmless` if the agent need not restore it. */
   foreign: z.strictObject({ sha256: z.string(), harmless: z.boolean() }).optional(),
 });
-export type Written = z.infer<typeof writtenSchema>;
+export type WrittenFile = z.infer<typeof writtenFileSchema>;
 
-const recordSchema = z.strictObject({ run: z.int(), files: z.record(z.string(), writtenSchema) });
+const recordSchema = z.strictObject({ run: z.int(), files: z.record(z.string(), writtenFileSchema) });
 
-export class WrittenRecord {
+export class WrittenFilesRecord {
   private readonly file: StateFile<z.infer<typeof recordSchema>>;
   private readonly mutex = new Mutex();
   /** The text of the record, if this process has saved it. */
@@ -46,13 +46,13 @@ export class WrittenRecord {
    * such as an earlier release, may have written the files since then. The same check invalidates the record on disk
    * once this run has started, so it need not be deleted.
    */
-  async load(): Promise<Map<string, Written>> {
+  async load(): Promise<Map<string, WrittenFile>> {
     const record = await this.file.read();
     return new Map(record?.run === this.run - 1 ? Object.entries(record.files) : []);
   }
 
   /** Saves the record if it has changed, unless a managed file is being written. */
-  save(written: ReadonlyMap<string, Written>): Promise<void> {
+  save(written: ReadonlyMap<string, WrittenFile>): Promise<void> {
     return this.mutex.run(async () => {
       const record = { run: this.run, files: Object.fromEntries(written) };
       const text = JSON.stringify(record);

@@ -3,7 +3,7 @@
  * an HTTP 200 response. They are recognized by the URL's path, which a reverse proxy preserves.
  */
 import { createHmac } from 'node:crypto';
-import type { DeliveryProblem } from '@etcd-agent/protocol';
+import type { WebhookDeliveryProblem } from '@etcd-agent/protocol';
 import * as z from 'zod';
 
 export interface ChatBot {
@@ -62,18 +62,18 @@ const bots: readonly ChatBot[] = [
   },
 ];
 
-export function chatBotAt(url: URL): ChatBot | undefined {
+export function chatBotForUrl(url: URL): ChatBot | undefined {
   return bots.find(({ path }) => path.test(url.pathname));
 }
 
 /** Adapts a message's `text`, whose details already have no angle brackets. Bots do not render code spans. */
-export function botText(text: string): string {
+export function formatChatBotText(text: string): string {
   const plain = text.replaceAll('`', '').replaceAll('@', '(at)');
   const { read } = new TextEncoder().encodeInto(plain, new Uint8Array(textBytesMax));
   return plain.slice(0, read);
 }
 
-const answerSchema = z.union([
+const responseSchema = z.union([
   z.object({ code: z.int(), msg: z.string().catch('') }),
   z
     .object({ errcode: z.int(), errmsg: z.string().catch('') })
@@ -81,27 +81,27 @@ const answerSchema = z.union([
 ]);
 
 /** Interprets the body of the response to a request for `url`. Returns undefined if it is not a bot's answer. */
-export function botAnswer(
+export function parseChatBotResponse(
   bot: ChatBot,
   body: string,
   url: URL,
   secret: string | undefined,
-): 'accepted' | DeliveryProblem | undefined {
-  const answer = answerSchema.safeParse(parseJson(body)).data;
-  if (answer === undefined) return undefined;
-  if (answer.code === 0) return 'accepted';
+): 'accepted' | WebhookDeliveryProblem | undefined {
+  const response = responseSchema.safeParse(parseJson(body)).data;
+  if (response === undefined) return undefined;
+  if (response.code === 0) return 'accepted';
   const tokens = [...url.searchParams.values(), ...url.pathname.split('/'), secret ?? ''];
   const reason = tokens
     .filter((token) => token.length >= tokenLengthMin)
     .flatMap((token) => [token, encodeURIComponent(token)])
-    .reduce((text, token) => text.replaceAll(token, '***'), answer.msg)
+    .reduce((text, token) => text.replaceAll(token, '***'), response.msg)
     // WeCom appends a request ID, which would record a new event for every retry.
     .replace(/, hint: .*/s, '')
     .replace(/[\p{C}\s]+/gu, ' ')
     .slice(0, reasonLengthMax);
   return {
-    ...classify(bot, answer.code, reason),
-    message: `${bot.name} answered error ${answer.code}: ${reason}`,
+    ...classify(bot, response.code, reason),
+    message: `${bot.name} answered error ${response.code}: ${reason}`,
   };
 }
 
@@ -109,7 +109,7 @@ function classify(
   { throttled, rejected, signs }: ChatBot,
   code: number,
   botReply: string,
-): Omit<DeliveryProblem, 'message'> {
+): Omit<WebhookDeliveryProblem, 'message'> {
   // Feishu uses code 9499 both for throttling and for a malformed request.
   if (throttled.includes(code) || /too many request/i.test(botReply))
     return { kind: 'rateLimited', likelyCause: 'The bot has received too many messages.' };

@@ -1,21 +1,25 @@
 /** Delivers a message in a worker process, so that not even a hanging DNS lookup can delay the agent or its exit. */
 
-import { type DeliveryResult, deliveryResultSchema, type WebhookConfig } from '@etcd-agent/protocol';
+import {
+  type WebhookConfig,
+  type WebhookDeliveryResult,
+  webhookDeliveryResultSchema,
+} from '@etcd-agent/protocol';
 import { runInWorker } from '../../host/worker-process.js';
-import type { Message } from './plan/notice.js';
+import type { WebhookMessage } from './plan/notice.js';
 
 /** The worker's own request timeout normally expires long before this limit. */
 const workerMsMax = 45_000;
 
-export interface DeliveryJob {
+export interface WebhookDeliveryJob {
   readonly config: WebhookConfig;
-  readonly message: Message;
+  readonly message: WebhookMessage;
 }
 
 /** Never rejects. Aborting `signal` kills the worker. */
-export function deliver(job: DeliveryJob, signal: AbortSignal): Promise<DeliveryResult> {
-  return runInWorker<DeliveryResult>('webhook', job, {
-    resultSchema: deliveryResultSchema,
+export function deliverWebhook(job: WebhookDeliveryJob, signal: AbortSignal): Promise<WebhookDeliveryResult> {
+  return runInWorker<WebhookDeliveryResult>('webhook', job, {
+    resultSchema: webhookDeliveryResultSchema,
     timeoutMs: workerMsMax,
     signal,
     onNoResult: (exit) => {

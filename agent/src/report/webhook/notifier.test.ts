@@ -4,17 +4,20 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { linuxFiles, systemClock } from '@etcd-agent/platform';
-import type { DeliveryResult, WebhookConfig } from '@etcd-agent/protocol';
+import type { WebhookConfig, WebhookDeliveryResult } from '@etcd-agent/protocol';
 import { assert, expect, onTestFinished, test, vi } from 'vitest';
 import type { PeerDeliveries } from '../../host/agent-host.js';
-import type { DeliveryJob } from './job.js';
-import { Notifier, type NotifierHost } from './notifier.js';
-import { type Findings, problemTypes } from './plan/problems.js';
+import type { WebhookDeliveryJob } from './job.js';
+import { type NotifierHost, WebhookNotifier } from './notifier.js';
+import { type ProblemChecks, problemTypes } from './plan/problems.js';
 
 const config: WebhookConfig = { settings: { urlFile: '/url', delayMs: 4_000 }, url: 'http://127.0.0.1:1/' };
-const none = Object.fromEntries(problemTypes.map((type) => [type, []])) as unknown as Findings;
-const lost: Findings = { ...none, quorumLost: [{ summary: 'lost', detail: '', next: 'coordinator status' }] };
-const failure = (kind: string): DeliveryResult => ({
+const none = Object.fromEntries(problemTypes.map((type) => [type, []])) as unknown as ProblemChecks;
+const lost: ProblemChecks = {
+  ...none,
+  quorumLost: [{ summary: 'lost', detail: '', next: 'coordinator status' }],
+};
+const failure = (kind: string): WebhookDeliveryResult => ({
   kind: 'failed',
   problem: { kind, message: kind, likelyCause: '' },
 });
@@ -29,11 +32,11 @@ function repair(newMemberId: string) {
 }
 
 /** `cluster` lists the agents by name. */
-function setUp(node = 'a', cluster = new Map<string, { ask(): PeerDeliveries }>()) {
+function setUp(node = 'a', cluster = new Map<string, { query(): PeerDeliveries }>()) {
   const stateDir = mkdtempSync(join(tmpdir(), 'notifier-'));
   const keysDir = join(stateDir, 'keys');
   mkdirSync(keysDir);
-  const notifiers: Notifier[] = [];
+  const notifiers: WebhookNotifier[] = [];
   onTestFinished(async () => {
     await Promise.all(notifiers.map((each) => each.close()));
     rmSync(stateDir, { recursive: true });
@@ -45,21 +48,21 @@ function setUp(node = 'a', cluster = new Map<string, { ask(): PeerDeliveries }>(
     isDiskFull: false,
     isIsolated: false,
     asked: 0,
-    answer: (_job: DeliveryJob): DeliveryResult | 'hang' => ({ kind: 'delivered' }),
+    respond: (_job: WebhookDeliveryJob): WebhookDeliveryResult | 'hang' => ({ kind: 'delivered' }),
     attempts: 0,
     sleeps: 0,
     delivered: [] as string[],
     events: [] as string[],
     files: [join(keysDir, 'webhook.json'), join(stateDir, 'webhook.json')],
     async start(given?: WebhookConfig) {
-      const notifier = new Notifier(host, {
+      const notifier = new WebhookNotifier(host, {
         events: {
           record: async (kind, _rule, _text, evidence) => void world.events.push(`${kind} ${evidence?.kind}`),
         },
         findings: async () => world.findings,
         async deliver(job, signal) {
           world.attempts += 1;
-          const result = world.answer(job);
+          const result = world.respond(job);
           if (result === 'hang')
             return new Promise((end) => signal.addEventListener('abort', () => end(failure('killed'))));
           // A delivery takes long enough for those of several agents to overlap.
@@ -69,7 +72,9 @@ function setUp(node = 'a', cluster = new Map<string, { ask(): PeerDeliveries }>(
         },
       });
       notifiers.push(notifier);
-      cluster.set(node, { ask: () => (world.isIsolated ? assert.fail('isolated') : notifier.deliveries()) });
+      cluster.set(node, {
+        query: () => (world.isIsolated ? assert.fail('isolated') : notifier.deliveries()),
+      });
       await notifier.configure(given);
       return notifier;
     },
@@ -95,7 +100,7 @@ function setUp(node = 'a', cluster = new Map<string, { ask(): PeerDeliveries }>(
       async deliveries({ name }: { name: string }) {
         world.asked += 1;
         await setImmediate();
-        return world.isIsolated ? assert.fail('isolated') : cluster.get(name)!.ask();
+        return world.isIsolated ? assert.fail('isolated') : cluster.get(name)!.query();
       },
     },
     heal: { read: async () => ({ history: world.history }) },
@@ -131,7 +136,7 @@ test('removing the webhook deletes the files with its URL and its notification s
 
 test('a hanging webhook receiver does not block the agent, and queued messages are delivered in order after an agent restart', async () => {
   const world = setUp();
-  world.answer = () => 'hang';
+  world.respond = () => 'hang';
   const first = await world.start(config);
   world.history.push(repair('new'));
   world.findings = lost;
@@ -140,7 +145,7 @@ test('a hanging webhook receiver does not block the agent, and queued messages a
   );
   await first.close();
   expect(world.events).toEqual([]);
-  world.answer = () => ({ kind: 'delivered' });
+  world.respond = () => ({ kind: 'delivered' });
   world.findings = none;
   await world.start();
   await until(() =>
@@ -154,7 +159,7 @@ test('a hanging webhook receiver does not block the agent, and queued messages a
 
 test('repeated delivery failures record one event, and queued messages are delivered once the webhook URL is corrected', async () => {
   const world = setUp();
-  world.answer = (job) => (job.config.url === config.url ? failure('notFound') : { kind: 'delivered' });
+  world.respond = (job) => (job.config.url === config.url ? failure('notFound') : { kind: 'delivered' });
   world.findings = lost;
   const notifier = await world.start(config);
   await until(() => expect(world.attempts).toBeGreaterThan(2));
@@ -167,7 +172,7 @@ test('repeated delivery failures record one event, and queued messages are deliv
 
 test('a message that the receiver rejects does not block the next one', async () => {
   const world = setUp();
-  world.answer = ({ message }) =>
+  world.respond = ({ message }) =>
     message.event === 'repaired' ? failure('rejected') : { kind: 'delivered' };
   await world.start(config);
   world.history.push(repair('new'));
@@ -195,7 +200,7 @@ async function threeAgents() {
     notifiers,
     delivered: () => worlds.flatMap(({ delivered }) => delivered),
     /** Shows `findings` to the agents, and waits until their queues are empty. */
-    async show(findings: Findings, indexes = [0, 1, 2]) {
+    async show(findings: ProblemChecks, indexes = [0, 1, 2]) {
       for (const index of indexes) worlds[index]!.findings = findings;
       const settled = { queued: 0, firing: findings === lost ? ['prod/quorumLost'] : [] };
       for (const index of indexes)
@@ -227,7 +232,7 @@ test('if the sender dies, another agent posts the end, and the sender does not r
 
 test('if an agent cannot reach the receiver, another agent posts instead', async () => {
   const { worlds, notifiers, show, delivered } = await threeAgents();
-  worlds[0].answer = () => failure('unreachable');
+  worlds[0].respond = () => failure('unreachable');
   worlds[0].findings = lost;
   await until(() => expect(worlds[0].attempts).toBeGreaterThan(0));
   await show(lost);

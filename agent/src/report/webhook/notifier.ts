@@ -6,43 +6,43 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import {
-  type DeliveryResult,
   Fault,
   type MemberSpec,
+  serializeWebhookConfig,
   type WebhookConfig,
+  type WebhookDeliveryResult,
   type WebhookStatus,
   webhookConfigSchema,
-  webhookConfigText,
 } from '@etcd-agent/protocol';
 import type { AgentHost, PeerDeliveries } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
 import { Mutex } from '../../host/mutex.js';
 import { StateFile } from '../../host/state/state-file.js';
-import { Outbox, type OutboxParts, type WebhookState, webhookStateSchema } from './outbox.js';
-import { type Sender, testNotice } from './plan/notice.js';
+import { type OutboxDependencies, WebhookOutbox, type WebhookState, webhookStateSchema } from './outbox.js';
+import { type WebhookSender, webhookTestNotice } from './plan/notice.js';
 import { planNotices, repairNotices } from './plan/plan-notices.js';
-import type { Findings } from './plan/problems.js';
+import type { ProblemChecks } from './plan/problems.js';
 
 const checkMsMax = 5_000;
 const checksPerDelay = 4;
-const peerAnswerMsMax = 5_000;
+const peerResponseMsMax = 5_000;
 
 export type NotifierHost = Pick<AgentHost, 'files' | 'paths' | 'store' | 'heal' | 'clock' | 'log' | 'peers'>;
 
-interface Parts extends Pick<OutboxParts, 'events' | 'deliver'> {
+interface NotifierDependencies extends Pick<OutboxDependencies, 'events' | 'deliver'> {
   /** Returns undefined if the agent has no recent observation. */
-  findings(): Promise<Findings | undefined>;
+  findings(): Promise<ProblemChecks | undefined>;
 }
 
 interface Session {
-  readonly outbox: Outbox;
-  readonly sender: Sender;
+  readonly outbox: WebhookOutbox;
+  readonly sender: WebhookSender;
   readonly checks: Loop;
   /** Aborts test messages. */
   readonly stop: AbortController;
 }
 
-export class Notifier {
+export class WebhookNotifier {
   private readonly configFile: StateFile<WebhookConfig>;
   private readonly stateFile: StateFile<WebhookState>;
   private readonly changes = new Mutex();
@@ -50,12 +50,12 @@ export class Notifier {
   private session: Session | undefined;
   private changedAtMs: ReadonlyMap<string, number> = new Map();
   /** The keys of the problems that this agent would resolve if no peer still saw them. */
-  private ended: readonly string[] = [];
+  private clearedKeys: readonly string[] = [];
   private isClosed = false;
 
   constructor(
     private readonly host: NotifierHost,
-    private readonly parts: Parts,
+    private readonly parts: NotifierDependencies,
   ) {
     const { files, paths } = host;
     this.configFile = new StateFile(files, join(paths.keysDir, 'webhook.json'), {
@@ -118,18 +118,18 @@ export class Notifier {
       return { sha256: null, claim: null, firing: [], delivered: [] };
     const firing = session.outbox.state.firing
       .map(({ key }) => key)
-      .filter((key) => !this.ended.includes(key));
-    return { sha256: digestOf(config), firing, ...session.outbox.turns.report() };
+      .filter((key) => !this.clearedKeys.includes(key));
+    return { sha256: digestOf(config), firing, ...session.outbox.claims.report() };
   }
 
-  async test(): Promise<DeliveryResult> {
+  async test(): Promise<WebhookDeliveryResult> {
     const { config, session } = await this.changes.run(async () => ({
       config: this.config,
       session: this.session,
     }));
     if (config === undefined || session === undefined)
       throw new Fault('refused', 'this agent has not received the webhook URL', 'coordinator apply -f FILE');
-    const notice = testNotice(session.sender, this.host.clock.now().getTime());
+    const notice = webhookTestNotice(session.sender, this.host.clock.now().getTime());
     return session.outbox.sendNow(notice, config, session.stop.signal);
   }
 
@@ -138,14 +138,14 @@ export class Notifier {
     const sender = { cluster: spec.cluster.name, reporter: spec.node };
     const stored = await this.stateFile.read();
     const announced = (await heal.read()).history.map(({ newMemberId }) => newMemberId);
-    const outbox = new Outbox(
+    const outbox = new WebhookOutbox(
       {
         ...this.parts,
         clock,
         log,
         sender,
         file: this.stateFile,
-        askPeers: (signal) => this.askPeers(signal),
+        queryPeers: (signal) => this.queryPeers(signal),
       },
       stored ?? { firing: [], announced, queue: [], failure: null },
     );
@@ -161,23 +161,23 @@ export class Notifier {
   }
 
   /** Omits agents that do not answer, and those with another configuration, which may post to another receiver. */
-  private async askPeers(signal: AbortSignal): Promise<(PeerDeliveries & { node: string })[]> {
+  private async queryPeers(signal: AbortSignal): Promise<(PeerDeliveries & { node: string })[]> {
     const { store, peers } = this.host;
     const [spec, self] = await Promise.all([store.spec(), store.identity()]).catch(() => []);
     if (spec === undefined || self === undefined || signal.aborted) return [];
-    const asked = Promise.all(
+    const queries = Promise.all(
       spec.agents
         .filter(({ name }) => name !== spec.node && !spec.unwanted.includes(name))
         .map((peer) =>
-          peers.deliveries(peer, self, peerAnswerMsMax).then(
-            (answer) => [{ ...answer, node: peer.name }],
+          peers.deliveries(peer, self, peerResponseMsMax).then(
+            (response) => [{ ...response, node: peer.name }],
             () => [],
           ),
         ),
     );
-    const answers = await Promise.race([asked, once(signal, 'abort').then(() => [])]);
+    const responses = await Promise.race([queries, once(signal, 'abort').then(() => [])]);
     const own = this.config && digestOf(this.config);
-    return answers.flat().filter(({ sha256 }) => sha256 === own);
+    return responses.flat().filter(({ sha256 }) => sha256 === own);
   }
 
   private async stop(): Promise<void> {
@@ -186,11 +186,11 @@ export class Notifier {
     this.session = undefined;
     this.config = undefined;
     this.changedAtMs = new Map();
-    this.ended = [];
+    this.clearedKeys = [];
   }
 
   /** Queues the notices that are due, and returns the time until the next check. */
-  private async check(outbox: Outbox, signal: AbortSignal): Promise<number> {
+  private async check(outbox: WebhookOutbox, signal: AbortSignal): Promise<number> {
     const { store, heal, clock } = this.host;
     const spec = await store.spec();
     if (spec?.webhook === undefined) {
@@ -205,10 +205,10 @@ export class Notifier {
     const before = { firing: outbox.state.firing, changedAtMs: this.changedAtMs };
     const moment = { cluster, delayMs, nowMs: clock.monotonicMs(), wallMs: clock.now().getTime() };
     // The last agent that sees a problem resolves it. Each publishes the end before it asks, so two cannot both wait.
-    this.ended = planNotices(before, findings, moment)
+    this.clearedKeys = planNotices(before, findings, moment)
       .notices.filter(({ status, node }) => status === 'resolved' && node !== spec.node)
       .map(({ key }) => key);
-    const peers = this.ended.length > 0 ? await this.askPeers(signal) : [];
+    const peers = this.clearedKeys.length > 0 ? await this.queryPeers(signal) : [];
     if (signal.aborted) return 0;
     const firingOnPeers = peers.flatMap(({ firing }) => firing);
     const planned = planNotices(before, findings, moment, firingOnPeers);
@@ -216,7 +216,7 @@ export class Notifier {
     const repairs = history.map((each) => ({
       ...each,
       startedMs: Date.parse(each.startedAt),
-      endedMs: Date.parse(each.endedAt),
+      finishedMs: Date.parse(each.endedAt),
     }));
     const notices = [
       ...repairNotices(repairs, outbox.state.announced, { cluster, node: spec.node }),
@@ -232,5 +232,5 @@ export class Notifier {
 }
 
 function digestOf(config: WebhookConfig): string {
-  return createHash('sha256').update(webhookConfigText(config)).digest('hex');
+  return createHash('sha256').update(serializeWebhookConfig(config)).digest('hex');
 }

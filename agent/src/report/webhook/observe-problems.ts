@@ -1,4 +1,4 @@
-/** Collects the input for `findProblems` from the agent's components. It sends no requests. */
+/** Collects the input for `findClusterProblems` from the agent's components. It sends no requests. */
 import { classifyExpiry } from '@etcd-agent/pki';
 import type { Archiver } from '../../backup/history/archiver.js';
 import type { SnapshotSchedule } from '../../backup/snapshots/schedule.js';
@@ -6,7 +6,7 @@ import type { Uploader } from '../../backup/uploads/uploader.js';
 import { certificateViews } from '../../certificates/node-keys.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { Reconciler } from '../../reconciler/reconciler.js';
-import { type Findings, findProblems, type ProblemFacts } from './plan/problems.js';
+import { findClusterProblems, type ProblemChecks, type ProblemInputs } from './plan/problems.js';
 
 /** The healing loop normally observes every few seconds, but a single step can take longer. */
 const observationMsMax = 120_000;
@@ -20,9 +20,9 @@ interface Sources {
   isChanging(): boolean;
 }
 
-export function problemObserver(host: AgentHost, sources: Sources): () => Promise<Findings | undefined> {
+export function problemObserver(host: AgentHost, sources: Sources): () => Promise<ProblemChecks | undefined> {
   const { reconciler, schedule, uploader } = sources;
-  let expiring: ProblemFacts['expiring'] = [];
+  let expiring: ProblemInputs['expiring'] = [];
   let certificatesAtMs = Number.NEGATIVE_INFINITY;
   return async () => {
     const assessment = reconciler.healer.lastAssessment();
@@ -37,7 +37,7 @@ export function problemObserver(host: AgentHost, sources: Sources): () => Promis
     const last = (await schedule.view())?.last;
     const uploads = spec.s3 && (await uploader.status());
     const ageOf = (time: string) => observed.wallMs - Date.parse(time);
-    return findProblems({
+    return findClusterProblems({
       observed,
       waiting: [...plan.waiting, ...reconciler.waiting()],
       isChanging: sources.isChanging() || reconciler.healer.maintenance.isOffline,
@@ -67,9 +67,9 @@ async function specAgeMs({ files, paths, clock }: AgentHost): Promise<number> {
   return changedMs === undefined ? 0 : clock.now().getTime() - changedMs;
 }
 
-async function expiringCertificates(host: AgentHost): Promise<ProblemFacts['expiring']> {
+async function expiringCertificates(host: AgentHost): Promise<ProblemInputs['expiring']> {
   return (await certificateViews(host)).filter(({ notBefore, notAfter }) => {
-    const life = { notBefore: new Date(notBefore!), notAfter: new Date(notAfter) };
-    return ['urgent', 'expired'].includes(classifyExpiry(life, host.clock.now()));
+    const validity = { notBefore: new Date(notBefore!), notAfter: new Date(notAfter) };
+    return ['urgent', 'expired'].includes(classifyExpiry(validity, host.clock.now()));
   });
 }

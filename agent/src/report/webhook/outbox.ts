@@ -3,21 +3,21 @@
  * a copy for the next agent process, so a full disk does not stop the messages that report it.
  */
 
-import { type DeliveryResult, type WebhookConfig, webhookStatusSchema } from '@etcd-agent/protocol';
+import { type WebhookConfig, type WebhookDeliveryResult, webhookStatusSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
 import { Mutex } from '../../host/mutex.js';
 import type { EventLog } from '../../host/state/events.js';
 import type { StateFile } from '../../host/state/state-file.js';
-import type { deliver } from './job.js';
-import { messageOf, type Notice, type Sender } from './plan/notice.js';
-import { boundQueue, queuedMsMax, retryDelayMs } from './plan/queue.js';
-import { type AskPeers, Turns } from './turns.js';
+import type { deliverWebhook } from './job.js';
+import { buildWebhookMessage, type WebhookNotice, type WebhookSender } from './plan/notice.js';
+import { noticeAgeMsMax, retryDelayMs, trimNoticeQueue } from './plan/queue.js';
+import { DeliveryClaims, type QueryPeerDeliveries } from './turns.js';
 
 const rule = 'webhook';
 
-const noticeSchema: z.ZodType<Notice> = z.strictObject({
+const noticeSchema: z.ZodType<WebhookNotice> = z.strictObject({
   key: z.string(),
   status: z.enum(['firing', 'resolved', 'info']),
   event: z.string(),
@@ -37,16 +37,16 @@ export const webhookStateSchema = z.strictObject({
 });
 export type WebhookState = z.infer<typeof webhookStateSchema>;
 
-export interface OutboxParts extends Pick<AgentHost, 'clock' | 'log'> {
+export interface OutboxDependencies extends Pick<AgentHost, 'clock' | 'log'> {
   readonly file: StateFile<WebhookState>;
   readonly events: Pick<EventLog, 'record'>;
-  readonly deliver: typeof deliver;
-  readonly sender: Sender;
-  readonly askPeers: AskPeers;
+  readonly deliver: typeof deliverWebhook;
+  readonly sender: WebhookSender;
+  readonly queryPeers: QueryPeerDeliveries;
 }
 
-export class Outbox {
-  readonly turns: Turns;
+export class WebhookOutbox {
+  readonly claims: DeliveryClaims;
   private readonly writes = new Mutex();
   /** Waking the loop also aborts the running attempt. */
   private readonly loop = new Loop();
@@ -55,10 +55,10 @@ export class Outbox {
   private isIdle = false;
 
   constructor(
-    private readonly parts: OutboxParts,
+    private readonly parts: OutboxDependencies,
     public state: WebhookState,
   ) {
-    this.turns = new Turns(parts.clock, parts.sender.reporter, parts.askPeers, [
+    this.claims = new DeliveryClaims(parts.clock, parts.sender.reporter, parts.queryPeers, [
       ...state.queue,
       ...state.firing,
     ]);
@@ -72,8 +72,8 @@ export class Outbox {
   }
 
   /** Queues the notices. They are stored together with `change`, so a crash can neither lose nor repeat them. */
-  async add(notices: readonly Notice[], change: Partial<WebhookState> = {}): Promise<void> {
-    const { queue, dropped } = boundQueue(
+  async add(notices: readonly WebhookNotice[], change: Partial<WebhookState> = {}): Promise<void> {
+    const { queue, dropped } = trimNoticeQueue(
       [...this.state.queue, ...notices],
       this.parts.clock.now().getTime(),
     );
@@ -93,7 +93,11 @@ export class Outbox {
   }
 
   /** Sends a notice once, ahead of the queue. If that succeeds, the queue is retried immediately. */
-  async sendNow(notice: Notice, config: WebhookConfig, signal: AbortSignal): Promise<DeliveryResult> {
+  async sendNow(
+    notice: WebhookNotice,
+    config: WebhookConfig,
+    signal: AbortSignal,
+  ): Promise<WebhookDeliveryResult> {
     const result = await this.send(notice, config, signal);
     if (result.kind === 'delivered' && this.failures > 0) this.use(this.config);
     return result;
@@ -102,13 +106,14 @@ export class Outbox {
   /** Returns how long to wait before the next attempt. */
   private async sendNext(signal: AbortSignal): Promise<number> {
     this.isIdle = false;
-    if (boundQueue(this.state.queue, this.parts.clock.now().getTime()).dropped.length > 0) await this.add([]);
+    if (trimNoticeQueue(this.state.queue, this.parts.clock.now().getTime()).dropped.length > 0)
+      await this.add([]);
     const [notice] = this.state.queue;
     if (notice === undefined || this.config === undefined) {
       this.isIdle = true;
-      return queuedMsMax;
+      return noticeAgeMsMax;
     }
-    const result = await this.sendInTurn(notice, this.config, signal);
+    const result = await this.claimAndSend(notice, this.config, signal);
     if (result === 'aborted') return 0;
     if (result.kind === 'failed' && result.problem.kind !== 'rejected')
       return signal.aborted ? 0 : retryDelayMs(++this.failures);
@@ -120,31 +125,35 @@ export class Outbox {
   }
 
   /** A delivery by another agent counts as this agent's own. */
-  private async sendInTurn(
-    notice: Notice,
+  private async claimAndSend(
+    notice: WebhookNotice,
     config: WebhookConfig,
     signal: AbortSignal,
-  ): Promise<DeliveryResult | 'aborted'> {
+  ): Promise<WebhookDeliveryResult | 'aborted'> {
     try {
-      const turn = await this.turns.take(notice, signal);
-      if (turn === 'send') return await this.send(notice, config, signal);
+      const decision = await this.claims.acquire(notice, signal);
+      if (decision === 'send') return await this.send(notice, config, signal);
       await this.parts.events.record('done', rule, `another agent delivered ${nameOf(notice)}`);
       return { kind: 'delivered' };
     } catch (error) {
       if (signal.aborted) return 'aborted';
       throw error;
     } finally {
-      this.turns.release();
+      this.claims.release();
     }
   }
 
-  private async send(notice: Notice, config: WebhookConfig, signal: AbortSignal): Promise<DeliveryResult> {
+  private async send(
+    notice: WebhookNotice,
+    config: WebhookConfig,
+    signal: AbortSignal,
+  ): Promise<WebhookDeliveryResult> {
     const { deliver, sender, events, clock } = this.parts;
-    const message = messageOf(notice, sender, new Date(notice.wallMs).toISOString());
+    const message = buildWebhookMessage(notice, sender, new Date(notice.wallMs).toISOString());
     const result = await deliver({ config, message }, signal);
     const { failure } = this.state;
     if (result.kind === 'delivered') {
-      this.turns.recordDelivery(notice);
+      this.claims.recordDelivery(notice);
       if (failure !== null) await this.update({ failure: null });
       await events.record('done', rule, `delivered ${nameOf(notice)}`);
     } else if (!signal.aborted && failure?.problem.message !== result.problem.message) {
@@ -158,8 +167,8 @@ export class Outbox {
     return result;
   }
 
-  private recordDrop(notice: Notice, why: string): Promise<void> {
-    this.turns.forget(notice);
+  private recordDrop(notice: WebhookNotice, why: string): Promise<void> {
+    this.claims.forget(notice);
     return this.parts.events.record('failed', rule, `dropped ${nameOf(notice)}: ${why}`, { kind: 'dropped' });
   }
 
@@ -171,6 +180,6 @@ export class Outbox {
   }
 }
 
-function nameOf({ key, status }: Notice): string {
+function nameOf({ key, status }: WebhookNotice): string {
   return `${key} (${status})`;
 }

@@ -4,8 +4,8 @@
  */
 import type { Clock } from '@etcd-agent/platform';
 import type { PeerDeliveries } from '../../host/agent-host.js';
-import type { Notice } from './plan/notice.js';
-import { planTurn, type TurnFacts } from './plan/plan-turn.js';
+import type { WebhookNotice } from './plan/notice.js';
+import { type DeliveryInputs, planDelivery } from './plan/plan-turn.js';
 
 const pollMs = 1_000;
 /** Much shorter than the reminder interval, so that a reminder is not mistaken for a duplicate. */
@@ -13,20 +13,23 @@ const deliveredMsMax = 3_600_000;
 const deliveredMax = 64;
 
 /** Returns early if `signal` is aborted. */
-export type AskPeers = (signal: AbortSignal) => Promise<TurnFacts['peers']>;
+export type QueryPeerDeliveries = (signal: AbortSignal) => Promise<DeliveryInputs['peers']>;
 
-export class Turns {
+export class DeliveryClaims {
   private claim: string | null = null;
   /** Oldest first. Includes the deliveries by other agents that this agent has relied on. */
-  private delivered: { readonly key: string; readonly status: Notice['status']; readonly atMs: number }[] =
-    [];
+  private delivered: {
+    readonly key: string;
+    readonly status: WebhookNotice['status'];
+    readonly atMs: number;
+  }[] = [];
 
   /** `stored` are the notices of the previous agent process, which approximate the times of its deliveries. */
   constructor(
     private readonly clock: Clock,
     private readonly node: string,
-    private readonly askPeers: AskPeers,
-    private readonly stored: readonly Notice[],
+    private readonly queryPeers: QueryPeerDeliveries,
+    private readonly stored: readonly WebhookNotice[],
   ) {}
 
   report(): Pick<PeerDeliveries, 'claim' | 'delivered'> {
@@ -38,16 +41,16 @@ export class Turns {
   }
 
   /** Waits for this agent's turn to post `notice`. Call `release` afterward. Rejects if aborted. */
-  async take(notice: Notice, signal: AbortSignal): Promise<'send' | 'skip'> {
+  async acquire(notice: WebhookNotice, signal: AbortSignal): Promise<'send' | 'skip'> {
     const { clock, node } = this;
     // No other agent reports this agent's own problems and repairs.
     if (notice.node === node) return 'send';
     const startedMs = clock.monotonicMs();
     for (let isClaiming = true; ; await clock.sleep(pollMs, signal)) {
       this.claim = isClaiming ? notice.key : null;
-      const peers = await this.askPeers(signal);
+      const peers = await this.queryPeers(signal);
       signal.throwIfAborted();
-      const turn = planTurn({
+      const decision = planDelivery({
         node,
         notice,
         queuedMs: clock.now().getTime() - notice.wallMs,
@@ -56,9 +59,9 @@ export class Turns {
         waitedMs: clock.monotonicMs() - startedMs,
         peers,
       });
-      if (turn.kind === 'skip') this.recordDelivery(notice, turn.ageMs);
-      if (turn.kind !== 'wait') return turn.kind;
-      isClaiming = turn.isClaiming;
+      if (decision.kind === 'skip') this.recordDelivery(notice, decision.ageMs);
+      if (decision.kind !== 'wait') return decision.kind;
+      isClaiming = decision.isClaiming;
     }
   }
 
@@ -66,14 +69,14 @@ export class Turns {
     this.claim = null;
   }
 
-  recordDelivery({ key, status, node }: Notice, ageMs = 0): void {
+  recordDelivery({ key, status, node }: WebhookNotice, ageMs = 0): void {
     if (node === this.node) return;
     const atMs = this.clock.monotonicMs() - ageMs;
     this.delivered = [...this.delivered, { key, status, atMs }].slice(-deliveredMax);
   }
 
   /** After a dropped notice, earlier deliveries no longer describe the state of its problem. */
-  forget({ key }: Notice): void {
+  forget({ key }: WebhookNotice): void {
     this.delivered = this.delivered.filter((each) => each.key !== key);
   }
 

@@ -4,11 +4,11 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { messageOf, testNotice } from './plan/notice.js';
-import { post } from './worker.js';
+import { buildWebhookMessage, webhookTestNotice } from './plan/notice.js';
+import { postWebhook } from './worker.js';
 
 const sender = { cluster: 'prod', reporter: 'a' };
-const message = messageOf(testNotice(sender, 0), sender, new Date(0).toISOString());
+const message = buildWebhookMessage(webhookTestNotice(sender, 0), sender, new Date(0).toISOString());
 
 interface Job {
   readonly path: string;
@@ -22,7 +22,7 @@ async function postTo(listener: RequestListener, timeoutMs?: number, job: Partia
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close().closeAllConnections());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
-  return post(
+  return postWebhook(
     {
       config: { settings: { urlFile: '/url', delayMs: 1_000 }, url, ...secrets },
       message: { ...message, text },
@@ -103,7 +103,8 @@ test('each chat bot gets its own envelope, and the signing secret itself is not 
 });
 
 test('the text for a chat bot has no mentions, and is cut to 2,048 bytes between characters', async () => {
-  const textOf = (detail: string) => messageOf({ ...testNotice(sender, 0), detail }, sender, '').text;
+  const textOf = (detail: string) =>
+    buildWebhookMessage({ ...webhookTestNotice(sender, 0), detail }, sender, '').text;
   const text = textOf('@all <@ops> <at user_id="all">');
   expect(JSON.stringify((await requestFor({ path: feishu, text }))?.body)).not.toMatch(/[@<>`]/);
   expect((await requestFor({ path: weCom, text: '盘'.repeat(700) }))?.body).toMatchObject({

@@ -1,34 +1,34 @@
 /** The webhook worker: a child process that posts one message. The agent's own process never loads this module. */
 
 import { isOffsiteError, type OffsiteError } from '@etcd-agent/offsite';
-import type { DeliveryProblem, DeliveryResult } from '@etcd-agent/protocol';
+import type { WebhookDeliveryProblem, WebhookDeliveryResult } from '@etcd-agent/protocol';
 import { serveJob } from '../../host/worker-process.js';
 import { version } from '../../version.js';
-import { botAnswer, botText, chatBotAt } from './chat-bots.js';
-import type { DeliveryJob } from './job.js';
+import { chatBotForUrl, formatChatBotText, parseChatBotResponse } from './chat-bots.js';
+import type { WebhookDeliveryJob } from './job.js';
 import { postJson } from './post-json.js';
 
 const requestMsMax = 20_000;
 const rejectedStatuses = [400, 413, 422];
-const unconfirmed: DeliveryProblem = {
+const unconfirmed: WebhookDeliveryProblem = {
   kind: 'badResponse',
   message: 'the response has no result code, although the URL is that of a chat bot',
   likelyCause: 'Check webhook.urlFile. A proxy may have answered instead of the service.',
 };
 
 export function runWebhookWorker(): Promise<void> {
-  return serveJob(post);
+  return serveJob(postWebhook);
 }
 
-export async function post(
-  { config, message }: DeliveryJob,
+export async function postWebhook(
+  { config, message }: WebhookDeliveryJob,
   timeoutMs = requestMsMax,
-): Promise<DeliveryResult> {
+): Promise<WebhookDeliveryResult> {
   const { ca, proxyAuth, settings } = config;
   const target = new URL(config.url);
-  const bot = chatBotAt(target);
+  const bot = chatBotForUrl(target);
   const [secret, authorization] = bot?.signs ? [config.authorization] : [undefined, config.authorization];
-  const request = bot?.request(target, botText(message.text), secret, Date.now()) ?? {
+  const request = bot?.request(target, formatChatBotText(message.text), secret, Date.now()) ?? {
     url: target,
     document: message,
   };
@@ -42,24 +42,24 @@ export async function post(
       timeoutMs,
       readsBody: bot !== undefined,
     });
-    const answer = bot === undefined ? 'accepted' : botAnswer(bot, body, request.url, secret);
-    if (typeof answer === 'object') {
-      const isRejected = rejectedStatuses.includes(status) && answer.kind !== 'rateLimited';
-      return { kind: 'failed', problem: isRejected ? { ...answer, ...classify(status) } : answer };
+    const outcome = bot === undefined ? 'accepted' : parseChatBotResponse(bot, body, request.url, secret);
+    if (typeof outcome === 'object') {
+      const isRejected = rejectedStatuses.includes(status) && outcome.kind !== 'rateLimited';
+      return { kind: 'failed', problem: isRejected ? { ...outcome, ...classify(status) } : outcome };
     }
     if (status < 200 || status >= 300)
       return {
         kind: 'failed',
         problem: { ...classify(status), message: `the receiver answered HTTP ${status}` },
       };
-    return answer === 'accepted' ? { kind: 'delivered' } : { kind: 'failed', problem: unconfirmed };
+    return outcome === 'accepted' ? { kind: 'delivered' } : { kind: 'failed', problem: unconfirmed };
   } catch (error) {
     if (!isOffsiteError(error)) throw error;
     return { kind: 'failed', problem: connectionProblem(error) };
   }
 }
 
-function classify(status: number): Omit<DeliveryProblem, 'message'> {
+function classify(status: number): Omit<WebhookDeliveryProblem, 'message'> {
   if (status < 400)
     return {
       kind: 'redirected',
@@ -75,7 +75,7 @@ function classify(status: number): Omit<DeliveryProblem, 'message'> {
 }
 
 /** Replaces the library's advice, which refers to the S3 settings and can name the receiver's host. */
-function connectionProblem({ kind, message }: OffsiteError): DeliveryProblem {
+function connectionProblem({ kind, message }: OffsiteError): WebhookDeliveryProblem {
   const causes: Partial<Record<typeof kind, string>> = {
     untrustedCertificate: "Check webhook.caFile, the host name in the URL and this host's clock.",
     proxyFailed:

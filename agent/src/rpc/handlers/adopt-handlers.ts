@@ -1,12 +1,12 @@
 /** RPC handlers that take over an existing etcd with its certificates and keys, undo the takeover or make it permanent. */
 import { readCertificate } from '@etcd-agent/pki';
-import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
+import { type AgentMethods, Fault, type RpcHandlers } from '@etcd-agent/protocol';
 import { saveAdoptedKey } from '../../certificates/adopted-keys.js';
-import { caKeyFiles, rememberCaKeyFiles } from '../../certificates/ca-key-files.js';
-import { authoritiesOf, findExistingTls } from '../../certificates/existing-tls.js';
+import { caKeyFiles, recordCaKeyFiles } from '../../certificates/ca-key-files.js';
+import { caCertificatesOf, findExistingTls } from '../../certificates/existing-tls.js';
 import { installedCertificates } from '../../certificates/node-keys.js';
-import { keyOf } from '../../member/inspect/tls-files.js';
-import type { CallContext } from '../call-context.js';
+import { findMatchingKey } from '../../member/inspect/tls-files.js';
+import type { RpcCallContext } from '../call-context.js';
 
 type Methods = Pick<
   AgentMethods,
@@ -22,7 +22,7 @@ type Methods = Pick<
   | 'pki.caKeyFiles'
 >;
 
-export const adoptHandlers: Handlers<Methods, CallContext> = {
+export const adoptHandlers: RpcHandlers<Methods, RpcCallContext> = {
   'adopt.status': (_params, { adoption }) => adoption.status(),
 
   'adopt.check': ({ memberId, version }, { adoption }) => adoption.check(memberId, version),
@@ -62,7 +62,7 @@ export const adoptHandlers: Handlers<Methods, CallContext> = {
       for (const purpose of ['etcd', 'peer'] as const)
         if (tls[purpose] !== null) await saveAdoptedKey(host, purpose, tls[purpose].chain, keys[purpose]!);
       const paths = tls.caKeys.map(({ path }) => path);
-      await rememberCaKeyFiles(host, { authorities: authoritiesOf([tls.etcd, tls.peer]), paths });
+      await recordCaKeyFiles(host, { authorities: caCertificatesOf([tls.etcd, tls.peer]), paths });
       return tls;
     }),
 
@@ -70,11 +70,11 @@ export const adoptHandlers: Handlers<Methods, CallContext> = {
     if ((await host.store.spec()) !== undefined || (await installedCertificates(host)) !== undefined)
       throw new Fault('refused', 'a CA key can be read only before the node is adopted');
     const { tls } = await findExistingTls(host, member);
-    const wanted = authoritiesOf([tls.etcd]).filter(
+    const desired = caCertificatesOf([tls.etcd]).filter(
       (pem) => readCertificate(pem).publicKeySha256 === publicKeySha256,
     );
     for (const { path } of tls.caKeys) {
-      const found = await keyOf(host.files, path, wanted);
+      const found = await findMatchingKey(host.files, path, desired);
       if (found === undefined) continue;
       host.log.warn({ path }, 'sending the CA key to the coordinator');
       return { key: found.key };

@@ -1,7 +1,7 @@
 /** RPC handlers for this node's etcd credentials: its certificates, revocation lists, and etcd user and password. */
-import { loginText } from '@etcd-agent/etcd';
-import { handshakeError, observeUntil, requestRejection } from '@etcd-agent/platform';
-import type { AgentMethods, Handlers, Revocations } from '@etcd-agent/protocol';
+import { formatLogin } from '@etcd-agent/etcd';
+import { handshakeError, mutualTlsRequestError, observeUntil } from '@etcd-agent/platform';
+import type { AgentMethods, Revocations, RpcHandlers } from '@etcd-agent/protocol';
 import { dropReplacedKeys } from '../../certificates/adopted-keys.js';
 import { clientCredentials, readLogin, storeLogin } from '../../certificates/client-certificate.js';
 import {
@@ -11,21 +11,21 @@ import {
   installedCertificates,
 } from '../../certificates/node-keys.js';
 import { hasLoadedCaExpired } from '../../certificates/running-authorities.js';
-import { completePems } from '../../certificates/stored-pems.js';
-import { rehearseChains } from '../../checks/rehearsal/rehearse-chains.js';
+import { readCompletePems } from '../../certificates/stored-pems.js';
+import { rehearseCertificateChains } from '../../checks/rehearsal/rehearse-chains.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { etcdProgram } from '../../member/binary/etcd-program.js';
+import { etcdBinaryPath } from '../../member/binary/etcd-program.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
-import { installConf, viewConf } from '../../member/config/etcd-files.js';
+import { installConf, summarizeEtcdConf } from '../../member/config/etcd-files.js';
 import {
   extendRevocationLists,
   hasRevocationLists,
   readRevocations,
-  readSignedLists,
+  readSignedRevocationLists,
 } from '../../member/config/revocation-files.js';
-import { ownEndpoint } from '../../member/own-endpoint.js';
+import { localEndpoint } from '../../member/own-endpoint.js';
 import { restartEtcd } from '../../reconciler/restart-etcd.js';
-import type { CallContext } from '../call-context.js';
+import type { RpcCallContext } from '../call-context.js';
 
 type Methods = Pick<
   AgentMethods,
@@ -48,20 +48,21 @@ const connectMsMax = 5_000;
  */
 const verifyMsMax = 6_000;
 
-export const certificateHandlers: Handlers<Methods, CallContext> = {
+export const certificateHandlers: RpcHandlers<Methods, RpcCallContext> = {
   'pki.installed': async (_params, { host }) => ({
     certificates: (await installedCertificates(host)) ?? null,
   }),
 
   'pki.peerError': async (_params, { host }) => {
-    const [spec, pems] = await Promise.all([effectiveSpec(host), completePems(host)]);
+    const [spec, pems] = await Promise.all([effectiveSpec(host), readCompletePems(host)]);
     if (spec === undefined || pems === undefined) return { error: null };
     const identity = { cert: pems.peer, key: pems.peerKey, ca: pems.peerCa };
     const url = spec.etcd.initialAdvertisePeerURLs[0]!;
     return { error: (url.startsWith('https:') ? await handshakeError(url, identity) : undefined) ?? null };
   },
 
-  'pki.rehearse': async (request, { host }) => rehearseChains(host, await etcdProgram(host), request),
+  'pki.rehearse': async (request, { host }) =>
+    rehearseCertificateChains(host, await etcdBinaryPath(host), request),
 
   'pki.install': (issued, context) =>
     context.reconciler.mutex.run(async () => {
@@ -102,7 +103,8 @@ export const certificateHandlers: Handlers<Methods, CallContext> = {
 
   'pki.revocations': async (_params, { host }) => ({ lists: await readRevocations(host) }),
   'pki.revoke': revoke,
-  'pki.revoked': async (lists, context) => revoke(await readSignedLists(context.host, lists), context),
+  'pki.revoked': async (lists, context) =>
+    revoke(await readSignedRevocationLists(context.host, lists), context),
 
   'login.set': async ({ login }, { host }) => {
     await storeLogin(host, login);
@@ -111,11 +113,11 @@ export const certificateHandlers: Handlers<Methods, CallContext> = {
 
   'login.get': async (_params, { host }) => {
     const login = await readLogin(host);
-    return { login: login === undefined ? null : loginText(login) };
+    return { login: login === undefined ? null : formatLogin(login) };
   },
 };
 
-async function install({ host, reconciler }: CallContext, issued: IssuedCertificates): Promise<void> {
+async function install({ host, reconciler }: RpcCallContext, issued: IssuedCertificates): Promise<void> {
   await installCertificates(host, issued);
   host.log.info(fingerprints(issued), 'certificates installed');
   const spec = await effectiveSpec(host);
@@ -144,11 +146,11 @@ async function install({ host, reconciler }: CallContext, issued: IssuedCertific
 async function connectionProblem(host: AgentHost): Promise<string | undefined> {
   const [spec, pems, client] = await Promise.all([
     effectiveSpec(host),
-    completePems(host),
+    readCompletePems(host),
     clientCredentials(host),
   ]);
   if (spec === undefined || pems === undefined || client === undefined) return 'the member is not configured';
-  const endpoint = await ownEndpoint(host, spec);
+  const endpoint = await localEndpoint(host, spec);
   const attempts = [
     ["agent's client", endpoint, client, pems.etcdCa],
     ['server', endpoint, { cert: pems.etcd, key: pems.etcdKey }, pems.etcdCa],
@@ -156,14 +158,14 @@ async function connectionProblem(host: AgentHost): Promise<string | undefined> {
   ] as const;
   for (const [name, url, identity, ca] of attempts) {
     if (!url.startsWith('https:')) continue;
-    const why = await requestRejection(`${url}/version`, identity, ca, connectMsMax);
+    const why = await mutualTlsRequestError(`${url}/version`, identity, ca, connectMsMax);
     if (why !== undefined)
       return `cannot connect to ${url} with the ${name} certificate: ${why}`.slice(0, 400);
   }
   return undefined;
 }
 
-function revoke(added: Revocations, { host, reconciler: { mutex } }: CallContext) {
+function revoke(added: Revocations, { host, reconciler: { mutex } }: RpcCallContext) {
   return mutex.run(async () => {
     const hadLists = await hasRevocationLists(host);
     await extendRevocationLists(host, added);
@@ -171,7 +173,7 @@ function revoke(added: Revocations, { host, reconciler: { mutex } }: CallContext
     // The revocation lists were just created, so add their paths to etcd.conf. etcd starts using them at its next
     // restart.
     const spec = await effectiveSpec(host);
-    const conf = await viewConf(host);
+    const conf = await summarizeEtcdConf(host);
     if (spec !== undefined && conf.kind === 'present')
       await installConf(host, spec, conf.initialClusterState === 'new' ? 'new' : 'existing');
     return {};

@@ -3,17 +3,17 @@
  * agents. Operator requests must pass the same safety checks as automatic repairs.
  */
 import { memberId } from '@etcd-agent/etcd';
-import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
+import { type AgentMethods, Fault, type RpcHandlers } from '@etcd-agent/protocol';
 import { diskReport } from '../../backup/disk-report/disk-report.js';
 import { refuseDuringOperation } from '../../backup/restore/operation-spec.js';
 import type { Healer } from '../../heal/healer.js';
-import { myId } from '../../heal/plan/conditions.js';
-import { failing, guardsToBegin } from '../../heal/plan/guards/guards.js';
+import { localMemberId } from '../../heal/plan/conditions.js';
+import { failedGuards, repairStartGuards } from '../../heal/plan/guards/guards.js';
 import { healStatus, peerView } from '../../heal/views.js';
-import type { Journal } from '../../host/state/journal.js';
-import { rememberFileSystems, requireWalDisk } from '../../member/data/file-systems.js';
-import { awaitGuards } from '../await-guards.js';
-import type { CallContext } from '../call-context.js';
+import type { RepairJournal } from '../../host/state/journal.js';
+import { recordFileSystems, requireWalDisk } from '../../member/data/file-systems.js';
+import { waitForSafetyChecks } from '../await-guards.js';
+import type { RpcCallContext } from '../call-context.js';
 import { recordRefusal } from '../refusals.js';
 import { removeMember } from '../remove-member.js';
 
@@ -42,7 +42,7 @@ const repairSteps = [
   'verify the member with a test write',
 ];
 
-export const healHandlers: Handlers<HealMethods, CallContext> = {
+export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
   'peer.view': async (_params, { self, reconciler, schedule }) => ({
     ...peerView(self.node, reconciler.healer),
     snapshotAgeMs: schedule.ageMs(),
@@ -93,7 +93,7 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
 
   async 'member.replace'({ dryRun, by }, { host, reconciler: { mutex, healer } }) {
     await refuseDuringOperation(host);
-    const { observed, guards } = await awaitGuards(
+    const { observed, guards } = await waitForSafetyChecks(
       host.clock,
       () => checkReplacement(healer),
       ({ guards }) => guards,
@@ -101,16 +101,17 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
     // Record the refusal even for a dry run. Otherwise, it would never be logged, because the coordinator sends the
     // real request only if the dry run passes.
     const what = dryRun ? 'would not be replaced' : 'not replaced';
-    if (failing(guards).length > 0)
+    if (failedGuards(guards).length > 0)
       await recordRefusal(healer.events, { rule: 'replaceMember', what, by, guards });
-    const accepted = !dryRun && failing(guards).length === 0;
+    const accepted = !dryRun && failedGuards(guards).length === 0;
     if (accepted) {
       const at = host.clock.now().toISOString();
       // Check again for an active repair while holding the mutex. If one has just started, saving this request would
       // cause the member to be replaced twice.
       await mutex.run(async () => {
-        const begun = await host.heal.journal();
-        if (begun?.bootstrapId === observed.me.bootstrapId) throw underWay(begun);
+        const startedRepair = await host.heal.journal();
+        if (startedRepair?.bootstrapId === observed.me.bootstrapId)
+          throw repairInProgressFault(startedRepair);
         await host.heal.change((memory) => ({ ...memory, order: { by, at } }));
       });
       await healer.events.record('operator', 'replaceMember', `requested by ${by}`);
@@ -126,7 +127,7 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
     if (spec === undefined)
       throw new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
     await requireWalDisk(host, spec);
-    const { dataDir, id, wal } = await rememberFileSystems(host, spec.etcd);
+    const { dataDir, id, wal } = await recordFileSystems(host, spec.etcd);
     const ofWal = wal === undefined ? '' : `, and ${wal.id} as the location of the WAL`;
     await healer.events.record(
       'operator',
@@ -139,14 +140,14 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
 };
 
 async function checkReplacement(healer: Healer) {
-  const seen = await healer.assess();
-  if (seen === undefined)
+  const assessment = await healer.assess();
+  if (assessment === undefined)
     throw new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
-  const { observed } = seen;
-  if (observed.journal !== undefined) throw underWay(observed.journal);
-  return { observed, guards: [...guardsToBegin(observed, myId(observed), false)] };
+  const { observed } = assessment;
+  if (observed.journal !== undefined) throw repairInProgressFault(observed.journal);
+  return { observed, guards: [...repairStartGuards(observed, localMemberId(observed), false)] };
 }
 
-function underWay({ stage }: Journal): Fault {
+function repairInProgressFault({ stage }: RepairJournal): Fault {
   return new Fault('refused', `a repair is already in progress (${stage})`, 'coordinator heal status');
 }

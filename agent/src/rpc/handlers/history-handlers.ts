@@ -1,24 +1,24 @@
 /** RPC handlers for the key history. They take no lock that healing needs. */
-import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
-import { type CallContext, onDisconnect } from '../call-context.js';
+import type { AgentMethods, RpcHandlers } from '@etcd-agent/protocol';
+import { disconnectSignal, type RpcCallContext } from '../call-context.js';
 
 type HistoryMethods = Pick<AgentMethods, Extract<keyof AgentMethods, `history.${string}` | 'peer.archive'>>;
 
-export const historyHandlers: Handlers<HistoryMethods, CallContext> = {
+export const historyHandlers: RpcHandlers<HistoryMethods, RpcCallContext> = {
   'peer.archive': async (_params, { keyHistory }) => ({ archive: keyHistory.archiver.status() }),
   'history.ranges': async (_params, context) => ({
-    ranges: await context.keyHistory.ranges(onDisconnect(context)),
+    ranges: await context.keyHistory.ranges(disconnectSignal(context)),
   }),
-  'history.resolve': (params, context) => context.keyHistory.resolve(params, onDisconnect(context)),
+  'history.resolve': (params, context) => context.keyHistory.resolve(params, disconnectSignal(context)),
   'history.log': async (params, context) => {
     const { changes, more, historyAfter } = await context.keyHistory.changes(
       { ...params, history: null, isUnfiltered: true },
-      onDisconnect(context),
+      disconnectSignal(context),
     );
     // Older coordinators reject unknown fields.
     return { changes: changes.map(({ leased: _, ...change }) => change), more, historyAfter };
   },
-  'history.changes': (params, context) => context.keyHistory.changes(params, onDisconnect(context)),
-  'history.replayKeys': (params, context) => context.keyHistory.replay(params, onDisconnect(context)),
-  'history.replay': (params, context) => context.keyHistory.replay(params, onDisconnect(context)),
+  'history.changes': (params, context) => context.keyHistory.changes(params, disconnectSignal(context)),
+  'history.replayKeys': (params, context) => context.keyHistory.replay(params, disconnectSignal(context)),
+  'history.replay': (params, context) => context.keyHistory.replay(params, disconnectSignal(context)),
 };

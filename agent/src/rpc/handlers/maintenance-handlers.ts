@@ -5,18 +5,18 @@
  */
 import { BoltError } from '@etcd-agent/etcd';
 import { connectionsTo } from '@etcd-agent/platform';
-import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
+import type { AgentMethods, RpcHandlers } from '@etcd-agent/protocol';
 import { Fault } from '@etcd-agent/protocol';
 import { readV2Usage } from '../../backup/disk-report/members-on-disk.js';
-import { etcdProgram } from '../../member/binary/etcd-program.js';
-import { optionProblems } from '../../member/binary/option-problems.js';
+import { etcdBinaryPath } from '../../member/binary/etcd-program.js';
+import { etcdOptionProblems } from '../../member/binary/option-problems.js';
 import { clientConnections } from '../../member/client-connections.js';
-import { readAttempts, readDatabase } from '../../member/data/read-database.js';
-import { resolveEtcdChoice } from '../../member/install/use-etcd.js';
-import { ownEndpoint } from '../../member/own-endpoint.js';
-import type { CallContext } from '../call-context.js';
+import { databaseReadAttempts, readDatabase } from '../../member/data/read-database.js';
+import { resolveBinarySelector } from '../../member/install/use-etcd.js';
+import { localEndpoint } from '../../member/own-endpoint.js';
+import type { RpcCallContext } from '../call-context.js';
 import { guardedDefrag } from '../guarded-defrag.js';
-import { guardedRestart, noSpec } from '../guarded-restart.js';
+import { guardedRestart, missingSpecFault } from '../guarded-restart.js';
 
 type MaintenanceMethods = Pick<
   AgentMethods,
@@ -33,7 +33,7 @@ type MaintenanceMethods = Pick<
   | 'maintenance.hold'
 >;
 
-export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
+export const maintenanceHandlers: RpcHandlers<MaintenanceMethods, RpcCallContext> = {
   'etcd.restart': (request, { host, reconciler }) =>
     reconciler.mutex.run(() => guardedRestart(host, reconciler, request)),
 
@@ -45,7 +45,7 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
 
   async 'etcd.upgradeFacts'(_params, { host, reconciler: { healer } }) {
     const spec = await healer.spec();
-    if (spec === undefined) throw noSpec();
+    if (spec === undefined) throw missingSpecFault();
     const { dataDir } = spec.etcd;
     const [freeBytes, traces] = await Promise.all([
       host.files.freeBytes(dataDir),
@@ -57,9 +57,9 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
 
   async 'etcd.storedMembers'(_params, { host, reconciler: { healer } }) {
     const spec = await healer.spec();
-    if (spec === undefined) throw noSpec();
+    if (spec === undefined) throw missingSpecFault();
     try {
-      const { members } = await readDatabase(host, spec.etcd.dataDir, readAttempts.once);
+      const { members } = await readDatabase(host, spec.etcd.dataDir, databaseReadAttempts.once);
       return { members: members.map(({ id, role, peerURLs }) => ({ id, role, peerURLs: [...peerURLs] })) };
     } catch (error) {
       if (error instanceof BoltError) throw new Fault('failed', error.message);
@@ -69,9 +69,9 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
 
   async 'etcd.clients'(_params, { host, reconciler: { healer } }) {
     const spec = await healer.spec();
-    if (spec === undefined) throw noSpec();
+    if (spec === undefined) throw missingSpecFault();
     const http = spec.etcd.listenClientURLs.filter((url) => url.startsWith('http:'));
-    const ports = [await ownEndpoint(host, spec), ...http].map((url) => Number(url.split(':').at(-1)));
+    const ports = [await localEndpoint(host, spec), ...http].map((url) => Number(url.split(':').at(-1)));
     const found = new Map<string, number>();
     for (const port of new Set(ports))
       for (const [address, count] of await connectionsTo(port))
@@ -86,20 +86,22 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
 
   async 'etcd.tryOptions'({ options, program }, { host }) {
     const path =
-      program === undefined ? await etcdProgram(host) : (await resolveEtcdChoice(host, program)).path;
-    return { problems: await optionProblems(host, path, options) };
+      program === undefined ? await etcdBinaryPath(host) : (await resolveBinarySelector(host, program)).path;
+    return { problems: await etcdOptionProblems(host, path, options) };
   },
 
   async 'maintenance.hold'({ id, forMs, what }, { reconciler: { healer } }) {
-    healer.maintenance.hold(id, what, forMs);
+    healer.maintenance.block(id, what, forMs);
     if (forMs === 0) healer.wake();
     return { defragmenting: healer.maintenance.isDefragmenting };
   },
 
   async 'defrag.announce'({ forMs, by }, { host, reconciler: { healer } }) {
     const spec = await healer.spec();
-    if (spec === undefined) throw noSpec();
-    healer.explainSilence(forMs === 0 ? undefined : { what: `the defragmentation started by ${by}`, forMs });
+    if (spec === undefined) throw missingSpecFault();
+    healer.expectUnresponsive(
+      forMs === 0 ? undefined : { what: `the defragmentation started by ${by}`, forMs },
+    );
     const { dataDir } = spec.etcd;
     if (forMs === 0) await host.database.afterOnline(dataDir);
     else {

@@ -1,9 +1,9 @@
 /** RPC handlers for the metrics and the webhook. */
-import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
-import type { CallContext } from '../call-context.js';
+import { type AgentMethods, Fault, type RpcHandlers } from '@etcd-agent/protocol';
+import type { RpcCallContext } from '../call-context.js';
 
 export const monitoringHandlers: Pick<
-  Handlers<AgentMethods, CallContext>,
+  RpcHandlers<AgentMethods, RpcCallContext>,
   | 'peer.monitoring'
   | 'peer.latency'
   | 'peer.claimTransfer'

@@ -1,6 +1,6 @@
 /** Tests a coordinator that retries after a crash or disconnect while the agent is still processing the first request. */
 import { expect, it } from 'vitest';
-import type { CallContext } from '../call-context.js';
+import type { RpcCallContext } from '../call-context.js';
 import { operationHandlers } from './operation-handlers.js';
 
 /** Creates an agent whose spec read blocks until `release` is called, then finds no active operation. */
@@ -21,28 +21,28 @@ function slowAgent() {
       heal: { read: async () => ({}), journal: async () => undefined },
     },
     reconciler: { mutex: { run: (act: () => unknown) => act() } },
-  } as unknown as CallContext;
-  const place = (operation: string) => operationHandlers['operation.place']({ operation }, context);
-  return { context, place, release, specReads: () => specReads };
+  } as unknown as RpcCallContext;
+  const install = (operation: string) => operationHandlers['operation.place']({ operation }, context);
+  return { context, install, release, specReads: () => specReads };
 }
 
 it('concurrent requests to restore the snapshot for the same operation run once and share the result', async () => {
-  const { place, release, specReads } = slowAgent();
-  const asked = [place('one'), place('one')];
-  const ended = Promise.allSettled(asked);
+  const { install, release, specReads } = slowAgent();
+  const requests = [install('one'), install('one')];
+  const results = Promise.allSettled(requests);
   release();
-  const [first, second] = await ended;
+  const [first, second] = await results;
   expect(first).toMatchObject({ status: 'rejected', reason: { kind: 'refused' } });
   expect(second).toEqual(first);
   expect(specReads()).toBe(1);
-  await place('one').catch(() => {});
+  await install('one').catch(() => {});
   expect(specReads(), 'a later call runs again').toBe(2);
 });
 
 it('a request to restore a snapshot while another operation is restoring fails as busy and names that operation', async () => {
-  const { place, release } = slowAgent();
-  const first = place('one').catch(() => {});
-  await expect(place('two')).rejects.toMatchObject({
+  const { install, release } = slowAgent();
+  const first = install('one').catch(() => {});
+  await expect(install('two')).rejects.toMatchObject({
     kind: 'busy',
     message: expect.stringContaining('operation one'),
   });
@@ -55,14 +55,14 @@ it.each(['operation.stage', 'operation.quarantine', 'operation.putBack'] as cons
   async (method) => {
     const { context, release, specReads } = slowAgent();
     const id = { operation: 'one' };
-    const ended = Promise.allSettled([
+    const results = Promise.allSettled([
       operationHandlers['operation.stage'](id, context),
       operationHandlers[method](id, context),
     ]);
     await new Promise((resolve) => setImmediate(resolve));
     expect(specReads()).toBe(1);
     release();
-    await ended;
+    await results;
     expect(specReads()).toBe(2);
   },
 );

@@ -3,17 +3,17 @@
  * rejected unless its operation ID matches the one in the member spec.
  */
 
-import { forgetTokens } from '@etcd-agent/etcd';
-import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
+import { clearAuthTokens } from '@etcd-agent/etcd';
+import { type AgentMethods, Fault, type RpcHandlers } from '@etcd-agent/protocol';
 import { installRestoredData, stageRestoredData } from '../../backup/restore/install-restored-data.js';
 import { requireOperationSpec } from '../../backup/restore/operation-spec.js';
-import { putBackQuarantine } from '../../backup/restore/put-back-quarantine.js';
+import { restoreQuarantinedData } from '../../backup/restore/put-back-quarantine.js';
 import { observeOperation, quarantineForOperation } from '../../backup/restore/quarantine.js';
 import { startForOperation } from '../../backup/restore/start.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Mutex } from '../../host/mutex.js';
-import { resolveEtcdChoice, useEtcd } from '../../member/install/use-etcd.js';
-import type { CallContext } from '../call-context.js';
+import { activateEtcdBinary, resolveBinarySelector } from '../../member/install/use-etcd.js';
+import type { RpcCallContext } from '../call-context.js';
 
 type OperationMethods = Pick<AgentMethods, Extract<keyof AgentMethods, `operation.${string}`>>;
 
@@ -21,14 +21,14 @@ type OperationMethods = Pick<AgentMethods, Extract<keyof AgentMethods, `operatio
  * Tracks restores in progress. If the coordinator retries after a crash or a lost connection, it gets the result of the
  * original call instead of starting a second restore.
  */
-const restoresUnderWay = new WeakMap<
+const restoresInProgress = new WeakMap<
   AgentHost,
-  { readonly operation: string; readonly end: ReturnType<typeof place> }
+  { readonly operation: string; readonly end: ReturnType<typeof install> }
 >();
 
 const stepMutexes = new WeakMap<AgentHost, Mutex>();
 
-export const operationHandlers: Handlers<OperationMethods, CallContext> = {
+export const operationHandlers: RpcHandlers<OperationMethods, RpcCallContext> = {
   'operation.look': ({ operation }, { host }) => observeOperation(host, operation),
 
   'operation.stage': ({ operation }, context) =>
@@ -44,42 +44,42 @@ export const operationHandlers: Handlers<OperationMethods, CallContext> = {
 
   async 'operation.place'({ operation }, context) {
     const { host } = context;
-    const running = restoresUnderWay.get(host);
+    const running = restoresInProgress.get(host);
     if (running?.operation === operation) return running.end;
     if (running !== undefined)
       throw new Fault('busy', `this agent is restoring a data directory for operation ${running.operation}`);
-    const end = place(context, operation);
-    restoresUnderWay.set(host, { operation, end });
+    const end = install(context, operation);
+    restoresInProgress.set(host, { operation, end });
     try {
       return await end;
     } finally {
-      restoresUnderWay.delete(host);
+      restoresInProgress.delete(host);
     }
   },
 
   'operation.putBack': ({ operation }, context) =>
-    step(context, 'putBack', operation, () => putBackQuarantine(context.host, operation)),
+    step(context, 'putBack', operation, () => restoreQuarantinedData(context.host, operation)),
 
   'operation.useEtcd': ({ operation, program }, context) =>
     step(context, 'useEtcd', operation, async () => {
       const { host } = context;
       const spec = await requireOperationSpec(host, operation, 'restore', 'undo');
-      const { version } = await resolveEtcdChoice(host, program);
-      await useEtcd(host, spec, program);
+      const { version } = await resolveBinarySelector(host, program);
+      await activateEtcdBinary(host, spec, program);
       return { version };
     }),
 
   'operation.start': ({ operation }, context) =>
     step(context, 'start', operation, async () => {
       const { host, reconciler } = context;
-      forgetTokens();
-      const end = await startForOperation(host, operation, () => reconciler.healer.objectionToStart());
+      clearAuthTokens();
+      const end = await startForOperation(host, operation, () => reconciler.healer.startBlocker());
       reconciler.onStart();
       return end;
     }),
 };
 
-async function place(context: CallContext, operation: string) {
+async function install(context: RpcCallContext, operation: string) {
   const { host, reconciler, snapshots } = context;
   const end = await installRestoredData({ host, snapshots, mutex: reconciler.mutex }, operation);
   await recordStep(context, 'place', operation, end);
@@ -87,7 +87,7 @@ async function place(context: CallContext, operation: string) {
 }
 
 function step<T extends object>(
-  context: CallContext,
+  context: RpcCallContext,
   name: string,
   operation: string,
   act: () => Promise<T>,
@@ -105,14 +105,14 @@ function step<T extends object>(
  * Runs steps one at a time. Staging is too slow to hold the agent's mutex, and continues if its coordinator is killed,
  * but no other step may move the data directory while it writes there.
  */
-function serialize<T>({ host }: CallContext, act: () => Promise<T>): Promise<T> {
+function serialize<T>({ host }: RpcCallContext, act: () => Promise<T>): Promise<T> {
   const mutex = stepMutexes.get(host) ?? new Mutex();
   stepMutexes.set(host, mutex);
   return mutex.run(act);
 }
 
 async function recordStep(
-  { host, reconciler }: CallContext,
+  { host, reconciler }: RpcCallContext,
   name: string,
   operation: string,
   end: object,

@@ -2,19 +2,19 @@
  * RPC handlers that test a change before it is applied. They do not modify the real etcd member, so they do not need
  * the reconciler's mutex.
  */
-import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
+import type { AgentMethods, RpcHandlers } from '@etcd-agent/protocol';
 import { checkHost } from '../../checks/rehearsal/check-host.js';
 import { rehearse } from '../../checks/rehearsal/rehearse.js';
-import { etcdProgram } from '../../member/binary/etcd-program.js';
-import { resolveEtcdChoice } from '../../member/install/use-etcd.js';
-import type { CallContext } from '../call-context.js';
+import { etcdBinaryPath } from '../../member/binary/etcd-program.js';
+import { resolveBinarySelector } from '../../member/install/use-etcd.js';
+import type { RpcCallContext } from '../call-context.js';
 
 /** Long enough for the resolver to time out on the first DNS server and ask the second. */
 const lookupMsMax = 7_000;
 
-export const rehearsalHandlers: Handlers<
+export const rehearsalHandlers: RpcHandlers<
   Pick<AgentMethods, 'dns.resolve' | 'rehearsal.checkHost' | 'rehearsal.run'>,
-  CallContext
+  RpcCallContext
 > = {
   'dns.resolve': async ({ names }, { host: { machine } }) => ({
     lookups: await Promise.all(
@@ -28,7 +28,7 @@ export const rehearsalHandlers: Handlers<
 
   async 'rehearsal.run'({ settings, program }, { host, caller }) {
     const binary =
-      program === undefined ? await etcdProgram(host) : (await resolveEtcdChoice(host, program)).path;
+      program === undefined ? await etcdBinaryPath(host) : (await resolveBinarySelector(host, program)).path;
     const disconnected = new Promise<void>((resolve) => caller.channel.onClose(() => resolve()));
     return rehearse(host, binary, settings, disconnected);
   },

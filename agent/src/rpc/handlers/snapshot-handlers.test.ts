@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { CallContext } from '../call-context.js';
+import type { RpcCallContext } from '../call-context.js';
 import { snapshotHandlers } from './snapshot-handlers.js';
 
 /** Tries to remove a snapshot while the given operation is active, and returns whether it was removed. */
@@ -14,7 +14,7 @@ async function removed(hold: object | undefined): Promise<boolean> {
     gone = true;
     return { removed: true };
   };
-  const context = { host: { store, heal }, snapshots: { forget } } as unknown as CallContext;
+  const context = { host: { store, heal }, snapshots: { forget } } as unknown as RpcCallContext;
   await Promise.resolve(snapshotHandlers['snapshot.forget']({ sha256: 'a'.repeat(64) }, context)).catch(
     (error: unknown) =>
       expect(error).toMatchObject({ kind: 'refused', hint: 'coordinator restore --resume' }),

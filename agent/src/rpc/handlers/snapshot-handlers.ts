@@ -1,20 +1,20 @@
 /** RPC handlers for the snapshots stored on this host, and for their upload to S3-compatible storage. */
 
-import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
+import { type AgentMethods, Fault, type RpcHandlers } from '@etcd-agent/protocol';
 import { refuseDuringOperation } from '../../backup/restore/operation-spec.js';
 import { snapshotMember } from '../../backup/snapshots/snapshot-quarantine.js';
-import { readCapacity } from '../../backup/space/file-systems.js';
-import { workerConfig } from '../../backup/uploads/credentials.js';
-import { runJob } from '../../backup/uploads/job.js';
-import { resolveEtcdChoice } from '../../member/install/use-etcd.js';
-import { type CallContext, onDisconnect } from '../call-context.js';
+import { readDiskCapacity } from '../../backup/space/file-systems.js';
+import { uploadWorkerConfig } from '../../backup/uploads/credentials.js';
+import { runUploadJob } from '../../backup/uploads/job.js';
+import { resolveBinarySelector } from '../../member/install/use-etcd.js';
+import { disconnectSignal, type RpcCallContext } from '../call-context.js';
 
 type SnapshotMethods = Pick<
   AgentMethods,
   Extract<keyof AgentMethods, `${'snapshot' | 's3'}.${string}`> | 'disk.budget' | 'disk.capacity'
 >;
 
-export const snapshotHandlers: Handlers<SnapshotMethods, CallContext> = {
+export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
   async 'snapshot.list'(_params, { snapshots, schedule }) {
     return {
       ...(await snapshots.list()),
@@ -24,7 +24,7 @@ export const snapshotHandlers: Handlers<SnapshotMethods, CallContext> = {
   },
   'disk.budget': (_params, { budget }) => budget.view(),
   'disk.capacity': ({ dataDir, snapshotDir }, { host }) =>
-    readCapacity(host.files, dataDir, snapshotDir ?? host.paths.snapshotsDir),
+    readDiskCapacity(host.files, dataDir, snapshotDir ?? host.paths.snapshotsDir),
   'snapshot.progress': (_params, { snapshots }) => snapshots.progress(),
   'snapshot.begin': (file, { snapshots }) => snapshots.beginUpload(file),
   'snapshot.piece': (piece, { snapshots }) => snapshots.receivePiece(piece),
@@ -32,7 +32,7 @@ export const snapshotHandlers: Handlers<SnapshotMethods, CallContext> = {
   'snapshot.binaryPiece': (piece, { snapshots }) => snapshots.receivePiece(piece),
   'snapshot.verify': ({ sha256, trial }, { snapshots }) => snapshots.verify(sha256, trial),
   'snapshot.verifyWith': async ({ sha256, program }, { host, snapshots }) =>
-    snapshots.verify(sha256, true, (await resolveEtcdChoice(host, program)).path),
+    snapshots.verify(sha256, true, (await resolveBinarySelector(host, program)).path),
   'snapshot.ofDatabase': (_params, { snapshots }) => snapshots.copyDatabase(),
   'snapshot.ofOperation': ({ operation }, { snapshots }) => snapshots.snapshotQuarantine(operation),
   'snapshot.ofWal': (_params, { host, snapshots }) =>
@@ -50,9 +50,9 @@ export const snapshotHandlers: Handlers<SnapshotMethods, CallContext> = {
 
   's3.check'({ config, log }, context) {
     const { cluster, node } = context.identity;
-    return runJob(
-      { kind: 'check', config: workerConfig(context.host, config), log, cluster, node },
-      onDisconnect(context),
+    return runUploadJob(
+      { kind: 'check', config: uploadWorkerConfig(context.host, config), log, cluster, node },
+      disconnectSignal(context),
     );
   },
   async 's3.configure'({ config }, { uploader }) {

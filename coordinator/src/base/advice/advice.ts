@@ -9,30 +9,34 @@
  *    `ClusterSituation` in situations.ts.
  * 2. Add the advice to a table in healing/ or to situations.ts. The code does not compile until you do. Start each
  *    command with `${coordinator()}`, which preserves the user's `--state` option.
- * 3. Look up the advice with `adviceOn('quorumLost', { node })`. If the problem blocks healing, use
- *    `adviceOnWait(waiting, { node })` instead.
+ * 3. Look up the advice with `adviceForSituation('quorumLost', { node })`. If the problem blocks healing, use
+ *    `adviceForBlockedHealing(waiting, { node })` instead.
  *
  * If a step only refers to `status` or `explain`, write it with `seeStatus` or `seeExplain`.
  *
  * Always identify a problem by its name, never by matching message text.
  */
-import { type WaitCause, type Waiting, type WaitRule, waitCauses, waitRules } from '@etcd-agent/protocol';
-import { causeAdvice } from './healing/cause-advice.js';
-import { ruleAdvice } from './healing/rule-advice.js';
-import type { AdviceContext, AdviceStep, Report, Row } from './row.js';
+import { type WaitCause, type WaitReason, type WaitRule, waitCauses, waitRules } from '@etcd-agent/protocol';
+import { adviceByWaitCause } from './healing/cause-advice.js';
+import { adviceByHealingRule } from './healing/rule-advice.js';
+import type { AdviceContext, AdviceEntry, AdviceStep, DiagnosticCommand } from './row.js';
 import { type ClusterSituation, situationAdvice } from './situations.js';
 
 export interface Advice {
-  readonly situation: Situation;
+  readonly situation: AdviceSituation;
   readonly cause: string;
   readonly steps: readonly AdviceStep[];
 }
 
-export type Situation = WaitRule | WaitCause | ClusterSituation;
+export type AdviceSituation = WaitRule | WaitCause | ClusterSituation;
 
-const table: Readonly<Record<Situation, Row>> = { ...ruleAdvice, ...causeAdvice, ...situationAdvice };
+const table: Readonly<Record<AdviceSituation, AdviceEntry>> = {
+  ...adviceByHealingRule,
+  ...adviceByWaitCause,
+  ...situationAdvice,
+};
 
-export function adviceOn(situation: Situation, about: AdviceContext): Advice {
+export function adviceForSituation(situation: AdviceSituation, about: AdviceContext): Advice {
   const { cause, next } = table[situation];
   return {
     situation,
@@ -46,14 +50,16 @@ export function adviceOn(situation: Situation, about: AdviceContext): Advice {
  * then the name of the healing rule. Returns undefined if neither is recognized, as can happen when the agent is newer
  * than the coordinator.
  */
-export function adviceOnWait(
-  { rule, cause, evidence }: Pick<Waiting, 'rule' | 'cause' | 'evidence'>,
+export function adviceForBlockedHealing(
+  { rule, cause, evidence }: Pick<WaitReason, 'rule' | 'cause' | 'evidence'>,
   where: Omit<AdviceContext, 'evidence'>,
 ): Advice | undefined {
   const about = { ...where, evidence };
-  const byRule = waitRules.includes(rule as WaitRule) ? adviceOn(rule as WaitRule, about) : undefined;
+  const byRule = waitRules.includes(rule as WaitRule)
+    ? adviceForSituation(rule as WaitRule, about)
+    : undefined;
   if (!waitCauses.includes(cause as WaitCause)) return byRule;
-  const byCause = adviceOn(cause as WaitCause, about);
+  const byCause = adviceForSituation(cause as WaitCause, about);
   // For a repair, report both why it is needed and why it is blocked.
   return byRule !== undefined && table[byRule.situation].isRepair
     ? { ...byCause, cause: `${byRule.cause}; ${byCause.cause}` }
@@ -61,7 +67,7 @@ export function adviceOnWait(
 }
 
 /** Returns the text of each step. `omitted` lists the reports that must not be suggested, such as the running one. */
-export function stepsOf({ steps }: Advice, ...omitted: readonly Report[]): string[] {
+export function adviceStepTexts({ steps }: Advice, ...omitted: readonly DiagnosticCommand[]): string[] {
   return steps
     .filter(({ pointsTo }) => !omitted.some((report) => report === pointsTo))
     .map(({ text }) => text);

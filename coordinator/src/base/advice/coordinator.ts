@@ -3,71 +3,71 @@
  * includes the user's `--state` option, so a pasted command targets the same cluster. A test fails if a suggested
  * command lacks the prefix.
  */
-import { shellWord } from './shell-word.js';
-import { ownCommand } from './user-shell.js';
+import { shellQuote } from './shell-word.js';
+import { coordinatorExecutable } from './user-shell.js';
 
 /** The `--state` value exactly as typed, or undefined if the option was not given. */
 let stateFlag: string | undefined;
 
 /** Arguments of the running command, excluding the program name. */
-let typedWords: readonly string[] = [];
+let commandArgs: readonly string[] = [];
 
 /** Records the `--state` value to include in suggested commands. Call this once, before printing anything. */
 export function setStateFlag(flag: string | undefined): void {
   stateFlag = flag;
 }
 
-/** Records the process arguments so that `sameCommand` can repeat them. Call this once at startup. */
+/** Records the process arguments so that `rerunCommand` can repeat them. Call this once at startup. */
 export function setCommandArgs(words: readonly string[]): void {
-  typedWords = words;
+  commandArgs = words;
 }
 
 /**
- * Makes `sameCommand` repeat a snapshot argument such as `latest` as the name that it resolved to, so that a suggested
+ * Makes `rerunCommand` repeat a snapshot argument such as `latest` as the name that it resolved to, so that a suggested
  * command cannot select a different snapshot. If none was typed, the name is appended.
  */
-export function pinArgument(typed: string | undefined, resolved: string): void {
-  typedWords = typed === undefined ? [...typedWords, resolved] : wordsWith(typed, resolved);
+export function pinRerunArgument(typed: string | undefined, resolved: string): void {
+  commandArgs = typed === undefined ? [...commandArgs, resolved] : argsWith(typed, resolved);
 }
 
-/** Like `sameCommand`, but with another value for one argument. */
-export function sameCommandWith(typed: string, other: string, ...more: readonly string[]): string {
-  return commandOf(wordsWith(typed, other), more);
+/** Like `rerunCommand`, but with another value for one argument. */
+export function rerunCommandWithArgument(typed: string, other: string, ...more: readonly string[]): string {
+  return commandOf(argsWith(typed, other), more);
 }
 
-/** Makes `sameCommand` repeat an option with the value that it resolved to. */
-export function pinOption(option: string, value: string): void {
-  typedWords = wordsWithOption(option, value);
+/** Makes `rerunCommand` repeat an option with the value that it resolved to. */
+export function pinRerunOption(option: string, value: string): void {
+  commandArgs = argsWithOption(option, value);
 }
 
-/** Like `sameCommand`, but sets or replaces one option. */
-export function sameCommandWithOption(option: string, value: string): string {
-  return commandOf(wordsWithOption(option, value), []);
+/** Like `rerunCommand`, but sets or replaces one option. */
+export function rerunCommandWithOption(option: string, value: string): string {
+  return commandOf(argsWithOption(option, value), []);
 }
 
-function wordsWithOption(option: string, value: string): string[] {
-  const at = typedWords.findLastIndex((word) => word === option || word.startsWith(`${option}=`));
-  if (at !== -1) return typedWords.toSpliced(at, typedWords[at] === option ? 2 : 1, option, value);
-  return typedWords.toSpliced(
-    typedWords.includes('--') ? typedWords.indexOf('--') : typedWords.length,
+function argsWithOption(option: string, value: string): string[] {
+  const at = commandArgs.findLastIndex((word) => word === option || word.startsWith(`${option}=`));
+  if (at !== -1) return commandArgs.toSpliced(at, commandArgs[at] === option ? 2 : 1, option, value);
+  return commandArgs.toSpliced(
+    commandArgs.includes('--') ? commandArgs.indexOf('--') : commandArgs.length,
     0,
     option,
     value,
   );
 }
 
-function wordsWith(typed: string, resolved: string): string[] {
-  const isOption = typedWords.some((word) => /^--from(=|$)/.test(word));
-  const at = typedWords.findIndex((word, index) => {
-    const previous = typedWords[index - 1] ?? '';
+function argsWith(typed: string, resolved: string): string[] {
+  const isOption = commandArgs.some((word) => /^--from(=|$)/.test(word));
+  const at = commandArgs.findIndex((word, index) => {
+    const previous = commandArgs[index - 1] ?? '';
     if (isOption) return word === `--from=${typed}` || (word === typed && previous === '--from');
     return word === typed && !/^--(state|confirm|on|\w+-file)$/.test(previous);
   });
-  return typedWords.map((word, index) => (index === at ? word.slice(0, -typed.length) + resolved : word));
+  return commandArgs.map((word, index) => (index === at ? word.slice(0, -typed.length) + resolved : word));
 }
 
 /**
- * Options that `sameCommand` omits when it repeats the user's command line. `--state` and `--dry-run` are added back
+ * Options that `rerunCommand` omits when it repeats the user's command line. `--state` and `--dry-run` are added back
  * at fixed positions, and callers add the others as needed.
  */
 const omittedOptions = /^(--state=.*|--confirm=.*|--dry-run|--yes|-y)$/s;
@@ -77,18 +77,18 @@ const omittedOptions = /^(--state=.*|--confirm=.*|--dry-run|--yes|-y)$/s;
  * dropping one can be dangerous: rerunning `snapshot prune` without `--keep 20` would delete snapshots that the user
  * meant to keep. See `omittedOptions` for the exceptions.
  */
-export function sameCommand(...more: readonly string[]): string {
-  return commandOf(typedWords, more);
+export function rerunCommand(...more: readonly string[]): string {
+  return commandOf(commandArgs, more);
 }
 
-/** Like `sameCommand`, but makes the change: after a successful dry run, or between other real changes. */
-export function withoutDryRun(): string {
-  return commandOf(typedWords, [], false);
+/** Like `rerunCommand`, but makes the change: after a successful dry run, or between other real changes. */
+export function rerunCommandWithoutDryRun(): string {
+  return commandOf(commandArgs, [], false);
 }
 
-/** Like `sameCommand`, but also adds `flag` unless the user has already passed it. */
-export function sameCommandEnsuring(flag: string, ...more: readonly string[]): string {
-  return typedWords.includes(flag) ? sameCommand(...more) : sameCommand(flag, ...more);
+/** Like `rerunCommand`, but also adds `flag` unless the user has already passed it. */
+export function rerunCommandWithFlag(flag: string, ...more: readonly string[]): string {
+  return commandArgs.includes(flag) ? rerunCommand(...more) : rerunCommand(flag, ...more);
 }
 
 function commandOf(words: readonly string[], more: readonly string[], keepsDryRun = true): string {
@@ -100,7 +100,7 @@ function commandOf(words: readonly string[], more: readonly string[], keepsDryRu
   const isDryRun = keepsDryRun && words.slice(0, end).includes('--dry-run');
   const added = isDryRun && !more.includes('--dry-run') ? [...more, '--dry-run'] : more;
   const rest = words.slice(end);
-  return [coordinator(), ...options.map(shellWord), ...added, ...rest.map(shellWord)].join(' ');
+  return [coordinator(), ...options.map(shellQuote), ...added, ...rest.map(shellQuote)].join(' ');
 }
 
 /**
@@ -108,14 +108,16 @@ function commandOf(words: readonly string[], more: readonly string[], keepsDryRu
  * checkout, the path to the executable replaces `coordinator`.
  */
 export function coordinator(): string {
-  return stateFlag === undefined ? ownCommand : `${ownCommand} --state ${shellWord(stateFlag)}`;
+  return stateFlag === undefined
+    ? coordinatorExecutable
+    : `${coordinatorExecutable} --state ${shellQuote(stateFlag)}`;
 }
 
 /**
  * Adds the user's `--state` option to any coordinator commands in `text` (see `coordinator()`). Intended for stored
  * text and messages from agents. Do not use it on user data, such as etcd keys and values.
  */
-export function withState(text: string): string {
+export function addStateFlag(text: string): string {
   return spelled === undefined || coordinator() === 'coordinator'
     ? text
     : text.replace(spelled, (_, before: string) => before + coordinator());
@@ -124,13 +126,13 @@ export function withState(text: string): string {
 /** Matches `coordinator` at the start of the text or after a delimiter, when followed by a complete command name. */
 let spelled: RegExp | undefined;
 
-/** Records the top-level commands to which `withState` adds the option. Call this once at startup. */
+/** Records the top-level commands to which `addStateFlag` adds the option. Call this once at startup. */
 export function setCommandsUsingState(names: readonly string[]): void {
   spelled = new RegExp(`(^|[\\s\`'"(;:])coordinator(?= (?:${names.join('|')})(?![\\w-]))`, 'g');
 }
 
 /** Strips `--state` before a command is stored, because another user may reach the state directory by a different path. */
-export function commandToStore(command: string): string {
+export function stripStateFlag(command: string): string {
   const start = `${coordinator()} `;
   return command.startsWith(start) ? `coordinator ${command.slice(start.length)}` : command;
 }
@@ -139,6 +141,6 @@ export function commandToStore(command: string): string {
  * Formats a stored command for display. Only the `coordinator` prefix is rewritten, because the arguments may contain
  * user data.
  */
-export function storedCommand(command: string): string {
+export function formatStoredCommand(command: string): string {
   return command.replace(/^coordinator(?= )/, coordinator);
 }

@@ -3,6 +3,6 @@ import { exactSizeText, quotaBytesMax } from '../sizes.js';
 import { coordinator } from './coordinator.js';
 
 /** Returns the command that doubles the quota, up to the largest size that `quota set` accepts. */
-export function doubleQuota(bytes: number): string {
+export function doubleQuotaCommand(bytes: number): string {
   return `${coordinator()} quota set ${exactSizeText(Math.min(2 * bytes, quotaBytesMax))}`;
 }

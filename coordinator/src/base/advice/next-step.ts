@@ -20,19 +20,19 @@ export class NextStep {
 }
 
 /** One entry of the text that a command prints on stderr. */
-export type Note = string | NextStep;
+export type OutputNote = string | NextStep;
 
 export function nextStep(text: string): NextStep {
   return new NextStep(text);
 }
 
 /** Returns a remark with its next step on the same line. */
-export function withNextStep(remark: string, step: string): string {
-  return `${remark}; ${nextStep(step)}`;
+export function withNextStep(note: string, step: string): string {
+  return `${note}; ${nextStep(step)}`;
 }
 
 /** Removes the notes that print the same text as an earlier one. */
-export function distinctNotes<T extends Note>(notes: readonly T[]): T[] {
+export function distinctNotes<T extends OutputNote>(notes: readonly T[]): T[] {
   const printed = notes.map(String);
   return notes.filter((note, at) => printed.indexOf(String(note)) === at);
 }

@@ -6,14 +6,14 @@
  * Write advice with a single use at that use, and advice for one folder in that folder's advice.ts.
  */
 
-import { adviceOn, stepsOf } from './advice.js';
-import { coordinator, sameCommand } from './coordinator.js';
-import { doubleQuota } from './double-quota.js';
-import { runAgain } from './retry.js';
-import { applyCommand, stageCommand } from './route.js';
+import { adviceForSituation, adviceStepTexts } from './advice.js';
+import { coordinator, rerunCommand } from './coordinator.js';
+import { doubleQuotaCommand } from './double-quota.js';
+import { rerunAdvice } from './retry.js';
+import { suggestedApplyCommand, suggestedStageCommand } from './route.js';
 import type { AdviceContext } from './row.js';
-import { shellWord } from './shell-word.js';
-import { ifHostReinstalled } from './situations.js';
+import { shellQuote } from './shell-word.js';
+import { hostReinstalledAdvice } from './situations.js';
 
 /** An application that loses access to etcd when authentication is enabled. */
 export interface LockedOutApplication {
@@ -26,27 +26,27 @@ export interface LockedOutApplication {
 /**
  * Suggests rerunning the failed command with `--manual`, because a manual installation needs the same package options.
  */
-export const orByHand = 'or rerun with --manual to install without ssh';
+export const manualInstallAdvice = 'or rerun with --manual to install without ssh';
 
-export const importExport =
+export const importStateAdvice =
   'import a state export into a new directory: coordinator --state NEWDIR state import FILE';
 
-export const ifNoExport =
+export const noStateExportAdvice =
   'if you have no export, adopt the cluster again, even if its certificates have expired: follow docs/guides/lost-coordinator.md';
 
-export const ifExpiredWithoutState =
+export const expiredWithoutStateAdvice =
   "if the certificates have expired and the cluster's state directory is lost: follow docs/guides/lost-coordinator.md#expired-certificates";
 
-export const refusals = {
+export const refusalAdvice = {
   takeRemaining: () => ({
     next: `with the connection options of the cluster: ${coordinator()} adopt take\nor, to go back: ${coordinator()} adopt undo`,
   }),
   finishAdoption: () => ({
     next: `${coordinator()} adopt finish   # after this, adopt undo is no longer possible`,
   }),
-  noRecoveryFile: () => ({ next: `${stageCommand('backup init')} --recovery-file FILE` }),
+  noRecoveryFile: () => ({ next: `${suggestedStageCommand('backup init')} --recovery-file FILE` }),
   noBackupDestination: () => ({
-    next: `add snapshots.s3 to cluster.yaml, then: ${stageCommand('backup init -f cluster.yaml')} --recovery-file FILE`,
+    next: `add snapshots.s3 to cluster.yaml, then: ${suggestedStageCommand('backup init -f cluster.yaml')} --recovery-file FILE`,
   }),
   rotateRecoveryFile: () => ({
     next: `${coordinator()} backup init --rotate --recovery-file NEWFILE   # keep the previous file for the existing backups`,
@@ -57,11 +57,11 @@ export const refusals = {
   restoreRebuilt: ({ hasS3 = true, hasLog }: { hasS3?: boolean; hasLog?: boolean | undefined } = {}) => ({
     next: `${coordinator()} restore ${hasS3 ? `s3:latest${hasLog ? ' --until end' : ''} --recovery-file FILE` : 'FILE'}${hasS3 ? '\nif rebuild --recovery-file was interrupted, run it again instead, with the same --until and --from' : ''}`,
   }),
-  hostReinstalled: ({ node }: AdviceContext) => ({ next: ifHostReinstalled(node) }),
+  hostReinstalled: ({ node }: AdviceContext) => ({ next: hostReinstalledAdvice(node) }),
   foreignData: ({ node, dataDir }: { node: string; dataDir: string }) => ({
     next: `inspect the data, then on ${node}: mv ${dataDir} ${dataDir}.old`,
   }),
-  resetUnderWay: () => ({ next: `${coordinator()} bootstrap --reset; then rerun this command` }),
+  resetInProgress: () => ({ next: `${coordinator()} bootstrap --reset; then rerun this command` }),
   unknownCluster: () => ({
     next: 'check the node addresses, and that --state DIR (or COORDINATOR_STATE) names the right state directory',
   }),
@@ -72,16 +72,16 @@ export const refusals = {
         : `${coordinator()} certs rotate-ca${action === 'abort' ? ' --abort' : ''}   # resumes where it stopped`,
   }),
   unusableCa: () => ({
-    next: `configure a usable CA under pki in the topology, or restore the previous topology file, then: ${applyCommand()}`,
+    next: `configure a usable CA under pki in the topology, or restore the previous topology file, then: ${suggestedApplyCommand()}`,
   }),
   agentsNameless: () => ({ next: `upgrade etcd-agent on every host, then: ${coordinator()} certs renew` }),
-  agentsTooOld: () => ({ next: `upgrade the etcd-agent package on those hosts, then: ${sameCommand()}` }),
-  otherEtcdRuns: ({ node }: AdviceContext) => ({ next: stopOtherEtcd(node) }),
-  keepRunningCluster: () => ({ next: keepCluster() }),
+  agentsTooOld: () => ({ next: `upgrade the etcd-agent package on those hosts, then: ${rerunCommand()}` }),
+  otherEtcdRuns: ({ node }: AdviceContext) => ({ next: stopOtherEtcdAdvice(node) }),
+  keepRunningCluster: () => ({ next: keepClusterAdvice() }),
   upgradeForAuth: ({ version }: { readonly version: string }) => ({
     next: `choose etcd ${version} or newer (etcd.install in the topology, or the package on every host), then: ${coordinator()} upgrade`,
   }),
-  noEtcd: () => ({ next: `install etcd on the host, or ${addInstallSource('...')}` }),
+  noEtcd: () => ({ next: `install etcd on the host, or ${addInstallSourceAdvice('...')}` }),
   etcdBroken: ({ node, path }: { node: string; path: string }) => ({ next: `on ${node}: ${path} --version` }),
   etcdFileLost: () => ({
     cause: 'the etcd archive is not included in exports of the state directory',
@@ -89,41 +89,43 @@ export const refusals = {
   }),
   etcdVersionsDiffer: () => ({ next: 'install the same supported etcd version on every node' }),
   newClientFiles: () => ({ next: newClientFiles() }),
-  removeSetting: ({ setting }: { readonly setting: string }) => ({ next: removeSetting(setting) }),
+  removeSetting: ({ setting }: { readonly setting: string }) => ({ next: removeSettingAdvice(setting) }),
   keptWithoutKey: () => ({
     cause: 'applications trust only the previous CA, so they would reject a new server certificate',
-    next: `${newClientFiles()}\n${removeSetting('pki.adopted.keepCertificates')}`,
+    next: `${newClientFiles()}\n${removeSettingAdvice('pki.adopted.keepCertificates')}`,
   }),
   identityLost: ({ node }: AdviceContext) => ({
     next: `${coordinator()} token ${node} --replace > /dev/null, then rerun this command to deliver the token`,
   }),
   agentFails: ({ node }: AdviceContext) => ({
-    next: `on ${node}: journalctl -u etcd-agent -n 50; then ${runAgain}`,
+    next: `on ${node}: journalctl -u etcd-agent -n 50; then ${rerunAdvice}`,
   }),
   inspectTlsFails: () => ({
     cause: 'the TLS handshake failed',
     next: "check the URL scheme, and pass the cluster's CA and a client certificate with --cacert FILE --cert FILE --key FILE",
   }),
-  deletionCutShort: ({ command }: { command: string }) => ({
+  deletionInterrupted: ({ command }: { command: string }) => ({
     next: `${command}   # deletes the remaining keys`,
   }),
   restoreUsage: ({ keys = 'PREFIX' }: { keys?: string } = {}) => ({
     next: `${coordinator()} data restore ${keys} --from FILE\n${coordinator()} data restore ${keys} --until TIME`,
   }),
-  comparisonOutdated: () => ({ next: `${sameCommand()}   # compares again and restores the remaining keys` }),
-  agentSlow: ({ node, leaveOut }: { node: string; leaveOut?: string | undefined }) => ({
-    cause: 'the host is up, but its CPU or disk is overloaded, or etcd-agent is hung',
-    next: `on ${node}: systemctl status etcd-agent; vmstat 1 5; then ${runAgain}${leaveOut === undefined ? '' : `\nif the agent does not recover, continue without it: ${leaveOut} ${node}`}`,
+  comparisonOutdated: () => ({
+    next: `${rerunCommand()}   # compares again and restores the remaining keys`,
   }),
-  clockOff: ({ node }: AdviceContext) => ({
+  agentSlow: ({ node, exclude }: { node: string; exclude?: string | undefined }) => ({
+    cause: 'the host is up, but its CPU or disk is overloaded, or etcd-agent is hung',
+    next: `on ${node}: systemctl status etcd-agent; vmstat 1 5; then ${rerunAdvice}${exclude === undefined ? '' : `\nif the agent does not recover, continue without it: ${exclude} ${node}`}`,
+  }),
+  clockSkew: ({ node }: AdviceContext) => ({
     cause: "according to the node's clock, certificates and tokens are expired or not yet valid",
     next: `on ${node}: chronyc makestep, or timedatectl set-ntp true; if the local clock is wrong, run that here instead`,
   }),
-  portTaken: ({ node, port }: { node: string; port: number }) => ({
+  portInUse: ({ node, port }: { node: string; port: number }) => ({
     cause: 'another program is listening on that port, or the connection is being intercepted',
     next: `on ${node}: ss -ltnp sport = :${port}`,
   }),
-  onlyWhenHealthy: ({ command = sameCommand() }: { command?: string } = {}) => ({
+  onlyWhenHealthy: ({ command = rerunCommand() }: { command?: string } = {}) => ({
     next: `${coordinator()} status; once the cluster is healthy: ${command}`,
   }),
   tlsFails: () => ({
@@ -155,7 +157,7 @@ export const refusals = {
     next: `${coordinator()} snapshot list   # shows the state of each agent's snapshot schedule`,
   }),
   archiveFails: ({ node }: AdviceContext) => ({
-    next: `${coordinator()} explain ${node}   # if the member is down\nif the archive lacks space, free disk space on ${node}, or ${editTopology('lower snapshots.minFreeBytes')}`,
+    next: `${coordinator()} explain ${node}   # if the member is down\nif the archive lacks space, free disk space on ${node}, or ${editTopologyAdvice('lower snapshots.minFreeBytes')}`,
   }),
   archiveLags: ({ node }: AdviceContext) => ({
     next: `check the disk and CPU load, and on ${node}: journalctl -u etcd-agent`,
@@ -164,11 +166,11 @@ export const refusals = {
     next: `${coordinator()} snapshot save --verify   # takes a backup that does not depend on the archive`,
   }),
   snapshotsNotScheduled: () => ({
-    next: `add "snapshots: { every: 6h }" to the topology, then run ${applyCommand()}`,
+    next: `add "snapshots: { every: 6h }" to the topology, then run ${suggestedApplyCommand()}`,
   }),
   /** `bytes` is the current quota. */
   databaseFull: ({ bytes }: { bytes: number }) => ({
-    next: `${coordinator()} compact, then ${coordinator()} defrag; if you need all the data: ${doubleQuota(bytes)}`,
+    next: `${coordinator()} compact, then ${coordinator()} defrag; if you need all the data: ${doubleQuotaCommand(bytes)}`,
   }),
   alarmActive: () => ({
     cause: 'an alarm is active, so etcd is rejecting writes',
@@ -179,13 +181,13 @@ export const refusals = {
   spaceFreed: () => ({ next: `${coordinator()} alarm disarm NOSPACE` }),
   /** Advice shown when a running member's quota does not match the configuration. `bytes` is the configured quota. */
   otherQuotaRuns: ({ bytes }: { bytes: number }) => ({ next: `${coordinator()} quota set ${bytes}` }),
-  ownDiskFull: ({ path }: { path: string }) => ({
-    next: `free up disk space (df ${shellWord(path)}), then ${runAgain}`,
+  localDiskFull: ({ path }: { path: string }) => ({
+    next: `free up disk space (df ${shellQuote(path)}), then ${rerunAdvice}`,
   }),
   undoRebuild: () => ({
     next: 'if the previous hosts come back, do not enrol them: follow docs/guides/lost-cluster.md#undo-a-rebuild',
   }),
-  changedMeanwhile: () => ({
+  changedConcurrently: () => ({
     cause: 'the plan you confirmed may be out of date',
     next: 'rerun the command to generate an up-to-date plan',
   }),
@@ -194,14 +196,14 @@ export const refusals = {
     next: `${coordinator()} state refresh`,
   }),
   otherState: () => ({
-    next: `use the state directory that manages this cluster, or ${importExport}\n${ifNoExport}`,
+    next: `use the state directory that manages this cluster, or ${importStateAdvice}\n${noStateExportAdvice}`,
   }),
   stateCaOutdated: () => ({
     cause:
       'the CAs were rotated or renewed from another copy of this state directory, and the CA keys cannot be recovered from the agents',
-    next: `use the state directory in which the CAs were changed, or an export made after the CA change: coordinator --state NEWDIR state import FILE\n${ifNoExport}`,
+    next: `use the state directory in which the CAs were changed, or an export made after the CA change: coordinator --state NEWDIR state import FILE\n${noStateExportAdvice}`,
   }),
-  stateFileUnusable: () => ({ next: `restore the state directory from a backup, or ${importExport}` }),
+  stateFileUnusable: () => ({ next: `restore the state directory from a backup, or ${importStateAdvice}` }),
   noSuchNode: ({ subcommand, nodes }: { subcommand: string; nodes: readonly string[] }) => ({
     cause: `the cluster's nodes are ${nodes.join(', ')}`,
     next: `${coordinator()} ${subcommand} NODE`,
@@ -213,35 +215,35 @@ export const refusals = {
     next: 'use etcd 3.4.25, 3.5.8 or a later release, or set clientPort (https) and plaintext.clientPort (http) to different ports',
   }),
   correctCredentials: ({ file }: { file: string }) => ({
-    next: `correct ${file}, then run ${applyCommand()}`,
+    next: `correct ${file}, then run ${suggestedApplyCommand()}`,
   }),
   uploadNow: () => ({ next: `${coordinator()} snapshot upload   # takes and uploads a snapshot now` }),
   fileExists: () => ({ next: 'choose a different file name' }),
   noDirectory: () => ({ next: 'create the directory, or choose a different path' }),
   sendWebhookConfig: () => ({
-    next: `${applyCommand()}   # sends the webhook configuration to the agents`,
+    next: `${suggestedApplyCommand()}   # sends the webhook configuration to the agents`,
   }),
   testWebhook: () => ({ next: `${coordinator()} webhook test   # sends a test message from every agent` }),
 };
 
-export function thenApply(change: string): string {
-  return `${change}, then ${applyCommand()}`;
+export function changeThenApplyAdvice(change: string): string {
+  return `${change}, then ${suggestedApplyCommand()}`;
 }
 
-export function keepCluster(): string {
+export function keepClusterAdvice(): string {
   return `to keep the etcd cluster that runs on these hosts: ${coordinator()} adopt take`;
 }
 
-export function stopOtherEtcd(node: string): string {
+export function stopOtherEtcdAdvice(node: string): string {
   return `if that etcd is no longer needed, on ${node}: systemctl disable --now etcd`;
 }
 
-export function grantAccess(locked: readonly LockedOutApplication[]): string {
+export function grantAccessAdvice(locked: readonly LockedOutApplication[]): string {
   return [`eval "$(${coordinator()} env)"`, ...locked.flatMap(commandsFor)].join('\n');
 }
 
 function commandsFor({ user, program, lacks, needsPassword }: LockedOutApplication): string[] {
-  const name = shellWord(user);
+  const name = shellQuote(user);
   if (lacks === 'certificate')
     return [
       `${coordinator()} certs client ${name} ${program === 'patroni' ? '--no-cn' : '--cn'}   # deploy it before you continue`,
@@ -266,29 +268,29 @@ function commandsFor({ user, program, lacks, needsPassword }: LockedOutApplicati
   ];
 }
 
-export function addInstallSource(install: string): string {
-  return `add etcd: { install: ${install} } to your topology file (see coordinator template), then ${applyCommand()}`;
+export function addInstallSourceAdvice(install: string): string {
+  return `add etcd: { install: ${install} } to your topology file (see coordinator template), then ${suggestedApplyCommand()}`;
 }
 
 function newClientFiles(): string {
   return `${coordinator()} certs client NAME --out DIR   # for each application; deploy the files, whose ca.pem has both CAs`;
 }
 
-export function removeSetting(setting: string): string {
-  return `remove ${setting} from the topology, then: ${applyCommand()}`;
+export function removeSettingAdvice(setting: string): string {
+  return `remove ${setting} from the topology, then: ${suggestedApplyCommand()}`;
 }
 
 /** Returns the `data restore` command without options. A leading dash is escaped so that the prefix is not parsed as an option. */
-export function restoreCommand(prefix: string): string {
-  return `${coordinator()} data restore ${prefix === '' ? '--all' : shellWord(prefix.replace(/^-/, '\\x2d'))}`;
+export function dataRestoreCommand(prefix: string): string {
+  return `${coordinator()} data restore ${prefix === '' ? '--all' : shellQuote(prefix.replace(/^-/, '\\x2d'))}`;
 }
 
-export function restoreCopyOf(dataDir: string, node: string): string {
+export function restoreDataCopyAdvice(dataDir: string, node: string): string {
   return `copy ${dataDir}/member/snap/db from ${node} to this host, then ${coordinator()} restore FILE --skip-hash-check`;
 }
 
-export function editTopology(what: string): string {
-  return `edit your topology file to ${what}, then ${applyCommand()}`;
+export function editTopologyAdvice(what: string): string {
+  return `edit your topology file to ${what}, then ${suggestedApplyCommand()}`;
 }
 
 /** Returns the next steps for an alarm type, reusing the advice that `status` prints. */
@@ -296,9 +298,9 @@ function alarmNext(type: string): string {
   const about = { node: 'NODE' };
   switch (type) {
     case 'NOSPACE':
-      return stepsOf(adviceOn('noSpace', about)).join('\n');
+      return adviceStepTexts(adviceForSituation('noSpace', about)).join('\n');
     case 'CORRUPT':
-      return stepsOf(adviceOn('corruptAlarm', about)).join('\n');
+      return adviceStepTexts(adviceForSituation('corruptAlarm', about)).join('\n');
     default:
       return `eval "$(${coordinator()} env)"; etcdctl alarm list   # after fixing the cause: etcdctl alarm disarm`;
   }

@@ -3,7 +3,7 @@
  * one who runs those.
  */
 import { coordinator } from './coordinator.js';
-import { shellWord } from './shell-word.js';
+import { shellQuote } from './shell-word.js';
 
 /** The topology file and the options of `apply --converge`, or undefined on the manual route. */
 let converging: { readonly file: string; readonly options: readonly string[] } | undefined;
@@ -14,18 +14,18 @@ export function setConvergeFile(file: string | undefined, options: readonly stri
 }
 
 /** Returns the command that applies the topology file. `placeholder` names the file on the manual route. */
-export function applyCommand(placeholder = 'FILE'): string {
+export function suggestedApplyCommand(placeholder = 'FILE'): string {
   if (converging === undefined) return `${coordinator()} apply -f ${placeholder}`;
   const { file, options } = converging;
-  return `${coordinator()} apply -f ${[file, '--converge', ...options].map(shellWord).join(' ')}`;
+  return `${coordinator()} apply -f ${[file, '--converge', ...options].map(shellQuote).join(' ')}`;
 }
 
 /** Returns the command that runs a stage. Use it only if `apply --converge` would select that stage too. */
-export function stageCommand(stage: string): string {
-  return orConverge(`${coordinator()} ${stage}`);
+export function suggestedStageCommand(stage: string): string {
+  return manualOrConvergeAdvice(`${coordinator()} ${stage}`);
 }
 
-/** Like `stageCommand`, for manual advice that has several steps. */
-export function orConverge(manual: string): string {
-  return converging === undefined ? manual : applyCommand();
+/** Like `suggestedStageCommand`, for manual advice that has several steps. */
+export function manualOrConvergeAdvice(manual: string): string {
+  return converging === undefined ? manual : suggestedApplyCommand();
 }

@@ -1,7 +1,7 @@
-import type { Evidence } from '@etcd-agent/protocol';
+import type { DecisionEvidence } from '@etcd-agent/protocol';
 
 /** Advice for one problem: its likely cause and the commands to run next. */
-export interface Row {
+export interface AdviceEntry {
   /** The likely cause, as one sentence with no trailing period. It should describe the problem rather than the fix. */
   readonly cause: string;
   /**
@@ -14,12 +14,12 @@ export interface Row {
 }
 
 /** A command that only shows more information. */
-export type Report = 'status' | 'explain' | 'events';
+export type DiagnosticCommand = 'status' | 'explain' | 'events';
 
 export interface AdviceStep {
   readonly text: string;
   /** Set if the step only points to a report, so that the report can avoid suggesting itself. */
-  readonly pointsTo?: Report;
+  readonly pointsTo?: DiagnosticCommand;
 }
 
 /** Values that advice text can refer to. */
@@ -28,5 +28,5 @@ export interface AdviceContext {
   /** The node's etcd data directory. Defaults to /var/lib/etcd. */
   readonly dataDir?: string | undefined;
   /** Details from the agent about why it has postponed self-healing. */
-  readonly evidence?: Evidence | undefined;
+  readonly evidence?: DecisionEvidence | undefined;
 }

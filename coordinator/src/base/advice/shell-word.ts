@@ -1,4 +1,4 @@
 /** Quotes a shell argument if necessary. */
-export function shellWord(text: string): string {
+export function shellQuote(text: string): string {
   return /^[A-Za-z0-9_/.:,@%+=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

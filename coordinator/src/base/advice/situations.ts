@@ -4,19 +4,19 @@
  */
 
 import { coordinator } from './coordinator.js';
-import { applyCommand, stageCommand } from './route.js';
-import type { Row } from './row.js';
+import { suggestedApplyCommand, suggestedStageCommand } from './route.js';
+import type { AdviceEntry } from './row.js';
 
 export type ClusterSituation = 'notBootstrapped' | 'specLost' | 'agentSilent' | 'tlsFailure' | 'isolated';
 
-export const situationAdvice: Readonly<Record<ClusterSituation, Row>> = {
+export const situationAdvice: Readonly<Record<ClusterSituation, AdviceEntry>> = {
   notBootstrapped: {
     cause: 'the cluster has not been bootstrapped yet',
-    next: () => [stageCommand('bootstrap')],
+    next: () => [suggestedStageCommand('bootstrap')],
   },
   specLost: {
     cause: "the node's agent has lost its configuration, so it neither starts nor repairs the member",
-    next: () => [`${applyCommand()}   # sends the configuration again`],
+    next: () => [`${suggestedApplyCommand()}   # sends the configuration again`],
   },
   tlsFailure: {
     cause: "the node's agent cannot read from etcd because a certificate has expired or is not trusted",
@@ -32,12 +32,12 @@ export const situationAdvice: Readonly<Record<ClusterSituation, Row>> = {
     cause: 'the host is down or unreachable, or its agent is not running',
     next: ({ node }) => [
       `on ${node}: systemctl status etcd-agent`,
-      ifHostReinstalled(node),
+      hostReinstalledAdvice(node),
       `if the host does not come back: ${coordinator()} member remove ${node}`,
     ],
   },
 };
 
-export function ifHostReinstalled(node: string): string {
-  return `if the host was reinstalled: ${coordinator()} token ${node} --replace, enrol it with that token, then ${stageCommand('bootstrap')}`;
+export function hostReinstalledAdvice(node: string): string {
+  return `if the host was reinstalled: ${coordinator()} token ${node} --replace, enrol it with that token, then ${suggestedStageCommand('bootstrap')}`;
 }

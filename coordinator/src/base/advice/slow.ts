@@ -1,9 +1,9 @@
 /** Advice for a slow member, by the cause that its agent reports. */
 import type { SlowCause, WaitCause, WaitRule } from '@etcd-agent/protocol';
 import { coordinator } from './coordinator.js';
-import type { AdviceContext, Row } from './row.js';
+import type { AdviceContext, AdviceEntry } from './row.js';
 
-export const slowSituations = {
+export const slowMemberSituations = {
   disk: 'slowDisk',
   cpu: 'slowCpu',
   network: 'slowNetwork',
@@ -16,7 +16,7 @@ const guide = (cause: SlowCause) => `for more checks and remedies, see docs/guid
 const kernelLog = ({ node }: AdviceContext) =>
   `check the kernel log on ${node}: dmesg -T --level=err,warn | tail`;
 
-export const slowAdvice: Readonly<Record<(typeof slowSituations)[SlowCause], Row>> = {
+export const slowMemberAdvice: Readonly<Record<(typeof slowMemberSituations)[SlowCause], AdviceEntry>> = {
   slowDisk: {
     cause: "the member's disk is busy, throttled or failing",
     next: (about) => [

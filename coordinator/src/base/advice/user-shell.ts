@@ -5,27 +5,27 @@
  */
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { shellWord } from './shell-word.js';
+import { shellQuote } from './shell-word.js';
 
 const { COORDINATOR_CHECKOUT: named, PATH: path = '', npm_lifecycle_event: npmScript } = process.env;
 const checkout = named === '' ? undefined : named;
-const ownPrograms = checkout === undefined ? undefined : join(checkout, 'node_modules', '.bin');
+const checkoutBinDir = checkout === undefined ? undefined : join(checkout, 'node_modules', '.bin');
 /**
  * The directories on the user's PATH. Excludes node_modules/.bin if npm added it to run a script, because the user's
  * shell does not search that directory.
  */
 const directories = path
   .split(delimiter)
-  .filter((directory) => directory !== '' && !(npmScript !== undefined && directory === ownPrograms));
+  .filter((directory) => directory !== '' && !(npmScript !== undefined && directory === checkoutBinDir));
 
-export function findOnPath(program: string): string | undefined {
-  return directories.map((directory) => join(directory, program)).find(isExecutable);
+export function findOnPath(binary: string): string | undefined {
+  return directories.map((directory) => join(directory, binary)).find(isExecutable);
 }
 
 /** Finds the etcd or etcdctl binary that the setup script unpacked into the checkout. */
-export function findUnpacked(program: string): string | undefined {
+export function findUnpackedBinary(binary: string): string | undefined {
   if (checkout === undefined) return undefined;
-  const file = join(checkout, '.cache', 'etcd', 'bin', program);
+  const file = join(checkout, '.cache', 'etcd', 'bin', binary);
   return isExecutable(file) ? file : undefined;
 }
 
@@ -42,7 +42,7 @@ export function isExecutable(file: string): boolean {
  * The command that runs this program. This is `coordinator`, or the full path when running from a source checkout with
  * no `coordinator` on the PATH.
  */
-export const ownCommand: string =
-  ownPrograms === undefined || findOnPath('coordinator') !== undefined
+export const coordinatorExecutable: string =
+  checkoutBinDir === undefined || findOnPath('coordinator') !== undefined
     ? 'coordinator'
-    : shellWord(join(ownPrograms, 'coordinator'));
+    : shellQuote(join(checkoutBinDir, 'coordinator'));

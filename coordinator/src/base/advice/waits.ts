@@ -1,16 +1,16 @@
 /** Advice steps shared by the tables in healing/, which explain why an agent postpones self-healing. */
 import { coordinator } from './coordinator.js';
-import { doubleQuota } from './double-quota.js';
-import { applyCommand } from './route.js';
-import type { AdviceContext, AdviceStep, Row } from './row.js';
-import { shellWord } from './shell-word.js';
+import { doubleQuotaCommand } from './double-quota.js';
+import { suggestedApplyCommand } from './route.js';
+import type { AdviceContext, AdviceEntry, AdviceStep } from './row.js';
+import { shellQuote } from './shell-word.js';
 
 /** Suggests following the node's events. Used when the operator only needs to wait. */
-export const watchCommand = (node: string) =>
+export const followEventsCommand = (node: string) =>
   `to watch progress: ${coordinator()} events --node ${node} --follow`;
 
 export const watchEvents = ({ node }: AdviceContext): AdviceStep[] => [
-  { text: watchCommand(node), pointsTo: 'events' },
+  { text: followEventsCommand(node), pointsTo: 'events' },
 ];
 
 export const seeStatus = (purpose: string): AdviceStep => ({
@@ -34,9 +34,9 @@ export const runOnNode = (command: string | ((dataDir: string) => string)) => (c
 export const checkEtcdLog = ({ node, evidence }: AdviceContext) =>
   `check the etcd log on ${node}: ${evidence?.log ?? 'journalctl -u etcd -n 50'}`;
 
-export const quotedDataDir = ({ dataDir = '/var/lib/etcd' }: AdviceContext) => shellWord(dataDir);
+export const quotedDataDir = ({ dataDir = '/var/lib/etcd' }: AdviceContext) => shellQuote(dataDir);
 
-export const editTopology = (change: string) => `${change} in the topology, then ${applyCommand()}`;
+export const editTopology = (change: string) => `${change} in the topology, then ${suggestedApplyCommand()}`;
 
 export const reissueCertificates = () => [
   `${coordinator()} bootstrap   # issues new certificates, and keeps the data`,
@@ -49,7 +49,7 @@ export const recoverQuorum = () => [
 ];
 
 /** The agents name a slow member only after 30 s. */
-export const slowReadsAdvice: Row = {
+export const slowReadsAdvice: AdviceEntry = {
   cause: 'reads time out because the leader or most members are slow; repairs wait until reads succeed',
   next: () => [`to see which member is slow, and why: ${coordinator()} status --watch`],
 };
@@ -60,12 +60,12 @@ export function largestPrefixes({ evidence = {} }: AdviceContext): string[] {
     const prefix = evidence[`prefix${rank}`];
     return prefix === undefined
       ? []
-      : `to inspect ${evidence[`usage${rank}`]}, not counting history: ${coordinator()} data list ${shellWord(String(prefix))}`;
+      : `to inspect ${evidence[`usage${rank}`]}, not counting history: ${coordinator()} data list ${shellQuote(String(prefix))}`;
   });
   return lines.length > 0 ? lines : [`to count the keys by prefix: ${coordinator()} data list`];
 }
 
-export const dnsAdvice: Row = {
+export const dnsAdvice: AdviceEntry = {
   cause:
     'a DNS name in the topology does not resolve to its host; restarts and repairs are suspended until it does',
   next: () => [`to see how each host resolves the names: ${coordinator()} check`],
@@ -79,7 +79,7 @@ export const accessCause =
  * use the node's etcd certificate, so the user named in that certificate needs the root role.
  */
 export const grantRootRole = ({ evidence }: AdviceContext) => {
-  const user = shellWord(String(evidence?.user ?? 'etcd'));
+  const user = shellQuote(String(evidence?.user ?? 'etcd'));
   // This user logs in with the password that `env` exports, so it must be recreated with that password.
   if (user.startsWith('etcd-agent-'))
     return [
@@ -96,9 +96,9 @@ export const grantRootRole = ({ evidence }: AdviceContext) => {
 };
 
 export function raiseQuota({ evidence }: AdviceContext): string {
-  return `if you need all the data: ${doubleQuota(Number(evidence?.quotaBytes ?? 2 * 1024 ** 3))}`;
+  return `if you need all the data: ${doubleQuotaCommand(Number(evidence?.quotaBytes ?? 2 * 1024 ** 3))}`;
 }
 
 export function readdressAdvice(): string {
-  return `if the hosts have new addresses, update the topology file, then run: ${applyCommand()}`;
+  return `if the hosts have new addresses, update the topology file, then run: ${suggestedApplyCommand()}`;
 }

@@ -19,22 +19,22 @@ export async function readPassphrase(
     });
     return text.split(/\r?\n/, 1)[0]!;
   }
-  if (processTerminal().ask === undefined) {
+  if (processTerminal().prompt === undefined) {
     throw new Failure({
       exit: 'usage',
       what: 'a passphrase is required, but there is no terminal to prompt for it',
       next: 'pass --passphrase-file FILE',
     });
   }
-  const first = await askHidden('Passphrase: ');
-  if (options.confirm && (await askHidden('Confirm passphrase: ')) !== first) {
+  const first = await promptWithoutEcho('Passphrase: ');
+  if (options.confirm && (await promptWithoutEcho('Confirm passphrase: ')) !== first) {
     throw new Failure({ exit: 'usage', what: 'the passphrases do not match' });
   }
   return first;
 }
 
 /** Prompts on the terminal without echoing the input. */
-export function askHidden(prompt: string): Promise<string> {
+export function promptWithoutEcho(prompt: string): Promise<string> {
   const { stdin, stderr } = process;
   stderr.write(prompt);
   return new Promise((resolve, reject) => {

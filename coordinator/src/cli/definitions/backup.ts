@@ -1,18 +1,25 @@
 /** The commands that back up and restore the cluster's data and the coordinator's state. */
 import { InvalidArgumentError } from 'commander';
-import { command, parent, subcommand } from './define.js';
-import { argument, flag, list, namesOfGiven, parsed, text } from './parameters.js';
+import { defineCommand, defineParentCommand, defineSubcommand } from './define.js';
+import {
+  flagOption,
+  givenOptionNames,
+  listOption,
+  parsedOption,
+  positionalArgument,
+  stringOption,
+} from './parameters.js';
 import {
   bucketOptions,
-  confirm,
-  dryRun,
-  duration,
-  foreignOptions,
-  startTimeout,
-  until,
-  wholeNumber,
-  yes,
-  yesWithConfirm,
+  confirmOption,
+  dryRunFlag,
+  foreignClusterOptions,
+  parseDurationOption,
+  parseWholeNumber,
+  startTimeoutOption,
+  untilOption,
+  yesFlag,
+  yesWithConfirmFlag,
 } from './shared-options.js';
 
 const keepDefault = 8;
@@ -22,48 +29,48 @@ const settleMsDefault = 10_000;
 /** The largest value of `--bump-revision` that an agent accepts. */
 const bumpMax = 1_000_000_000_000;
 
-const without = list('--without <node...>', 'skip these unreachable nodes; they rejoin later');
-const bumpRevision = parsed(
+const without = listOption('--without <node...>', 'skip these unreachable nodes; they rejoin later');
+const bumpRevision = parsedOption(
   '--bump-revision <n>',
   'raise the revision by N; by default, it is raised above any revision that clients have seen',
   revisions,
 );
-export const exact = flag(
+export const exactFlag = flagOption(
   '--exact',
   "restore Patroni's leader key and pause as they were, which can promote a replica",
 );
-const skipHashCheck = flag(
+const skipHashCheck = flagOption(
   '--skip-hash-check',
   "accept a copy of a member's database, which has no checksum",
 );
-const passphraseFile = text(
+const passphraseFile = stringOption(
   '--passphrase-file <file>',
   'read the passphrase from the first line of this file',
 );
 
 export const backupCommands = {
-  snapshot: parent({
+  snapshot: defineParentCommand({
     group: 'Back up and restore',
     summary: 'save, fetch, upload, list, verify and prune snapshots',
   }),
-  'snapshot save': subcommand({
+  'snapshot save': defineSubcommand({
     summary: 'save a snapshot, from a follower if possible',
     options: {
-      file: argument('[file]'),
-      from: text(
+      file: positionalArgument('[file]'),
+      from: stringOption(
         '--from <node>',
         'take the snapshot from this node, even if it has lost contact with the cluster',
       ),
-      verify: flag('--verify', 'verify the snapshot with a test restore'),
+      verify: flagOption('--verify', 'verify the snapshot with a test restore'),
     },
     examples: ['snapshot save --verify', 'snapshot save backup.db --from etcd2'],
     renewsCertificates: () => true,
   }),
-  'snapshot fetch': subcommand({
+  'snapshot fetch': defineSubcommand({
     summary: 'copy the newest scheduled snapshot from the agents to a directory',
     options: {
-      to: text('--to <dir>', 'existing directory to copy the snapshot to').required(),
-      keep: parsed(
+      to: stringOption('--to <dir>', 'existing directory to copy the snapshot to').required(),
+      keep: parsedOption(
         '--keep <count>',
         'number of fetched snapshots to keep in the directory',
         atLeastOne,
@@ -71,69 +78,75 @@ export const backupCommands = {
     },
     examples: ['snapshot fetch --to /srv/backup', 'snapshot fetch --to /srv/backup --keep 30'],
   }),
-  'snapshot upload': subcommand({
+  'snapshot upload': defineSubcommand({
     summary: 'take a snapshot now and upload it to the S3 destination',
-    options: { from: text('--from <node>', 'take the snapshot on this node') },
+    options: { from: stringOption('--from <node>', 'take the snapshot on this node') },
     examples: ['snapshot upload', 'snapshot upload --from etcd2'],
   }),
-  'snapshot list': subcommand({
+  'snapshot list': defineSubcommand({
     summary: 'list snapshots saved locally, on agents and in the bucket, and the recoverable time ranges',
     options: {
-      all: flag('--all', 'list every snapshot in the bucket instead of the newest 20'),
+      all: flagOption('--all', 'list every snapshot in the bucket instead of the newest 20'),
       credentialsFile: bucketOptions.credentialsFile,
     },
     examples: ['snapshot list', 'snapshot list -o json'],
   }),
-  'snapshot verify': subcommand({
+  'snapshot verify': defineSubcommand({
     summary: 'check a snapshot (a file, [NODE:|s3:]NAME or [s3:]latest) and test-restore it on an agent',
     options: {
-      argument: argument('[snapshot]'),
-      until,
-      on: text('--on <node>', 'node for the test restore'),
+      argument: positionalArgument('[snapshot]'),
+      until: untilOption,
+      on: stringOption('--on <node>', 'node for the test restore'),
       ...bucketOptions,
     },
     examples: ['snapshot verify backup.db', 'snapshot verify --until 1h --on etcd1'],
   }),
-  'snapshot prune': subcommand({
+  'snapshot prune': defineSubcommand({
     summary: 'delete old snapshots, keeping the newest verified ones',
     options: {
-      keep: parsed('--keep <count>', 'number of verified snapshots to keep', wholeNumber).default(
+      keep: parsedOption('--keep <count>', 'number of verified snapshots to keep', parseWholeNumber).default(
         keepDefault,
       ),
-      maxAgeMs: parsed(
+      maxAgeMs: parsedOption(
         '--max-age <duration>',
         'delete snapshots older than this, except the newest verified one',
-        duration,
+        parseDurationOption,
       ).default(maxAgeMsDefault),
-      dryRun: dryRun('list the snapshots to prune without deleting them'),
-      yes,
+      dryRun: dryRunFlag('list the snapshots to prune without deleting them'),
+      yes: yesFlag,
     },
     examples: ['snapshot prune --dry-run', 'snapshot prune --keep 20 --yes'],
   }),
-  backup: parent({
+  backup: defineParentCommand({
     group: 'Back up and restore',
     summary:
       "manage the recovery file and the S3 backup of the coordinator's state; to back up etcd, use snapshot",
   }),
-  'backup init': subcommand({
+  'backup init': defineSubcommand({
     summary: 'create the recovery file, which decrypts the snapshots and the state in S3',
     options: {
-      recoveryFile: text('--recovery-file <file>', 'file to create, outside the state directory').required(),
-      file: text('-f, --file <file>', 'topology file with snapshots.s3, if that is not applied yet'),
-      rotate: flag('--rotate', 'replace the key; existing backups still need the previous recovery file'),
+      recoveryFile: stringOption(
+        '--recovery-file <file>',
+        'file to create, outside the state directory',
+      ).required(),
+      file: stringOption('-f, --file <file>', 'topology file with snapshots.s3, if that is not applied yet'),
+      rotate: flagOption(
+        '--rotate',
+        'replace the key; existing backups still need the previous recovery file',
+      ),
     },
     examples: [
       'backup init --recovery-file prod.recovery -f cluster.yaml',
       'backup init --rotate --recovery-file prod-2.recovery',
     ],
   }),
-  'backup state': subcommand({
+  'backup state': defineSubcommand({
     summary: 'upload the state directory now; commands that change it do this automatically',
     options: {},
     examples: ['backup state', 'backup state -o json'],
     skipsStateBackup: true,
   }),
-  'backup verify': subcommand({
+  'backup verify': defineSubcommand({
     summary: 'check that a recovery file opens the newest backups, without changing anything',
     options: bucketOptions,
     examples: [
@@ -141,60 +154,67 @@ export const backupCommands = {
       'backup verify --recovery-file prod.recovery --credentials-file s3.ini',
     ],
   }),
-  restore: command({
+  restore: defineCommand({
     group: 'Back up and restore',
     summary:
       'replace all cluster data with a snapshot (a file, [NODE:|s3:]NAME or [s3:]latest) or an earlier state',
     options: {
-      snapshot: argument('[file]'),
-      until,
+      snapshot: positionalArgument('[file]'),
+      until: untilOption,
       ...bucketOptions,
       without,
       bumpRevision,
       skipHashCheck,
-      exact,
-      resume: flag('--resume', 'resume an interrupted restore, or update nodes that missed it', {
+      exact: exactFlag,
+      resume: flagOption('--resume', 'resume an interrupted restore, or update nodes that missed it', {
         conflicts: ['dryRun', 'until'],
       }),
-      dryRun: dryRun('test the snapshot on the nodes and print the plan without changing the cluster'),
-      yes: yesWithConfirm,
-      confirm,
-      timeoutMs: startTimeout,
+      dryRun: dryRunFlag('test the snapshot on the nodes and print the plan without changing the cluster'),
+      yes: yesWithConfirmFlag,
+      confirm: confirmOption,
+      timeoutMs: startTimeoutOption,
     },
     details: `
 etcd keeps running until the snapshot has been uploaded and tested on every node. The existing data is moved aside, not
 deleted. To roll back, run coordinator restore undo. To resume after an interruption, run coordinator restore --resume.`,
     examples: ['restore --until 10m --dry-run', 'restore backup.db --yes --confirm prod'],
   }),
-  'restore undo': subcommand({
+  'restore undo': defineSubcommand({
     summary: 'undo the latest restore and return every node to its previous data',
     inheritsOptions: true,
     options: {
-      dryRun: dryRun('print the plan without changing the cluster'),
-      resume: flag('--resume', 'resume an interrupted undo; never start one'),
-      exact,
+      dryRun: dryRunFlag('print the plan without changing the cluster'),
+      resume: flagOption('--resume', 'resume an interrupted undo; never start one'),
+      exact: exactFlag,
       without,
-      yes: yesWithConfirm,
-      confirm,
-      timeoutMs: startTimeout,
+      yes: yesWithConfirmFlag,
+      confirm: confirmOption,
+      timeoutMs: startTimeoutOption,
       // Commander accepts every option of `restore` here, so the handler rejects these.
-      unsupported: namesOfGiven(...Object.values(bucketOptions), until, bumpRevision, skipHashCheck),
+      unsupported: givenOptionNames(
+        ...Object.values(bucketOptions),
+        untilOption,
+        bumpRevision,
+        skipHashCheck,
+      ),
     },
     examples: ['restore undo --dry-run', 'restore undo --yes --confirm prod'],
   }),
-  migrate: command({
+  migrate: defineCommand({
     group: 'Back up and restore',
     summary: 'copy all data from another etcd cluster into this one',
     options: {
-      ...foreignOptions,
-      replace: flag('--replace', 'proceed even if this cluster has keys; they are moved aside'),
-      settleMs: parsed('--settle <duration>', 'how long the source must be free of writes', duration).default(
-        settleMsDefault,
-      ),
-      dryRun: dryRun('test a snapshot of the source and print the plan without changing the cluster'),
-      yes: yesWithConfirm,
-      confirm: text('--confirm <name>', 'name of this cluster; required with --yes'),
-      timeoutMs: startTimeout,
+      ...foreignClusterOptions,
+      replace: flagOption('--replace', 'proceed even if this cluster has keys; they are moved aside'),
+      settleMs: parsedOption(
+        '--settle <duration>',
+        'how long the source must be free of writes',
+        parseDurationOption,
+      ).default(settleMsDefault),
+      dryRun: dryRunFlag('test a snapshot of the source and print the plan without changing the cluster'),
+      yes: yesWithConfirmFlag,
+      confirm: stringOption('--confirm <name>', 'name of this cluster; required with --yes'),
+      timeoutMs: startTimeoutOption,
     },
     details: `
 The connection options name the source, which is only read. Stop its writers first. To resume after an interruption, run
@@ -204,40 +224,40 @@ the same command again. To roll back, run coordinator restore undo.`,
       'migrate --endpoints https://10.0.0.5:2379 --cacert ca.pem --cert etcd.pem --key etcd-key.pem',
     ],
   }),
-  state: parent({
+  state: defineParentCommand({
     group: 'Back up and restore',
     summary: "export, import or refresh the coordinator's state directory; exports include the CA keys",
     // `state import` needs a new directory.
     ignoresStateFlag: true,
   }),
-  'state export': subcommand({
+  'state export': defineSubcommand({
     summary: 'export the state directory to an encrypted file',
-    options: { file: argument('<file>'), passphraseFile },
+    options: { file: positionalArgument('<file>'), passphraseFile },
     examples: ['state export coordinator.state', 'state export coordinator.state --passphrase-file pass'],
   }),
-  'state import': subcommand({
+  'state import': defineSubcommand({
     summary: 'import a state export, or the backup s3:latest or s3:NAME, into a new state directory',
-    options: { file: argument('<file>'), passphraseFile, ...bucketOptions },
+    options: { file: positionalArgument('<file>'), passphraseFile, ...bucketOptions },
     examples: [
       'state import coordinator.state',
       'state import s3:latest --recovery-file prod.recovery --credentials-file s3.ini',
     ],
   }),
-  'state refresh': subcommand({
+  'state refresh': defineSubcommand({
     summary: 'update a stale state directory from the agents without changing the cluster',
     options: {
-      file: text(
+      file: stringOption(
         '-f, --file <file>',
         "topology file with the current addresses; needed if every agent's address has changed",
       ),
-      dryRun: dryRun('print the differences without making changes'),
+      dryRun: dryRunFlag('print the differences without making changes'),
     },
     examples: ['state refresh --dry-run', 'state refresh'],
   }),
 };
 
 function atLeastOne(value: string): number {
-  const count = wholeNumber(value);
+  const count = parseWholeNumber(value);
   if (count === 0) throw new InvalidArgumentError('Expected 1 or more.');
   return count;
 }

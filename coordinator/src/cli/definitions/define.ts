@@ -1,20 +1,20 @@
 /** The form of a command definition. Definitions are loaded for `--help`, so they must not import an implementation. */
 import type { Command } from 'commander';
-import type { Parameter } from './parameters.js';
+import type { CliParameter } from './parameters.js';
 
 /** The advice of a command in this group continues with the other manual stages. */
-export const manualStages = 'Manual stages of apply --converge';
+export const manualStagesHelpGroup = 'Manual stages of apply --converge';
 
 type HelpGroup =
   | 'Set up'
-  | typeof manualStages
+  | typeof manualStagesHelpGroup
   | 'Inspect'
   | 'Repair'
   | 'Back up and restore'
   | 'Maintain'
   | 'Experiment';
 
-export interface TopLevel {
+export interface TopLevelCommand {
   /** The heading in `coordinator help --all` under which the command is listed. */
   readonly group: HelpGroup;
   /** If true, `--state` is not added when an agent's message suggests this command. */
@@ -22,14 +22,14 @@ export interface TopLevel {
 }
 
 /** A command that only contains subcommands. */
-export interface Parent extends TopLevel {
+export interface ParentCommand extends TopLevelCommand {
   readonly summary: string;
 }
 
-export interface Definition<Options> {
+export interface CommandDefinition<Options> {
   readonly summary: string;
   /** The positional arguments and options, in help order. Each key is the name under which the handler gets the value. */
-  readonly options: { readonly [Key in keyof Options]: Parameter<Options[Key]> };
+  readonly options: { readonly [Key in keyof Options]: CliParameter<Options[Key]> };
   /** If true, the parent command parses the options, and this command only lists them in its help. */
   readonly inheritsOptions?: boolean;
   /** Printed in the help after the options. */
@@ -46,15 +46,19 @@ export interface Definition<Options> {
   readonly skipsStateBackup?: boolean;
 }
 
-export function command<Options>(definition: Definition<Options> & TopLevel): Definition<Options> & TopLevel {
+export function defineCommand<Options>(
+  definition: CommandDefinition<Options> & TopLevelCommand,
+): CommandDefinition<Options> & TopLevelCommand {
   return definition;
 }
 
-export function subcommand<Options>(definition: Definition<Options>): Definition<Options> {
+export function defineSubcommand<Options>(
+  definition: CommandDefinition<Options>,
+): CommandDefinition<Options> {
   return definition;
 }
 
-export function parent(definition: Parent): Parent {
+export function defineParentCommand(definition: ParentCommand): ParentCommand {
   return definition;
 }
 
@@ -63,9 +67,9 @@ export function commandTable<
   Table extends {
     [Name in keyof Table]: Name extends `${infer First} ${string}`
       ? First extends keyof Table
-        ? Pick<Definition<unknown>, 'examples'>
+        ? Pick<CommandDefinition<unknown>, 'examples'>
         : never
-      : TopLevel;
+      : TopLevelCommand;
   },
 >(table: Table): Table {
   return table;
@@ -73,7 +77,7 @@ export function commandTable<
 
 /** Returns the values of the options after Commander has parsed the command line. */
 export function readOptions<Options>(
-  { options, inheritsOptions }: Definition<Options>,
+  { options, inheritsOptions }: CommandDefinition<Options>,
   own: Command,
 ): Options {
   const parsed = inheritsOptions ? own.parent! : own;

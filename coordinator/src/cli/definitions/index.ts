@@ -1,7 +1,7 @@
 /** Every command of the CLI by its full name, in help order. program/handlers.ts maps the same names to their code. */
 import { adoptCommands } from './adopt.js';
 import { backupCommands } from './backup.js';
-import { commandTable, type Definition } from './define.js';
+import { type CommandDefinition, commandTable } from './define.js';
 import { inspectCommands } from './inspect.js';
 import { maintenanceCommands } from './maintenance.js';
 import { playgroundCommands } from './playground.js';
@@ -28,8 +28,8 @@ export type CommandName = {
 }[keyof Table];
 
 type OptionsByName = {
-  [Name in CommandName]: Table[Name] extends Definition<infer Values> ? Readonly<Values> : never;
+  [Name in CommandName]: Table[Name] extends CommandDefinition<infer Values> ? Readonly<Values> : never;
 };
 
 /** The arguments and options that the handler of a command receives. */
-export type Options<Name extends CommandName> = OptionsByName[Name];
+export type CliOptions<Name extends CommandName> = OptionsByName[Name];

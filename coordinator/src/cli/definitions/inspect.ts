@@ -1,61 +1,68 @@
 /** The commands that show the state and history of a cluster. */
 import { InvalidArgumentError } from 'commander';
-import { command, parent, subcommand } from './define.js';
-import { argument, flag, parsed, parsedArgument, text } from './parameters.js';
-import { duration, format, wholeNumber } from './shared-options.js';
+import { defineCommand, defineParentCommand, defineSubcommand } from './define.js';
+import { flagOption, parsedArgument, parsedOption, positionalArgument, stringOption } from './parameters.js';
+import { outputFormatOption, parseDurationOption, parseWholeNumber } from './shared-options.js';
 
 export const inspectCommands = {
-  status: command({
+  status: defineCommand({
     group: 'Inspect',
     summary: 'show cluster health, members, agents and certificates',
     options: {
-      watch: flag('-w, --watch', 'keep the status current until interrupted; in a pipe, print only changes'),
-      format,
+      watch: flagOption(
+        '-w, --watch',
+        'keep the status current until interrupted; in a pipe, print only changes',
+      ),
+      format: outputFormatOption,
     },
     examples: ['status --watch', 'status -o json'],
     handlesSignals: ({ watch }) => watch,
   }),
-  ui: command({
+  ui: defineCommand({
     group: 'Inspect',
     summary: 'serve a read-only live page on loopback',
     options: {
-      port: parsed('--port <number>', 'listen on this port instead of a random one', portNumber),
-      format,
+      port: parsedOption('--port <number>', 'listen on this port instead of a random one', portNumber),
+      format: outputFormatOption,
     },
     examples: ['ui', 'ui --port 8400'],
     handlesSignals: () => true,
   }),
-  health: command({
+  health: defineCommand({
     group: 'Inspect',
     summary: 'check every endpoint, like etcdctl endpoint health',
     options: {},
     examples: ['health', 'health -o json'],
   }),
-  explain: command({
+  explain: defineCommand({
     group: 'Inspect',
     summary: "explain a node's state and suggest next steps",
-    options: { node: argument('<node>') },
+    options: { node: positionalArgument('<node>') },
     examples: ['explain etcd1', 'explain etcd1 -o json'],
   }),
-  events: command({
+  events: defineCommand({
     group: 'Inspect',
     summary: 'show the event log of all agents',
     options: {
-      follow: flag('--follow', 'stream new events until interrupted'),
-      node: text('--node <name>', 'filter by node'),
-      sinceMs: parsed('--since <duration>', 'show only events newer than this, such as 1h', duration),
-      limit: parsed(
+      follow: flagOption('--follow', 'stream new events until interrupted'),
+      node: stringOption('--node <name>', 'filter by node'),
+      sinceMs: parsedOption(
+        '--since <duration>',
+        'show only events newer than this, such as 1h',
+        parseDurationOption,
+      ),
+      limit: parsedOption(
         '--limit <n>',
         'maximum number of events; defaults to 100 unless --since is set',
-        wholeNumber,
+        parseWholeNumber,
       ),
-      format,
+      format: outputFormatOption,
     },
     examples: ['events --since 1h', 'events --follow --node etcd1'],
     handlesSignals: ({ follow }) => follow,
   }),
-  monitoring: parent({ group: 'Inspect', summary: 'set up Prometheus and Grafana' }),
-  'monitoring export': subcommand({
+  monitoring: defineParentCommand({ group: 'Inspect', summary: 'set up Prometheus and Grafana' }),
+  'monitoring export': defineSubcommand({
     summary: 'write a read-only certificate, scrape jobs, alert rules and a dashboard',
     options: {
       dir: parsedArgument(
@@ -63,55 +70,55 @@ export const inspectCommands = {
         'a new directory, or the directory of an earlier export to update',
         directory,
       ),
-      name: text('--name <name>', 'name of the certificate (default: prometheus)'),
-      path: text(
+      name: stringOption('--name <name>', 'name of the certificate (default: prometheus)'),
+      path: stringOption(
         '--path <dir>',
         'absolute path of the directory on the Prometheus host (default: relative paths)',
       ),
-      docsUrl: text(
+      docsUrl: stringOption(
         '--docs-url <url>',
         'address of the alerts.md page that the alerts link to (default: the installed copy)',
       ),
     },
     examples: ['monitoring export etcd-prod', 'monitoring export etcd-prod --path /etc/prometheus/etcd-prod'],
   }),
-  audit: parent({ group: 'Inspect', summary: 'show the audit log of past operations' }),
-  'audit list': subcommand({
+  audit: defineParentCommand({ group: 'Inspect', summary: 'show the audit log of past operations' }),
+  'audit list': defineSubcommand({
     summary: 'list finished and unfinished operations, oldest first',
     options: {
-      action: text('--action <words>', 'filter by command, such as restore or "member remove"'),
-      node: text('--node <name>', 'filter by node'),
-      sinceMs: parsed(
+      action: stringOption('--action <words>', 'filter by command, such as restore or "member remove"'),
+      node: stringOption('--node <name>', 'filter by node'),
+      sinceMs: parsedOption(
         '--since <duration>',
         'show only operations newer than this, such as 30m or 24h',
-        duration,
+        parseDurationOption,
       ),
-      limit: parsed(
+      limit: parsedOption(
         '--limit <n>',
         'maximum number of operations; defaults to 30 unless --since is set',
-        wholeNumber,
+        parseWholeNumber,
       ),
     },
     examples: ['audit list', 'audit list --action restore --since 24h'],
   }),
-  'audit show': subcommand({
+  'audit show': defineSubcommand({
     summary: "show an operation's plan and steps, and the cluster state before and after it ran",
-    options: { id: argument('<id>') },
+    options: { id: positionalArgument('<id>') },
     examples: ['audit show 3f2a', 'audit show 3f2a -o json'],
   }),
-  webhook: parent({
+  webhook: defineParentCommand({
     group: 'Inspect',
     summary: 'test the webhook that the agents notify of repairs and problems',
   }),
-  'webhook test': subcommand({
+  'webhook test': defineSubcommand({
     summary: 'send a test message from every agent',
     options: {},
     examples: ['webhook test', 'webhook test -o json'],
   }),
-  'support-bundle': command({
+  'support-bundle': defineCommand({
     group: 'Inspect',
     summary: 'collect versions, status, events and logs for a bug report (no keys or etcd data)',
-    options: { file: argument('[file]') },
+    options: { file: positionalArgument('[file]') },
     examples: ['support-bundle', 'support-bundle /tmp/report.tar.gz'],
   }),
 };

@@ -1,83 +1,93 @@
 /** The commands that restart and upgrade members, and maintain the keys and the database. */
 import { InvalidArgumentError } from 'commander';
 import { parseDuration } from '../../base/durations.js';
-import { parseSize, whyNotSize } from '../../base/sizes.js';
-import { command, manualStages, parent, subcommand } from './define.js';
-import { argument, flag, hidden, parsed, parsedArgument, text } from './parameters.js';
+import { invalidSizeReason, parseSize } from '../../base/sizes.js';
+import { defineCommand, defineParentCommand, defineSubcommand, manualStagesHelpGroup } from './define.js';
+import {
+  flagOption,
+  hiddenOption,
+  parsedArgument,
+  parsedOption,
+  positionalArgument,
+  stringOption,
+} from './parameters.js';
 import {
   bucketOptions,
   canaryOptions,
-  confirm,
-  dryRun,
-  duration,
-  format,
-  moment,
-  snapshotPath,
-  until,
-  wholeNumber,
-  yes,
+  confirmOption,
+  dryRunFlag,
+  outputFormatOption,
+  parseDurationOption,
+  parsePointInTimeOption,
+  parseWholeNumber,
+  snapshotPathOption,
+  untilOption,
+  yesFlag,
 } from './shared-options.js';
 
-const printOrder = dryRun('print the order in which members would be processed, without making changes');
+const printOrder = dryRunFlag('print the order in which members would be processed, without making changes');
 
 export const maintenanceCommands = {
-  restart: command({
+  restart: defineCommand({
     group: 'Maintain',
     summary: 'restart members one at a time, leader last (default: all)',
     options: {
-      nodes: argument('[nodes...]'),
-      pending: flag('--pending', 'restart only members with a pending restart, as shown by status'),
-      reboot: flag('--reboot', 'reboot the hosts, for example to apply OS updates'),
+      nodes: positionalArgument('[nodes...]'),
+      pending: flagOption('--pending', 'restart only members with a pending restart, as shown by status'),
+      reboot: flagOption('--reboot', 'reboot the hosts, for example to apply OS updates'),
       ...canaryOptions('restart'),
       dryRun: printOrder,
-      yes,
+      yes: yesFlag,
     },
     examples: ['restart --pending', 'restart --canary etcd2 --soak 30m'],
     renewsCertificates: (options) => !options.dryRun,
   }),
-  upgrade: command({
-    group: manualStages,
+  upgrade: defineCommand({
+    group: manualStagesHelpGroup,
     summary: 'take a verified snapshot, then upgrade etcd one member at a time',
     options: {
       ...canaryOptions('upgrade'),
-      snapshot: snapshotPath,
-      dryRun: dryRun('print the upgrade order and any blockers without restarting members'),
-      exitCode: flag('--exit-code', 'with --dry-run, exit with code 8 if any member needs upgrading'),
-      yes,
+      snapshot: snapshotPathOption,
+      dryRun: dryRunFlag('print the upgrade order and any blockers without restarting members'),
+      exitCode: flagOption('--exit-code', 'with --dry-run, exit with code 8 if any member needs upgrading'),
+      yes: yesFlag,
     },
     examples: ['upgrade --dry-run', 'upgrade --canary etcd2 --soak 1h'],
     renewsCertificates: (options) => !options.dryRun,
   }),
-  data: parent({ group: 'Maintain', summary: 'list, read, delete and restore keys, and find the busiest' }),
-  'data list': subcommand({
+  data: defineParentCommand({
+    group: 'Maintain',
+    summary: 'list, read, delete and restore keys, and find the busiest',
+  }),
+  'data list': defineSubcommand({
     summary: 'count keys by path, without reading values',
     options: {
-      prefix: argument('[prefix]'),
-      depth: parsed('--depth <n>', 'number of path segments to group by', wholeNumber),
-      keys: flag('--keys', 'print key names instead of counts, one per line'),
-      format,
+      prefix: positionalArgument('[prefix]'),
+      depth: parsedOption('--depth <n>', 'number of path segments to group by', parseWholeNumber),
+      keys: flagOption('--keys', 'print key names instead of counts, one per line'),
+      format: outputFormatOption,
     },
     examples: ['data list', 'data list /registry --depth 2'],
   }),
-  'data get': subcommand({
+  'data get': defineSubcommand({
     summary: "print a key's value; -o json includes its revisions",
-    options: { key: argument('<key>'), format },
+    options: { key: positionalArgument('<key>'), format: outputFormatOption },
     examples: ['data get /registry/namespaces/default', 'data get mykey -o json'],
   }),
-  'data top': subcommand({
+  'data top': defineSubcommand({
     summary: 'show the busiest keys, prefixes and users, and the slow or large reads',
     options: {
-      sampleMs: parsed(
+      sampleMs: parsedOption(
         '--sample <duration>',
         'how long to measure write rates, from 1s to 5m',
         sampleDuration,
       ).default(5_000),
-      periodMs: parsed(
+      periodMs: parsedOption(
         '--since <duration>',
         "how far back to search etcd's logs for reads",
-        duration,
+        parseDurationOption,
       ).default(10 * 60_000),
-      limit: parsed(
+      limit: parsedOption(
         '--limit <n>',
         'number of rows per table, and per node for reads; at most 50',
         rowCount,
@@ -86,79 +96,81 @@ export const maintenanceCommands = {
     examples: ['data top', 'data top --sample 30s --limit 20 -o json'],
     hasNothingToResume: true,
   }),
-  'data log': subcommand({
+  'data log': defineSubcommand({
     summary: 'list the changes to the keys under a prefix, and the commands that undo deletes',
     options: {
-      prefix: argument('<prefix>'),
-      since: parsed(
+      prefix: positionalArgument('<prefix>'),
+      since: parsedOption(
         '--since <point>',
         'start at this time, age or revision; otherwise only the recent part of the archive is searched',
-        moment,
+        parsePointInTimeOption,
       ),
-      until: parsed('--until <point>', 'stop at this time, age or revision', moment),
-      from: text(
+      until: parsedOption('--until <point>', 'stop at this time, age or revision', parsePointInTimeOption),
+      from: stringOption(
         '--from <snapshot>',
         'list only the history of this scheduled snapshot, such as one from before a restore',
       ),
-      limit: parsed('--limit <n>', 'number of the newest entries to list; at most 1000', changeCount).default(
-        50,
-      ),
-      values: flag('--values', 'also print the values, which may be secret'),
+      limit: parsedOption(
+        '--limit <n>',
+        'number of the newest entries to list; at most 1000',
+        changeCount,
+      ).default(50),
+      values: flagOption('--values', 'also print the values, which may be secret'),
     },
     examples: ['data log /app/', 'data log /app/config --since 2h --values'],
     hasNothingToResume: true,
   }),
-  'data delete': subcommand({
+  'data delete': defineSubcommand({
     summary: 'take a verified snapshot, then delete all keys with the given prefixes',
     options: {
-      prefixes: argument('[prefixes...]'),
-      preset: text('--preset <name>', 'use the predefined prefixes for this platform').choices([
+      prefixes: positionalArgument('[prefixes...]'),
+      preset: stringOption('--preset <name>', 'use the predefined prefixes for this platform').choices([
         'openshift',
         'kubernetes',
       ]),
-      snapshot: snapshotPath,
-      dryRun: dryRun('count the keys without deleting them'),
-      yes,
-      confirm,
+      snapshot: snapshotPathOption,
+      dryRun: dryRunFlag('count the keys without deleting them'),
+      yes: yesFlag,
+      confirm: confirmOption,
     },
     examples: ['data delete /registry/events/ --dry-run', 'data delete --preset openshift'],
   }),
-  'data restore': subcommand({
+  'data restore': defineSubcommand({
     summary: 'restore the keys under a prefix from an earlier time or revision, or from a snapshot',
     options: {
-      prefix: argument('[prefix]'),
-      all: flag('--all', 'restore all keys instead of those under a prefix'),
-      namespace: parsed(
+      prefix: positionalArgument('[prefix]'),
+      all: flagOption('--all', 'restore all keys instead of those under a prefix'),
+      namespace: parsedOption(
         '--namespace <name>',
         'restore a deleted Kubernetes namespace and its objects',
         singleName,
       ),
-      crd: parsed(
+      crd: parsedOption(
         '--crd <name>',
         'restore a deleted CustomResourceDefinition, its objects and their dependents',
         singleName,
       ),
-      until,
-      deleted: parsed(
+      until: untilOption,
+      deleted: parsedOption(
         '--deleted <revisions>',
         'restore only the keys that were deleted at revision N or FIRST-LAST, as listed by data log',
         revisionRange,
       ),
-      from: text(
+      from: stringOption(
         '--from <snapshot>',
         'read the keys from this snapshot: a file, [NODE:|s3:]NAME or [s3:]latest',
       ),
       ...bucketOptions,
-      revision: parsed(
+      revision: parsedOption(
         '--revision <n>',
         "read the keys from the cluster's history at this revision",
         revisionNumber,
       ),
-      overwrite: flag('--overwrite', 'also restore keys that exist with a different value'),
-      dryRun: dryRun('show the difference without restoring any keys'),
-      keys: flag('--keys', 'list every key in the difference instead of a sample'),
-      yes,
-      confirm: text(
+      overwrite: flagOption('--overwrite', 'also restore keys that exist with a different value'),
+      dryRun: dryRunFlag('show the difference without restoring any keys'),
+      keys: flagOption('--keys', 'list every key in the difference instead of a sample'),
+      yes: yesFlag,
+      confirm: stringOption(
         '--confirm <name>',
         'cluster name; required with --yes to overwrite keys or accept a risk',
       ),
@@ -169,50 +181,53 @@ export const maintenanceCommands = {
       'data restore --namespace shop',
     ],
   }),
-  compact: command({
+  compact: defineCommand({
     group: 'Maintain',
     summary: 'compact the key history; current values are kept',
     options: {
-      revision: parsed('--revision <n>', 'compact at this revision instead of the latest', revision),
-      keep: parsed('--keep <n>', 'number of past revisions to keep', wholeNumber).default(0),
-      yes,
+      revision: parsedOption('--revision <n>', 'compact at this revision instead of the latest', revision),
+      keep: parsedOption('--keep <n>', 'number of past revisions to keep', parseWholeNumber).default(0),
+      yes: yesFlag,
     },
     examples: ['compact', 'compact --keep 10000 --yes'],
   }),
-  defrag: command({
+  defrag: defineCommand({
     group: 'Maintain',
     summary: 'defragment members one at a time, leader last',
     options: {
-      nodes: argument('[nodes...]'),
+      nodes: positionalArgument('[nodes...]'),
       dryRun: printOrder,
-      force: flag('--force', 'proceed despite a known bug in this etcd version'),
-      yes: flag('-y, --yes', 'skip members that are down; may block writes for several seconds'),
+      force: flagOption('--force', 'proceed despite a known bug in this etcd version'),
+      yes: flagOption('-y, --yes', 'skip members that are down; may block writes for several seconds'),
     },
     examples: ['defrag --dry-run', 'defrag etcd1'],
   }),
-  quota: command({
+  quota: defineCommand({
     group: 'Maintain',
     summary: 'show or set the database size quota',
     options: {},
     examples: ['quota', 'quota -o json'],
   }),
-  'quota set': subcommand({
+  'quota set': defineSubcommand({
     summary: 'set the quota with a rolling restart, leader last',
-    options: { bytes: parsedArgument('<size>', 'size, such as 4GiB, 512MiB or 4294967296', bytesOf), yes },
+    options: {
+      bytes: parsedArgument('<size>', 'size, such as 4GiB, 512MiB or 4294967296', bytesOf),
+      yes: yesFlag,
+    },
     examples: ['quota set 8GiB', 'quota set 4GiB --yes'],
   }),
-  alarm: parent({ group: 'Maintain', summary: 'list and disarm etcd alarms' }),
-  'alarm list': subcommand({
+  alarm: defineParentCommand({ group: 'Maintain', summary: 'list and disarm etcd alarms' }),
+  'alarm list': defineSubcommand({
     summary: 'list active alarms and how to clear them',
     options: {},
     examples: ['alarm list', 'alarm list -o json'],
   }),
-  'alarm disarm': subcommand({
+  'alarm disarm': defineSubcommand({
     summary: 'disarm an alarm once its cause is fixed, then test a write on every healthy member',
     options: {
-      type: argument('[type]'),
+      type: positionalArgument('[type]'),
       // This command never prompts, but scripts pass --yes to every step of the NOSPACE procedure.
-      yes: hidden(flag('-y, --yes', '')),
+      yes: hiddenOption(flagOption('-y, --yes', '')),
     },
     examples: ['alarm disarm', 'alarm disarm nospace'],
   }),
@@ -231,7 +246,8 @@ function revision(value: string): string {
 
 function bytesOf(value: string): number {
   const bytes = parseSize(value);
-  if (bytes === undefined) throw new InvalidArgumentError(`It ${whyNotSize(value, '512MiB or 4GiB')}.`);
+  if (bytes === undefined)
+    throw new InvalidArgumentError(`It ${invalidSizeReason(value, '512MiB or 4GiB')}.`);
   return bytes;
 }
 
@@ -242,13 +258,13 @@ function sampleDuration(value: string): number {
 }
 
 function rowCount(value: string): number {
-  const count = wholeNumber(value);
+  const count = parseWholeNumber(value);
   if (count < 1 || count > 50) throw new InvalidArgumentError('Expected a number from 1 to 50.');
   return count;
 }
 
 function changeCount(value: string): number {
-  const count = wholeNumber(value);
+  const count = parseWholeNumber(value);
   if (count < 1 || count > 1_000) throw new InvalidArgumentError('Expected a number from 1 to 1000.');
   return count;
 }

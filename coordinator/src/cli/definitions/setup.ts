@@ -1,51 +1,72 @@
 /** The commands that set up a cluster and apply its topology. */
-import { command, manualStages, parent, subcommand } from './define.js';
-import { argument, flag, list, onlyWith, type Parameter, parsed, text } from './parameters.js';
-import { canaryOptions, dryRun, duration, timeout, wholeNumber, yes } from './shared-options.js';
+import { defineCommand, defineParentCommand, defineSubcommand, manualStagesHelpGroup } from './define.js';
+import {
+  type CliParameter,
+  flagOption,
+  listOption,
+  parsedOption,
+  positionalArgument,
+  requiresFlag,
+  stringOption,
+} from './parameters.js';
+import {
+  canaryOptions,
+  dryRunFlag,
+  parseDurationOption,
+  parseWholeNumber,
+  timeoutOption,
+  yesFlag,
+} from './shared-options.js';
 
 /** Gives an operator time to deliver a join token manually, while limiting the risk from a forgotten token file. */
 const tokenMsDefault = 24 * 60 * 60 * 1000;
 
-export const packageHelp =
+export const packageOptionHelp =
   'etcd-agent .deb or .rpm file; if several are given, each host gets the newest one that fits';
 
-export function sshOptions(wrap: <Value>(option: Parameter<Value>) => Parameter<Value> = (option) => option) {
-  const hostCount = (value: string) => Math.max(1, wholeNumber(value));
+export function sshOptions(
+  wrap: <Value>(option: CliParameter<Value>) => CliParameter<Value> = (option) => option,
+) {
+  const hostCount = (value: string) => Math.max(1, parseWholeNumber(value));
   return {
-    user: wrap(text('--user <name>', 'ssh user; must be root or have passwordless sudo')),
-    hosts: wrap(list('--host <node=host>', 'ssh destination for a node, if different from its address')),
-    sshOptions: wrap(list('--ssh-option <key=value>', 'option for ssh and scp, as with -o')),
-    sshConfig: wrap(text('--ssh-config <file>', 'configuration file for ssh and scp, as with -F')),
-    parallel: wrap(parsed('--parallel <n>', 'number of hosts to set up in parallel', hostCount).default(10)),
+    user: wrap(stringOption('--user <name>', 'ssh user; must be root or have passwordless sudo')),
+    hosts: wrap(
+      listOption('--host <node=host>', 'ssh destination for a node, if different from its address'),
+    ),
+    sshOptions: wrap(listOption('--ssh-option <key=value>', 'option for ssh and scp, as with -o')),
+    sshConfig: wrap(stringOption('--ssh-config <file>', 'configuration file for ssh and scp, as with -F')),
+    parallel: wrap(
+      parsedOption('--parallel <n>', 'number of hosts to set up in parallel', hostCount).default(10),
+    ),
   };
 }
 
 export const setupCommands = {
-  template: command({
+  template: defineCommand({
     group: 'Set up',
     summary: 'print a commented topology file to start from',
-    options: { schema: flag('--schema', 'print the JSON schema instead, for use in editors') },
+    options: { schema: flagOption('--schema', 'print the JSON schema instead, for use in editors') },
     examples: ['template > cluster.yaml', 'template --schema > cluster.schema.json'],
     ignoresStateFlag: true,
     skipsStateBackup: true,
   }),
-  init: command({
-    group: manualStages,
+  init: defineCommand({
+    group: manualStagesHelpGroup,
     summary: 'create the CAs and the state directory from a topology file',
-    options: { file: text('-f, --file <file>', 'topology file').required() },
+    options: { file: stringOption('-f, --file <file>', 'topology file').required() },
     examples: ['init -f cluster.yaml', '--state ./state init -f cluster.yaml'],
   }),
-  install: command({
-    group: manualStages,
+  install: defineCommand({
+    group: manualStagesHelpGroup,
     summary: 'install etcd-agent on hosts over ssh (default: all nodes)',
     options: {
-      nodes: argument('[nodes...]'),
-      packages: list('--package <file>', packageHelp),
-      repository: flag('--repo', 'install from a package repository configured on the hosts'),
+      nodes: positionalArgument('[nodes...]'),
+      packages: listOption('--package <file>', packageOptionHelp),
+      repository: flagOption('--repo', 'install from a package repository configured on the hosts'),
       ...sshOptions(),
-      dryRun: dryRun('print the commands for each host without making changes'),
-      manual: flag('--manual', 'print commands to run manually on each host instead of using ssh'),
-      replacesCoordinator: flag(
+      dryRun: dryRunFlag('print the commands for each host without making changes'),
+      manual: flagOption('--manual', 'print commands to run manually on each host instead of using ssh'),
+      replacesCoordinator: flagOption(
         '--replace-coordinator',
         'enrol agents that belong to a coordinator whose state is lost',
       ),
@@ -59,94 +80,96 @@ To install without ssh, copy the package to each host and run as root:
   systemctl enable --now etcd-agent`,
     examples: ['install --package ./etcd-agent_0.2.0-1_amd64.deb', 'install --repo --user ops etcd2'],
   }),
-  token: command({
-    group: manualStages,
+  token: defineCommand({
+    group: manualStagesHelpGroup,
     summary: "create a one-time join token for a node's agent",
     options: {
-      node: argument('<node>'),
-      lifeMs: parsed('--ttl <duration>', 'token lifetime, such as 30m or 24h', duration).default(
-        tokenMsDefault,
-      ),
-      replace: flag('--replace', 'let a reinstalled host replace its previous member'),
+      node: positionalArgument('<node>'),
+      lifeMs: parsedOption(
+        '--ttl <duration>',
+        'token lifetime, such as 30m or 24h',
+        parseDurationOption,
+      ).default(tokenMsDefault),
+      replace: flagOption('--replace', 'let a reinstalled host replace its previous member'),
     },
     examples: ['token etcd0', 'token etcd0 --replace --ttl 30m'],
   }),
-  etcd: parent({ group: manualStages, summary: 'install etcd on the hosts' }),
-  'etcd install': subcommand({
+  etcd: defineParentCommand({ group: manualStagesHelpGroup, summary: 'install etcd on the hosts' }),
+  'etcd install': defineSubcommand({
     summary: 'install etcd as configured in etcd.install on hosts that lack it, without starting it',
     options: {
-      nodes: argument('[nodes...]'),
-      dryRun: dryRun('print the plan for each host without making changes'),
-      file: text('--file <file>', 'file referenced by etcd.install; needed after a state import'),
+      nodes: positionalArgument('[nodes...]'),
+      dryRun: dryRunFlag('print the plan for each host without making changes'),
+      file: stringOption('--file <file>', 'file referenced by etcd.install; needed after a state import'),
     },
     examples: ['etcd install --dry-run', 'etcd install etcd2'],
   }),
-  check: command({
+  check: defineCommand({
     group: 'Set up',
     summary: 'run preflight checks on every node',
     options: {},
     examples: ['check', 'check -o json'],
   }),
-  bootstrap: command({
-    group: manualStages,
+  bootstrap: defineCommand({
+    group: manualStagesHelpGroup,
     summary: 'create the cluster, or resume an interrupted bootstrap',
     options: {
-      dryRun: dryRun('print the plan without making changes'),
-      yes,
-      reset: flag(
+      dryRun: dryRunFlag('print the plan without making changes'),
+      yes: yesFlag,
+      reset: flagOption(
         '--reset',
         'abandon an unfinished bootstrap, move its data directories aside and start over',
       ),
-      timeoutMs: timeout('how long to wait for the members to become healthy', 120_000),
+      timeoutMs: timeoutOption('how long to wait for the members to become healthy', 120_000),
     },
     examples: ['bootstrap --dry-run', 'bootstrap --yes'],
     renewsCertificates: (options) => !options.dryRun,
   }),
-  topology: command({
+  topology: defineCommand({
     group: 'Set up',
     summary: 'print the current topology',
     options: {},
     examples: ['topology > cluster.yaml', 'topology -o json'],
   }),
-  apply: command({
+  apply: defineCommand({
     group: 'Set up',
     summary: 'create or change the cluster to match a topology file; without --converge, only reconfigure it',
     options: {
-      file: text('-f, --file <file>', 'edited topology file').required(),
-      dryRun: dryRun('print the differences without making changes'),
-      exitCode: flag('--exit-code', 'with --dry-run, exit with code 8 if changes are pending'),
-      noRestart: flag(
+      file: stringOption('-f, --file <file>', 'edited topology file').required(),
+      dryRun: dryRunFlag('print the differences without making changes'),
+      exitCode: flagOption('--exit-code', 'with --dry-run, exit with code 8 if changes are pending'),
+      noRestart: flagOption(
         '--no-restart',
         'update the settings now and restart later with coordinator restart --pending',
       ),
       ...canaryOptions('restart'),
-      remove: list(
+      remove: listOption(
         '--remove <nodes...>',
         'permanently remove these nodes, which must no longer be listed in the topology file',
       ),
-      disconnectClients: flag(
+      disconnectClients: flagOption(
         '--disconnect-clients',
         'close http client ports even if applications are connected to them',
       ),
-      yes: flag('-y, --yes', 'restart or remove members without asking for confirmation'),
-      confirm: text(
+      yes: flagOption('-y, --yes', 'restart or remove members without asking for confirmation'),
+      confirm: stringOption(
         '--confirm <name>',
         'cluster name; required with --yes to change addresses without a quorum',
       ),
-      converge: flag(
+      converge: flagOption(
         '--converge',
         'also create the cluster, install agents, add nodes and upgrade etcd as needed, under one plan',
         { conflicts: ['restart'] },
       ),
-      packages: onlyWith('converge', list('--package <files...>', packageHelp)),
-      recoveryFile: onlyWith(
+      packages: requiresFlag('converge', listOption('--package <files...>', packageOptionHelp)),
+      recoveryFile: requiresFlag(
         'converge',
-        text(
+        stringOption(
           '--recovery-file <file>',
           'where to write the key to the S3 backups; ignored once the key exists',
         ),
       ),
-      ...sshOptions((option) => onlyWith('converge', option)),
+      ...sshOptions((option) => requiresFlag('converge', option)),
     },
     examples: [
       'apply -f cluster.yaml --converge --package FILE',
@@ -155,7 +178,7 @@ To install without ssh, copy the package to each host and run as root:
     // `--converge` renews them itself, because its result reports whether anything changed.
     renewsCertificates: (options) => !options.dryRun && !options.converge,
   }),
-  env: command({
+  env: defineCommand({
     group: 'Set up',
     summary: 'print environment variables for etcdctl',
     options: {},

@@ -1,11 +1,11 @@
 /** Tests the output of `explain`: node state, next step, blockers and advice. */
-import { type Evidence, type HealStatus, type Reachability, slowCauses } from '@etcd-agent/protocol';
+import { type DecisionEvidence, type HealStatus, type Reachability, slowCauses } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
 import { fakeConnections } from '../../testing/fake-agents.js';
 import { healStatusOf, latencyOf, peerView } from '../../testing/healing.js';
 import { nodeAddresses } from '../../testing/situations.js';
-import { type ExplainInputs, explanation } from './explain.js';
-import { guardTable, healingTable } from './healing.js';
+import { type ExplainInputs, explainSections } from './explain.js';
+import { healingTable, safetyCheckTable } from './healing.js';
 
 const now = new Date('2026-01-01T00:10:00.000Z');
 const names = ['n0', 'n1', 'n2'];
@@ -34,17 +34,17 @@ function text(change: Partial<ExplainInputs>, status: Partial<HealStatus> = {}):
     names,
     own: { kind: 'answers', status: healStatusOf('n2', status) },
     views: others(),
-    isUnwanted: false,
+    isRemoved: false,
     now,
     ...change,
   };
-  return explanation(inputs)
+  return explainSections(inputs)
     .flatMap(({ head, lines }) => [`${head}:`, ...lines])
     .join('\n');
 }
 
 it('if etcd denies the agent access, the suggested etcdctl commands match the etcd version', () => {
-  const refused = (evidence: Evidence) =>
+  const refused = (evidence: DecisionEvidence) =>
     text({}, { waiting: [{ rule: 'accessDenied', reason: 'refused', evidence }] });
   expect(refused({ user: 'etcd', passwordless: true })).toContain(
     'eval "$(coordinator env)"; etcdctl user add etcd --no-password; etcdctl user grant-role etcd root',
@@ -88,13 +88,16 @@ describe('the latency of a member', () => {
 
 it('the healing table does not call a slow member healthy', () => {
   const value = healStatusOf('n0', { waiting: [{ rule: 'slowMember', reason: 'n0 is slow' }] });
-  const answered = [{ nodeAddress: nodeAddresses(1)[0]!, value }];
-  expect(healingTable(['n0'], { answered, silent: [] }, now)).toMatch(/^n0 +heal +slow /m);
+  const responded = [{ nodeAddress: nodeAddresses(1)[0]!, value }];
+  expect(healingTable(['n0'], { answered: responded, silent: [] }, now)).toMatch(/^n0 +heal +slow /m);
 });
 
 describe('a node that waits to be repaired', () => {
-  const seen = [{ what: 'data', text: 'no WAL in /var/lib/etcd' }];
-  const shown = text({}, { waiting, seen, view: peerView('n2', { etcd: 'down', etcdForMs: 12_000 }) });
+  const observed = [{ what: 'data', text: 'no WAL in /var/lib/etcd' }];
+  const shown = text(
+    {},
+    { waiting, seen: observed, view: peerView('n2', { etcd: 'down', etcdForMs: 12_000 }) },
+  );
 
   it('shows its own observations and those of its peers', () => {
     expect(shown).toContain('etcd state: down for 12s');
@@ -127,10 +130,10 @@ it('a repair in progress is shown with its stage, both member IDs and its durati
 });
 
 describe('a node whose agent is unreachable', () => {
-  const silent: ExplainInputs['own'] = { kind: 'silent', why: 'connect ECONNREFUSED' };
+  const unreachable: ExplainInputs['own'] = { kind: 'silent', why: 'connect ECONNREFUSED' };
 
   it("is described from its peers' observations, and no automatic action is announced", () => {
-    const shown = text({ own: silent, views: others({ agent: 'silent', agentForMs: 40_000 }) });
+    const shown = text({ own: unreachable, views: others({ agent: 'silent', agentForMs: 40_000 }) });
     expect(shown).toContain('no response: connect ECONNREFUSED');
     expect(shown).toContain('agent unreachable 40s');
     expect(shown).toContain("no automatic action: this node's agent is unreachable");
@@ -139,7 +142,7 @@ describe('a node whose agent is unreachable', () => {
   });
 
   it('is shown with a note if no other agent responds either', () => {
-    expect(text({ own: silent, views: [] })).toContain('no other agent is responding');
+    expect(text({ own: unreachable, views: [] })).toContain('no other agent is responding');
   });
 });
 
@@ -160,7 +163,7 @@ describe('advice for the operator', () => {
       { policy: { ...healStatusOf('n2').policy!, mode: 'watch' } },
       'coordinator apply -f FILE',
     ],
-    ['an operator removed the node', { isUnwanted: true }, {}, 'coordinator member replace n2'],
+    ['an operator removed the node', { isRemoved: true }, {}, 'coordinator member replace n2'],
     ['the agent has no spec yet', {}, { view: peerView('n2', { generation: 0 }) }, 'coordinator bootstrap'],
     [
       'the disk is new',
@@ -259,5 +262,7 @@ it('the healing table includes unreachable nodes, and a line for each wait and p
 });
 
 it('a failed safety check is shown as an uppercase NO', () => {
-  expect(guardTable([{ guard: 'quorum', ok: false, reason: 'r' }])).toBe('GUARD   OK  REASON\nquorum  NO  r');
+  expect(safetyCheckTable([{ guard: 'quorum', ok: false, reason: 'r' }])).toBe(
+    'GUARD   OK  REASON\nquorum  NO  r',
+  );
 });

@@ -1,14 +1,14 @@
 /** Pure functions that describe a node's state, the agent's next step, any blockers and suggested actions. */
-import { type HealStatus, type MemberLatency, type PeerView, slownessText } from '@etcd-agent/protocol';
-import { type Advice, adviceOn, stepsOf } from '../../base/advice/advice.js';
-import { slowSituations } from '../../base/advice/slow.js';
-import { watchCommand } from '../../base/advice/waits.js';
+import { formatSlowness, type HealStatus, type MemberLatency, type PeerView } from '@etcd-agent/protocol';
+import { type Advice, adviceForSituation, adviceStepTexts } from '../../base/advice/advice.js';
+import { slowMemberSituations } from '../../base/advice/slow.js';
+import { followEventsCommand } from '../../base/advice/waits.js';
 import { ageText } from '../../base/durations.js';
-import { adviceOnNode, withoutHangWait } from '../../cluster/agents/node-advice.js';
-import { repairText, waitingText } from '../../cluster/status/healing-text.js';
-import { figureTexts, millisecondText } from '../../cluster/status/latency.js';
+import { adviceForNode, withoutHungMemberWait } from '../../cluster/agents/node-advice.js';
+import { postponedHealingText, repairProgressText } from '../../cluster/status/healing-text.js';
+import { latencyFigureTexts, millisecondText } from '../../cluster/status/latency.js';
 import {
-  ownEtcdState,
+  localEtcdState,
   type Reachability,
   reachabilityProblems,
   reachabilityRows,
@@ -29,37 +29,39 @@ export interface ExplainInputs {
   /** The state of the cluster as seen by each of the other reachable agents. */
   readonly views: readonly PeerView[];
   /** True if the node is marked as removed in the stored cluster record. */
-  readonly isUnwanted: boolean;
+  readonly isRemoved: boolean;
   /** Commands that fix a TLS failure. Set only if a TLS failure is preventing the agent from detecting a quorum. */
   readonly tlsRemedy?: readonly string[] | undefined;
   readonly now: Date;
 }
 
 /** Returns the non-empty sections with their headings. */
-export function explanation(inputs: ExplainInputs): readonly { head: string; lines: readonly string[] }[] {
+export function explainSections(
+  inputs: ExplainInputs,
+): readonly { head: string; lines: readonly string[] }[] {
   const { own, now } = inputs;
   const advice = known(inputs);
   const others = reachabilityOf(inputs);
-  const troubles = reachabilityProblems([inputs.node], others);
+  const problems = reachabilityProblems([inputs.node], others);
   return [
     {
       head: 'Seen by its own agent',
-      lines: own.kind === 'silent' ? [`no response: ${own.why}`] : ownWords(own.status),
+      lines: own.kind === 'silent' ? [`no response: ${own.why}`] : ownReportLines(own.status),
     },
     { head: 'Latency', lines: latencyLines(inputs) },
-    { head: 'Reported by the agents', lines: othersWords(inputs, others, troubles) },
-    { head: 'Next', lines: nextWords(inputs, now, advice.length + troubles.length === 0) },
-    { head: 'Waiting for', lines: blockers(inputs).map(waitingText) },
+    { head: 'Reported by the agents', lines: peerReportLines(inputs, others, problems) },
+    { head: 'Next', lines: describeNext(inputs, now, advice.length + problems.length === 0) },
+    { head: 'Waiting for', lines: blockers(inputs).map(postponedHealingText) },
     { head: 'Likely cause', lines: advice.map(({ cause }) => cause) },
-    { head: 'What you can do', lines: adviceLines(inputs) },
+    { head: 'What you can do', lines: explainAdviceLines(inputs) },
   ].filter(({ lines }) => lines.length > 0);
 }
 
-function ownWords(status: HealStatus): string[] {
+function ownReportLines(status: HealStatus): string[] {
   const { view, seen, history } = status;
   const last = history.at(-1);
   return [
-    `etcd state: ${ownEtcdState(status)} for ${ageText(view.etcdForMs)}; member ${view.memberId ?? 'none'}, generation ${view.generation}`,
+    `etcd state: ${localEtcdState(status)} for ${ageText(view.etcdForMs)}; member ${view.memberId ?? 'none'}, generation ${view.generation}`,
     ...seen.map(({ text }) => text),
     ...(last === undefined
       ? []
@@ -74,11 +76,11 @@ function latencyLines({ node, latency }: ExplainInputs): string[] {
   const { slow, delayMs } = latency;
   const verdict =
     slow !== null
-      ? `${slownessText(node, slow)} (for ${ageText(slow.forMs)})`
+      ? `${formatSlowness(node, slow)} (for ${ageText(slow.forMs)})`
       : delayMs === null
         ? 'no verdict until etcd has been observed running for 30s'
         : `the member adds a delay of ${millisecondText(delayMs)}; it is reported as slow only after 30s above the limit`;
-  return [verdict, ...Object.values(figureTexts(latency)).filter((text) => text !== '')];
+  return [verdict, ...Object.values(latencyFigureTexts(latency)).filter((text) => text !== '')];
 }
 
 /** The wait for a slow member blocks nothing, and repeats the latency section. */
@@ -93,32 +95,32 @@ function reachabilityOf({ node, own, views }: ExplainInputs): readonly Reachabil
   return reachabilityRows(all, statuses).filter((row) => row.node === node);
 }
 
-function othersWords(
+function peerReportLines(
   { node, names, views }: ExplainInputs,
   rows: readonly Reachability[],
-  troubles: readonly string[],
+  problems: readonly string[],
 ): string[] {
   return views.length === 0
     ? ['no other agent is responding']
-    : [...reachabilityTable([node], rows, names).split('\n'), ...troubles];
+    : [...reachabilityTable([node], rows, names).split('\n'), ...problems];
 }
 
 /**
  * Describes what the node's agent will do next. `isWell` is true if there is no advice to show and the node has no
  * reachability problems.
  */
-function nextWords(inputs: ExplainInputs, now: Date, isWell: boolean): string[] {
-  const { own, latency, isUnwanted } = inputs;
+function describeNext(inputs: ExplainInputs, now: Date, isWell: boolean): string[] {
+  const { own, latency, isRemoved } = inputs;
   if (own.kind === 'silent') return ["no automatic action: this node's agent is unreachable"];
   const { repair, next, view, seen } = own.status;
-  if (repair !== null) return [`repair in progress (${repair.rule}): ${repairText(repair, now)}`];
+  if (repair !== null) return [`repair in progress (${repair.rule}): ${repairProgressText(repair, now)}`];
   if (next !== null) return [`${next.step} (${next.rule}): ${next.why}`];
-  if (isUnwanted) return ['no action: an operator removed this node from the cluster'];
+  if (isRemoved) return ['no action: an operator removed this node from the cluster'];
   if (blockers(inputs).length > 0) return ['blocked: see "Waiting for"'];
   if (latency?.slow) return ['no automatic action: the agent does not restart a slow member'];
   if (view.etcd !== 'healthy')
     return [
-      `no action yet: etcd has been ${ownEtcdState(own.status)} for ${ageText(view.etcdForMs)}; the agent will check again in a few seconds`,
+      `no action yet: etcd has been ${localEtcdState(own.status)} for ${ageText(view.etcdForMs)}; the agent will check again in a few seconds`,
     ];
   if (seen.some(({ what }) => what === 'crashes'))
     return ['no automatic action: etcd is running again; its log shows why it crashed'];
@@ -128,22 +130,22 @@ function nextWords(inputs: ExplainInputs, now: Date, isWell: boolean): string[] 
 }
 
 function known(inputs: ExplainInputs): readonly Advice[] {
-  const { node, dataDir, own, latency, isUnwanted, tlsRemedy } = inputs;
-  if (isUnwanted) return [adviceOn('wanted', { node })];
-  if (own.kind === 'silent') return [adviceOn('agentSilent', { node })];
+  const { node, dataDir, own, latency, isRemoved, tlsRemedy } = inputs;
+  if (isRemoved) return [adviceForSituation('wanted', { node })];
+  if (own.kind === 'silent') return [adviceForSituation('agentSilent', { node })];
   const status = { ...own.status, waiting: blockers(inputs) };
   return [
-    ...adviceOnNode({ node, dataDir }, latency?.slow ? withoutHangWait(status) : status, tlsRemedy),
-    ...(latency?.slow ? [adviceOn(slowSituations[latency.slow.cause], { node })] : []),
+    ...adviceForNode({ node, dataDir }, latency?.slow ? withoutHungMemberWait(status) : status, tlsRemedy),
+    ...(latency?.slow ? [adviceForSituation(slowMemberSituations[latency.slow.cause], { node })] : []),
   ];
 }
 
 /** Returns the suggested commands. Corrective actions come first, followed by the command for watching progress. */
-export function adviceLines(inputs: ExplainInputs): readonly string[] {
+export function explainAdviceLines(inputs: ExplainInputs): readonly string[] {
   const { node, own } = inputs;
   const advice = known(inputs);
-  const lines = new Set(advice.flatMap((each) => stepsOf(each, 'explain', 'events')));
+  const lines = new Set(advice.flatMap((each) => adviceStepTexts(each, 'explain', 'events')));
   const suggestsWatching = advice.some(({ steps }) => steps.some(({ pointsTo }) => pointsTo === 'events'));
   const isMoving = own.kind === 'answers' && (own.status.repair !== null || suggestsWatching);
-  return [...lines, ...(isMoving ? [watchCommand(node)] : [])];
+  return [...lines, ...(isMoving ? [followEventsCommand(node)] : [])];
 }

@@ -1,9 +1,9 @@
 /** Pure functions that format the healing status reported by the agents. */
-import type { GuardView, HealStatus } from '@etcd-agent/protocol';
-import type { Answers } from '../../cluster/agents/ask-agents.js';
-import { repairText, waitingText } from '../../cluster/status/healing-text.js';
-import { ownEtcdState } from '../../cluster/status/reachability.js';
-import { table } from './table.js';
+import type { GuardResultView, HealStatus } from '@etcd-agent/protocol';
+import type { AgentResponses } from '../../cluster/agents/ask-agents.js';
+import { postponedHealingText, repairProgressText } from '../../cluster/status/healing-text.js';
+import { localEtcdState } from '../../cluster/status/reachability.js';
+import { renderTable } from './table.js';
 
 const dayMs = 24 * 60 * 60 * 1000;
 
@@ -11,8 +11,12 @@ const dayMs = 24 * 60 * 60 * 1000;
  * Formats the self-healing status as a table with one row per node, in topology order. If an agent has postponed an
  * action, the reason appears below the table.
  */
-export function healingTable(order: readonly string[], answers: Answers<HealStatus>, now: Date): string {
-  const statuses = new Map(answers.answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
+export function healingTable(
+  order: readonly string[],
+  responses: AgentResponses<HealStatus>,
+  now: Date,
+): string {
+  const statuses = new Map(responses.answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
   const rows = order.map((name) => {
     const status = statuses.get(name);
     if (status === undefined) return [name, 'no response', '', '', '', '', ''];
@@ -21,9 +25,9 @@ export function healingTable(order: readonly string[], answers: Answers<HealStat
     return [
       name,
       policy === null ? 'not configured' : policy.mode,
-      isSlow ? 'slow' : ownEtcdState(status),
+      isSlow ? 'slow' : localEtcdState(status),
       pause === null ? '' : `until ${pause.until}`,
-      repair === null ? '' : repairText(repair, now),
+      repair === null ? '' : repairProgressText(repair, now),
       String(repairsOfDay(status, now)),
       String(waiting.length),
     ];
@@ -35,10 +39,10 @@ export function healingTable(order: readonly string[], answers: Answers<HealStat
       status.pause === null
         ? []
         : [`healing on ${name} is paused by ${status.pause.by}: ${status.pause.reason}`];
-    return [...pause, ...status.waiting.map((each) => `${name} ${waitingText(each)}`)];
+    return [...pause, ...status.waiting.map((each) => `${name} ${postponedHealingText(each)}`)];
   });
   const head = ['NODE', 'MODE', 'ETCD', 'PAUSED', 'REPAIR', 'REPAIRS 24H', 'BLOCKERS'];
-  return [table(head, rows), ...(lines.length === 0 ? [] : ['', ...lines])].join('\n');
+  return [renderTable(head, rows), ...(lines.length === 0 ? [] : ['', ...lines])].join('\n');
 }
 
 /** Counts the repairs started in the last 24 hours, including any in progress. */
@@ -47,8 +51,8 @@ function repairsOfDay({ history, repair }: HealStatus, now: Date): number {
   return recent.length + (repair === null ? 0 : 1);
 }
 
-export function guardTable(guards: readonly GuardView[]): string {
-  return table(
+export function safetyCheckTable(guards: readonly GuardResultView[]): string {
+  return renderTable(
     ['GUARD', 'OK', 'REASON'],
     guards.map(({ guard, ok, reason }) => [guard, ok ? 'yes' : 'NO', reason]),
   );

@@ -1,16 +1,16 @@
 /** The member table, and endpoint health in the format of etcdctl. */
-import { sizeText } from '@etcd-agent/protocol';
-import type { ExitName } from '../../base/failure.js';
+import { formatBytes } from '@etcd-agent/protocol';
+import type { ExitCodeName } from '../../base/failure.js';
 import type { MemberState } from '../../cluster/members/plan/member-states.js';
 import type { EndpointView } from '../../cluster/members/probe-members.js';
 import type { MemberRow } from '../../cluster/status/members.js';
-import { table } from './table.js';
+import { renderTable } from './table.js';
 
 export function memberTable(
   rows: readonly MemberRow[],
   slow: readonly { readonly node: string }[] = [],
 ): string {
-  return table(
+  return renderTable(
     ['NAME', 'ID', 'ROLE', 'HEALTH', 'VERSION', 'CLIENT URL', 'DB SIZE', 'RAFT INDEX', 'RAFT TERM'],
     rows.map((row) => [
       row.name,
@@ -22,7 +22,7 @@ export function memberTable(
       ),
       row.version,
       row.clientURLs.join(','),
-      row.dbSize === null ? '' : sizeText(row.dbSize),
+      row.dbSize === null ? '' : formatBytes(row.dbSize),
       row.raftIndex,
       row.raftTerm,
     ]),
@@ -35,14 +35,14 @@ export function healthText(health: MemberRow['health'], isSlow: boolean): string
 }
 
 /** The format is exactly that of etcdctl, so that existing scripts can parse it. */
-export function healthLine({ endpoint, health }: EndpointView): string {
+export function endpointHealthLine({ endpoint, health }: EndpointView): string {
   return health.kind === 'healthy'
-    ? `${endpoint} is healthy: successfully committed proposal: took = ${goDuration(health.tookMs)}`
+    ? `${endpoint} is healthy: successfully committed proposal: took = ${formatGoDuration(health.tookMs)}`
     : `${endpoint} is unhealthy: failed to commit proposal: ${health.why}`;
 }
 
 /** Formats milliseconds as a Go duration with nanosecond precision: `3.852481ms`, `1.2s`, `1m1.5s`, `870.1µs`, `0s`. */
-export function goDuration(ms: number): string {
+export function formatGoDuration(ms: number): string {
   const nanoseconds = Math.round(ms * 1e6);
   if (nanoseconds === 0) return '0s';
   const inUnit = (of: number) => String(Number((nanoseconds / of).toFixed(9)));
@@ -54,7 +54,7 @@ export function goDuration(ms: number): string {
   return minutes === 0 ? `${seconds}s` : `${minutes}m${seconds}s`;
 }
 
-export function healthExit(members: readonly MemberState[]): ExitName {
+export function healthExitCode(members: readonly MemberState[]): ExitCodeName {
   if (members.every(({ healthy }) => healthy)) return 'ok';
   if (members.some(({ healthy, commits }) => healthy || commits)) return 'degraded';
   // If no member responds, the cluster may be healthy and only unreachable from this host.

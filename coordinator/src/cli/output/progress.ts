@@ -4,7 +4,7 @@ import type { Progress } from '../../base/progress.js';
 /** Minimum terminal width for showing spinners. On a narrower terminal, the spinner lines would wrap. */
 const columnsMin = 40;
 
-export function chooseProgress(environment: NodeJS.ProcessEnv = process.env): Progress {
+export function createProgressReporter(environment: NodeJS.ProcessEnv = process.env): Progress {
   const { isTTY, columns } = process.stderr;
   // Use plain output if no terminal width is reported, as on a serial console or under script(1). Otherwise, the
   // spinner would print one character per line.
@@ -15,7 +15,7 @@ export function chooseProgress(environment: NodeJS.ProcessEnv = process.env): Pr
 
 const plainProgress: Progress = {
   async phase(title, run) {
-    const began = performance.now();
+    const startedAt = performance.now();
     process.stderr.write(`${title} ...\n`);
     let last = '';
     const value = await run({
@@ -25,7 +25,7 @@ const plainProgress: Progress = {
         process.stderr.write(`  ${text}\n`);
       },
     });
-    process.stderr.write(`${title}: done (${seconds(began)})\n`);
+    process.stderr.write(`${title}: done (${seconds(startedAt)})\n`);
     return value;
   },
 };
@@ -33,7 +33,7 @@ const plainProgress: Progress = {
 const spinnerProgress: Progress = {
   async phase(title, run) {
     const { Listr } = await import('listr2');
-    const began = performance.now();
+    const startedAt = performance.now();
     let value: Awaited<ReturnType<typeof run>> | undefined;
     const tasks = new Listr(
       [
@@ -45,7 +45,7 @@ const spinnerProgress: Progress = {
                 task.output = text;
               },
             });
-            task.title = `${title} (${seconds(began)})`;
+            task.title = `${title} (${seconds(startedAt)})`;
           },
         },
       ],
@@ -67,6 +67,6 @@ async function withStdoutOnStderr<T>(act: () => Promise<T>): Promise<T> {
   }
 }
 
-function seconds(began: number): string {
-  return `${((performance.now() - began) / 1000).toFixed(1)} s`;
+function seconds(startedAt: number): string {
+  return `${((performance.now() - startedAt) / 1000).toFixed(1)} s`;
 }

@@ -1,8 +1,8 @@
 /** Formats the matrix that shows which nodes each agent can reach. */
 import { ageText } from '../../base/durations.js';
 import type { Reachability } from '../../cluster/status/reachability.js';
-import { etcdTrouble } from '../../cluster/status/reachability.js';
-import { table } from './table.js';
+import { etcdProblemText } from '../../cluster/status/reachability.js';
+import { renderTable } from './table.js';
 
 /**
  * Builds a table that shows which nodes (columns) each agent (row) can reach. A row is empty if the agent did not
@@ -11,19 +11,19 @@ import { table } from './table.js';
 export function reachabilityTable(
   names: readonly string[],
   rows: readonly Reachability[],
-  seers: readonly string[] = names,
+  observers: readonly string[] = names,
 ): string {
   const cell = (by: string, node: string) => {
     const row = rows.find((each) => each.by === by && each.node === node);
-    return row === undefined ? '' : cellText(row);
+    return row === undefined ? '' : reachabilityCellText(row);
   };
-  return table(
+  return renderTable(
     ['FROM', ...names],
-    seers.map((by) => [by, ...names.map((node) => cell(by, node))]),
+    observers.map((by) => [by, ...names.map((node) => cell(by, node))]),
   );
 }
 
-export function cellText(row: Reachability): string {
+export function reachabilityCellText(row: Reachability): string {
   const etcd = etcdText(row);
   const agent = row.agent === 'silent' ? `agent unreachable ${ageText(row.agentForMs)}` : '';
   if (row.etcd === 'unknown' && agent !== '') return agent;
@@ -36,6 +36,6 @@ export function cellText(row: Reachability): string {
  */
 function etcdText(row: Reachability): string {
   if (row.etcd === 'unknown') return '?';
-  const trouble = etcdTrouble(row);
-  return trouble === '' ? '' : `etcd ${trouble} ${ageText(row.etcdForMs)}`;
+  const problem = etcdProblemText(row);
+  return problem === '' ? '' : `etcd ${problem} ${ageText(row.etcdForMs)}`;
 }

@@ -2,9 +2,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { goDuration, healthLine } from './members.js';
-import { render } from './render.js';
-import { table } from './table.js';
+import { endpointHealthLine, formatGoDuration } from './members.js';
+import { renderView } from './render.js';
+import { renderTable } from './table.js';
 
 describe('a view', () => {
   const view = {
@@ -14,30 +14,30 @@ describe('a view', () => {
   const document = { apiVersion: 'etcd-agent/v1', ...view.document };
 
   it('is one JSON document with apiVersion and kind first', () => {
-    const text = render(view, 'json');
+    const text = renderView(view, 'json');
     expect(JSON.parse(text)).toEqual(document);
     expect(Object.keys(JSON.parse(text) as object).slice(0, 2)).toEqual(['apiVersion', 'kind']);
     expect(text.endsWith('}\n')).toBe(true);
   });
 
   it('is one YAML document with the same content, and IDs remain strings', () => {
-    expect(parse(render(view, 'yaml'))).toEqual(document);
+    expect(parse(renderView(view, 'yaml'))).toEqual(document);
   });
 
   it('is only its table in table format', () => {
-    expect(render(view, 'table')).toBe('T\n');
+    expect(renderView(view, 'table')).toBe('T\n');
   });
 
   it('prints nothing if it has no document and no table', () => {
     for (const format of ['table', 'json', 'yaml'] as const)
-      expect(render({ document: undefined, table: undefined }, format)).toBe('');
+      expect(renderView({ document: undefined, table: undefined }, format)).toBe('');
   });
 });
 
 describe('a table', () => {
   it('separates columns by two spaces, prints a dash for empty cells and has no trailing spaces', () => {
     expect(
-      table(
+      renderTable(
         ['NAME', 'ID', 'X'],
         [
           ['a', '', 'long one'],
@@ -51,7 +51,7 @@ describe('a table', () => {
     const cell = fc.stringMatching(/^[a-zA-Z0-9:/.,_-]{0,30}$/);
     fc.assert(
       fc.property(fc.array(fc.tuple(cell, cell, cell), { maxLength: 8 }), (rows) => {
-        const lines = table(['A', 'B', 'C'], rows).split('\n');
+        const lines = renderTable(['A', 'B', 'C'], rows).split('\n');
         expect(lines).toHaveLength(rows.length + 1);
         for (const line of lines) expect(line.split(/ {2,}/)).toHaveLength(3);
       }),
@@ -60,7 +60,7 @@ describe('a table', () => {
 
   it('does not escape cell text', () => {
     const text = 'C:\\dir "quoted" <x> & 100%';
-    expect(table(['A'], [[text]])).toContain(text);
+    expect(renderTable(['A'], [[text]])).toContain(text);
   });
 });
 
@@ -75,14 +75,14 @@ describe('etcdctl-compatible output', () => {
     [61_500, '1m1.5s'],
     [0, '0s'],
   ])('formats %d ms as %s', (ms, text) => {
-    expect(goDuration(ms)).toBe(text);
+    expect(formatGoDuration(ms)).toBe(text);
   });
 
   it('formats any duration with nanosecond precision', () => {
     const units = { ns: 1e-6, µs: 1e-3, ms: 1, s: 1e3, m: 6e4 };
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 3_000_000_000 }), (nanoseconds) => {
-        const text = goDuration(nanoseconds / 1e6);
+        const text = formatGoDuration(nanoseconds / 1e6);
         expect(text).toMatch(/^(\d+m)?\d+(\.\d+)?(ns|µs|ms|s)$/);
         const ms = [...text.matchAll(/([\d.]+)(ns|µs|ms|s|m)/g)].reduce(
           (sum, [, value, unit]) => sum + Number(value) * units[unit as keyof typeof units],
@@ -95,11 +95,11 @@ describe('etcdctl-compatible output', () => {
 
   it('matches etcdctl for healthy and unhealthy endpoints', () => {
     const endpoint = { name: 'a', endpoint: 'https://10.0.0.1:2379', status: undefined };
-    expect(healthLine({ ...endpoint, health: { kind: 'healthy', tookMs: 3.852_481 } })).toBe(
+    expect(endpointHealthLine({ ...endpoint, health: { kind: 'healthy', tookMs: 3.852_481 } })).toBe(
       'https://10.0.0.1:2379 is healthy: successfully committed proposal: took = 3.852481ms',
     );
-    expect(healthLine({ ...endpoint, health: { kind: 'unhealthy', why: 'context deadline exceeded' } })).toBe(
-      'https://10.0.0.1:2379 is unhealthy: failed to commit proposal: context deadline exceeded',
-    );
+    expect(
+      endpointHealthLine({ ...endpoint, health: { kind: 'unhealthy', why: 'context deadline exceeded' } }),
+    ).toBe('https://10.0.0.1:2379 is unhealthy: failed to commit proposal: context deadline exceeded');
   });
 });

@@ -1,15 +1,15 @@
 /** Renders a command's result as a table, JSON or YAML. */
 import { stringify } from 'yaml';
-import { apiVersion, type OutputFormat, type View } from '../../base/view.js';
+import { apiVersion, type CommandView, type OutputFormat } from '../../base/view.js';
 
 /** Prints the result on stdout and its notes on stderr. */
-export function print(view: View, format: OutputFormat): void {
-  process.stdout.write(render(view, format));
+export function printView(view: CommandView, format: OutputFormat): void {
+  process.stdout.write(renderView(view, format));
   for (const note of view.notes ?? []) process.stderr.write(`${note}\n`);
 }
 
 /** Returns newline-terminated text for stdout, or an empty string if the view has nothing to print. */
-export function render(view: View, format: OutputFormat): string {
+export function renderView(view: CommandView, format: OutputFormat): string {
   if (view.document === undefined) return '';
   const document = { apiVersion, ...view.document };
   switch (format) {

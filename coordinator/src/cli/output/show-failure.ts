@@ -1,17 +1,17 @@
 /** Formats errors for stderr. */
 import { FileError } from '@etcd-agent/platform';
 import { failureStepLine } from '../../base/advice/next-step.js';
-import { refusals } from '../../base/advice/refusals.js';
-import { runAgain } from '../../base/advice/retry.js';
-import { shellWord } from '../../base/advice/shell-word.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
+import { rerunAdvice } from '../../base/advice/retry.js';
+import { shellQuote } from '../../base/advice/shell-word.js';
 import { exitCodes, Failure } from '../../base/failure.js';
 
 /**
  * Returns the exit code and error message. The message says what failed and where, gives the likely cause and suggests
  * a command to run.
  */
-export function showFailure(error: unknown): { readonly text: string; readonly exitCode: number } {
-  if (error instanceof FileError) return showFailure(ofThisHost(error));
+export function formatFailure(error: unknown): { readonly text: string; readonly exitCode: number } {
+  if (error instanceof FileError) return formatFailure(localFileFailure(error));
   if (!(error instanceof Failure)) return unexpected(error);
   const { what, where, cause, next } = error.parts;
   const lines = [`error: ${what}`];
@@ -24,11 +24,11 @@ export function showFailure(error: unknown): { readonly text: string; readonly e
 }
 
 // Converts a local file error, such as a full disk, to an ordinary Failure so that it is not reported as a bug.
-function ofThisHost(error: FileError): Failure {
+function localFileFailure(error: FileError): Failure {
   const full = error.code === 'ENOSPC' || error.code === 'EDQUOT';
   const advice = full
-    ? refusals.ownDiskFull(error)
-    : { next: `check the owner and permissions (ls -ld ${shellWord(error.path)}), then ${runAgain}` };
+    ? refusalAdvice.localDiskFull(error)
+    : { next: `check the owner and permissions (ls -ld ${shellQuote(error.path)}), then ${rerunAdvice}` };
   return new Failure({ exit: 'failed', what: error.message, ...advice });
 }
 

@@ -8,14 +8,14 @@ import { statusDocument, statusNotes, statusPage } from './status.js';
 /** The status of three healthy members. The agents of the omitted nodes are too old to report latency. */
 function statusWith(
   latency: Readonly<Record<string, MemberLatency>>,
-  unwanted: readonly string[] = [],
+  removed: readonly string[] = [],
   healing: readonly HealStatus[] = [],
 ) {
   const report = (node: string) => ({
     latency: latency[node],
     healing: healing.find((each) => each.node === node),
   });
-  return clusterStatus(statusFactsOf({ removed: unwanted, report }));
+  return clusterStatus(statusFactsOf({ removed, report }));
 }
 
 test('a slow member degrades the cluster, and is named with the cause and the figure', () => {

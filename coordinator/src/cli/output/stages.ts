@@ -1,8 +1,8 @@
 /** Formats the plan and the progress of a command that runs several stages. */
-import type { Note } from '../../base/advice/next-step.js';
-import { type ExitName, Failure } from '../../base/failure.js';
+import type { OutputNote } from '../../base/advice/next-step.js';
+import { type ExitCodeName, Failure } from '../../base/failure.js';
 import type { StagedOutcome } from '../../operations/runner/run-stages.js';
-import { showFailure } from './show-failure.js';
+import { formatFailure } from './show-failure.js';
 
 interface ShownStage {
   readonly name: string;
@@ -42,12 +42,12 @@ export function stagesDocument(outcome: ShownOutcome): StagesDocument {
 export function failedStageView(
   outcome: ShownOutcome & { readonly kind: 'failed' },
   resume: string,
-): { table: string; exit: ExitName; notes: Note[] } {
+): { table: string; exit: ExitCodeName; notes: OutputNote[] } {
   const { stages } = stagesDocument(outcome);
   return {
     table: stages.map(({ name, status }) => `${name}: ${status}`).join('\n'),
     exit: outcome.error instanceof Failure ? outcome.error.parts.exit : 'failed',
-    notes: [showFailure(outcome.error).text.trimEnd(), ...outcome.notes, `to resume: ${resume}`],
+    notes: [formatFailure(outcome.error).text.trimEnd(), ...outcome.notes, `to resume: ${resume}`],
   };
 }
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { clusterStatus } from '../../cluster/status/cluster-status.js';
 import { statusChecks, stepPriority } from '../../cluster/status/findings/checks.js';
 import type { Finding } from '../../cluster/status/findings/finding.js';
-import type { StatusFacts } from '../../cluster/status/gather.js';
+import type { ClusterStatusInputs } from '../../cluster/status/gather.js';
 import { statusFactsOf } from '../../testing/status-facts.js';
 import { statusDocument, statusNotes, statusPage, statusProblems } from './status.js';
 
@@ -14,7 +14,7 @@ const fanFailure: Finding = {
   node: 'n1',
 };
 
-function statusWith(finding: Finding, change: Partial<StatusFacts> = {}) {
+function statusWith(finding: Finding, change: Partial<ClusterStatusInputs> = {}) {
   return clusterStatus({ ...statusFactsOf(), ...change }, [...statusChecks, () => finding]);
 }
 

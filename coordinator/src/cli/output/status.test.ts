@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
 import { clusterStatus } from '../../cluster/status/cluster-status.js';
-import { rotationLines } from '../../cluster/status/security/rotation.js';
-import { atStage } from '../../store/ca/plan/rotation-stages.js';
+import { caRotationLines } from '../../cluster/status/security/rotation.js';
+import { withRotationStage } from '../../store/ca/plan/rotation-stages.js';
 import { healStatusOf, peerView } from '../../testing/healing.js';
 import { statusFactsOf } from '../../testing/status-facts.js';
 import { statusDocument, statusNotes, statusPage } from './status.js';
 
-const silent = { agent: 'up', agentForMs: 0, etcd: 'silent', etcdForMs: 60_000 } as const;
+const unresponsive = { agent: 'up', agentForMs: 0, etcd: 'silent', etcdForMs: 60_000 } as const;
 
 test('etcd is not reported as down on a node that an operator removed', () => {
-  const view = peerView('n1', { sights: [{ node: 'n2', ...silent }] });
+  const view = peerView('n1', { sights: [{ node: 'n2', ...unresponsive }] });
   const report = (node: string) => (node === 'n1' ? { view } : {});
   const page = (removed: readonly string[]) => statusPage(clusterStatus(statusFactsOf({ removed, report })));
   expect(page([])).toContain('etcd on n2: down for 60s');
@@ -28,10 +28,10 @@ test.each([
 ] as const)(
   'during a CA rotation in stage %s with a pending restart, the status command suggests %j',
   (stage, commands) => {
-    const rotation = atStage({ startedAt: '', former: { etcd: 'key' } }, stage);
+    const rotation = withRotationStage({ startedAt: '', former: { etcd: 'key' } }, stage);
     const facts = statusFactsOf({ agent: { pendingRestart: { settings: [], trust: true, program: false } } });
     const status = clusterStatus({ ...facts, rotation });
-    expect(rotationLines(rotation)).toEqual([expect.stringContaining(`(etcd), stage ${stage}:`)]);
+    expect(caRotationLines(rotation)).toEqual([expect.stringContaining(`(etcd), stage ${stage}:`)]);
     expect(statusNotes(status).map((line) => String(line).replace(/^next: coordinator | +#.*/g, ''))).toEqual(
       commands,
     );

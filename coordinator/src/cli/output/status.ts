@@ -1,15 +1,15 @@
 /** Lays out the cluster status as a document or a page. The findings are defined in `cluster/status/findings`. */
 
-import { type Note, nextStep } from '../../base/advice/next-step.js';
-import { refusals } from '../../base/advice/refusals.js';
-import type { View } from '../../base/view.js';
+import { nextStep, type OutputNote } from '../../base/advice/next-step.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
+import type { CommandView } from '../../base/view.js';
 import type { ClusterStatus } from '../../cluster/status/cluster-status.js';
 import type { Finding, PageSection } from '../../cluster/status/findings/finding.js';
-import { type Headline, headlineText, verdictHeadline } from '../../cluster/status/verdict.js';
+import { headlineText, type StatusHeadline, verdictHeadline } from '../../cluster/status/verdict.js';
 import { alarmTable } from './alarms.js';
 import { memberTable } from './members.js';
 import { reachabilityTable } from './reachability.js';
-import { table } from './table.js';
+import { renderTable } from './table.js';
 
 /** Keeps the printed order of these fields stable. A new field needs no entry, and follows them. */
 const fieldOrder: readonly string[] = [
@@ -51,7 +51,7 @@ const fieldOrder: readonly string[] = [
   'stateCaOutdated',
 ];
 
-export function statusDocument(status: ClusterStatus): NonNullable<View['document']> {
+export function statusDocument(status: ClusterStatus): NonNullable<CommandView['document']> {
   const { record, quorum, leader, members, agents, findings } = status;
   const fields: Record<string, unknown> = {
     cluster: {
@@ -104,7 +104,7 @@ export function statusPage(status: ClusterStatus): string {
 }
 
 /** Returns the first line of the page, without the cluster's name. */
-export function statusHeadline(status: ClusterStatus): Headline {
+export function statusHeadline(status: ClusterStatus): StatusHeadline {
   const headline = verdictHeadline(status.verdict, status.quorum, status.alarms);
   const phrases = status.findings.flatMap((finding) => finding.headline ?? []);
   return overridesOf(status).headline ?? { ...headline, findings: [...headline.findings, ...phrases] };
@@ -118,17 +118,17 @@ export function statusProblems(status: ClusterStatus): readonly string[] {
 }
 
 /** Returns the suggested next steps. */
-export function statusNotes(status: ClusterStatus): readonly Note[] {
+export function statusNotes(status: ClusterStatus): readonly OutputNote[] {
   const override = overridesOf(status).notes;
   if (override !== undefined) return override;
   const steps = status.next.map(nextStep);
   return status.verdict === 'ok' ? steps : [...status.facts.agents.notes, ...steps, ...explainNotes(status)];
 }
 
-function explainNotes({ findings }: ClusterStatus): readonly Note[] {
+function explainNotes({ findings }: ClusterStatus): readonly OutputNote[] {
   const [node] = findings.flatMap((finding) => finding.node ?? []);
   if (node === undefined && findings.some((finding) => finding.isUnrelatedToRepairs)) return [];
-  const { next } = refusals.memberUnhealthy({ node: node ?? 'NODE' });
+  const { next } = refusalAdvice.memberUnhealthy({ node: node ?? 'NODE' });
   return [nextStep(`${next}   # shows the node's repair status and suggested actions`)];
 }
 
@@ -140,12 +140,12 @@ function sectionLines({ findings }: ClusterStatus, section: PageSection): readon
   return findings
     .filter((finding) => (finding.section ?? 'summary') === section)
     .flatMap(({ lines = [], table: cells }) =>
-      cells === undefined ? lines : [...lines, table(cells.head, cells.rows)],
+      cells === undefined ? lines : [...lines, renderTable(cells.head, cells.rows)],
     );
 }
 
 function agentTable({ agents }: ClusterStatus): string {
-  return table(
+  return renderTable(
     ['AGENT', 'ADDRESS', 'VERSION', 'CONNECTED', 'ETCD'],
     agents.map(({ name, address, version, connected, state }) => [
       name,

@@ -21,7 +21,7 @@ const borderless = {
 };
 
 /** Renders a table without trailing spaces. Empty cells are printed as `-` so that every row has the same column count. */
-export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+export function renderTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const body = rows.map((row) => row.map((cell) => (cell === '' ? '-' : cell)));
   const lines = isPlain(head, body) ? padded([head, ...body]) : drawn(head, body);
   return lines.map((line) => line.trimEnd()).join('\n');

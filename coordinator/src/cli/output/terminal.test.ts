@@ -5,10 +5,13 @@ import { promptOnTerminal } from './terminal.js';
 
 function answerTo(keys: string | undefined): Promise<string> {
   const input = new PassThrough();
-  const answer = promptOnTerminal(createInterface({ input, output: new PassThrough(), terminal: true }), '?');
+  const response = promptOnTerminal(
+    createInterface({ input, output: new PassThrough(), terminal: true }),
+    '?',
+  );
   if (keys === undefined) input.end();
   else input.write(keys);
-  return answer;
+  return response;
 }
 
 it('a terminal prompt returns the typed line', async () => {

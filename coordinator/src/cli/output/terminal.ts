@@ -8,7 +8,7 @@ export function processTerminal(): Terminal {
   const output = process.stderr;
   return {
     show: (text) => void output.write(`${text}\n`),
-    ask:
+    prompt:
       isatty(0) && output.isTTY
         ? (question) => promptOnTerminal(createInterface({ input: process.stdin, output }), question)
         : undefined,

@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { linuxFiles, systemClock } from '@etcd-agent/platform';
 import type { Progress } from '../../base/progress.js';
-import { viewCluster } from '../../cluster/members/probe-members.js';
+import { probeCluster } from '../../cluster/members/probe-members.js';
 import { type Cluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 
@@ -29,7 +29,7 @@ export async function awaitRepairs({ state, nodeAddresses }: Cluster, progress: 
     const credentials = await readAdminCredentials(state);
     const endMs = systemClock.monotonicMs() + repairMsMax;
     while (systemClock.monotonicMs() < endMs) {
-      const { endpoints } = await viewCluster(nodeAddresses, credentials);
+      const { endpoints } = await probeCluster(nodeAddresses, credentials);
       if (endpoints.every(({ health }) => health.kind === 'healthy')) return;
       await systemClock.sleep(pollMs);
     }

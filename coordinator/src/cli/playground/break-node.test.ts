@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { nodeAddresses } from '../../testing/situations.js';
-import { middleRecordOffset, playgroundEtcdProcess } from './break-node.js';
-import { layout } from './layout.js';
+import { middleWalRecordOffset, playgroundEtcdProcess } from './break-node.js';
+import { playgroundPaths } from './layout.js';
 
 /** Builds a WAL frame: an 8-byte length, the record, and padding to a multiple of 8 bytes. */
 function frame(record: readonly number[]): number[] {
@@ -21,19 +21,19 @@ const unwritten = Array<number>(4_096).fill(0);
 describe('the WAL byte to corrupt', () => {
   it('is the last byte of the middle record, regardless of unwritten space in the segment', () => {
     const segment = [...frame([1, 2, 3]), ...frame([4, 5, 6, 7, 99]), ...frame([8]), ...unwritten];
-    const at = middleRecordOffset(Uint8Array.from(segment));
+    const at = middleWalRecordOffset(Uint8Array.from(segment));
     expect(segment[at!]).toBe(99);
   });
 
   it('is undefined for an empty segment', () => {
-    expect(middleRecordOffset(Uint8Array.from(unwritten))).toBeUndefined();
-    expect(middleRecordOffset(new Uint8Array())).toBeUndefined();
+    expect(middleWalRecordOffset(Uint8Array.from(unwritten))).toBeUndefined();
+    expect(middleWalRecordOffset(new Uint8Array())).toBeUndefined();
   });
 });
 
 describe('fault injection into a data directory outside the playground', () => {
   const dir = mkdtempSync(join(tmpdir(), 'break-node-'));
-  const at = layout(dir);
+  const at = playgroundPaths(dir);
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
   const [nodeAddress] = nodeAddresses(1);
   const refused = { parts: { exit: 'refused', cause: expect.stringContaining('nothing was touched') } };

@@ -25,13 +25,13 @@ import { Failure } from '../../base/failure.js';
 import type { AdminCredentials } from '../../cluster/members/probe-members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { playgroundCommand } from './advice.js';
-import type { Layout } from './layout.js';
+import type { PlaygroundPaths } from './layout.js';
 
-export const faults = ['kill', 'hang', 'wipe', 'corrupt', 'remove'] as const;
-export type Fault = (typeof faults)[number];
+export const playgroundFaults = ['kill', 'hang', 'wipe', 'corrupt', 'remove'] as const;
+export type PlaygroundFault = (typeof playgroundFaults)[number];
 
 /** User-facing description of each fault. */
-export const faultDescriptions: Readonly<Record<Fault, string>> = {
+export const faultDescriptions: Readonly<Record<PlaygroundFault, string>> = {
   kill: 'killed etcd (SIGKILL)',
   hang: 'suspended etcd (SIGSTOP)',
   wipe: 'killed etcd and deleted all of its data',
@@ -40,12 +40,12 @@ export const faultDescriptions: Readonly<Record<Fault, string>> = {
 };
 
 /** Returns true if the node has to rejoin as a new member after this fault. */
-export function losesMember(fault: Fault): boolean {
+export function faultRequiresRejoin(fault: PlaygroundFault): boolean {
   return fault === 'wipe' || fault === 'corrupt' || fault === 'remove';
 }
 
 /** The playground member that a fault targets. */
-export interface Victim {
+export interface FaultTarget {
   readonly nodeAddress: NodeAddress;
   readonly memberId: MemberId;
   /** The etcd process that was running before the fault was injected. */
@@ -63,26 +63,33 @@ const removeMsMax = 10_000;
 const removeRetryMs = 500;
 
 /** Returns the node's etcd process. Throws Failure if it is not running or does not belong to this playground. */
-export async function playgroundEtcdProcess(at: Layout, nodeAddress: NodeAddress): Promise<ProcessIdentity> {
+export async function playgroundEtcdProcess(
+  at: PlaygroundPaths,
+  nodeAddress: NodeAddress,
+): Promise<ProcessIdentity> {
   const { name, dataDir } = nodeAddress;
   const dir = await linuxFiles.stat(dataDir);
   if (!dataDir.startsWith(at.node(name) + sep) || dataDir.includes('/..') || ('link' in dir && dir.link))
-    throw notOurs(nodeAddress, `${dataDir} is not inside ${at.node(name)}`);
+    throw notPlaygroundFailure(nodeAddress, `${dataDir} is not inside ${at.node(name)}`);
   const etcd = await localAgent(at.agentConfig(name)).etcd();
   if (etcd === undefined) {
     throw new Failure({
       exit: 'failed',
       what: `etcd is not running on ${name}`,
-      ...brokenAlreadyAdvice(at),
+      ...alreadyBrokenAdvice(at),
     });
   }
   const environment = await readFile(`/proc/${etcd.pid}/environ`, 'utf8').catch(() => '');
   if (!environment.split('\0').includes(`ETCD_DATA_DIR=${dataDir}`))
-    throw notOurs(nodeAddress, `process ${etcd.pid} is not an etcd process using ${dataDir}`);
+    throw notPlaygroundFailure(nodeAddress, `process ${etcd.pid} is not an etcd process using ${dataDir}`);
   return etcd;
 }
 
-export async function breakNode(fault: Fault, victim: Victim, credentials: AdminCredentials): Promise<void> {
+export async function breakNode(
+  fault: PlaygroundFault,
+  victim: FaultTarget,
+  credentials: AdminCredentials,
+): Promise<void> {
   const { nodeAddress, etcd } = victim;
   switch (fault) {
     case 'kill':
@@ -126,7 +133,7 @@ async function flipInWal({ dataDir, name }: NodeAddress): Promise<void> {
   for (const segment of segments) {
     const file = await open(join(walDir, segment), 'r+');
     try {
-      const at = middleRecordOffset(await file.readFile());
+      const at = middleWalRecordOffset(await file.readFile());
       if (at === undefined) continue;
       const { buffer } = await file.read(Buffer.alloc(1), 0, 1, at);
       await file.write(Buffer.from([buffer[0]! ^ 1]), 0, 1, at);
@@ -140,20 +147,20 @@ async function flipInWal({ dataDir, name }: NodeAddress): Promise<void> {
 }
 
 /** Returns the offset of the last byte of the middle record in a WAL segment, or undefined if the segment is empty. */
-export function middleRecordOffset(segment: Uint8Array): number | undefined {
-  const ends: number[] = [];
+export function middleWalRecordOffset(segment: Uint8Array): number | undefined {
+  const endOffsets: number[] = [];
   for (let at = 0; at + frameHeadBytes <= segment.length; ) {
     const head = readFrameHead(segment, at);
     if (head === 'unwritten') break;
-    ends.push(at + frameHeadBytes + head.length);
-    at = ends.at(-1)! + head.padding;
+    endOffsets.push(at + frameHeadBytes + head.length);
+    at = endOffsets.at(-1)! + head.padding;
   }
-  const end = ends[ends.length >> 1];
+  const end = endOffsets[endOffsets.length >> 1];
   return end === undefined ? undefined : end - 1;
 }
 
 async function removeThroughAnother(
-  { nodeAddress, memberId, other }: Victim,
+  { nodeAddress, memberId, other }: FaultTarget,
   credentials: AdminCredentials,
 ): Promise<void> {
   if (other === undefined)
@@ -189,7 +196,7 @@ async function removeThroughAnother(
   }
 }
 
-function notOurs({ name }: NodeAddress, cause: string): Failure {
+function notPlaygroundFailure({ name }: NodeAddress, cause: string): Failure {
   return new Failure({
     exit: 'refused',
     what: `${name} does not belong to this playground`,
@@ -197,7 +204,7 @@ function notOurs({ name }: NodeAddress, cause: string): Failure {
   });
 }
 
-export function brokenAlreadyAdvice({ dir }: { readonly dir: string }): Remedy {
+export function alreadyBrokenAdvice({ dir }: { readonly dir: string }): Remedy {
   return {
     cause: 'the member is already broken, or etcd has just exited',
     next: playgroundCommand('status', dir),

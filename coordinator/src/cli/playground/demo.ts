@@ -7,32 +7,37 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { nextStep } from '../../base/advice/next-step.js';
-import { ownCommand } from '../../base/advice/user-shell.js';
+import { coordinatorExecutable } from '../../base/advice/user-shell.js';
 import { type CommandContext, silentContext } from '../../base/context.js';
-import { type ExitName, Failure } from '../../base/failure.js';
+import { type ExitCodeName, Failure } from '../../base/failure.js';
 import type { Progress } from '../../base/progress.js';
-import type { View } from '../../base/view.js';
-import { type AdminCredentials, viewCluster } from '../../cluster/members/probe-members.js';
+import type { CommandView } from '../../base/view.js';
+import { type AdminCredentials, probeCluster } from '../../cluster/members/probe-members.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
 import { memberRows } from '../../cluster/status/members.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
-import type { Options } from '../definitions/index.js';
-import { healthLine, memberTable } from '../output/members.js';
-import { print } from '../output/render.js';
+import type { CliOptions } from '../definitions/index.js';
+import { endpointHealthLine, memberTable } from '../output/members.js';
+import { printView } from '../output/render.js';
 import { breakNode, faultDescriptions } from './break-node.js';
-import { findEtcd } from './etcd-binary.js';
-import { followHealing, newestEvent, type RepairTimelineEntry, timelineEntryText } from './follow-healing.js';
-import { onInterruption, settled, untilAborted } from './interruption.js';
-import { layout } from './layout.js';
-import { down, up } from './playground.js';
-import { findMissingWrites, type SteadyWriterResult, startWriter } from './steady-writer.js';
-import { deleteAndUndo } from './undo-delete.js';
-import { victimOf } from './victim.js';
+import { findEtcdBinary } from './etcd-binary.js';
+import {
+  followHealing,
+  latestEventSequence,
+  type RepairTimelineEntry,
+  timelineEntryText,
+} from './follow-healing.js';
+import { abortableProgress, trapInterruptSignals, waitUntilSettled } from './interruption.js';
+import { playgroundPaths } from './layout.js';
+import { startPlayground, stopPlayground } from './playground.js';
+import { type BackgroundWriterResult, findMissingWrites, startBackgroundWriter } from './steady-writer.js';
+import { demoDeleteAndUndo } from './undo-delete.js';
+import { findFaultTarget } from './victim.js';
 
 /** The smallest cluster that keeps its quorum when the demo wipes one member. */
 const demoNodesMin = 3;
 /** How long the demo client writes to the healthy cluster, both before the fault and after the repair. */
-const calmMs = 1_500;
+const steadyStateMs = 1_500;
 const healMsMax = 60_000;
 
 interface Run {
@@ -41,15 +46,15 @@ interface Run {
   readonly dir: string;
   readonly progress: Progress;
   readonly signal: AbortSignal;
-  readonly tell: (text: string) => void;
+  readonly report: (text: string) => void;
 }
 
 /** Runs the demo, prints the final cluster state, cleans up and returns the notes to show at the end. */
-export async function demo(
-  { progress, terminal: { show: tell } }: CommandContext,
-  { nodes, format, ...flags }: Options<'playground demo'>,
-): Promise<View> {
-  const etcd = findEtcd(flags.etcd);
+export async function runPlaygroundDemo(
+  { progress, terminal: { show: report } }: CommandContext,
+  { nodes, format, ...flags }: CliOptions<'playground demo'>,
+): Promise<CommandView> {
+  const etcd = findEtcdBinary(flags.etcd);
   if (nodes < demoNodesMin) {
     throw new Failure({
       exit: 'usage',
@@ -57,14 +62,14 @@ export async function demo(
     });
   }
   const dir = await mkdtemp(join(tmpdir(), 'etcd-demo-'));
-  const interruption = onInterruption();
+  const interruption = trapInterruptSignals();
   const interrupted = interruption.happened.then(() => {
     throw new Failure({ exit: 'interrupted', what: 'interrupted; everything was stopped and removed' });
   });
   interrupted.catch(() => {});
   const { signal } = interruption;
-  let exit: ExitName = 'failed';
-  const running = show(dir, etcd, nodes, { progress: untilAborted(progress, signal), signal, tell });
+  let exit: ExitCodeName = 'failed';
+  const running = show(dir, etcd, nodes, { progress: abortableProgress(progress, signal), signal, report });
   try {
     // On Ctrl-C, the demo may reject with a generic abort error. Replace it with the more informative `interrupted`
     // error.
@@ -72,14 +77,14 @@ export async function demo(
       running.catch((error: unknown) => (signal.aborted ? interrupted : Promise.reject(error))),
       interrupted,
     ]);
-    print(shown, format);
+    printView(shown, format);
     exit = shown.exit ?? 'ok';
   } finally {
     // Give the interrupted demo time to stop before cleaning up. Otherwise it could start a process that the cleanup
     // misses, or write files while the directory is being deleted.
-    await settled(running);
-    await down(dir, progress, { remove: true });
-    await settled(running);
+    await waitUntilSettled(running);
+    await stopPlayground(dir, progress, { remove: true });
+    await waitUntilSettled(running);
     await rm(dir, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
   }
   return {
@@ -88,7 +93,7 @@ export async function demo(
     exit,
     notes: [
       'Everything was stopped and removed. To start a cluster that you can experiment with:',
-      nextStep(`${ownCommand} playground up --detach`),
+      nextStep(`${coordinatorExecutable} playground up --detach`),
     ],
   };
 }
@@ -97,19 +102,19 @@ async function show(
   dir: string,
   etcd: string,
   nodes: number,
-  io: Pick<Run, 'progress' | 'signal' | 'tell'>,
-): Promise<View> {
+  io: Pick<Run, 'progress' | 'signal' | 'report'>,
+): Promise<CommandView> {
   const { progress, signal } = io;
-  const cluster = await up({ dir, nodes, etcd, progress });
+  const cluster = await startPlayground({ dir, nodes, etcd, progress });
   const credentials = await readAdminCredentials(cluster.state);
   const run: Run = { cluster, credentials, dir, ...io };
   const writer = await progress.phase('Start a client that writes unique keys continuously', () =>
-    startWriter(cluster.nodeAddresses, credentials, signal),
+    startBackgroundWriter(cluster.nodeAddresses, credentials, signal),
   );
-  let written: SteadyWriterResult | undefined;
+  let written: BackgroundWriterResult | undefined;
   try {
     const repair = await breakAndFollow(run, () => writer.count());
-    await pause(calmMs);
+    await pause(steadyStateMs);
     written = await writer.stop();
     return await summary(run, repair, written);
   } finally {
@@ -119,23 +124,23 @@ async function show(
 
 type Repair = Awaited<ReturnType<typeof breakAndFollow>>;
 
-async function breakAndFollow({ cluster, credentials, dir, signal, tell }: Run, writes: () => number) {
-  await pause(calmMs);
-  const at = layout(dir);
-  const victim = await victimOf(
+async function breakAndFollow({ cluster, credentials, dir, signal, report }: Run, writes: () => number) {
+  await pause(steadyStateMs);
+  const at = playgroundPaths(dir);
+  const victim = await findFaultTarget(
     'follower',
     at,
     cluster,
-    await viewCluster(cluster.nodeAddresses, credentials),
+    await probeCluster(cluster.nodeAddresses, credentials),
   );
   const { nodeAddress, memberId } = victim;
-  const afterEvent = await newestEvent(cluster, nodeAddress);
-  const story: RepairTimelineEntry[] = [];
+  const afterEvent = await latestEventSequence(cluster, nodeAddress);
+  const timeline: RepairTimelineEntry[] = [];
   const add = (line: RepairTimelineEntry) => {
-    story.push(line);
-    tell(timelineEntryText(line));
+    timeline.push(line);
+    report(timelineEntryText(line));
   };
-  tell(`${writes()} writes so far. Now wiping ${nodeAddress.name}, a follower:`);
+  report(`${writes()} writes so far. Now wiping ${nodeAddress.name}, a follower:`);
   signal.throwIfAborted();
   const faultAt = Date.now();
   await breakNode('wipe', victim, credentials);
@@ -146,37 +151,37 @@ async function breakAndFollow({ cluster, credentials, dir, signal, tell }: Run, 
     nodeAddress,
     afterEvent,
     faultAt,
-    formerMemberId: memberId,
-    formerEtcd: victim.etcd,
-    tell: add,
+    previousMemberId: memberId,
+    previousEtcd: victim.etcd,
+    report: add,
     signal,
     timeoutMs: healMsMax,
   });
-  return { nodeAddress, memberBefore: memberId, story, ...healed };
+  return { nodeAddress, memberBefore: memberId, story: timeline, ...healed };
 }
 
 async function summary(
-  { cluster, credentials, dir, progress, signal, tell }: Run,
+  { cluster, credentials, dir, progress, signal, report }: Run,
   repair: Repair,
-  written: SteadyWriterResult,
-): Promise<View> {
+  written: BackgroundWriterResult,
+): Promise<CommandView> {
   const { nodeAddresses } = cluster;
   const { nodeAddress, memberBefore, memberId, healMs, story } = repair;
   const { acknowledged, refused, longestStallMs } = written;
   const missing = await progress.phase(`Read back all acknowledged writes from ${nodeAddress.name}`, () =>
     findMissingWrites(acknowledged, nodeAddress, credentials),
   );
-  const silent = silentContext(layout(dir).state);
-  const context = { ...silent, progress: untilAborted(silent.progress, signal) };
-  const undo = await deleteAndUndo(context, nodeAddress, credentials, tell);
-  const seen = await viewCluster(nodeAddresses, credentials);
-  const members = memberRows(nodeAddresses, seen);
+  const quietContext = silentContext(playgroundPaths(dir).state);
+  const context = { ...quietContext, progress: abortableProgress(quietContext.progress, signal) };
+  const undo = await demoDeleteAndUndo(context, nodeAddress, credentials, report);
+  const observed = await probeCluster(nodeAddresses, credentials);
+  const members = memberRows(nodeAddresses, observed);
   const found = acknowledged.size - missing.length;
   return {
     document: {
       kind: 'Demo',
       members,
-      health: seen.endpoints.map(({ endpoint, health }) => ({ endpoint, ...health })),
+      health: observed.endpoints.map(({ endpoint, health }) => ({ endpoint, ...health })),
       fault: { node: nodeAddress.name, kind: 'wipe', memberBefore, memberAfter: memberId },
       story,
       healMs,
@@ -192,7 +197,7 @@ async function summary(
     table: [
       memberTable(members),
       '',
-      ...seen.endpoints.map(healthLine),
+      ...observed.endpoints.map(endpointHealthLine),
       '',
       `time to heal         ${(healMs / 1000).toFixed(1)} s: ${nodeAddress.name}, member ${memberBefore} -> ${memberId}`,
       `acknowledged writes  ${acknowledged.size}, verified ${found}, missing ${missing.length}`,

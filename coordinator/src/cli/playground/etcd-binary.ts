@@ -1,23 +1,23 @@
 /** Locates the etcd binary for a playground. */
 import { realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { findOnPath, findUnpacked, isExecutable } from '../../base/advice/user-shell.js';
+import { findOnPath, findUnpackedBinary, isExecutable } from '../../base/advice/user-shell.js';
 import { Failure } from '../../base/failure.js';
 
 /**
  * Returns the path of the etcd binary. The order of precedence is `--etcd`, the playground's previous binary
- * (`former`), `ETCD_BIN`, the PATH, and the binary unpacked into the checkout. Throws Failure if no executable is
+ * (`previous`), `ETCD_BIN`, the PATH, and the binary unpacked into the checkout. Throws Failure if no executable is
  * found.
  */
-export function findEtcd(flag: string | undefined, former?: string): string {
-  if (flag === undefined && former !== undefined && isExecutable(former)) return former;
+export function findEtcdBinary(flag: string | undefined, previous?: string): string {
+  if (flag === undefined && previous !== undefined && isExecutable(previous)) return previous;
   const named = flag ?? process.env.ETCD_BIN;
   if (named !== undefined && named !== '') {
     const path = resolve(named);
     if (isExecutable(path)) return path;
     throw missing(`${path} is not an executable file`);
   }
-  const found = findOnPath('etcd') ?? findUnpacked('etcd');
+  const found = findOnPath('etcd') ?? findUnpackedBinary('etcd');
   // Resolve symlinks now, because a symlink could point to a different etcd version when the playground restarts.
   if (found !== undefined) return realpathSync(found);
   throw missing('there is no etcd on the PATH');

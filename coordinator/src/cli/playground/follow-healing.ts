@@ -5,15 +5,15 @@
 import { isSameProcess, type ProcessIdentity } from '@etcd-agent/platform';
 import type { HealStatus } from '@etcd-agent/protocol';
 import { nextStep } from '../../base/advice/next-step.js';
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { readEventsAfter } from '../../cluster/events/read-events.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
-import { reachNode } from '../../cluster/link/reach-node.js';
+import { connectToNode } from '../../cluster/link/reach-node.js';
 import { findMemberEntry } from '../../cluster/members/plan/member-states.js';
-import { type AdminCredentials, viewCluster } from '../../cluster/members/probe-members.js';
-import { type Cluster, credentialsOf } from '../../cluster/record/open-cluster.js';
-import { waitingText } from '../../cluster/status/healing-text.js';
+import { type AdminCredentials, probeCluster } from '../../cluster/members/probe-members.js';
+import { type Cluster, clusterLinkCredentials } from '../../cluster/record/open-cluster.js';
+import { postponedHealingText } from '../../cluster/status/healing-text.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { describeRepairEvent } from './repair-messages.js';
 
@@ -37,22 +37,22 @@ export interface FollowHealingOptions {
   /** Time of the fault in Unix milliseconds, on the same clock as event timestamps. */
   readonly faultAt: number;
   /** The member ID before the fault. If set, the node counts as repaired only once it has a different ID. */
-  readonly formerMemberId: string | undefined;
+  readonly previousMemberId: string | undefined;
   /** The etcd process from before the fault. If set, the node counts as repaired only once that process has exited. */
-  readonly formerEtcd: ProcessIdentity | undefined;
-  readonly tell: (line: RepairTimelineEntry) => void;
+  readonly previousEtcd: ProcessIdentity | undefined;
+  readonly report: (line: RepairTimelineEntry) => void;
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
 }
 
-export interface Healed {
+export interface HealingResult {
   readonly healMs: number;
   readonly memberId: string;
 }
 
 /** Returns the sequence number of the agent's latest event. */
-export async function newestEvent(cluster: Cluster, nodeAddress: NodeAddress): Promise<number> {
-  const link = await reach(cluster, nodeAddress);
+export async function latestEventSequence(cluster: Cluster, nodeAddress: NodeAddress): Promise<number> {
+  const link = await connect(cluster, nodeAddress);
   try {
     return (await link.call('events.read', { after: 0, limit: 1 })).newest;
   } finally {
@@ -64,8 +64,8 @@ export async function newestEvent(cluster: Cluster, nodeAddress: NodeAddress): P
  * Reports repair progress until the member is healthy. If `timeoutMs` expires first, throws a Failure that includes the
  * agent's last status.
  */
-export async function followHealing(options: FollowHealingOptions): Promise<Healed> {
-  const { cluster, nodeAddress, faultAt, tell, signal, timeoutMs } = options;
+export async function followHealing(options: FollowHealingOptions): Promise<HealingResult> {
+  const { cluster, nodeAddress, faultAt, report, signal, timeoutMs } = options;
   const name = nodeAddress.name;
   let after = options.afterEvent;
   let link: NodeLink | undefined;
@@ -74,19 +74,19 @@ export async function followHealing(options: FollowHealingOptions): Promise<Heal
     while (Date.now() - faultAt < timeoutMs) {
       signal.throwIfAborted();
       try {
-        link ??= await reach(cluster, nodeAddress);
+        link ??= await connect(cluster, nodeAddress);
         const read = await readEventsAfter(link, after);
         after = read.newest;
         for (const event of read.events) {
           const text = describeRepairEvent(event);
-          if (text !== undefined) tell({ atMs: Date.parse(event.at) - faultAt, node: name, text });
+          if (text !== undefined) report({ atMs: Date.parse(event.at) - faultAt, node: name, text });
         }
         const status = await link.call('heal.status', {});
-        last = lastWord(status);
+        last = lastStatusText(status);
         const memberId = status.repair === null ? await healedMember(options) : undefined;
         if (memberId !== undefined) {
           const healMs = Date.now() - faultAt;
-          tell({ atMs: healMs, node: name, text: `is a healthy voter: member ${memberId}` });
+          report({ atMs: healMs, node: name, text: `is a healthy voter: member ${memberId}` });
           return { healMs, memberId };
         }
       } catch (error) {
@@ -104,7 +104,7 @@ export async function followHealing(options: FollowHealingOptions): Promise<Heal
     exit: 'failed',
     what: `${name} is not healthy ${Math.round(timeoutMs / 1000)} s after the fault; its agent will keep trying`,
     cause: last,
-    ...refusals.memberUnhealthy({ node: name }),
+    ...refusalAdvice.memberUnhealthy({ node: name }),
   });
 }
 
@@ -113,33 +113,33 @@ async function healedMember({
   cluster,
   credentials,
   nodeAddress,
-  formerMemberId,
-  formerEtcd,
+  previousMemberId,
+  previousEtcd,
 }: FollowHealingOptions): Promise<string | undefined> {
-  if (formerEtcd !== undefined && (await isSameProcess(formerEtcd))) return undefined;
-  const { endpoints, members } = await viewCluster(cluster.nodeAddresses, credentials, readMsMax);
+  if (previousEtcd !== undefined && (await isSameProcess(previousEtcd))) return undefined;
+  const { endpoints, members } = await probeCluster(cluster.nodeAddresses, credentials, readMsMax);
   const entry = findMemberEntry(nodeAddress, members ?? []);
   const isWell = endpoints.some(({ name, health }) => name === nodeAddress.name && health.kind === 'healthy');
-  if (!isWell || entry === undefined || entry.role !== 'voter' || entry.id === formerMemberId)
+  if (!isWell || entry === undefined || entry.role !== 'voter' || entry.id === previousMemberId)
     return undefined;
   return entry.id;
 }
 
-function lastWord({ waiting, next, repair }: HealStatus): string {
+function lastStatusText({ waiting, next, repair }: HealStatus): string {
   const words = [
     ...(repair === null ? [] : [`the repair is at stage ${repair.stage}`]),
     ...(next === null ? [] : [nextStep(`${next.step}, because ${next.why}`)]),
-    ...waiting.map(waitingText),
+    ...waiting.map(postponedHealingText),
   ];
   return words.join('; ') || 'the agent has no action planned';
 }
 
-async function reach(cluster: Cluster, nodeAddress: NodeAddress): Promise<NodeLink> {
+async function connect(cluster: Cluster, nodeAddress: NodeAddress): Promise<NodeLink> {
   const { state, topology } = cluster;
-  return reachNode(nodeAddress, {
+  return connectToNode(nodeAddress, {
     state,
     cluster: topology.name,
-    credentials: await credentialsOf(cluster),
+    credentials: await clusterLinkCredentials(cluster),
     mayEnrol: false,
   });
 }

@@ -18,7 +18,7 @@ export interface Interruption {
 }
 
 /** Installs one-time handlers for SIGINT and SIGTERM. Sending the same signal again terminates the process as usual. */
-export function onInterruption(): Interruption {
+export function trapInterruptSignals(): Interruption {
   const controller = new AbortController();
   const happened = new Promise<void>((resolve) => {
     controller.signal.addEventListener('abort', () => resolve());
@@ -28,7 +28,7 @@ export function onInterruption(): Interruption {
 }
 
 /** Wraps `progress` so that starting a new phase throws if `signal` has been aborted. */
-export function untilAborted(progress: Progress, signal: AbortSignal): Progress {
+export function abortableProgress(progress: Progress, signal: AbortSignal): Progress {
   return {
     async phase(title, run) {
       signal.throwIfAborted();
@@ -38,7 +38,7 @@ export function untilAborted(progress: Progress, signal: AbortSignal): Progress 
 }
 
 /** Waits up to `settleMsMax` for `work` to resolve or reject. */
-export async function settled(work: Promise<unknown>): Promise<void> {
+export async function waitUntilSettled(work: Promise<unknown>): Promise<void> {
   const over = work.then(
     () => {},
     () => {},

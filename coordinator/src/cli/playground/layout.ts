@@ -6,14 +6,14 @@ import * as z from 'zod';
 import { Failure } from '../../base/failure.js';
 
 const processSchema = z.strictObject({ pid: z.int(), startTicks: z.int(), bootId: z.string() });
-const markSchema = z.strictObject({
+const markerSchema = z.strictObject({
   apiVersion: z.literal('etcd-agent/v1'),
   kind: z.literal('Playground'),
   createdAt: z.iso.datetime(),
   etcd: z.string(),
   nodes: z.array(z.strictObject({ name: z.string(), agent: processSchema.optional() })),
 });
-export type PlaygroundMarker = z.infer<typeof markSchema>;
+export type PlaygroundMarker = z.infer<typeof markerSchema>;
 
 /** Returns the playground directory: the value of `--dir` if given, otherwise a per-user default. */
 export function playgroundDir(flag: string | undefined): string {
@@ -22,7 +22,7 @@ export function playgroundDir(flag: string | undefined): string {
   );
 }
 
-export function layout(dir: string) {
+export function playgroundPaths(dir: string) {
   const node = (name: string) => join(dir, name);
   return {
     dir,
@@ -35,19 +35,22 @@ export function layout(dir: string) {
     etcdLog: (name: string) => join(node(name), 'agent', 'etcd.log'),
   };
 }
-export type Layout = ReturnType<typeof layout>;
+export type PlaygroundPaths = ReturnType<typeof playgroundPaths>;
 
 /**
  * Reads the marker file. Returns undefined if the directory is missing or empty. Throws Failure if the directory is not
  * a playground.
  */
-export async function readPlaygroundMarker({ dir, mark }: Layout): Promise<PlaygroundMarker | undefined> {
+export async function readPlaygroundMarker({
+  dir,
+  mark,
+}: PlaygroundPaths): Promise<PlaygroundMarker | undefined> {
   const status = await linuxFiles.stat(dir);
   if (status.kind === 'missing') return undefined;
   const names = status.kind === 'directory' ? await linuxFiles.list(dir) : undefined;
   if (names?.length === 0) return undefined;
   if (names?.includes('playground.json')) {
-    const parsed = markSchema.safeParse(parseJson(await linuxFiles.readText(mark)));
+    const parsed = markerSchema.safeParse(parseJson(await linuxFiles.readText(mark)));
     if (parsed.success) return parsed.data;
   }
   throw new Failure({
@@ -58,7 +61,10 @@ export async function readPlaygroundMarker({ dir, mark }: Layout): Promise<Playg
   });
 }
 
-export async function writePlaygroundMarker({ mark }: Layout, content: PlaygroundMarker): Promise<void> {
+export async function writePlaygroundMarker(
+  { mark }: PlaygroundPaths,
+  content: PlaygroundMarker,
+): Promise<void> {
   await linuxFiles.writeAtomic(mark, `${JSON.stringify(content, null, 2)}\n`, { mode: 0o600 });
 }
 
@@ -71,7 +77,10 @@ export async function runningAgents(mark: PlaygroundMarker): Promise<ReadonlyMap
 }
 
 /** Returns true if the playground has been stopped, removed or recreated since the given marker was read. */
-export async function isStoppedSince(at: Layout, { createdAt }: PlaygroundMarker): Promise<boolean> {
+export async function isPlaygroundStoppedSince(
+  at: PlaygroundPaths,
+  { createdAt }: PlaygroundMarker,
+): Promise<boolean> {
   // If the marker file is unreadable, assume that the playground was removed.
   const mark = await readPlaygroundMarker(at).catch(() => undefined);
   return mark?.createdAt !== createdAt || mark.nodes.every(({ agent }) => agent === undefined);

@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
-import { agentProgram, type LocalAgent, localAgent } from '@etcd-agent/agent';
+import { agentCommand, type LocalAgent, localAgent } from '@etcd-agent/agent';
 import {
   acceptsConnections,
   linuxFiles,
@@ -18,19 +18,19 @@ import { silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { Progress } from '../../base/progress.js';
 import { createJoinToken } from '../../cluster/link/join-tokens.js';
-import { readNode } from '../../cluster/link/node-records.js';
+import { readNodeRecord } from '../../cluster/link/node-records.js';
 import { type Cluster, openCluster } from '../../cluster/record/open-cluster.js';
 import { bootstrap } from '../../operations/setup/bootstrap/run.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import { bindAddress } from '../../store/topology/addresses.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { init } from '../commands/setup/init.js';
+import { initHandler } from '../commands/setup/init.js';
 import { noPlaygroundAdvice } from './advice.js';
 import { awaitRepairs } from './await-repairs.js';
 import {
-  type Layout,
-  layout,
   type PlaygroundMarker,
+  type PlaygroundPaths,
+  playgroundPaths,
   readPlaygroundMarker,
   runningAgents,
   writePlaygroundMarker,
@@ -52,7 +52,7 @@ const agentStopMsMax = 10_000;
 const etcdStopMsMax = 15_000;
 const tokenMs = 10 * 60 * 1000;
 
-export interface UpOptions {
+export interface StartPlaygroundOptions {
   readonly dir: string;
   readonly nodes: number;
   readonly etcd: string;
@@ -60,10 +60,10 @@ export interface UpOptions {
 }
 
 /** Creates a playground or restarts a stopped one. Returns once the cluster is healthy. */
-export async function up(options: UpOptions): Promise<Cluster> {
+export async function startPlayground(options: StartPlaygroundOptions): Promise<Cluster> {
   const { progress, etcd } = options;
   requireAgent();
-  const at = layout(options.dir);
+  const at = playgroundPaths(options.dir);
   let mark = await readPlaygroundMarker(at);
   if (mark === undefined) {
     await linuxFiles.makeDirectory(at.dir, { mode: 0o700 });
@@ -88,7 +88,7 @@ export async function up(options: UpOptions): Promise<Cluster> {
     );
   }
   if (!(await linuxFiles.exists(`${at.state}/cluster.yaml`)))
-    await init({ ...silentContext(at.state), progress }, { file: at.topology });
+    await initHandler({ ...silentContext(at.state), progress }, { file: at.topology });
   const cluster = await openCluster(at.state);
   await progress.phase(`Start ${cluster.nodeAddresses.length} agents`, () => startAgents(at, mark, cluster));
   await awaitRepairs(cluster, progress);
@@ -98,7 +98,7 @@ export async function up(options: UpOptions): Promise<Cluster> {
 
 /** Throws Failure if etcd-agent, which is a separate package, is not installed. Call this before creating any files. */
 function requireAgent(): void {
-  if (agentProgram() !== undefined) return;
+  if (agentCommand() !== undefined) return;
   throw new Failure({
     exit: 'usage',
     what: 'the playground requires etcd-agent, which is not installed on this host',
@@ -110,12 +110,12 @@ function requireAgent(): void {
  * Stops the agent and etcd on all nodes except those listed in `leave`. If `remove` is true, also deletes the
  * playground directory.
  */
-export async function down(
+export async function stopPlayground(
   dir: string,
   progress: Progress,
   options: { readonly remove: boolean; readonly leave?: ReadonlySet<string> },
 ): Promise<{ stopped: number }> {
-  const at = layout(dir);
+  const at = playgroundPaths(dir);
   const mark = await readPlaygroundMarker(at);
   if (mark === undefined) {
     throw new Failure({
@@ -130,7 +130,7 @@ export async function down(
     Promise.all(
       nodes.map(async ({ name }) => {
         const agent = agents.get(name);
-        if (agent !== undefined) await endProcess(agent);
+        if (agent !== undefined) await terminateProcess(agent);
         if (await linuxFiles.exists(at.agentConfig(name)))
           await localAgent(at.agentConfig(name)).stopEtcd(options.remove ? 0 : etcdStopMsMax);
       }),
@@ -145,7 +145,7 @@ export async function down(
 }
 
 async function startAgents(
-  at: Layout,
+  at: PlaygroundPaths,
   mark: PlaygroundMarker,
   { state, topology, nodeAddresses }: Cluster,
 ): Promise<void> {
@@ -158,7 +158,7 @@ async function startAgents(
       await linuxFiles.writeAtomic(at.agentConfig(name), agentConfig(at, nodeAddress, mark.etcd), {
         mode: 0o644,
       });
-      if ((await readNode(state, name)) !== undefined) return;
+      if ((await readNodeRecord(state, name)) !== undefined) return;
       const { text } = await createJoinToken(state, topology.name, name, agentCa, tokenMs);
       await localAgent(at.agentConfig(name)).enrol(text);
     }),
@@ -188,7 +188,7 @@ async function start(agent: LocalAgent, log: string): Promise<ProcessIdentity> {
   // A detached agent outlives this command and must not keep the event loop alive.
   child.unref();
   const found = await processIdentity(child.pid!);
-  if (found.kind === 'gone') throw agentEnded(log);
+  if (found.kind === 'gone') throw agentExitedFailure(log);
   return found.identity;
 }
 
@@ -205,10 +205,10 @@ async function waitListening(
     (observed) => observed !== 'starts',
     { clock: systemClock, everyMs: 20, untilMs: systemClock.monotonicMs() + agentStartMsMax },
   );
-  if (state !== 'listens') throw agentEnded(log);
+  if (state !== 'listens') throw agentExitedFailure(log);
 }
 
-async function endProcess(agent: ProcessIdentity): Promise<void> {
+async function terminateProcess(agent: ProcessIdentity): Promise<void> {
   const deadline = systemClock.monotonicMs() + agentStopMsMax;
   if ((await signalProcess(agent, 'SIGTERM')) === 'gone') return;
   for (;;) {
@@ -219,7 +219,7 @@ async function endProcess(agent: ProcessIdentity): Promise<void> {
   }
 }
 
-function agentEnded(log: string): Failure {
+function agentExitedFailure(log: string): Failure {
   return new Failure({
     exit: 'failed',
     what: 'an agent did not start',
@@ -234,7 +234,7 @@ function agentEnded(log: string): Failure {
  * timings and short self-healing delays. The daily repair limit is high because users are expected to break nodes
  * repeatedly.
  */
-async function topologyText(at: Layout, names: readonly string[]): Promise<string> {
+async function topologyText(at: PlaygroundPaths, names: readonly string[]): Promise<string> {
   const ports = await freePorts(names.length * 3);
   const nodes = names.map((name, index) => {
     const [agentPort, clientPort, peerPort] = ports.slice(index * 3, index * 3 + 3);
@@ -253,7 +253,7 @@ async function topologyText(at: Layout, names: readonly string[]): Promise<strin
   ].join('\n');
 }
 
-function agentConfig(at: Layout, { name, address, agentPort }: NodeAddress, etcd: string): string {
+function agentConfig(at: PlaygroundPaths, { name, address, agentPort }: NodeAddress, etcd: string): string {
   return [
     `listen: ${bindAddress(address)}:${agentPort}`,
     `stateDir: ${at.node(name)}/agent`,

@@ -17,7 +17,7 @@ const avoidMs = 300;
 const readersMax = 16;
 const readMsMax = 5_000;
 
-export interface SteadyWriterResult {
+export interface BackgroundWriterResult {
   /** Key and value of every write that etcd acknowledged. */
   readonly acknowledged: ReadonlyMap<string, string>;
   /** The number of write attempts that etcd did not acknowledge, across all members. */
@@ -26,19 +26,19 @@ export interface SteadyWriterResult {
   readonly longestStallMs: number;
 }
 
-export interface SteadyWriter {
+export interface BackgroundWriter {
   /** Returns the number of acknowledged writes. */
   count(): number;
   /** Stops the writer after the current write finishes. */
-  stop(): Promise<SteadyWriterResult>;
+  stop(): Promise<BackgroundWriterResult>;
 }
 
 /** Starts the writer and waits until its first write has been acknowledged. */
-export async function startWriter(
+export async function startBackgroundWriter(
   nodeAddresses: readonly NodeAddress[],
   credentials: AdminCredentials,
   signal: AbortSignal,
-): Promise<SteadyWriter> {
+): Promise<BackgroundWriter> {
   const admins = await Promise.all(
     nodeAddresses.map(({ clientURL }) =>
       connectEtcd({ endpoint: clientURL, ...credentials, deadlineMs: writeMsMax }),
@@ -49,7 +49,7 @@ export async function startWriter(
   return writer;
 }
 
-class Writer implements SteadyWriter {
+class Writer implements BackgroundWriter {
   private readonly acknowledged = new Map<string, string>();
   private refused = 0;
   private longestStallMs = 0;
@@ -62,11 +62,11 @@ class Writer implements SteadyWriter {
   ) {}
 
   async start(): Promise<void> {
-    let begun = () => {};
+    let onStarted = () => {};
     const first = new Promise<void>((resolve) => {
-      begun = resolve;
+      onStarted = resolve;
     });
-    this.running = this.run(begun).finally(() => {
+    this.running = this.run(onStarted).finally(() => {
       for (const admin of this.admins) admin.close();
     });
     await Promise.race([first, this.running]);
@@ -76,14 +76,14 @@ class Writer implements SteadyWriter {
     return this.acknowledged.size;
   }
 
-  async stop(): Promise<SteadyWriterResult> {
+  async stop(): Promise<BackgroundWriterResult> {
     this.stopped = true;
     await this.running;
     const { acknowledged, refused, longestStallMs } = this;
     return { acknowledged, refused, longestStallMs };
   }
 
-  private async run(begun: () => void): Promise<void> {
+  private async run(onStarted: () => void): Promise<void> {
     const avoidUntil = new Map<EtcdAdmin, number>();
     let lastMs: number | undefined;
     for (let tries = 0; !this.stopped && !this.signal.aborted; tries += 1) {
@@ -99,7 +99,7 @@ class Writer implements SteadyWriter {
         const atMs = systemClock.monotonicMs();
         if (lastMs !== undefined) this.longestStallMs = Math.max(this.longestStallMs, atMs - lastMs);
         lastMs = atMs;
-        begun();
+        onStarted();
         await systemClock.sleep(pauseMs);
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;

@@ -1,35 +1,35 @@
 /** The last part of the demo: deletes a few keys, finds the delete with `data log`, and runs the undo that it prints. */
-import { connectEtcd, connectKeys, prefixRange } from '@etcd-agent/etcd';
+import { connectEtcd, connectKeyClient, prefixRange } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import type { View } from '../../base/view.js';
+import type { CommandView } from '../../base/view.js';
 import type { AdminCredentials } from '../../cluster/members/probe-members.js';
 import type { RevisionRange } from '../../operations/upkeep/keys/restore-request.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { dataLog } from '../commands/upkeep/data-log.js';
-import { dataRestore } from '../commands/upkeep/data-restore.js';
+import { dataLogHandler } from '../commands/upkeep/data-log.js';
+import { dataRestoreHandler } from '../commands/upkeep/data-restore.js';
 import { findMissingWrites } from './steady-writer.js';
 
 const prefix = '/app/';
 const settings = new Map(['config', 'routes', 'users'].map((name) => [prefix + name, `the ${name}`]));
 const deadlineMs = 10_000;
 
-export async function deleteAndUndo(
+export async function demoDeleteAndUndo(
   context: CommandContext,
   through: NodeAddress,
   credentials: AdminCredentials,
-  tell: (text: string) => void,
+  report: (text: string) => void,
 ): Promise<{ readonly deleted: number; readonly restored: number }> {
-  const show = (command: string, { table, notes = [] }: View) =>
-    tell([`$ ${command}`, table, ...notes].join('\n'));
-  tell(`Now writing ${settings.size} keys under ${prefix} and deleting them by accident:`);
+  const show = (command: string, { table, notes = [] }: CommandView) =>
+    report([`$ ${command}`, table, ...notes].join('\n'));
+  report(`Now writing ${settings.size} keys under ${prefix} and deleting them by accident:`);
   const { deleted } = await writeAndDelete(through, credentials);
   // The agent reads its member's database file, which can be a moment behind the cluster.
   const log = await observeUntil(
     () =>
-      dataLog(context, {
+      dataLogHandler(context, {
         prefix,
         since: undefined,
         until: undefined,
@@ -45,7 +45,7 @@ export async function deleteAndUndo(
   if (row === undefined)
     throw new Failure({ exit: 'failed', what: 'the key history does not list the delete' });
   const { undo, revision, lastRevision } = row;
-  const restored = await dataRestore(context, {
+  const restored = await dataRestoreHandler(context, {
     ...{ prefix, deleted: { revision, lastRevision }, yes: true },
     ...{
       all: false,
@@ -66,14 +66,14 @@ export async function deleteAndUndo(
 
 type LogRow = RevisionRange & { readonly undo: string | null };
 
-function deleteIn({ document }: View): LogRow | undefined {
+function deleteIn({ document }: CommandView): LogRow | undefined {
   const newest = (document!.changes as readonly LogRow[]).at(-1);
   return newest?.undo ? newest : undefined;
 }
 
 async function writeAndDelete({ clientURL }: NodeAddress, credentials: AdminCredentials) {
-  const connection = { endpoint: clientURL, ...credentials, deadlineMs, answerBytesMax: 65_536 };
-  const [admin, keys] = await Promise.all([connectEtcd(connection), connectKeys(connection)]);
+  const connection = { endpoint: clientURL, ...credentials, deadlineMs, responseBytesMax: 65_536 };
+  const [admin, keys] = await Promise.all([connectEtcd(connection), connectKeyClient(connection)]);
   try {
     for (const [key, value] of settings) await admin.put(key, value);
     return await keys.deleteRange(prefixRange(Buffer.from(prefix)));

@@ -8,32 +8,37 @@ import type { ClusterView } from '../../cluster/members/probe-members.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
 import { leaderOf } from '../../cluster/status/members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { brokenAlreadyAdvice, playgroundEtcdProcess, type Victim } from './break-node.js';
-import type { Layout } from './layout.js';
+import { alreadyBrokenAdvice, type FaultTarget, playgroundEtcdProcess } from './break-node.js';
+import type { PlaygroundPaths } from './layout.js';
 
 /** Looks up the member to inject a fault into. Throws Failure if the name is unknown or the node is already broken. */
-export async function victimOf(
+export async function findFaultTarget(
   name: string,
-  at: Layout,
+  at: PlaygroundPaths,
   { nodeAddresses }: Cluster,
-  seen: ClusterView,
-): Promise<Victim> {
-  const nodeAddress = placeNamed(name, nodeAddresses, seen);
-  const memberId = findMemberEntry(nodeAddress, seen.members ?? [])?.id;
+  observed: ClusterView,
+): Promise<FaultTarget> {
+  const nodeAddress = resolveNodeName(name, nodeAddresses, observed);
+  const memberId = findMemberEntry(nodeAddress, observed.members ?? [])?.id;
   if (memberId === undefined) {
     throw new Failure({
       exit: 'failed',
       what: `${nodeAddress.name} is not currently a cluster member`,
-      ...brokenAlreadyAdvice(at),
+      ...alreadyBrokenAdvice(at),
     });
   }
-  const other = nodeAddresses.find((each) => each.name !== nodeAddress.name && isHealthy(each, seen));
+  const other = nodeAddresses.find((each) => each.name !== nodeAddress.name && isHealthy(each, observed));
   return { nodeAddress, memberId, etcd: await playgroundEtcdProcess(at, nodeAddress), other };
 }
 
-function placeNamed(name: string, nodeAddresses: readonly NodeAddress[], seen: ClusterView): NodeAddress {
-  const leader = leaderOf(seen);
-  const leads = (nodeAddress: NodeAddress) => findMemberEntry(nodeAddress, seen.members ?? [])?.id === leader;
+function resolveNodeName(
+  name: string,
+  nodeAddresses: readonly NodeAddress[],
+  observed: ClusterView,
+): NodeAddress {
+  const leader = leaderOf(observed);
+  const leads = (nodeAddress: NodeAddress) =>
+    findMemberEntry(nodeAddress, observed.members ?? [])?.id === leader;
   if (name !== 'leader' && name !== 'follower') {
     const found = nodeAddresses.find((nodeAddress) => nodeAddress.name === name);
     if (found !== undefined) return found;
@@ -47,7 +52,7 @@ function placeNamed(name: string, nodeAddresses: readonly NodeAddress[], seen: C
     leader === undefined
       ? undefined
       : nodeAddresses.find(
-          (nodeAddress) => isHealthy(nodeAddress, seen) && leads(nodeAddress) === (name === 'leader'),
+          (nodeAddress) => isHealthy(nodeAddress, observed) && leads(nodeAddress) === (name === 'leader'),
         );
   if (found !== undefined) return found;
   throw new Failure({

@@ -1,14 +1,14 @@
 /** Checks docs/alerts.md against the exported rules. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { ruleFile } from '../../operations/upkeep/monitoring/plan/rules.js';
+import { prometheusRuleFile } from '../../operations/upkeep/monitoring/plan/rules.js';
 import { commandLinePattern, commandUsageError } from '../../testing/named-commands.js';
 
 const page = readFileSync(new URL('../../../../docs/alerts.md', import.meta.url), 'utf8');
 const sections = new Map(
   [...page.matchAll(/^### (\w+)\n(?:(?!#).*\n)*/gm)].map(([text, heading]) => [heading!.toLowerCase(), text]),
 );
-const { rules } = ruleFile('prod').groups[0]!;
+const { rules } = prometheusRuleFile('prod').groups[0]!;
 
 it('the alerts page has exactly one section for each alerting rule', () => {
   expect([...sections.keys()].sort()).toEqual(rules.map(({ alert }) => alert.toLowerCase()).sort());

@@ -1,7 +1,7 @@
 import { expect, expectTypeOf, it } from 'vitest';
 import { commandUsageError } from '../../testing/named-commands.js';
-import { command, commandTable, subcommand } from '../definitions/define.js';
-import { definitions, type Options } from '../definitions/index.js';
+import { commandTable, defineCommand, defineSubcommand } from '../definitions/define.js';
+import { type CliOptions, definitions } from '../definitions/index.js';
 import { program } from './program.js';
 
 it('every example is a valid command line', () => {
@@ -13,7 +13,7 @@ it('every example is a valid command line', () => {
 });
 
 it("a handler's options have the names and types of the definition", () => {
-  expectTypeOf<Options<'compact'>>().toEqualTypeOf<
+  expectTypeOf<CliOptions<'compact'>>().toEqualTypeOf<
     Readonly<{ revision: string | undefined; keep: number; yes: boolean }>
   >();
 });
@@ -21,11 +21,11 @@ it("a handler's options have the names and types of the definition", () => {
 it('an incomplete definition does not compile', () => {
   const complete = { summary: '', options: {}, examples: ['', ''] } as const;
   // @ts-expect-error The examples are missing.
-  command({ group: 'Inspect', summary: '', options: {} });
+  defineCommand({ group: 'Inspect', summary: '', options: {} });
   // @ts-expect-error The help group is missing.
-  command(complete);
+  defineCommand(complete);
   // @ts-expect-error A top-level command needs a help group.
-  commandTable({ lease: subcommand(complete) });
+  commandTable({ lease: defineSubcommand(complete) });
   // @ts-expect-error The parent command is missing.
-  commandTable({ 'lease list': subcommand(complete) });
+  commandTable({ 'lease list': defineSubcommand(complete) });
 });

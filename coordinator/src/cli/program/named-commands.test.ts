@@ -18,7 +18,7 @@ function inDocument(text: string): string[] {
 /** Finds commands at the start of a string or after a prefix such as `next:`. */
 function inSource(text: string): string[] {
   return text
-    .replaceAll(/\$\{(coordinator\(\)|ownCommand)\}/g, 'coordinator')
+    .replaceAll(/\$\{(coordinator\(\)|coordinatorExecutable)\}/g, 'coordinator')
     .split('\n')
     .flatMap((line) => findCommands(line, /(?:^|[`'"]|next: |then: |[;:(] ?)$/));
 }
@@ -29,9 +29,9 @@ function findCommands(text: string, before: RegExp): string[] {
     .map(([words]) => words);
 }
 
-function files(directory: string, ending: RegExp): string[] {
+function files(directory: string, suffix: RegExp): string[] {
   return readdirSync(directory, { recursive: true, encoding: 'utf8' })
-    .filter((name) => ending.test(name) && !/(^|\/)(node_modules|dist|bundle|testing)\//.test(name))
+    .filter((name) => suffix.test(name) && !/(^|\/)(node_modules|dist|bundle|testing)\//.test(name))
     .map((name) => join(directory, name));
 }
 
@@ -106,7 +106,7 @@ it.each([
   ["`#{coordinator()} certs rotate-ca#{isAborted ? ' --abrot' : ''}`", '--abrot is no option'],
   ['`#{coordinator()} status\\n#{coordinator()} member lsit`', 'no command lsit'],
   ["healCommand('puase')", 'no command puase'],
-  ["sameCommand('--allow-downtim')", '--allow-downtim is not listed'],
+  ["rerunCommand('--allow-downtim')", '--allow-downtim is not listed'],
 ])('a typing error in the advice %s is detected', (code, why) => {
   const helper = 'function healCommand(verb) { return `#{coordinator()} heal #{verb}`; }';
   const text = `${code};\n${helper}`.replaceAll('#{', '${');

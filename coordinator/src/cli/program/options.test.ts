@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { setStateFlag } from '../../base/advice/coordinator.js';
-import { fileAndNodes } from '../commands/recovery/restore.js';
+import { splitFileAndNodeArgs } from '../commands/recovery/restore.js';
 import { program } from './program.js';
 
 function everyCommand(command: Command): readonly Command[] {
@@ -38,12 +38,15 @@ it('alarm disarm accepts --yes', () => {
 
 describe('restore --without', () => {
   it('does not consume the file argument, whether it comes before or after the option', () => {
-    expect(fileAndNodes(undefined, ['etcd2', 'a.db'])).toEqual({ file: 'a.db', without: ['etcd2'] });
-    expect(fileAndNodes('a.db', ['etcd1', 'etcd2'])).toEqual({ file: 'a.db', without: ['etcd1', 'etcd2'] });
+    expect(splitFileAndNodeArgs(undefined, ['etcd2', 'a.db'])).toEqual({ file: 'a.db', without: ['etcd2'] });
+    expect(splitFileAndNodeArgs('a.db', ['etcd1', 'etcd2'])).toEqual({
+      file: 'a.db',
+      without: ['etcd1', 'etcd2'],
+    });
   });
 
   it('treats a single argument as a node name, not as the file', () => {
-    expect(fileAndNodes(undefined, ['etcd2'])).toEqual({ file: undefined, without: ['etcd2'] });
+    expect(splitFileAndNodeArgs(undefined, ['etcd2'])).toEqual({ file: undefined, without: ['etcd2'] });
   });
 });
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { handlers } from './handlers.js';
+import { commandHandlers } from './handlers.js';
 import { program } from './program.js';
 
 function helpFor(...args: string[]): string {
@@ -26,7 +26,7 @@ it.each(['help', '--help'])(
   '%s --all lists every command and subcommand, the options and the exit codes',
   (word) => {
     const text = helpFor(word, '--all');
-    expect(Object.keys(handlers).filter((name) => !text.includes(`\n  ${name}  `))).toEqual([]);
+    expect(Object.keys(commandHandlers).filter((name) => !text.includes(`\n  ${name}  `))).toEqual([]);
     expect(text).toMatch(/--state <dir>[\s\S]*Exit codes: 0 ok/);
   },
 );

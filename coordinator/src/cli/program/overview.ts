@@ -5,7 +5,7 @@ import { definitions } from '../definitions/index.js';
 /** The overview must fit a terminal of 80 by 24 characters. */
 const columns = 80;
 
-const everyday = {
+const commonCommands = {
   playground: 'try a real cluster on this machine: playground up',
   template: 'print a cluster.yaml to edit',
   apply: 'create or change a cluster: apply -f cluster.yaml --converge',
@@ -19,11 +19,11 @@ const everyday = {
 } satisfies Partial<Record<keyof typeof definitions, string>>;
 
 export function shortHelp(): string {
-  const others = Object.keys(definitions).filter((name) => !name.includes(' ') && !(name in everyday));
+  const others = Object.keys(definitions).filter((name) => !name.includes(' ') && !(name in commonCommands));
   return `Usage: coordinator [--state DIR] [-o FORMAT] [--version] COMMAND [options]
 
 Everyday commands:
-${rows(Object.entries(everyday))}
+${rows(Object.entries(commonCommands))}
 
 Other commands:
 ${new Help().boxWrap(others.sort().join(', '), columns - 2).replace(/^/gm, '  ')}

@@ -9,9 +9,9 @@ import { durationText } from '../../base/durations.js';
 import { exitCodes } from '../../base/failure.js';
 import { outputFormats } from '../../base/view.js';
 import { version } from '../../version.js';
-import type { Definition } from '../definitions/define.js';
+import type { CommandDefinition } from '../definitions/define.js';
 import { definitions } from '../definitions/index.js';
-import { optionsOf, type Parameter } from '../definitions/parameters.js';
+import { type CliParameter, declaredOptions } from '../definitions/parameters.js';
 import { fullHelp, shortHelp } from './overview.js';
 import { isCommandName, runCommand } from './run-command.js';
 
@@ -79,13 +79,13 @@ export function exitCodeOf(error: unknown): number {
 /** Adds the arguments, options and help texts of a definition to its command. */
 function declare(
   command: Command,
-  { options, inheritsOptions, details, examples }: Definition<Record<never, unknown>>,
+  { options, inheritsOptions, details, examples }: CommandDefinition<Record<never, unknown>>,
 ): Command {
-  const parameters = Object.values<Parameter<unknown>>(options);
+  const parameters = Object.values<CliParameter<unknown>>(options);
   if (inheritsOptions) {
     command.configureHelp({
       ...program.configureHelp(),
-      visibleOptions: (own) => [...parameters.flatMap(optionsOf), ...new Help().visibleOptions(own)],
+      visibleOptions: (own) => [...parameters.flatMap(declaredOptions), ...new Help().visibleOptions(own)],
     });
   } else {
     for (const each of parameters.flatMap(({ declares }) => declares))

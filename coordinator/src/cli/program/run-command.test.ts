@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { setCommandArgs, setStateFlag } from '../../base/advice/coordinator.js';
 import * as stateDirectory from '../../store/state/state-dir.js';
-import { handlers } from './handlers.js';
+import { commandHandlers } from './handlers.js';
 import { program } from './program.js';
 
 async function optionsOf(line: string): Promise<unknown> {
@@ -18,7 +18,7 @@ async function optionsOf(line: string): Promise<unknown> {
     received = options;
     return { document: undefined, table: undefined, exit: 'failed' } as const;
   };
-  const loaders: Record<string, (options: never) => Promise<unknown>> = handlers;
+  const loaders: Record<string, (options: never) => Promise<unknown>> = commandHandlers;
   for (const name of Object.keys(loaders)) vi.spyOn(loaders, name).mockResolvedValue(handler);
   vi.spyOn(process, 'on').mockReturnThis();
   await program.parseAsync(['--state', '/nonexistent', ...line.split(' ')], { from: 'user' });

@@ -3,34 +3,34 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { runAgainToResume } from '../../base/advice/retry.js';
+import { rerunToResumeAdvice } from '../../base/advice/retry.js';
 import { setConvergeFile } from '../../base/advice/route.js';
 import { Cancellation } from '../../base/cancellation.js';
 import type { CommandContext } from '../../base/context.js';
 import { exitCodes } from '../../base/failure.js';
-import { type Definition, manualStages, readOptions } from '../definitions/define.js';
-import { type CommandName, definitions, type Options } from '../definitions/index.js';
-import { format } from '../definitions/shared-options.js';
-import { handlers } from './handlers.js';
+import { type CommandDefinition, manualStagesHelpGroup, readOptions } from '../definitions/define.js';
+import { type CliOptions, type CommandName, definitions } from '../definitions/index.js';
+import { outputFormatOption } from '../definitions/shared-options.js';
+import { commandHandlers } from './handlers.js';
 
-const runnable: { readonly [Name in CommandName]: Definition<Options<Name>> } = definitions;
+const runnable: { readonly [Name in CommandName]: CommandDefinition<CliOptions<Name>> } = definitions;
 
 type Context = CommandContext & { readonly usedStateDir: boolean };
 
 export function isCommandName(name: string): name is CommandName {
-  return name in handlers;
+  return name in commandHandlers;
 }
 
 /** Runs the handler, prints its result or failure, and backs up the state if it has changed. */
 export async function runCommand<Name extends CommandName>(name: Name, parsed: Command): Promise<void> {
   const definition = runnable[name];
-  const options = readOptions<Options<Name>>(definition, parsed);
+  const options = readOptions<CliOptions<Name>>(definition, parsed);
   const cancellation = new Cancellation();
   if (!definition.handlesSignals?.(options)) exitOnSignals(cancellation, !definition.hasNothingToResume);
   let context: Context | undefined;
   try {
-    const handler = await handlers[name](options);
-    const isManualStage = 'group' in definition && definition.group === manualStages;
+    const handler = await commandHandlers[name](options);
+    const isManualStage = 'group' in definition && definition.group === manualStagesHelpGroup;
     context = await createContext(
       parsed.optsWithGlobals<{ state?: string }>().state,
       cancellation,
@@ -38,11 +38,11 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
     );
     let view = await handler(context, options);
     if (definition.renewsCertificates?.(options))
-      view = await (await import('../commands/security/certs.js')).withRenewal(context, view);
-    (await import('../output/render.js')).print(view, format.read(parsed));
+      view = await (await import('../commands/security/certs.js')).withCertificateRenewal(context, view);
+    (await import('../output/render.js')).printView(view, outputFormatOption.read(parsed));
     process.exitCode = exitCodes[view.exit ?? 'ok'];
   } catch (error) {
-    const shown = (await import('../output/show-failure.js')).showFailure(error);
+    const shown = (await import('../output/show-failure.js')).formatFailure(error);
     process.stderr.write(shown.text);
     process.exitCode = shown.exitCode;
   }
@@ -53,13 +53,13 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
 function exitOnSignals(cancellation: Cancellation, isResumable: boolean): void {
   for (const name of ['SIGINT', 'SIGTERM'] as const) {
     process.on(name, () => {
-      const answer = cancellation.request();
-      if (answer.kind === 'deferred')
+      const response = cancellation.request();
+      if (response.kind === 'deferred')
         process.stderr.write(
-          `\n${answer.step}; the command will stop after this step. Press Ctrl-C again to stop immediately.\n`,
+          `\n${response.step}; the command will stop after this step. Press Ctrl-C again to stop immediately.\n`,
         );
-      if (answer.kind !== 'now') return;
-      process.stderr.write(`\ninterrupted${isResumable ? `; ${runAgainToResume}` : ''}\n`);
+      if (response.kind !== 'now') return;
+      process.stderr.write(`\ninterrupted${isResumable ? `; ${rerunToResumeAdvice}` : ''}\n`);
       process.exit(exitCodes.interrupted);
     });
   }
@@ -70,14 +70,13 @@ async function createContext(
   cancellation: Cancellation,
   isManualStage: boolean,
 ): Promise<Context> {
-  const [{ stateDirPath }, { readConvergeFile }, { chooseProgress }, { processTerminal }] = await Promise.all(
-    [
+  const [{ stateDirPath }, { readConvergeFile }, { createProgressReporter }, { processTerminal }] =
+    await Promise.all([
       import('../../store/state/state-dir.js'),
       import('../../store/state/converge-file.js'),
       import('../output/progress.js'),
       import('../output/terminal.js'),
-    ],
-  );
+    ]);
   let stateDir: string | undefined;
   return {
     // Resolved on first use, so that a command without a state directory also works for a user without a home directory.
@@ -91,7 +90,7 @@ async function createContext(
     get usedStateDir() {
       return stateDir !== undefined;
     },
-    progress: chooseProgress(),
+    progress: createProgressReporter(),
     terminal: processTerminal(),
     cancellation,
   };
@@ -99,8 +98,8 @@ async function createContext(
 
 /** Loads the backup code only if the command locked a state directory that has a backup key. */
 async function backUpIfLocked(context: CommandContext): Promise<void> {
-  const { hasLocked } = await import('../../store/state/state-dir.js');
+  const { hasLockedStateDir } = await import('../../store/state/state-dir.js');
   const { stateDir } = context;
-  if (hasLocked(stateDir) && existsSync(join(stateDir, 'backup-key.json')))
+  if (hasLockedStateDir(stateDir) && existsSync(join(stateDir, 'backup-key.json')))
     await (await import('../commands/backup/after-change.js')).backUpChangedState(context);
 }

@@ -1,27 +1,33 @@
 /** Converts the result of `status` to the document of the live views. This module has no side effects. */
 
 import { quorum } from '@etcd-agent/etcd';
-import { type HealStatus, type MemberLatency, needsPerson } from '@etcd-agent/protocol';
-import type { Note } from '../../base/advice/next-step.js';
-import { runAgain } from '../../base/advice/retry.js';
-import type { LiveActivity, LiveCluster, LiveLink, LiveNode, Verdict } from '../../cluster/live/document.js';
-import { linkState, partitionOf } from '../../cluster/live/network.js';
-import { isPending, pendingText } from '../../cluster/specs/plan/pending.js';
-import { repairText } from '../../cluster/status/healing-text.js';
-import { figureTexts, millisecondText } from '../../cluster/status/latency.js';
+import { type HealStatus, type MemberLatency, needsOperator } from '@etcd-agent/protocol';
+import type { OutputNote } from '../../base/advice/next-step.js';
+import { rerunAdvice } from '../../base/advice/retry.js';
+import type {
+  ClusterVerdict,
+  LiveAgentActivity,
+  LiveCluster,
+  LiveLink,
+  LiveNode,
+} from '../../cluster/live/document.js';
+import { findNetworkPartition, linkState } from '../../cluster/live/network.js';
+import { isRestartPending, pendingRestartText } from '../../cluster/specs/plan/pending.js';
+import { repairProgressText } from '../../cluster/status/healing-text.js';
+import { latencyFigureTexts, millisecondText } from '../../cluster/status/latency.js';
 import { headlineText } from '../../cluster/status/verdict.js';
-import { cellText } from '../output/reachability.js';
+import { reachabilityCellText } from '../output/reachability.js';
 import { statusHeadline, statusProblems } from '../output/status.js';
 import type { StatusReport } from './report.js';
 
-const thenRunAgain = new RegExp(`[,;]\\s+then ${runAgain}$`, 'gm');
+const thenRerunPattern = new RegExp(`[,;]\\s+then ${rerunAdvice}$`, 'gm');
 
-export interface LiveFacts extends Pick<LiveCluster, 'observedAt' | 'runningCommand' | 'timeline'> {
+export interface LiveClusterInputs extends Pick<LiveCluster, 'observedAt' | 'runningCommand' | 'timeline'> {
   readonly quotas: ReadonlyMap<string, number | undefined>;
 }
 
 /** Copies each field by name, so that a field that is added to the status cannot reach the browser by accident. */
-export function liveCluster(report: StatusReport, { quotas, ...live }: LiveFacts): LiveCluster {
+export function buildLiveCluster(report: StatusReport, { quotas, ...live }: LiveClusterInputs): LiveCluster {
   const { found, backup, notes } = report;
   const { snapshots, uploads, archive } = found;
   const headline = statusHeadline(found);
@@ -34,22 +40,22 @@ export function liveCluster(report: StatusReport, { quotas, ...live }: LiveFacts
       .filter((to) => to !== from)
       .map((to): LiveLink => {
         const row = found.reachability.find(({ by, node }) => by === from && node === to);
-        return { from, to, state: linkState(row), text: row === undefined ? '' : cellText(row) };
+        return { from, to, state: linkState(row), text: row === undefined ? '' : reachabilityCellText(row) };
       }),
   );
   return {
     ...live,
     name: found.name,
     id: found.record?.clusterId ?? null,
-    verdict: found.verdict as Verdict,
+    verdict: found.verdict as ClusterVerdict,
     headline: headlineText(headline),
     health: { state: headline.state, findings: headline.findings },
     quorum: { ...found.quorum, needed: quorum(found.quorum.voters) },
     problems: statusProblems(found),
-    advice: adviceOf(notes, found.verdict as Verdict, live.runningCommand),
+    advice: liveAdvice(notes, found.verdict as ClusterVerdict, live.runningCommand),
     nodes,
     links,
-    partition: partitionOf(names, links),
+    partition: findNetworkPartition(names, links),
     alarms: found.alarms.map(({ type, node }) => ({ type, node })),
     backups: {
       snapshots: { every: snapshots.every, newest: snapshots.newest, overdue: snapshots.overdue },
@@ -75,20 +81,20 @@ export function liveCluster(report: StatusReport, { quotas, ...live }: LiveFacts
  * A running command stops members and leaves work half done on purpose. The steps that `status` suggests for that, such
  * as starting etcd by hand, would interfere with it.
  */
-export function adviceOf(
-  notes: readonly Note[],
-  verdict: Verdict,
+export function liveAdvice(
+  notes: readonly OutputNote[],
+  verdict: ClusterVerdict,
   runningCommand: string | null,
 ): LiveCluster['advice'] {
   const isPlanned = runningCommand !== null && (verdict === 'ok' || verdict === 'degraded');
   return notes.flatMap((note): LiveCluster['advice'] => {
     if (typeof note === 'string') return [{ kind: 'note', text: note }];
     // A live view has no command to repeat.
-    return isPlanned ? [] : [{ kind: 'next', text: note.text.replace(thenRunAgain, '') }];
+    return isPlanned ? [] : [{ kind: 'next', text: note.text.replace(thenRerunPattern, '') }];
   });
 }
 
-function liveNodes({ facts, found }: StatusReport, quotas: LiveFacts['quotas']): LiveNode[] {
+function liveNodes({ facts, found }: StatusReport, quotas: LiveClusterInputs['quotas']): LiveNode[] {
   // A member that has not started has no name, and is not in the topology if `memberRows` could not name it.
   const members = found.members.map((row) => ({ ...row, name: row.name || row.id }));
   const names = [...new Set([...found.agents, ...members].map(({ name }) => name))];
@@ -97,7 +103,7 @@ function liveNodes({ facts, found }: StatusReport, quotas: LiveFacts['quotas']):
     const member = members.find((each) => each.name === name);
     const status = facts.observed?.endpoints.find((each) => each.name === name)?.status;
     const pending = agent?.pendingRestart ?? null;
-    const silence = agent === undefined ? 'not in the topology' : 'the agent is not responding';
+    const noStatusReason = agent === undefined ? 'not in the topology' : 'the agent is not responding';
     const healing = facts.agents.reports.find(({ node }) => node === name)?.healing;
     return {
       name,
@@ -125,13 +131,13 @@ function liveNodes({ facts, found }: StatusReport, quotas: LiveFacts['quotas']):
       agent: {
         connected: agent?.connected === true,
         version: agent?.version ?? null,
-        state: agent?.state ?? silence,
+        state: agent?.state ?? noStatusReason,
       },
       activity:
         healing === undefined
-          ? { kind: 'unknown', text: silence }
-          : activityOf(found.healing.find(({ node }) => node === name) ?? healing, facts.at),
-      pendingRestart: pending !== null && isPending(pending) ? pendingText(pending) : null,
+          ? { kind: 'unknown', text: noStatusReason }
+          : agentActivity(found.healing.find(({ node }) => node === name) ?? healing, facts.at),
+      pendingRestart: pending !== null && isRestartPending(pending) ? pendingRestartText(pending) : null,
     };
   });
 }
@@ -140,7 +146,7 @@ function liveLatency(latency: MemberLatency | undefined): LiveNode['latency'] {
   if (latency === undefined) return null;
   const { slow, delayMs } = latency;
   const ms = slow?.latencyMs ?? delayMs;
-  const { raft, requests } = figureTexts(latency);
+  const { raft, requests } = latencyFigureTexts(latency);
   if (ms === null && raft + requests === '') return null;
   return {
     delay: ms === null ? null : millisecondText(ms),
@@ -149,14 +155,14 @@ function liveLatency(latency: MemberLatency | undefined): LiveNode['latency'] {
   };
 }
 
-export function activityOf(status: HealStatus, now: Date): LiveActivity {
+export function agentActivity(status: HealStatus, now: Date): LiveAgentActivity {
   const { repair, pause, policy, next } = status;
   // Slowness is shown as the member's state, and blocks no work of the agent.
   const waiting = status.waiting.filter(({ rule }) => rule !== 'slowMember');
   if (repair !== null) {
     const { rule, stage, startedAt } = repair;
     const forMs = Math.max(0, now.getTime() - Date.parse(startedAt));
-    return { kind: 'repairing', rule, stage, forMs, text: repairText(repair, now) };
+    return { kind: 'repairing', rule, stage, forMs, text: repairProgressText(repair, now) };
   }
   if (pause !== null)
     return {
@@ -168,7 +174,7 @@ export function activityOf(status: HealStatus, now: Date): LiveActivity {
   if (waiting.length > 0)
     return {
       kind: 'waiting',
-      needsPerson: waiting.some(needsPerson),
+      needsPerson: waiting.some(needsOperator),
       text: waiting.map(({ reason }) => reason).join('; '),
     };
   return { kind: 'idle', text: policy === null ? 'not configured yet' : 'nothing to repair' };

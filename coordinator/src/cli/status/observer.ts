@@ -1,45 +1,45 @@
 /** Observes the cluster repeatedly for `status --watch` and `ui`, but only while there is a subscriber. */
 import { Failure } from '../../base/failure.js';
-import type { LiveCluster, LiveDocument } from '../../cluster/live/document.js';
-import { liveLimits } from '../../cluster/live/limits.js';
-import { LiveSession } from '../../cluster/live/live-session.js';
+import type { LiveCluster, LiveStatusDocument } from '../../cluster/live/document.js';
+import { liveStatusLimits } from '../../cluster/live/limits.js';
+import { LiveStatusSession } from '../../cluster/live/live-session.js';
 import { runningCommand } from '../../store/audit/audit-log.js';
-import { MissingState, StateDir } from '../../store/state/state-dir.js';
-import { liveCluster } from './live-cluster.js';
+import { MissingStateFailure, StateDir } from '../../store/state/state-dir.js';
+import { buildLiveCluster } from './live-cluster.js';
 import { type StatusReport, statusReport } from './report.js';
 
-export interface Observation {
+export interface StatusObservation {
   readonly cluster: LiveCluster;
   /** The output of `status -o json` for the same observation. */
   readonly status: StatusReport['document'];
 }
 
-export interface Probe {
-  observe(): Promise<Observation>;
+export interface StatusProbe {
+  observe(): Promise<StatusObservation>;
   disconnect(): void;
 }
 
-type Listener = (document: LiveDocument, status: Observation['status'] | undefined) => void;
+type Listener = (document: LiveStatusDocument, status: StatusObservation['status'] | undefined) => void;
 
 /** A command that replaces several state files can make one observation fail, so a failure is confirmed first. */
 const retryMs = 300;
 
 /** Throws Failure if there is no state in `stateDir`. Later errors are reported in the documents. */
-export async function openObserver(stateDir: string): Promise<Observer> {
+export async function openStatusObserver(stateDir: string): Promise<StatusObserver> {
   await StateDir.openWithoutLock(stateDir).catch((error: unknown) => {
     if (!(error instanceof Failure) || error.parts.exit === 'usage') throw error;
   });
-  const session = new LiveSession(stateDir);
-  return new Observer({ observe: () => observeOnce(session), disconnect: () => session.disconnect() });
+  const session = new LiveStatusSession(stateDir);
+  return new StatusObserver({ observe: () => observeOnce(session), disconnect: () => session.disconnect() });
 }
 
-export class Observer {
+export class StatusObserver {
   private readonly listeners = new Set<Listener>();
-  private last: Observation | undefined;
-  private error: LiveDocument['error'] = null;
+  private last: StatusObservation | undefined;
+  private error: LiveStatusDocument['error'] = null;
   private isRunning = false;
 
-  constructor(private readonly probe: Probe) {}
+  constructor(private readonly probe: StatusProbe) {}
 
   /** Calls `listener` at once, after every observation and at each heartbeat. Returns a function that unsubscribes. */
   subscribe(listener: Listener): () => void {
@@ -49,10 +49,10 @@ export class Observer {
     return () => void this.listeners.delete(listener);
   }
 
-  document(): LiveDocument {
+  document(): LiveStatusDocument {
     return {
       sentAt: new Date().toISOString(),
-      staleAfterMs: liveLimits.staleAfterMs,
+      staleAfterMs: liveStatusLimits.staleAfterMs,
       cluster: this.last?.cluster ?? null,
       error: this.error,
     };
@@ -60,12 +60,12 @@ export class Observer {
 
   private async run(): Promise<void> {
     this.isRunning = true;
-    const heartbeat = setInterval(() => this.publish(), liveLimits.heartbeatMs);
+    const heartbeat = setInterval(() => this.publish(), liveStatusLimits.heartbeatMs);
     while (this.listeners.size > 0) {
       await this.update();
       this.publish();
       heartbeat.refresh();
-      await sleep(liveLimits.intervalMs);
+      await sleep(liveStatusLimits.intervalMs);
     }
     clearInterval(heartbeat);
     this.probe.disconnect();
@@ -86,7 +86,7 @@ export class Observer {
         what: error instanceof Error ? error.message : String(error),
         // `init` creates new CAs, which is the wrong step for a cluster that was observed a moment ago.
         next:
-          error instanceof MissingState && this.last !== undefined
+          error instanceof MissingStateFailure && this.last !== undefined
             ? error.stepsIfLost
             : (next?.split('\n') ?? []),
       };
@@ -99,7 +99,7 @@ export class Observer {
   }
 }
 
-async function observeOnce(session: LiveSession): Promise<Observation> {
+async function observeOnce(session: LiveStatusSession): Promise<StatusObservation> {
   // The oldest part of an observation determines its age.
   const observedAt = new Date().toISOString();
   const cluster = await session.openCluster();
@@ -111,7 +111,7 @@ async function observeOnce(session: LiveSession): Promise<Observation> {
     session.timeline(connected, running !== null),
   ]);
   return {
-    cluster: liveCluster(report, { observedAt, runningCommand: running, quotas, timeline }),
+    cluster: buildLiveCluster(report, { observedAt, runningCommand: running, quotas, timeline }),
     status: report.document,
   };
 }

@@ -1,9 +1,9 @@
 /** Produces the result of `status`. The live views use the same function, so they cannot disagree with it. */
-import { adviceOn, stepsOf } from '../../base/advice/advice.js';
-import { type Note, nextStep, withNextStep } from '../../base/advice/next-step.js';
-import { refusals } from '../../base/advice/refusals.js';
-import type { View } from '../../base/view.js';
-import { readLostCluster } from '../../cluster/record/finished-record.js';
+import { adviceForSituation, adviceStepTexts } from '../../base/advice/advice.js';
+import { nextStep, type OutputNote, withNextStep } from '../../base/advice/next-step.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
+import type { CommandView } from '../../base/view.js';
+import { readLostClusterRecord } from '../../cluster/record/finished-record.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
 import {
   type StateBackupStatus,
@@ -11,25 +11,25 @@ import {
   stateBackupStatus,
 } from '../../cluster/status/backups/state-backup.js';
 import { type ClusterStatus, clusterStatus } from '../../cluster/status/cluster-status.js';
-import { gatherStatus, type StatusFacts } from '../../cluster/status/gather.js';
+import { type ClusterStatusInputs, gatherStatus } from '../../cluster/status/gather.js';
 import { keyPermissionWarnings } from '../../store/ca/authority.js';
 import { statusDocument, statusNotes } from '../output/status.js';
 
 export interface StatusReport {
-  readonly facts: StatusFacts;
+  readonly facts: ClusterStatusInputs;
   readonly found: ClusterStatus;
   readonly backup: StateBackupStatus | undefined;
-  readonly document: NonNullable<View['document']>;
-  readonly notes: readonly Note[];
+  readonly document: NonNullable<CommandView['document']>;
+  readonly notes: readonly OutputNote[];
 }
 
 export async function statusReport(cluster: Cluster): Promise<StatusReport> {
   const facts = await gatherStatus(cluster);
   const found = clusterStatus(facts);
   const backup = await stateBackupStatus(cluster);
-  const isLost = (await readLostCluster(cluster.state)) !== undefined;
+  const isLost = (await readLostClusterRecord(cluster.state)) !== undefined;
   const isRebuilding = isLost && facts.record !== undefined;
-  const restore = refusals.restoreRebuilt({
+  const restore = refusalAdvice.restoreRebuilt({
     hasS3: backup !== undefined,
     hasLog: cluster.topology.snapshots?.continuous,
   });
@@ -40,7 +40,9 @@ export async function statusReport(cluster: Cluster): Promise<StatusReport> {
     document: { ...statusDocument(found), stateBackup: backup ?? null },
     notes: [
       ...(await keyPermissionWarnings(cluster.state)),
-      ...(isLost && !isRebuilding ? [`the cluster is being rebuilt; ${refusals.undoRebuild().next}`] : []),
+      ...(isLost && !isRebuilding
+        ? [`the cluster is being rebuilt; ${refusalAdvice.undoRebuild().next}`]
+        : []),
       ...noSpaceNotesIfStale(found, cluster),
       ...(isRebuilding ? [withNextStep('the cluster is being rebuilt', restore.next)] : statusNotes(found)),
       ...(backup === undefined ? [] : stateBackupNotes(backup)),
@@ -49,9 +51,9 @@ export async function statusReport(cluster: Cluster): Promise<StatusReport> {
 }
 
 /** A stale state directory hides all other advice, but the NOSPACE remedy works without a refresh and comes first. */
-function noSpaceNotesIfStale({ facts, alarms }: ClusterStatus, { topology }: Cluster): readonly Note[] {
+function noSpaceNotesIfStale({ facts, alarms }: ClusterStatus, { topology }: Cluster): readonly OutputNote[] {
   if (facts.stale === undefined || !alarms.some(({ type }) => type === 'NOSPACE')) return [];
   const evidence = { automatic: topology.maintenance !== undefined };
-  const next = stepsOf(adviceOn('noSpace', { node: 'NODE', evidence }));
+  const next = adviceStepTexts(adviceForSituation('noSpace', { node: 'NODE', evidence }));
   return ['a NOSPACE alarm is active, so etcd is rejecting writes', ...next.map(nextStep)];
 }

@@ -1,21 +1,21 @@
 /** Prepares untrusted text for a terminal. This module has no side effects. */
 
 /** Replaces control characters, which can move the cursor, and format characters, which can reorder or hide text. */
-export function printable(text: string): string {
+export function sanitizeForTerminal(text: string): string {
   return text.replace(/[\t\n]/g, ' ').replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, '?');
 }
 
 /** Escapes the control characters that JSON and YAML serializers leave in quoted strings. */
-export function escapeControls(serialized: string): string {
+export function escapeControlCharacters(serialized: string): string {
   return serialized.replace(/[\u007f-\u009f]/g, (found) => `\\u00${found.charCodeAt(0).toString(16)}`);
 }
 
-export function clip(text: string, columns: number): string {
+export function truncateToWidth(text: string, columns: number): string {
   return prefixOf(text, columns) === text ? text : `${prefixOf(text, columns - 1)}>`;
 }
 
 /** Breaks lines at spaces where possible, and indents the continuation lines. */
-export function wrap(text: string, columns: number): string[] {
+export function wrapToWidth(text: string, columns: number): string[] {
   const indent = columns < 20 ? '' : '  ';
   const lines: string[] = [];
   for (let rest = text; ; ) {

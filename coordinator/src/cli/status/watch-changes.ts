@@ -2,10 +2,10 @@
 import { stringify } from 'yaml';
 import { exitCodes } from '../../base/failure.js';
 import { apiVersion, type OutputFormat } from '../../base/view.js';
-import type { LiveDocument, TimelineEntry } from '../../cluster/live/document.js';
-import type { Observation } from './observer.js';
-import { escapeControls } from './terminal-text.js';
-import { isStale, stateLines, timelineLine } from './watch-frame.js';
+import type { LiveStatusDocument, TimelineEntry } from '../../cluster/live/document.js';
+import type { StatusObservation } from './observer.js';
+import { escapeControlCharacters } from './terminal-text.js';
+import { clusterStateLines, isLiveDocumentStale, timelineLine } from './watch-frame.js';
 
 /** Values that change all the time in a healthy cluster, and do not count as a change. */
 const volatileField = /Ms$|^(observedAt|timeline|latency|database|dbSize|raftIndex|daysLeft|newest)$/;
@@ -14,12 +14,12 @@ const durationInText = /\b\d+(\.\d+)? ?(ms|s|min|m|h|d)\b/g;
 const timeoutWords = /\b(down or unhealthy|down|unhealthy|unresponsive)\b/g;
 
 /** Returns a function that gives the text to print for each document. The text is empty if nothing has changed. */
-export function changePrinter(
+export function statusChangeFormatter(
   format: OutputFormat,
-): (document: LiveDocument, status: Observation['status'] | undefined) => string {
+): (document: LiveStatusDocument, status: StatusObservation['status'] | undefined) => string {
   let printed = '';
   let knownEntries: Set<string> | undefined;
-  const isNew = (state: unknown, cluster: LiveDocument['cluster']) => {
+  const isNew = (state: unknown, cluster: LiveStatusDocument['cluster']) => {
     const before = printed;
     const json = JSON.stringify(state, (key, value) => (volatileField.test(key) ? undefined : value));
     const slowFigures = (cluster?.nodes ?? []).flatMap(({ latency }) => latency?.slow?.figure ?? []);
@@ -41,22 +41,22 @@ export function changePrinter(
     if (format !== 'table') {
       const data = { apiVersion, ...scriptDocument(document, status) };
       if (!isNew(data, cluster)) return '';
-      return escapeControls(
+      return escapeControlCharacters(
         format === 'json' ? `${JSON.stringify(data)}\n` : `---\n${stringify(data, { lineWidth: 0 })}`,
       );
     }
     const events = cluster === null ? [] : newEntries(cluster.timeline).map(timelineLine);
-    const [first, ...rest] = stateLines(document);
-    const state = isNew([cluster, error, isStale(document)], cluster)
+    const [first, ...rest] = clusterStateLines(document);
+    const state = isNew([cluster, error, isLiveDocumentStale(document)], cluster)
       ? [`${sentAt.replace(/\.\d+Z$/, 'Z')}  ${first}`, ...rest.map((line) => `  ${line}`)]
       : [];
     return [...events, ...state].map((line) => `${line}\n`).join('');
   };
 }
 
-function scriptDocument(document: LiveDocument, status: Observation['status'] | undefined) {
+function scriptDocument(document: LiveStatusDocument, status: StatusObservation['status'] | undefined) {
   const { cluster, error } = document;
-  if (cluster === null || isStale(document)) {
+  if (cluster === null || isLiveDocumentStale(document)) {
     const why = error?.what ?? 'the current observation is taking too long';
     return { kind: 'StatusUnknown', observedAt: cluster?.observedAt ?? null, why };
   }

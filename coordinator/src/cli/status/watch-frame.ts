@@ -1,94 +1,106 @@
 /** Lays out the live document for `status --watch`. This module has no side effects. */
-import { sizeText } from '@etcd-agent/protocol';
+import { formatBytes } from '@etcd-agent/protocol';
 import { ageText } from '../../base/durations.js';
-import type { LiveCluster, LiveDocument, LiveNode, TimelineEntry } from '../../cluster/live/document.js';
+import type {
+  LiveCluster,
+  LiveNode,
+  LiveStatusDocument,
+  TimelineEntry,
+} from '../../cluster/live/document.js';
 import { archiveSummary } from '../../cluster/status/backups/archived-log.js';
 import { healthText } from '../output/members.js';
-import { table } from '../output/table.js';
-import { clip, printable, wrap } from './terminal-text.js';
+import { renderTable } from '../output/table.js';
+import { sanitizeForTerminal, truncateToWidth, wrapToWidth } from './terminal-text.js';
 
-export interface Line {
+export interface StyledLine {
   /** Contains no control characters. */
   readonly text: string;
   readonly tone?: 'good' | 'warning' | 'bad' | 'faint';
 }
 
-export function isStale({ sentAt, staleAfterMs, cluster, error }: LiveDocument): boolean {
+export function isLiveDocumentStale({ sentAt, staleAfterMs, cluster, error }: LiveStatusDocument): boolean {
   return (
     error !== null || (cluster !== null && Date.parse(sentAt) - Date.parse(cluster.observedAt) > staleAfterMs)
   );
 }
 
 /** Returns at most `rows` lines. If the window is too small, the verdict and the advice are the last to be omitted. */
-export function watchFrame(
-  document: LiveDocument,
+export function renderWatchFrame(
+  document: LiveStatusDocument,
   { columns, rows }: { columns: number; rows: number },
-): Line[] {
+): StyledLine[] {
   const { cluster } = document;
-  const wrapped = (lines: readonly Line[]) =>
-    lines.flatMap((line) => wrap(line.text, columns).map((text) => ({ ...line, text })));
-  const head = wrapped(headLines(document));
+  const wrapped = (lines: readonly StyledLine[]) =>
+    lines.flatMap((line) => wrapToWidth(line.text, columns).map((text) => ({ ...line, text })));
+  const head = wrapped(watchHeaderLines(document));
   const age = cluster && ageText(Date.parse(document.sentAt) - Date.parse(cluster.observedAt));
-  const footer: Line = {
+  const footer: StyledLine = {
     text: `${age === null ? '' : `observed ${age} ago; `}press q to quit${cluster?.advice.length ? ' and print all advice' : ''}`,
     tone: 'faint',
   };
   let free = rows - head.length - 1;
-  const fit = (lines: readonly Line[], most = free): Line[] => {
-    const room = Math.min(free, most) - 1;
-    if (lines.length === 0 || room < Math.min(2, lines.length)) return [];
-    const more: Line = { text: `(${lines.length - room + 1} more lines)`, tone: 'faint' };
-    const shown = lines.length <= room ? lines : [...lines.slice(0, room - 1), more];
+  const fit = (lines: readonly StyledLine[], most = free): StyledLine[] => {
+    const availableRows = Math.min(free, most) - 1;
+    if (lines.length === 0 || availableRows < Math.min(2, lines.length)) return [];
+    const more: StyledLine = { text: `(${lines.length - availableRows + 1} more lines)`, tone: 'faint' };
+    const shown = lines.length <= availableRows ? lines : [...lines.slice(0, availableRows - 1), more];
     free -= shown.length + 1;
     return [{ text: '' }, ...shown];
   };
-  const body: Line[] = [];
+  const body: StyledLine[] = [];
   if (cluster !== null) {
-    const advice = fit(wrapped(plain(adviceLines(cluster))), Math.max(3, Math.ceil(free / 2)));
+    const advice = fit(wrapped(plain(watchAdviceLines(cluster))), Math.max(3, Math.ceil(free / 2)));
     const nodeTable = nodeLines(cluster);
     // If the table does not fit, a row says more than the header.
     const nodes = fit(plain(nodeTable.length < free ? nodeTable : nodeTable.slice(1)));
     const problems = fit(wrapped(plain(problemLines(cluster))));
-    const upkeep = fit(plain(upkeepLines(cluster)));
+    const maintenance = fit(plain(maintenanceLines(cluster)));
     const events = fit(plain(cluster.timeline.slice(0, Math.max(0, free - 1)).map(timelineLine)));
-    body.push(...nodes, ...problems, ...advice, ...upkeep, ...events);
+    body.push(...nodes, ...problems, ...advice, ...maintenance, ...events);
   }
-  const shown = isStale(document) ? body.map((line): Line => ({ ...line, tone: 'faint' })) : body;
+  const shown = isLiveDocumentStale(document)
+    ? body.map((line): StyledLine => ({ ...line, tone: 'faint' }))
+    : body;
   const padding = Array.from({ length: Math.max(0, free) }, () => ({ text: '' }));
   return [...head, ...shown, ...padding, footer]
     .slice(0, rows)
-    .map((line) => ({ ...line, text: clip(line.text, columns) }));
+    .map((line) => ({ ...line, text: truncateToWidth(line.text, columns) }));
 }
 
 /** Returns the state without the timeline and without a size limit, for a pipe. */
-export function stateLines(document: LiveDocument): string[] {
-  const head = headLines(document).map(({ text }) => text);
+export function clusterStateLines(document: LiveStatusDocument): string[] {
+  const head = watchHeaderLines(document).map(({ text }) => text);
   const { cluster } = document;
-  if (cluster === null || isStale(document)) return head;
-  const sections = [nodeLines, problemLines, adviceLines, upkeepLines];
-  return [...head, ...sections.flatMap((lines) => lines(cluster).map(printable))];
+  if (cluster === null || isLiveDocumentStale(document)) return head;
+  const sections = [nodeLines, problemLines, watchAdviceLines, maintenanceLines];
+  return [...head, ...sections.flatMap((lines) => lines(cluster).map(sanitizeForTerminal))];
 }
 
-export function adviceLines({ advice }: LiveCluster): string[] {
+export function watchAdviceLines({ advice }: LiveCluster): string[] {
   return advice
     .flatMap(({ kind, text }) => (kind === 'next' ? nextLines(text.split('\n')) : text.split('\n')))
-    .map(printable);
+    .map(sanitizeForTerminal);
 }
 
 export function timelineLine({ at, nodes, rule, kind, title, text }: TimelineEntry): string {
-  const [who, what] =
+  const [source, what] =
     rule === null ? ['coordinator', `${title} ${nodes.join(',')}`.trim()] : [nodes.join(','), title];
   const outcome = kind === 'done' ? '' : ` (${kind})`;
-  return printable(`${at.replace(/\.\d+Z$/, 'Z')}  ${who}  ${what}${outcome}${text && `: ${text}`}`);
+  return sanitizeForTerminal(
+    `${at.replace(/\.\d+Z$/, 'Z')}  ${source}  ${what}${outcome}${text && `: ${text}`}`,
+  );
 }
 
-export function headLines(document: LiveDocument): Line[] {
+export function watchHeaderLines(document: LiveStatusDocument): StyledLine[] {
   const { cluster, error, sentAt } = document;
   const why = error === null ? [] : [`error: ${error.what}`, ...nextLines(error.next)];
   if (cluster === null) return plain(error === null ? ['Connecting to the cluster...'] : why);
-  const text = printable(`Cluster ${cluster.name}: ${cluster.headline}`);
-  if (!isStale(document)) {
-    const tones = { ok: 'good', degraded: 'warning', failed: 'warning' } as Record<string, Line['tone']>;
+  const text = sanitizeForTerminal(`Cluster ${cluster.name}: ${cluster.headline}`);
+  if (!isLiveDocumentStale(document)) {
+    const tones = { ok: 'good', degraded: 'warning', failed: 'warning' } as Record<
+      string,
+      StyledLine['tone']
+    >;
     return [{ text, tone: tones[cluster.verdict] ?? 'bad' }];
   }
   const age = ageText(Date.parse(sentAt) - Date.parse(cluster.observedAt));
@@ -107,18 +119,20 @@ function nodeLines({ nodes }: LiveCluster): string[] {
   const rows = nodes.map((node) => {
     const { name, member, latency, isRemoved, activity } = node;
     const role = member === null ? (isRemoved ? 'removed' : '') : member.isLeader ? 'leader' : member.role;
-    const doing = ['repairing', 'waiting', 'paused'].includes(activity.kind) ? `${activity.kind}: ` : '';
+    const activityText = ['repairing', 'waiting', 'paused'].includes(activity.kind)
+      ? `${activity.kind}: `
+      : '';
     const health = member === null ? '' : healthText(member.health, Boolean(latency?.slow));
-    return [name, role, health, databaseText(node), doing + activity.text].map(printable);
+    return [name, role, health, databaseText(node), activityText + activity.text].map(sanitizeForTerminal);
   });
-  return table(['NODE', 'ROLE', 'HEALTH', 'DB SIZE', 'AGENT'], rows).split('\n');
+  return renderTable(['NODE', 'ROLE', 'HEALTH', 'DB SIZE', 'AGENT'], rows).split('\n');
 }
 
 function databaseText({ database }: LiveNode): string {
   if (database === null) return '';
   const { sizeBytes, quotaBytes } = database;
   const share = quotaBytes === null ? '' : ` (${Math.round((100 * sizeBytes) / quotaBytes)} %)`;
-  return sizeText(sizeBytes) + share;
+  return formatBytes(sizeBytes) + share;
 }
 
 function problemLines({ runningCommand, partition, problems }: LiveCluster): string[] {
@@ -131,7 +145,7 @@ function problemLines({ runningCommand, partition, problems }: LiveCluster): str
   ];
 }
 
-function upkeepLines({
+function maintenanceLines({
   backups: { snapshots, uploads, archive, state },
   certificates: [first],
 }: LiveCluster): string[] {
@@ -149,6 +163,6 @@ function upkeepLines({
   ];
 }
 
-function plain(lines: readonly string[]): Line[] {
-  return lines.map((line) => ({ text: printable(line) }));
+function plain(lines: readonly string[]): StyledLine[] {
+  return lines.map((line) => ({ text: sanitizeForTerminal(line) }));
 }

@@ -1,20 +1,20 @@
 /** Draws frames on the terminal's alternate screen, and restores the terminal afterward. */
-import type { Line } from './watch-frame.js';
+import type { StyledLine } from './watch-frame.js';
 
 /** The alternate screen, a hidden cursor and no line wrapping. */
-const enter = '\x1b[?1049h\x1b[?25l\x1b[?7l';
-const leave = '\x1b[0m\x1b[?7h\x1b[?25h\x1b[?1049l';
+const enterAlternateScreen = '\x1b[?1049h\x1b[?25l\x1b[?7l';
+const exitAlternateScreen = '\x1b[0m\x1b[?7h\x1b[?25h\x1b[?1049l';
 const styles = { good: '1;32', warning: '1;33', bad: '1;31', faint: '2' } as const;
 
-type Frame = (size: { columns: number; rows: number }) => readonly Line[];
+type Frame = (size: { columns: number; rows: number }) => readonly StyledLine[];
 
 /** Rewrites only the rows that differ, so that the screen does not flicker and selected text stays selected. */
-export function repaint(before: readonly string[], after: readonly string[]): string {
+export function repaintChangedRows(before: readonly string[], after: readonly string[]): string {
   return after.map((row, at) => (row === before[at] ? '' : `\x1b[${at + 1};1H\x1b[2K${row}`)).join('');
 }
 
 /** Shows `frame` until `close` is called. Calls `quit` if the user presses q or Ctrl-C. */
-export function openScreen(frame: Frame, quit: () => void): { draw(): void; close(): void } {
+export function openWatchScreen(frame: Frame, quit: () => void): { draw(): void; close(): void } {
   const { stdin, stdout } = process;
   const hasColors = stdout.hasColors();
   let shown: readonly string[] = [];
@@ -23,7 +23,7 @@ export function openScreen(frame: Frame, quit: () => void): { draw(): void; clos
     const rows = frame({ columns: stdout.columns || 80, rows: stdout.rows || 24 }).map(({ text, tone }) =>
       hasColors && tone !== undefined ? `\x1b[${styles[tone]}m${text}\x1b[0m` : text,
     );
-    stdout.write(repaint(shown, rows));
+    stdout.write(repaintChangedRows(shown, rows));
     shown = rows;
   };
   const redraw = () => {
@@ -33,11 +33,11 @@ export function openScreen(frame: Frame, quit: () => void): { draw(): void; clos
   // Raw mode keeps typed characters from being echoed into the frame, and from reaching the shell afterward.
   const acquire = () => {
     if (stdin.isTTY) stdin.setRawMode(true);
-    stdout.write(enter);
+    stdout.write(enterAlternateScreen);
     redraw();
   };
   const release = () => {
-    stdout.write(leave);
+    stdout.write(exitAlternateScreen);
     if (stdin.isTTY) stdin.setRawMode(false);
   };
   const onKeys = (keys: Buffer) => {

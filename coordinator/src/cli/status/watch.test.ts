@@ -2,23 +2,23 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { nextStep } from '../../base/advice/next-step.js';
-import type { LiveCluster, LiveDocument } from '../../cluster/live/document.js';
+import type { LiveCluster, LiveStatusDocument } from '../../cluster/live/document.js';
 import { healStatusOf } from '../../testing/healing.js';
 import { liveSamples } from '../../testing/live-samples.js';
-import { activityOf, adviceOf } from './live-cluster.js';
-import { clip, wrap } from './terminal-text.js';
-import { changePrinter } from './watch-changes.js';
-import { watchFrame } from './watch-frame.js';
-import { repaint } from './watch-screen.js';
+import { agentActivity, liveAdvice } from './live-cluster.js';
+import { truncateToWidth, wrapToWidth } from './terminal-text.js';
+import { statusChangeFormatter } from './watch-changes.js';
+import { renderWatchFrame } from './watch-frame.js';
+import { repaintChangedRows } from './watch-screen.js';
 
 const { healthy, partition, noQuorum, repairing, slow, stale, starting } = liveSamples;
 const status = { kind: 'Status' };
-const changed = (document: LiveDocument, change: Partial<LiveCluster>) => ({
+const changed = (document: LiveStatusDocument, change: Partial<LiveCluster>) => ({
   ...document,
   cluster: { ...document.cluster!, ...change },
 });
-const frameText = (document: LiveDocument, columns: number, rows: number) =>
-  watchFrame(document, { columns, rows })
+const frameText = (document: LiveStatusDocument, columns: number, rows: number) =>
+  renderWatchFrame(document, { columns, rows })
     .map(({ text }) => text)
     .join('\n');
 
@@ -35,7 +35,7 @@ const textFields = [
   'next',
   'partition',
 ];
-const withEscapes = (document: LiveDocument): LiveDocument => {
+const withEscapes = (document: LiveStatusDocument): LiveStatusDocument => {
   const add = (value: unknown): unknown =>
     Array.isArray(value) ? value.map(add) : typeof value === 'string' ? value + escapes : value;
   return JSON.parse(JSON.stringify(document), (key, value) =>
@@ -50,11 +50,15 @@ describe('the live status view in a terminal', () => {
       rows: fc.integer({ min: 1, max: 70 }),
     });
     fc.assert(
-      fc.property(fc.constantFrom<LiveDocument>(...Object.values(liveSamples)), sizes, (document, size) => {
-        const lines = watchFrame(document, size);
-        expect(lines).toHaveLength(size.rows);
-        expect(Math.max(...lines.map(({ text }) => text.length))).toBeLessThanOrEqual(size.columns);
-      }),
+      fc.property(
+        fc.constantFrom<LiveStatusDocument>(...Object.values(liveSamples)),
+        sizes,
+        (document, size) => {
+          const lines = renderWatchFrame(document, size);
+          expect(lines).toHaveLength(size.rows);
+          expect(Math.max(...lines.map(({ text }) => text.length))).toBeLessThanOrEqual(size.columns);
+        },
+      ),
       { numRuns: 40 },
     );
   });
@@ -76,19 +80,21 @@ describe('the live status view in a terminal', () => {
     const old = changed(healthy, { observedAt: '2026-03-02T09:00:00.000Z' });
     for (const document of [old, stale]) {
       expect(frameText(document, 80, 24)).toMatch(/^STALE/);
-      expect(watchFrame(document, { columns: 80, rows: 24 }).map(({ tone }) => tone)).not.toContain('good');
+      expect(renderWatchFrame(document, { columns: 80, rows: 24 }).map(({ tone }) => tone)).not.toContain(
+        'good',
+      );
     }
     expect(frameText(healthy, 80, 24)).not.toContain('STALE');
   });
 
   test('only changed rows are rewritten', () => {
-    expect(repaint(['a', 'b'], ['a', 'b'])).toBe('');
-    expect(repaint(['a', 'b'], ['a', 'c'])).toBe('\x1b[2;1H\x1b[2Kc');
+    expect(repaintChangedRows(['a', 'b'], ['a', 'b'])).toBe('');
+    expect(repaintChangedRows(['a', 'b'], ['a', 'c'])).toBe('\x1b[2;1H\x1b[2Kc');
   });
 
   test('wide characters take two columns', () => {
-    expect(clip('机房维护', 6)).toBe('机房>');
-    expect(wrap('机房维护', 5)).toEqual(['机房', '维护']);
+    expect(truncateToWidth('机房维护', 6)).toBe('机房>');
+    expect(wrapToWidth('机房维护', 5)).toEqual(['机房', '维护']);
   });
 });
 
@@ -97,18 +103,18 @@ test.each(Object.entries(liveSamples))(
   (_, sample) => {
     const document = withEscapes(sample);
     const controls = /[^\P{Cc}\n]/u;
-    for (const text of [frameText(document, 300, 70), changePrinter('table')(document, status)]) {
+    for (const text of [frameText(document, 300, 70), statusChangeFormatter('table')(document, status)]) {
       expect(text).not.toMatch(controls);
       expect(text).not.toContain('\u202e');
     }
     for (const format of ['json', 'yaml'] as const)
-      expect(changePrinter(format)(document, { ...status, escapes })).not.toMatch(controls);
+      expect(statusChangeFormatter(format)(document, { ...status, escapes })).not.toMatch(controls);
   },
 );
 
 describe('the live status view in a pipe', () => {
   test('prints nothing new if only ages, durations and sizes have changed', () => {
-    const print = changePrinter('table');
+    const print = statusChangeFormatter('table');
     expect(print(starting, undefined)).toBe('');
     expect(print(partition, status)).toContain(partition.cluster!.headline);
     const later = JSON.stringify(partition)
@@ -119,7 +125,7 @@ describe('the live status view in a pipe', () => {
   });
 
   test('a member that becomes slow is printed once, although its figures keep changing', () => {
-    const print = changePrinter('table');
+    const print = statusChangeFormatter('table');
     print(healthy, status);
     expect(print(slow, status)).toMatch(/^ {2}etcd2 +voter +slow /m);
     const later = JSON.stringify(slow).replaceAll('302', '417').replaceAll('14.2 MiB', '19.0 MiB');
@@ -127,16 +133,16 @@ describe('the live status view in a pipe', () => {
   });
 
   test('a slow member is not printed again if peers alternate between down and unhealthy', () => {
-    const print = changePrinter('table');
-    const seenAs = (state: string) =>
+    const print = statusChangeFormatter('table');
+    const observedAs = (state: string) =>
       changed(slow, { links: [{ from: 'etcd0', to: 'etcd2', state: 'partial', text: `etcd ${state} 6s` }] });
-    print(seenAs('down'), status);
-    expect(print(seenAs('unhealthy'), status)).toBe('');
+    print(observedAs('down'), status);
+    expect(print(observedAs('unhealthy'), status)).toBe('');
     expect(print(slow, status)).not.toBe('');
   });
 
   test('each new timeline entry is printed once, oldest first', () => {
-    const print = changePrinter('table');
+    const print = statusChangeFormatter('table');
     print(healthy, status);
     const { timeline } = repairing.cluster!;
     const lines = print(changed(healthy, { timeline }), status).trimEnd().split('\n');
@@ -147,7 +153,7 @@ describe('the live status view in a pipe', () => {
   test.each(['json', 'yaml'] as const)(
     '%s output has one document per change, and stale data has the kind StatusUnknown instead of Status',
     (format) => {
-      const print = changePrinter(format);
+      const print = statusChangeFormatter(format);
       const text = [healthy, healthy, stale, stale, noQuorum]
         .map((each) => print(each, { ...status, escapes }))
         .join('');
@@ -174,16 +180,16 @@ test('no step is suggested while a command changes the cluster, unless the quoru
   ];
   const note = { kind: 'note', text: notes[0] };
   const step = { kind: 'next', text: 'on etcd2: systemctl start etcd' };
-  expect(adviceOf(notes, 'degraded', null)).toEqual([note, step]);
-  expect(adviceOf(notes, 'degraded', 'restart')).toEqual([note]);
-  expect(adviceOf(notes, 'noQuorum', 'restart')).toEqual([note, step]);
+  expect(liveAdvice(notes, 'degraded', null)).toEqual([note, step]);
+  expect(liveAdvice(notes, 'degraded', 'restart')).toEqual([note]);
+  expect(liveAdvice(notes, 'noQuorum', 'restart')).toEqual([note, step]);
 });
 
 test('the live status view shows whether a waiting agent needs an operator', () => {
   const waitingFor = (rule: string) =>
-    activityOf(healStatusOf('n0', { waiting: [{ rule, reason: 'x' }] }), new Date());
+    agentActivity(healStatusOf('n0', { waiting: [{ rule, reason: 'x' }] }), new Date());
   expect(waitingFor('newDisk')).toMatchObject({ kind: 'waiting', needsPerson: true });
   expect(waitingFor('startEtcd')).toMatchObject({ kind: 'waiting', needsPerson: false });
   expect(waitingFor('slowMember').kind).toBe('idle');
-  expect(activityOf(healStatusOf('n0'), new Date()).kind).toBe('idle');
+  expect(agentActivity(healStatusOf('n0'), new Date()).kind).toBe('idle');
 });

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { Access, tokenLifeMs } from './access.js';
+import { signInTokenTtlMs, UiAccessControl } from './access.js';
 
 function setUp() {
   const clock = { nowMs: 0 };
-  const access = new Access(() => clock.nowMs);
+  const access = new UiAccessControl(() => clock.nowMs);
   const get = (url: string, headers: Record<string, string | undefined> = {}, method = 'GET') =>
     access.decide({ method, url, headers: { host: '127.0.0.1:8400', ...headers } });
   const signIn = () => {
@@ -30,7 +30,7 @@ test('a dashboard sign-in link works once, and after that only in the browser th
 });
 
 test('a sign-in link fits on one line of an 80-column terminal, so that it can be copied intact', () => {
-  expect(`http://127.0.0.1:65535${new Access().newLink()}`.length).toBeLessThan(80);
+  expect(`http://127.0.0.1:65535${new UiAccessControl().newLink()}`.length).toBeLessThan(80);
 });
 
 test('a new sign-in link invalidates an unused one and later expires, while existing sessions stay valid', () => {
@@ -39,7 +39,7 @@ test('a new sign-in link invalidates an unused one and later expires, while exis
   const replaced = access.newLink();
   const newest = access.newLink();
   expect(get(replaced)).toMatchObject({ status: 401 });
-  clock.nowMs += tokenLifeMs + 1;
+  clock.nowMs += signInTokenTtlMs + 1;
   expect(get(newest)).toMatchObject({ status: 401 });
   expect(get(`${base}events`, { cookie })).toEqual({ kind: 'serve', file: 'events' });
 });

@@ -5,20 +5,20 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 
-export type Decision =
+export type UiAccessDecision =
   | { readonly kind: 'refuse'; readonly status: 401 | 403 | 405; readonly why: string }
   /** Redirect to `location`, which removes the token from the address bar. */
   | { readonly kind: 'signIn'; readonly location: string; readonly cookie: string }
   | { readonly kind: 'serve'; readonly file: string };
 
 /** Long enough to set up an SSH tunnel, and short enough that a link in a log or scrollback is useless. */
-export const tokenLifeMs = 15 * 60_000;
+export const signInTokenTtlMs = 15 * 60_000;
 
 /** Accepts any port, because `ssh -L` can forward from a different one. DNS rebinding cannot produce these names. */
 const loopbackHost = /^(127\.0\.0\.1|localhost|\[::1\])(:\d{1,5})?$/i;
 const cookieName = 'etcd-agent-ui';
 
-export class Access {
+export class UiAccessControl {
   /**
    * Browsers send a cookie to every port of a host. A random path keeps them from sending this one to other local
    * servers, and keeps two `ui` processes from overwriting each other's cookie.
@@ -31,11 +31,15 @@ export class Access {
 
   /** Returns the path and query of a link that works once. It replaces any unused link, and fits in 80 columns. */
   newLink(): string {
-    this.token = { value: randomBytes(16).toString('hex'), expiresAtMs: this.nowMs() + tokenLifeMs };
+    this.token = { value: randomBytes(16).toString('hex'), expiresAtMs: this.nowMs() + signInTokenTtlMs };
     return `${this.base}?token=${this.token.value}`;
   }
 
-  decide({ method, url = '', headers }: Pick<IncomingMessage, 'method' | 'url' | 'headers'>): Decision {
+  decide({
+    method,
+    url = '',
+    headers,
+  }: Pick<IncomingMessage, 'method' | 'url' | 'headers'>): UiAccessDecision {
     const { host = '', origin = `http://${host}`, 'sec-fetch-site': site = 'none', cookie = '' } = headers;
     if (!loopbackHost.test(host)) return refuse(403, 'This server answers only to 127.0.0.1 and localhost.');
     if (origin !== `http://${host}` || (site !== 'none' && site !== 'same-origin'))
@@ -67,7 +71,7 @@ const signInFirst = refuse(
   'This link is incomplete, has expired or has already been used.\nFor a new link, press Enter in the terminal where the ui command is running.',
 );
 
-function refuse(status: 401 | 403 | 405, why: string): Decision {
+function refuse(status: 401 | 403 | 405, why: string): UiAccessDecision {
   return { kind: 'refuse', status, why };
 }
 

@@ -1,14 +1,14 @@
 import { get, type IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { LiveDocument } from '../../cluster/live/document.js';
+import type { LiveStatusDocument } from '../../cluster/live/document.js';
 import { liveSamples } from '../../testing/live-samples.js';
 import { startUiServer, uiLimits } from './server.js';
 
 const longTimeout = { timeout: 20_000 };
 
 async function setUp() {
-  const listeners = new Set<(document: LiveDocument) => void>();
+  const listeners = new Set<(document: LiveStatusDocument) => void>();
   const server = await startUiServer({
     port: 0,
     assets: new Map([['index.html', { type: 'text/html', body: Buffer.from('page') }]]),

@@ -2,14 +2,14 @@
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { LiveDocument } from '../../cluster/live/document.js';
-import { Access } from './access.js';
+import type { LiveStatusDocument } from '../../cluster/live/document.js';
+import { UiAccessControl } from './access.js';
 
 export interface UiOptions {
   /** 0 selects a free port. */
   readonly port: number;
   readonly assets: ReadonlyMap<string, { readonly type: string; readonly body: Buffer }>;
-  readonly source: { subscribe(listener: (document: LiveDocument) => void): () => void };
+  readonly source: { subscribe(listener: (document: LiveStatusDocument) => void): () => void };
 }
 
 export interface UiServer {
@@ -40,7 +40,7 @@ const securityHeaders = {
 
 /** Rejects with the system error if the port cannot be opened. */
 export async function startUiServer({ port, assets, source }: UiOptions): Promise<UiServer> {
-  const access = new Access();
+  const access = new UiAccessControl();
   const streams = new Set<ServerResponse>();
   const { requestMsMax } = uiLimits;
   const timeouts = {

@@ -5,7 +5,7 @@
 import type { CommandContext } from '../../base/context.js';
 import { system } from '../../base/system.js';
 import { operatorName } from '../../store/audit/operator.js';
-import { hasMonitors } from '../../store/ca/monitor.js';
+import { hasMonitorCertificates } from '../../store/ca/monitor.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { type Cluster, openCluster } from '../record/open-cluster.js';
@@ -22,8 +22,8 @@ type Renew = (link: NodeLink, lease: { readonly id: string; readonly forMs: numb
 class AgentLease {
   isBusy = false;
   /** Resolves once the first request has succeeded or failed. */
-  readonly asked: Promise<void>;
-  private onAsked = () => {};
+  readonly firstRequestSettled: Promise<void>;
+  private onRequestSettled = () => {};
   private readonly id = system.randomUUID();
   private readonly released = new AbortController();
   private readonly running: Promise<void>;
@@ -33,8 +33,8 @@ class AgentLease {
     readonly nodeAddress: NodeAddress,
     private readonly renew: Renew,
   ) {
-    this.asked = new Promise((resolve) => {
-      this.onAsked = resolve;
+    this.firstRequestSettled = new Promise((resolve) => {
+      this.onRequestSettled = resolve;
     });
     this.running = this.run();
   }
@@ -49,7 +49,7 @@ class AgentLease {
       // Failures are ignored: the command reports unreachable agents itself, and older agents lack the method.
       await this.renewUntilReleased().catch(() => {});
       this.isBusy = false;
-      this.onAsked();
+      this.onRequestSettled();
       await this.sleep(renewMs);
     }
   }
@@ -60,7 +60,7 @@ class AgentLease {
       if (link === undefined) return;
       while (!this.released.signal.aborted) {
         this.isBusy = await this.renew(link, { id, forMs: leaseMs });
-        this.onAsked();
+        this.onRequestSettled();
         await this.sleep(this.isBusy ? busyPollMs : renewMs);
       }
       await this.renew(link, { id, forMs: 0 });
@@ -73,14 +73,14 @@ class AgentLease {
 }
 
 /** Waits for `work`, but not for an agent that does not respond. */
-export async function briefly(work: readonly Promise<unknown>[]): Promise<void> {
+export async function waitBriefly(work: readonly Promise<unknown>[]): Promise<void> {
   const finished = new AbortController();
   await Promise.race([Promise.all(work), system.clock.sleep(2_000, finished.signal).catch(() => {})]);
   finished.abort();
 }
 
 /** Tells the agents that a command is interrupting members on purpose, so that alerts stay silent while it runs. */
-export async function withChangeAnnounced<T>(stateDir: string, act: () => Promise<T>): Promise<T> {
+export async function withAlertsSuppressed<T>(stateDir: string, act: () => Promise<T>): Promise<T> {
   // A command that repairs a damaged state directory must still be able to run.
   const cluster = await monitoredCluster(stateDir).catch(() => undefined);
   if (cluster === undefined) return act();
@@ -91,16 +91,18 @@ export async function withChangeAnnounced<T>(stateDir: string, act: () => Promis
       ),
   );
   try {
-    await briefly(leases.map(({ asked }) => asked));
+    await waitBriefly(leases.map(({ firstRequestSettled }) => firstRequestSettled));
     return await act();
   } finally {
-    await briefly(leases.map((lease) => lease.release()));
+    await waitBriefly(leases.map((lease) => lease.release()));
   }
 }
 
 async function monitoredCluster(stateDir: string): Promise<Cluster | undefined> {
   const cluster = await openCluster(stateDir);
-  return cluster.topology.webhook !== undefined || (await hasMonitors(cluster.state)) ? cluster : undefined;
+  return cluster.topology.webhook !== undefined || (await hasMonitorCertificates(cluster.state))
+    ? cluster
+    : undefined;
 }
 
 /**
@@ -109,7 +111,7 @@ async function monitoredCluster(stateDir: string): Promise<Cluster | undefined> 
  * The hold expires unless it is renewed, so a coordinator that is killed cannot disable maintenance. It also postpones
  * automatic leadership transfers, so a change that interrupts members needs it even if maintenance is disabled.
  */
-export async function withMaintenanceHeld<T>(
+export async function withMaintenancePaused<T>(
   context: CommandContext,
   { action, interruptsMembers }: { readonly action: string; readonly interruptsMembers: boolean },
   act: () => Promise<T>,
@@ -119,7 +121,7 @@ export async function withMaintenanceHeld<T>(
   if (cluster === undefined || (cluster.topology.maintenance === undefined && !interruptsMembers))
     return act();
   const what = `coordinator ${action}, started by ${operatorName()}`.slice(0, 300);
-  const holds = cluster.nodeAddresses.map(
+  const leases = cluster.nodeAddresses.map(
     (nodeAddress) =>
       new AgentLease(cluster, nodeAddress, async (link, lease) => {
         const { defragmenting } = await link.call('maintenance.hold', { ...lease, what });
@@ -128,19 +130,19 @@ export async function withMaintenanceHeld<T>(
   );
   try {
     // An agent that is unreachable must not delay the command.
-    await briefly(holds.map(({ asked }) => asked));
-    await waitForDefragmentation(context, holds);
+    await waitBriefly(leases.map(({ firstRequestSettled }) => firstRequestSettled));
+    await waitForDefragmentation(context, leases);
     return await act();
   } finally {
-    await briefly(holds.map((hold) => hold.release()));
+    await waitBriefly(leases.map((lease) => lease.release()));
   }
 }
 
-async function waitForDefragmentation({ progress }: CommandContext, holds: readonly AgentLease[]) {
-  const busy = holds.find(({ isBusy }) => isBusy);
+async function waitForDefragmentation({ progress }: CommandContext, leases: readonly AgentLease[]) {
+  const busy = leases.find(({ isBusy }) => isBusy);
   if (busy === undefined) return;
   await progress.phase(`Wait for the automatic defragmentation of ${busy.nodeAddress.name}`, async () => {
     // The agent ends the step at its own deadline, so the wait is bounded.
-    while (holds.some(({ isBusy }) => isBusy)) await system.clock.sleep(busyPollMs);
+    while (leases.some(({ isBusy }) => isBusy)) await system.clock.sleep(busyPollMs);
   });
 }

@@ -1,16 +1,16 @@
 /** Sends a request to several agents in parallel, and detects which methods each agent supports. */
 
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { type Note, nextStep } from '../../base/advice/next-step.js';
-import type { ExitName, Failure } from '../../base/failure.js';
+import { nextStep, type OutputNote } from '../../base/advice/next-step.js';
+import type { ExitCodeName, Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { type Reached, reachAll } from '../link/connect.js';
-import { nodeFailure } from '../link/dial-error.js';
+import { type AgentConnections, connectToNodes } from '../link/connect.js';
+import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
-import { type Cluster, credentialsOf } from '../record/open-cluster.js';
+import { type Cluster, clusterLinkCredentials } from '../record/open-cluster.js';
 
-interface Answered<T> {
+interface AgentResponse<T> {
   readonly nodeAddress: NodeAddress;
   readonly value: T;
 }
@@ -18,9 +18,9 @@ export interface FailedAgent {
   readonly nodeAddress: NodeAddress;
   readonly failure: Failure;
 }
-export interface Answers<T> {
+export interface AgentResponses<T> {
   /** The successful responses, in the order in which the agents were listed. */
-  readonly answered: readonly Answered<T>[];
+  readonly answered: readonly AgentResponse<T>[];
   /** Nodes that were unreachable or whose request failed. */
   readonly silent: readonly FailedAgent[];
 }
@@ -32,26 +32,26 @@ export interface Answers<T> {
 export async function withAgents<T>(
   cluster: Cluster,
   nodeAddresses: readonly NodeAddress[],
-  act: (reached: Reached) => Promise<T>,
+  act: (connections: AgentConnections) => Promise<T>,
   mayBeExpired = false,
 ): Promise<T> {
-  const reached = await reachAgents(cluster, nodeAddresses, mayBeExpired);
+  const connected = await connectToAgents(cluster, nodeAddresses, mayBeExpired);
   try {
-    return await act(reached);
+    return await act(connected);
   } finally {
-    for (const link of reached.links) link.close();
+    for (const link of connected.links) link.close();
   }
 }
 
 /** Like `withAgents`, but returns the open connections. The caller must close them. */
-export async function reachAgents(
+export async function connectToAgents(
   cluster: Cluster,
   nodeAddresses: readonly NodeAddress[],
   mayBeExpired = false,
-): Promise<Reached> {
+): Promise<AgentConnections> {
   const { state, topology } = cluster;
-  const credentials = await credentialsOf(cluster);
-  return (cluster.session?.reachAll ?? reachAll)(nodeAddresses, {
+  const credentials = await clusterLinkCredentials(cluster);
+  return (cluster.session?.connectToNodes ?? connectToNodes)(nodeAddresses, {
     state,
     cluster: topology.name,
     credentials,
@@ -62,73 +62,75 @@ export async function reachAgents(
 
 /** Ignores connection failures for removed members, whose hosts may have been decommissioned. */
 export function ignoreRemovedNodeFailures(
-  { links, failures }: Reached,
+  { links, failures }: AgentConnections,
   record: Pick<ClusterRecord, 'unwanted'>,
-): Reached {
+): AgentConnections {
   return {
     links,
     failures: failures.filter(({ nodeAddress }) => !record.unwanted.includes(nodeAddress.name)),
   };
 }
 
-/** Runs `ask` for each connected agent in parallel. Errors are returned in `silent` rather than thrown. */
-export async function askAgents<T>(
-  { links, failures }: Reached,
-  ask: (link: NodeLink) => Promise<T>,
-): Promise<Answers<T>> {
+/** Runs `query` for each connected agent in parallel. Errors are returned in `silent` rather than thrown. */
+export async function queryAgents<T>(
+  { links, failures }: AgentConnections,
+  query: (link: NodeLink) => Promise<T>,
+): Promise<AgentResponses<T>> {
   const outcomes = await Promise.all(
     links.map(async (link) => {
       try {
-        return { nodeAddress: link.nodeAddress, value: await ask(link) };
+        return { nodeAddress: link.nodeAddress, value: await query(link) };
       } catch (error) {
-        return { nodeAddress: link.nodeAddress, failure: nodeFailure(link.nodeAddress, error) };
+        return { nodeAddress: link.nodeAddress, failure: toNodeFailure(link.nodeAddress, error) };
       }
     }),
   );
   return {
-    answered: outcomes.flatMap((each) => ('value' in each ? [each as Answered<T>] : [])),
+    answered: outcomes.flatMap((each) => ('value' in each ? [each as AgentResponse<T>] : [])),
     silent: [...failures, ...outcomes.flatMap((each) => ('failure' in each ? [each as FailedAgent] : []))],
   };
 }
 
 /** Returns the exit status for a command that needs a response from every agent. */
-export function exitForResponses({
+export function exitCodeForResponses({
   answered,
   silent,
 }: {
   readonly answered: readonly unknown[];
   readonly silent: readonly FailedAgent[];
-}): ExitName {
+}): ExitCodeName {
   if (silent.length === 0) return 'ok';
   if (answered.length > 0) return 'degraded';
-  const all = (exit: ExitName) => silent.every(({ failure }) => failure.parts.exit === exit);
+  const all = (exit: ExitCodeName) => silent.every(({ failure }) => failure.parts.exit === exit);
   return all('identity') ? 'identity' : all('refused') ? 'refused' : 'unreachable';
 }
 
 /** Formats one stderr line per failed node, followed by the suggested commands. */
-export function failedAgentNotes(silent: readonly FailedAgent[], consequence = ''): Note[] {
-  const lines = silent.map(
+export function failedAgentNotes(failed: readonly FailedAgent[], consequence = ''): OutputNote[] {
+  const lines = failed.map(
     ({ nodeAddress, failure }) =>
       `${nodeAddress.name}${consequence === '' ? '' : ` ${consequence}`}: ${failure.parts.what}`,
   );
-  const nexts = [...new Set(silent.flatMap(({ failure }) => failure.parts.next ?? []))];
+  const nexts = [...new Set(failed.flatMap(({ failure }) => failure.parts.next ?? []))];
   return [...lines, ...nexts.map(nextStep)];
 }
 
-export function failedAgentsDocument(silent: readonly FailedAgent[]) {
-  return silent.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, why: failure.parts.what }));
+export function failedAgentsDocument(failed: readonly FailedAgent[]) {
+  return failed.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, why: failure.parts.what }));
 }
 
 /**
  * Connects to one agent, runs `act` and closes the connection. Errors are rethrown as a Failure that includes the node
  * name.
  */
-export async function onAgent<T>(
+export async function withAgent<T>(
   cluster: Cluster,
   nodeAddress: NodeAddress,
   act: (link: NodeLink) => Promise<T>,
 ): Promise<T> {
-  const { answered, silent } = await withAgents(cluster, [nodeAddress], (reached) => askAgents(reached, act));
+  const { answered, silent } = await withAgents(cluster, [nodeAddress], (connections) =>
+    queryAgents(connections, act),
+  );
   if (answered[0] === undefined) throw silent[0]!.failure;
   return answered[0].value;
 }
@@ -149,14 +151,16 @@ export async function onAgent<T>(
  *
  * Agents below level 3 all report version 0.1.0, so their level is inferred from the RPC methods they implement.
  */
-export async function agentLevel(link: NodeLink): Promise<number> {
+export async function agentFeatureLevel(link: NodeLink): Promise<number> {
   const reported = await ignoreUnknownMethod(link.call('agent.level', {}));
   if (reported !== undefined) return reported.level;
   return (await ignoreUnknownMethod(link.call('etcd.tryOptions', { options: {} }))) === undefined ? 1 : 2;
 }
 
 /** Returns each agent's feature level, keyed by node name. Agents that do not respond are omitted. */
-export async function agentLevels(reached: Reached): Promise<ReadonlyMap<string, number>> {
-  const { answered } = await askAgents(reached, agentLevel);
+export async function agentFeatureLevels(
+  connections: AgentConnections,
+): Promise<ReadonlyMap<string, number>> {
+  const { answered } = await queryAgents(connections, agentFeatureLevel);
   return new Map(answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
 }

@@ -2,22 +2,22 @@
 import type { NodeLatency } from '@etcd-agent/protocol';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { Cluster } from '../record/open-cluster.js';
-import { briefly } from './agent-lease.js';
-import { onAgent } from './ask-agents.js';
+import { waitBriefly } from './agent-lease.js';
+import { withAgent } from './ask-agents.js';
 
 /** Never fails. Omits older agents and those that do not respond promptly. */
-export async function askLatencies(
+export async function queryLatencies(
   cluster: Cluster,
   nodeAddresses: readonly NodeAddress[],
 ): Promise<NodeLatency[]> {
-  const answers: NodeLatency[] = [];
-  await briefly(
+  const responses: NodeLatency[] = [];
+  await waitBriefly(
     nodeAddresses.map((nodeAddress) =>
-      onAgent(cluster, nodeAddress, (link) => link.call('peer.latency', {})).then(
-        (latency) => answers.push({ node: nodeAddress.name, latency }),
+      withAgent(cluster, nodeAddress, (link) => link.call('peer.latency', {})).then(
+        (latency) => responses.push({ node: nodeAddress.name, latency }),
         () => {},
       ),
     ),
   );
-  return [...answers];
+  return [...responses];
 }

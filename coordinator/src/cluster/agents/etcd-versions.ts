@@ -4,15 +4,15 @@
  */
 import { type EtcdVersion, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { ClusterRecord } from '../../store/state/records.js';
-import type { Reached } from '../link/connect.js';
-import { askAgents } from './ask-agents.js';
-import { oldestOf, versionToRecord } from './plan/versions.js';
+import type { AgentConnections } from '../link/connect.js';
+import { queryAgents } from './ask-agents.js';
+import { oldestVersion, versionToRecord } from './plan/versions.js';
 
-type Links = Pick<Reached, 'links'>;
+type Links = Pick<AgentConnections, 'links'>;
 
 /** Returns the etcd version that each node will run after its next restart. Omits nodes whose version is unknown. */
-export async function installedEtcds({ links }: Links): Promise<ReadonlyMap<string, EtcdVersion>> {
-  const { answered } = await askAgents({ links, failures: [] }, (link) => link.call('install.look', {}));
+export async function installedEtcdVersions({ links }: Links): Promise<ReadonlyMap<string, EtcdVersion>> {
+  const { answered } = await queryAgents({ links, failures: [] }, (link) => link.call('install.look', {}));
   return new Map(
     answered.flatMap(({ nodeAddress, value: { etcd } }) => {
       const version = etcd.kind === 'found' ? parseEtcdVersion(etcd.version) : undefined;
@@ -25,28 +25,28 @@ export async function installedEtcds({ links }: Links): Promise<ReadonlyMap<stri
  * Returns the oldest etcd version installed on `nodes`. If no node reports a version, falls back to the one in the
  * stored cluster record.
  */
-export async function oldestInstalled(
+export async function oldestInstalledVersion(
   { links }: Links,
   nodes: readonly string[],
   record: Pick<ClusterRecord, 'etcdVersion'>,
 ): Promise<EtcdVersion> {
-  const installed = await installedEtcds({
+  const installed = await installedEtcdVersions({
     links: links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name)),
   });
-  return oldestOf([...installed.values()]) ?? parseEtcdVersion(record.etcdVersion)!;
+  return oldestVersion([...installed.values()]) ?? parseEtcdVersion(record.etcdVersion)!;
 }
 
 /**
- * Returns the etcd version to store in the cluster record: the oldest version running on the `wanted` nodes. Keeps the
+ * Returns the etcd version to store in the cluster record: the oldest version running on the `desired` nodes. Keeps the
  * recorded version if any of those nodes does not report one.
  */
 export async function currentEtcdVersion(
   { links }: Links,
-  wanted: readonly string[],
+  desired: readonly string[],
   { etcdVersion }: Pick<ClusterRecord, 'etcdVersion'>,
 ): Promise<string> {
-  const { answered } = await askAgents({ links, failures: [] }, (link) => link.call('node.observe', {}));
-  const running = wanted.map((name) => {
+  const { answered } = await queryAgents({ links, failures: [] }, (link) => link.call('node.observe', {}));
+  const running = desired.map((name) => {
     const etcd = answered.find(({ nodeAddress }) => nodeAddress.name === name)?.value.etcd;
     return etcd?.kind === 'answering' ? etcd.version : undefined;
   });

@@ -1,16 +1,21 @@
 /** Pure functions that turn agent reports into the advice shown by `explain` and `status`. */
 import type { HealStatus } from '@etcd-agent/protocol';
-import { type Advice, adviceOn, adviceOnWait, type Situation } from '../../base/advice/advice.js';
+import {
+  type Advice,
+  type AdviceSituation,
+  adviceForBlockedHealing,
+  adviceForSituation,
+} from '../../base/advice/advice.js';
 import type { AdviceContext } from '../../base/advice/row.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-const tlsSymptoms: readonly Situation[] = ['quorumLost', 'quorum', 'certificate'];
+const tlsSymptoms: readonly AdviceSituation[] = ['quorumLost', 'quorum', 'certificate'];
 
 /**
  * Returns the advice for a node, with one entry per cause. Entries follow the order of the agent's self-healing rules.
  * If `tlsRemedy` is given, it replaces the advice for any problem caused by a TLS failure.
  */
-export function adviceOnNode(
+export function adviceForNode(
   about: AdviceContext,
   status: HealStatus,
   tlsRemedy?: readonly string[],
@@ -18,24 +23,26 @@ export function adviceOnNode(
   const { pause, policy, seen, view, waiting } = status;
   const isSpecLost = seen.some(({ what }) => what === 'specLost');
   const found = [
-    ...(pause === null ? [] : [adviceOn('notPaused', about)]),
-    ...(policy?.mode === 'watch' ? [adviceOn('mode', about)] : []),
-    ...(view.generation === 0 ? [adviceOn(isSpecLost ? 'specLost' : 'notBootstrapped', about)] : []),
-    ...waiting.flatMap((wait) => adviceOnWait(wait, about) ?? []),
+    ...(pause === null ? [] : [adviceForSituation('notPaused', about)]),
+    ...(policy?.mode === 'watch' ? [adviceForSituation('mode', about)] : []),
+    ...(view.generation === 0
+      ? [adviceForSituation(isSpecLost ? 'specLost' : 'notBootstrapped', about)]
+      : []),
+    ...waiting.flatMap((wait) => adviceForBlockedHealing(wait, about) ?? []),
   ].map((advice) =>
     tlsRemedy !== undefined && tlsSymptoms.includes(advice.situation)
-      ? { ...adviceOn('tlsFailure', about), steps: tlsRemedy.map((text) => ({ text })) }
+      ? { ...adviceForSituation('tlsFailure', about), steps: tlsRemedy.map((text) => ({ text })) }
       : advice,
   );
   return found.filter(({ cause }, at) => found.findIndex((each) => each.cause === cause) === at);
 }
 
 /** For advice on a slow member: its requests can time out, but it is not hung. */
-export function withoutHangWait(status: HealStatus): HealStatus {
+export function withoutHungMemberWait(status: HealStatus): HealStatus {
   return { ...status, waiting: status.waiting.filter(({ rule, cause }) => rule !== 'unhang' || cause) };
 }
 
-export interface SharedAdvice extends Advice {
+export interface GroupedAdvice extends Advice {
   readonly nodes: readonly string[];
 }
 
@@ -43,15 +50,15 @@ export interface SharedAdvice extends Advice {
  * Groups advice by cause. Each entry lists all affected nodes, but shows the suggested commands for the first node
  * only.
  */
-export function adviceOnNodes(
+export function adviceForNodes(
   statuses: readonly HealStatus[],
   nodeAddresses: readonly NodeAddress[],
   tlsRemedyOf?: (node: string) => readonly string[] | undefined,
-): readonly SharedAdvice[] {
-  const shared = new Map<string, SharedAdvice>();
+): readonly GroupedAdvice[] {
+  const shared = new Map<string, GroupedAdvice>();
   for (const status of statuses) {
     const { dataDir } = nodeAddresses.find(({ name }) => name === status.node) ?? {};
-    for (const advice of adviceOnNode({ node: status.node, dataDir }, status, tlsRemedyOf?.(status.node))) {
+    for (const advice of adviceForNode({ node: status.node, dataDir }, status, tlsRemedyOf?.(status.node))) {
       const nodes = [...(shared.get(advice.cause)?.nodes ?? []), status.node];
       shared.set(advice.cause, { ...advice, ...shared.get(advice.cause), nodes });
     }
@@ -60,7 +67,9 @@ export function adviceOnNodes(
 }
 
 /** If the cluster has quorum, an agent that finds none is cut off from the others, and recovery would be the wrong step. */
-export function forClusterWithQuorum(advice: SharedAdvice): SharedAdvice {
+export function adviceGivenQuorum(advice: GroupedAdvice): GroupedAdvice {
   const { situation, nodes } = advice;
-  return situation === 'quorumLost' ? { ...adviceOn('isolated', { node: nodes[0]! }), nodes } : advice;
+  return situation === 'quorumLost'
+    ? { ...adviceForSituation('isolated', { node: nodes[0]! }), nodes }
+    : advice;
 }

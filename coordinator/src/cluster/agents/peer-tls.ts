@@ -4,14 +4,17 @@
  */
 
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import type { Reached } from '../link/connect.js';
+import type { AgentConnections } from '../link/connect.js';
 import type { ClusterView } from '../members/probe-members.js';
-import { askAgents } from './ask-agents.js';
+import { queryAgents } from './ask-agents.js';
 
 /** If no member is healthy, asks the agents for TLS handshake errors on the peer ports and adds them to `view`. */
-export async function withPeerErrors(view: ClusterView, reached: Reached): Promise<ClusterView> {
+export async function withPeerTlsErrors(
+  view: ClusterView,
+  connections: AgentConnections,
+): Promise<ClusterView> {
   if (view.endpoints.some(({ health }) => health.kind === 'healthy')) return view;
-  const { answered } = await askAgents(reached, (link) =>
+  const { answered } = await queryAgents(connections, (link) =>
     ignoreUnknownMethod(link.call('pki.peerError', {})),
   );
   const endpoints = view.endpoints.map((each) => {

@@ -10,8 +10,8 @@ import type { Remedy } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { Cluster } from '../record/open-cluster.js';
-import { authChanges, type KnownAuth } from './plan/authentication.js';
-import { tryReadAccess } from './with-access.js';
+import { authChanges, type KnownAuthSettings } from './plan/authentication.js';
+import { tryReadAuthState } from './with-access.js';
 
 const file = ['admin', 'auth.json'] as const;
 
@@ -39,12 +39,18 @@ export function confirmAuth(state: StateDir, enabled: boolean): Promise<void> {
  * Returns the authentication settings to expect after a restore. These are normally the current settings. If the
  * operator has not confirmed the changes made by an earlier restore, returns the settings from before that restore.
  */
-export async function expectedAuth(cluster: Cluster, record: ClusterRecord): Promise<KnownAuth | undefined> {
+export async function expectedAuth(
+  cluster: Cluster,
+  record: ClusterRecord,
+): Promise<KnownAuthSettings | undefined> {
   const stored = await readAuthRecord(cluster.state);
-  return stored?.unconfirmed === true ? stored : ((await tryReadAccess(cluster, record)) ?? stored);
+  return stored?.unconfirmed === true ? stored : ((await tryReadAuthState(cluster, record)) ?? stored);
 }
 
-export function recordAuthBeforeRestore(state: StateDir, { enabled, users }: KnownAuth): Promise<void> {
+export function recordAuthBeforeRestore(
+  state: StateDir,
+  { enabled, users }: KnownAuthSettings,
+): Promise<void> {
   return state.writeJson({ enabled, users, unconfirmed: true }, ...file);
 }
 
@@ -53,14 +59,14 @@ export function recordAuthBeforeRestore(state: StateDir, { enabled, users }: Kno
  * confirmed. If `confirmIfSame` is true and nothing changed, marks the settings as confirmed. Callers that set this
  * option must hold the state lock.
  */
-export async function authDrift(
+export async function detectAuthDrift(
   cluster: Cluster,
   record: ClusterRecord | undefined,
   { confirmIfSame = false } = {},
 ): Promise<AuthDrift | undefined> {
   const before = await readAuthRecord(cluster.state);
   if (before?.unconfirmed !== true) return undefined;
-  const current = await tryReadAccess(cluster, record);
+  const current = await tryReadAuthState(cluster, record);
   if (current === undefined) return undefined;
   const changes = authChanges(before, current).map((change) => `since the restore, ${change}`);
   if (changes.length > 0) return { changes, ...confirmAuthAdvice(before) };

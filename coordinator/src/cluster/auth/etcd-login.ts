@@ -5,14 +5,14 @@
  */
 import { randomBytes } from 'node:crypto';
 import {
-  connectForeign,
+  clearAuthTokens,
+  connectForeignEtcd,
   EtcdError,
-  type ForeignClient,
-  forgetTokens,
+  type ForeignEtcdClient,
+  formatLogin,
   type Login,
-  loginText,
 } from '@etcd-agent/etcd';
-import { grpcStream, openGrpc } from '@etcd-agent/platform';
+import { grpcStream, openGrpcClient } from '@etcd-agent/platform';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
@@ -29,7 +29,7 @@ const callMsMax = 10_000;
 const sinceFile = ['admin', 'etcd-login-since'] as const;
 
 /** A connection with the root role. The endpoints are tried in order. */
-export interface RootAccess {
+export interface EtcdRootConnection {
   readonly endpoints: readonly string[];
   readonly tls: { readonly ca?: string; readonly cert?: string; readonly key?: string };
   readonly login?: Login | undefined;
@@ -39,23 +39,23 @@ export interface RootAccess {
  * Stores a login, sends it to the agents and creates its etcd user, unless the topology identifies clients by
  * certificate. `root` defaults to the coordinator's own credentials at the members of `links`.
  */
-export async function ensureLogin(
+export async function ensureEtcdLogin(
   state: StateDir,
   { etcd }: Pick<TopologyFile, 'etcd'>,
   links: readonly NodeLink[],
-  root?: RootAccess,
+  root?: EtcdRootConnection,
 ): Promise<void> {
   if (etcd.clientCertificates === undefined) return;
-  await distributeLogin(state, { etcd }, links);
+  await distributeEtcdLogin(state, { etcd }, links);
   const login = (await readLogin(state))!;
   await asRoot(root ?? (await ownAccess(state, links)), `cannot create the etcd user ${login.name}`, (etcd) =>
     etcd.addAdministrator(login),
   );
-  forgetTokens();
+  clearAuthTokens();
 }
 
-/** The part of `ensureLogin` that does not need a running cluster. */
-export async function distributeLogin(
+/** The part of `ensureEtcdLogin` that does not need a running cluster. */
+export async function distributeEtcdLogin(
   state: StateDir,
   { etcd }: Pick<TopologyFile, 'etcd'>,
   links: readonly NodeLink[],
@@ -63,7 +63,7 @@ export async function distributeLogin(
   if (etcd.clientCertificates === undefined) return;
   await fetchLogin(state, links);
   const stored = await readLogin(state);
-  const login = loginText(stored ?? newLogin());
+  const login = formatLogin(stored ?? newLogin());
   if (stored === undefined) {
     await state.write((await readClusterRecord(state))?.bootstrapId ?? '', ...sinceFile);
     await state.write(login, ...loginFile);
@@ -83,10 +83,10 @@ async function fetchLogin(state: StateDir, links: readonly NodeLink[]): Promise<
 }
 
 /** Deletes the etcd user and every copy of its password. The coordinator's copy is last, so that a rerun finds it. */
-export async function removeLogin(
+export async function removeEtcdLogin(
   state: StateDir,
   links: readonly NodeLink[],
-  root?: RootAccess,
+  root?: EtcdRootConnection,
 ): Promise<void> {
   const login = await readLogin(state);
   if (login === undefined) return;
@@ -99,8 +99,8 @@ export async function removeLogin(
 }
 
 /** Whether the login was generated after the restore that gave the cluster this bootstrap ID. */
-export async function isLoginNewerThan(state: StateDir, bootstrapId: string): Promise<boolean> {
-  return (await state.text(...sinceFile)) === bootstrapId;
+export async function isLoginNewerThan(state: StateDir, incarnationId: string): Promise<boolean> {
+  return (await state.text(...sinceFile)) === incarnationId;
 }
 
 /** The name is random too, so that a user of this name in any database or snapshot has this password. */
@@ -109,21 +109,21 @@ function newLogin(): Login {
   return { name: `etcd-agent-${randomBytes(4).toString('hex')}`, password: () => password };
 }
 
-async function ownAccess(state: StateDir, links: readonly NodeLink[]): Promise<RootAccess> {
+async function ownAccess(state: StateDir, links: readonly NodeLink[]): Promise<EtcdRootConnection> {
   const { login, ...tls } = await readAdminCredentials(state);
   return { endpoints: links.map(({ nodeAddress }) => nodeAddress.clientURL), tls, login };
 }
 
 async function asRoot(
-  { endpoints, tls, login }: RootAccess,
+  { endpoints, tls, login }: EtcdRootConnection,
   what: string,
-  act: (etcd: ForeignClient) => Promise<void>,
+  act: (etcd: ForeignEtcdClient) => Promise<void>,
 ): Promise<void> {
   const errors: EtcdError[] = [];
   for (const endpoint of endpoints) {
-    const etcd = connectForeign(
+    const etcd = connectForeignEtcd(
       { endpoint, login, deadlineMs: callMsMax },
-      openGrpc({ endpoint, ...tls }),
+      openGrpcClient({ endpoint, ...tls }),
       (call, signal) => grpcStream({ endpoint, ...tls, ...call }, signal),
     );
     try {

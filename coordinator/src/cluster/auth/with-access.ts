@@ -4,29 +4,29 @@ import { coordinator } from '../../base/advice/coordinator.js';
 import { Failure } from '../../base/failure.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { oldestRunning } from '../agents/plan/versions.js';
+import { oldestRunningVersion } from '../agents/plan/versions.js';
 import { etcdFailure } from '../members/etcd-failure.js';
 import { etcdNetwork } from '../members/etcd-network.js';
 import { observeMembers } from '../members/observe-members.js';
-import { wantedNodes } from '../record/finished-record.js';
+import { desiredNodes } from '../record/finished-record.js';
 import type { Cluster } from '../record/open-cluster.js';
-import { healthyMember, type Maintenance } from '../record/open-maintenance.js';
+import { type MaintenanceContext, pickHealthyMember } from '../record/open-maintenance.js';
 
 const callMsMax = 10_000;
 
-export interface Access extends AuthSettings {
+export interface EtcdAuthState extends AuthSettings {
   /** Whether every user must have a password, as etcd 3.3 requires. */
   readonly needsPasswords: boolean;
 }
 
-export async function withAccess<T>(
-  { observe, credentials, record }: Pick<Maintenance, 'observe' | 'credentials' | 'record'>,
+export async function withAuthClient<T>(
+  { observe, credentials, record }: Pick<MaintenanceContext, 'observe' | 'credentials' | 'record'>,
   act: (access: EtcdAuthClient) => Promise<T>,
 ): Promise<T> {
   const state = await observe();
   const access = await etcdNetwork.connectAuthClient(
-    { endpoint: healthyMember(state).endpoint, ...credentials, deadlineMs: callMsMax },
-    oldestRunning(state.members, record.etcdVersion),
+    { endpoint: pickHealthyMember(state).endpoint, ...credentials, deadlineMs: callMsMax },
+    oldestRunningVersion(state.members, record.etcdVersion),
   );
   try {
     return await act(access);
@@ -40,7 +40,7 @@ export async function withAccess<T>(
   }
 }
 
-export async function readAccess(access: EtcdAuthClient): Promise<Access> {
+export async function readAuthState(access: EtcdAuthClient): Promise<EtcdAuthState> {
   return {
     enabled: await access.isOn(),
     users: await access.users(),
@@ -52,15 +52,15 @@ export async function readAccess(access: EtcdAuthClient): Promise<Access> {
  * Reads the authentication settings, or returns undefined if they are unavailable. Used by commands that must also work
  * while the cluster is down.
  */
-export async function tryReadAccess(
+export async function tryReadAuthState(
   { state, nodeAddresses }: Cluster,
   record: ClusterRecord | undefined,
-): Promise<Access | undefined> {
+): Promise<EtcdAuthState | undefined> {
   if (record?.completedAt === undefined || record.underWay !== undefined) return undefined;
   try {
     const credentials = await readAdminCredentials(state);
-    const observe = () => observeMembers(wantedNodes(nodeAddresses, record), credentials, Infinity);
-    return await withAccess({ observe, credentials, record }, readAccess);
+    const observe = () => observeMembers(desiredNodes(nodeAddresses, record), credentials, Infinity);
+    return await withAuthClient({ observe, credentials, record }, readAuthState);
   } catch (error) {
     if (error instanceof Failure) return undefined;
     throw error;

@@ -5,8 +5,8 @@ import { describe, expect, it } from 'vitest';
 import { fakeLink } from '../../testing/fake-agents.js';
 import { nodeAddresses } from '../../testing/situations.js';
 import type { NodeLink } from '../link/dial-node.js';
-import { followAgents } from './query-events.js';
-import { mergeByTime, type NodeEvent, readEventsAfter, readNewestEvents } from './read-events.js';
+import { followAgentEvents } from './query-events.js';
+import { mergeEventsByTime, type NodeEvent, readEventsAfter, readNewestEvents } from './read-events.js';
 
 const three = nodeAddresses(3);
 const startMs = Date.parse('2026-01-01T00:00:00.000Z');
@@ -71,7 +71,10 @@ describe("reading an agent's events", () => {
 
 it("events are merged by time, preserving each node's order", () => {
   const of = (node: string, ...each: AgentEvent[]) => each.map((one) => ({ ...one, node }));
-  const all = mergeByTime([...of('n1', event(1, 5), event(2, 5)), ...of('n0', event(7, 4), event(8, 6))]);
+  const all = mergeEventsByTime([
+    ...of('n1', event(1, 5), event(2, 5)),
+    ...of('n0', event(7, 4), event(8, 6)),
+  ]);
   expect(all.map(({ node, seq }) => `${node}/${seq}`)).toEqual(['n0/7', 'n1/1', 'n1/2', 'n0/8']);
 });
 
@@ -94,9 +97,9 @@ describe('following events', () => {
       },
       18: () => controller.abort(),
     };
-    await followAgents({
+    await followAgentEvents({
       nodeAddresses: three.slice(0, 1),
-      reach: async () => {
+      connect: async () => {
         if (!isUp) throw new Error('connect ECONNREFUSED');
         const link = agentWith(log);
         return {

@@ -1,14 +1,14 @@
 /** Reads or streams events from all agents and merges them in chronological order. */
 
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { askAgents, withAgents } from '../agents/ask-agents.js';
-import { nodeFailure } from '../link/dial-error.js';
+import { queryAgents, withAgents } from '../agents/ask-agents.js';
+import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
-import { reachNode } from '../link/reach-node.js';
-import { type Cluster, credentialsOf, nodeAddressOf, openCluster } from '../record/open-cluster.js';
+import { connectToNode } from '../link/reach-node.js';
+import { type Cluster, clusterLinkCredentials, nodeAddressOf, openCluster } from '../record/open-cluster.js';
 import {
   type EventFilter,
-  mergeByTime,
+  mergeEventsByTime,
   type NodeEvent,
   readEventsAfter,
   readNewestEvents,
@@ -26,8 +26,8 @@ export interface EventQuery {
 export async function queryEvents(stateDir: string, query: EventQuery) {
   const cluster = await openCluster(stateDir);
   const limit = limitOf(query);
-  const answers = await withAgents(cluster, nodeAddressesOf(cluster, query), (reached) =>
-    askAgents(reached, async (link) => {
+  const responses = await withAgents(cluster, nodeAddressesOf(cluster, query), (connections) =>
+    queryAgents(connections, async (link) => {
       const [found, status] = await Promise.all([
         readNewestEvents(link, { limit, sinceMs: momentOf(query, link.clock.offsetMs) }),
         link.call('heal.status', {}).catch(() => undefined),
@@ -35,31 +35,31 @@ export async function queryEvents(stateDir: string, query: EventQuery) {
       return { ...found, waiting: status?.waiting ?? [] };
     }),
   );
-  const all = mergeByTime(answers.answered.flatMap(({ value }) => value.events));
+  const all = mergeEventsByTime(responses.answered.flatMap(({ value }) => value.events));
   const shown = limit === undefined ? all : all.slice(-limit);
-  return { shown, answers };
+  return { shown, answers: responses };
 }
 
 export async function streamEvents(
   stateDir: string,
   query: EventQuery,
-  sink: Pick<Parameters<typeof followAgents>[0], 'emit' | 'notify' | 'signal'>,
+  sink: Pick<Parameters<typeof followAgentEvents>[0], 'emit' | 'notify' | 'signal'>,
 ): Promise<void> {
   const cluster = await openCluster(stateDir);
   const { state, topology } = cluster;
   const options = {
     state,
     cluster: topology.name,
-    credentials: await credentialsOf(cluster),
+    credentials: await clusterLinkCredentials(cluster),
     mayEnrol: false,
   };
-  await followAgents({
+  await followAgentEvents({
     nodeAddresses: nodeAddressesOf(cluster, query),
-    reach: async (nodeAddress) => {
+    connect: async (nodeAddress) => {
       try {
-        return await reachNode(nodeAddress, options);
+        return await connectToNode(nodeAddress, options);
       } catch (error) {
-        throw nodeFailure(nodeAddress, error);
+        throw toNodeFailure(nodeAddress, error);
       }
     },
     filter: { limit: limitOf(query), sinceMs: momentOf(query, 0) },
@@ -82,9 +82,9 @@ function momentOf({ sinceMs }: EventQuery, offsetMs: number): number | undefined
 
 const pollMs = 1_000;
 
-export interface FollowOptions {
+export interface FollowEventsOptions {
   readonly nodeAddresses: readonly NodeAddress[];
-  readonly reach: (nodeAddress: NodeAddress) => Promise<NodeLink>;
+  readonly connect: (nodeAddress: NodeAddress) => Promise<NodeLink>;
   /** Selects the past events to show before new events are streamed. */
   readonly filter: EventFilter;
   /** Called with each batch of new events, in chronological order. */
@@ -101,7 +101,7 @@ export interface FollowOptions {
  *
  * Keeps one connection open to each agent and reconnects if a connection drops.
  */
-export async function followAgents(options: FollowOptions): Promise<void> {
+export async function followAgentEvents(options: FollowEventsOptions): Promise<void> {
   const { nodeAddresses, emit, signal, sleep = sleepUnlessAborted } = options;
   const arrived: NodeEvent[] = [];
   const loops = nodeAddresses.map((nodeAddress) =>
@@ -110,34 +110,34 @@ export async function followAgents(options: FollowOptions): Promise<void> {
   while (!signal.aborted) {
     // Emit the events received so far, so that a slow agent does not delay the others.
     await sleep(pollMs, signal);
-    if (arrived.length > 0) emit(mergeByTime(arrived.splice(0)));
+    if (arrived.length > 0) emit(mergeEventsByTime(arrived.splice(0)));
   }
   await Promise.all(loops);
-  if (arrived.length > 0) emit(mergeByTime(arrived));
+  if (arrived.length > 0) emit(mergeEventsByTime(arrived));
 }
 
 async function followOne(
   nodeAddress: NodeAddress,
-  { reach, filter, notify, signal, sleep = sleepUnlessAborted }: FollowOptions,
+  { connect, filter, notify, signal, sleep = sleepUnlessAborted }: FollowEventsOptions,
   arrive: (events: readonly NodeEvent[]) => void,
 ): Promise<void> {
   let link: NodeLink | undefined;
   let after: number | undefined;
-  let isSilent = false;
+  let isUnreachable = false;
   while (!signal.aborted) {
     try {
-      link ??= await reach(nodeAddress);
+      link ??= await connect(nodeAddress);
       const read =
         after === undefined ? await readNewestEvents(link, filter) : await readEventsAfter(link, after);
       after = read.newest;
       arrive(read.events);
-      if (isSilent) notify(`${nodeAddress.name} is responding again`);
-      isSilent = false;
+      if (isUnreachable) notify(`${nodeAddress.name} is responding again`);
+      isUnreachable = false;
     } catch (error) {
       link?.close();
       link = undefined;
-      if (!isSilent) notify(`${nodeAddress.name} is not responding: ${(error as Error).message}`);
-      isSilent = true;
+      if (!isUnreachable) notify(`${nodeAddress.name} is not responding: ${(error as Error).message}`);
+      isUnreachable = true;
     }
     await sleep(pollMs, signal);
   }

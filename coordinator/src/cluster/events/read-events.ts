@@ -31,8 +31,8 @@ export async function readNewestEvents(
     if (first === undefined || (sinceMs !== undefined && Date.parse(first.at) < sinceMs)) break;
     above = after;
   }
-  const wanted = found.filter(({ at }) => sinceMs === undefined || Date.parse(at) >= sinceMs);
-  return { events: limit === undefined ? wanted : wanted.slice(-limit), newest };
+  const matching = found.filter(({ at }) => sinceMs === undefined || Date.parse(at) >= sinceMs);
+  return { events: limit === undefined ? matching : matching.slice(-limit), newest };
 }
 
 /**
@@ -62,7 +62,7 @@ async function readPage(agent: Agent, after: number): Promise<NodeEvent[]> {
 }
 
 /** Sorts by time. Events with the same node and timestamp keep their original order. */
-export function mergeByTime(events: readonly NodeEvent[]): NodeEvent[] {
+export function mergeEventsByTime(events: readonly NodeEvent[]): NodeEvent[] {
   return [...events].sort(
     (a, b) => Date.parse(a.at) - Date.parse(b.at) || a.node.localeCompare(b.node) || a.seq - b.seq,
   );

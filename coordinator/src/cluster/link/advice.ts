@@ -3,10 +3,10 @@ import { coordinator } from '../../base/advice/coordinator.js';
 import type { AdviceContext } from '../../base/advice/row.js';
 import type { Remedy } from '../../base/failure.js';
 
-export function newIdentity(node: string): string {
+export function newIdentityAdvice(node: string): string {
   return `${coordinator()} token ${node} > F, copy the file F to the host, then run on that host: etcd-agent enrol --token-file F`;
 }
 
 export function notEnrolledAdvice({ node }: AdviceContext): Remedy {
-  return { next: newIdentity(node) };
+  return { next: newIdentityAdvice(node) };
 }

@@ -1,28 +1,28 @@
 /** Connects to all nodes in parallel and combines any failures into a single error. */
 import { Failure } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { nodeFailure } from './dial-error.js';
+import { toNodeFailure } from './dial-error.js';
 import type { NodeLink } from './dial-node.js';
-import { missedRotation } from './missed-rotation.js';
-import { type ReachOptions, reachNode } from './reach-node.js';
+import { diagnoseMissedCaRotation } from './missed-rotation.js';
+import { connectToNode, type NodeConnectOptions } from './reach-node.js';
 
-export interface Reached {
+export interface AgentConnections {
   readonly links: readonly NodeLink[];
   readonly failures: readonly { readonly nodeAddress: NodeAddress; readonly failure: Failure }[];
 }
 
 /** Connects to all nodes in parallel. Per-node errors are returned in `failures` rather than thrown. */
-export async function reachAll(
+export async function connectToNodes(
   nodeAddresses: readonly NodeAddress[],
-  options: ReachOptions,
-): Promise<Reached> {
+  options: NodeConnectOptions,
+): Promise<AgentConnections> {
   const outcomes = await Promise.all(
     nodeAddresses.map(async (nodeAddress) => {
       try {
-        return { link: await reachNode(nodeAddress, options), failed: undefined };
+        return { link: await connectToNode(nodeAddress, options), failed: undefined };
       } catch (error) {
         const failure =
-          (await missedRotation(nodeAddress, error, options)) ?? nodeFailure(nodeAddress, error);
+          (await diagnoseMissedCaRotation(nodeAddress, error, options)) ?? toNodeFailure(nodeAddress, error);
         return { link: undefined, failed: { nodeAddress, failure } };
       }
     }),
@@ -45,7 +45,7 @@ export async function runOnAllAgents<T>(
   const failures = outcomes.flatMap((outcome, at) => {
     const { nodeAddress } = links[at]!;
     return outcome.status === 'rejected'
-      ? [{ nodeAddress, failure: nodeFailure(nodeAddress, outcome.reason) }]
+      ? [{ nodeAddress, failure: toNodeFailure(nodeAddress, outcome.reason) }]
       : [];
   });
   if (failures.length > 0) throw combineNodeFailures(failures);
@@ -56,14 +56,14 @@ export async function runOnAllAgents<T>(
  * Combines node failures into one Failure, keeping each message. An authentication or trust error (`identity`)
  * determines the exit code if there is one. Otherwise, the first failure does.
  */
-export function combineNodeFailures(failures: Reached['failures'], next?: string): Failure {
+export function combineNodeFailures(failures: AgentConnections['failures'], next?: string): Failure {
   const [first, ...rest] = failures;
   const isInterrupted = failures.every(({ failure }) => failure.parts.exit === 'interrupted');
   if (first !== undefined && (rest.length === 0 || isInterrupted)) return first.failure;
-  const grave = failures.find(({ failure }) => failure.parts.exit === 'identity') ?? first;
+  const mostSevere = failures.find(({ failure }) => failure.parts.exit === 'identity') ?? first;
   const nexts = [...new Set(failures.flatMap(({ failure }) => failure.parts.next ?? []))];
   return new Failure({
-    exit: grave?.failure.parts.exit ?? 'failed',
+    exit: mostSevere?.failure.parts.exit ?? 'failed',
     what: `the operation failed on ${failures.length} nodes`,
     where: failures.map(({ failure }) =>
       [failure.parts.what, failure.parts.cause].filter(Boolean).join(': '),

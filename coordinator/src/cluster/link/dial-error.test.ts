@@ -3,12 +3,12 @@ import { DialError } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import { nodeAddresses } from '../../testing/situations.js';
-import { nodeFailure } from './dial-error.js';
+import { toNodeFailure } from './dial-error.js';
 
 const [nodeAddress] = nodeAddresses(1);
 
 it('an agent that rejects an unknown parameter gets upgrade advice', () => {
-  const { parts } = nodeFailure(
+  const { parts } = toNodeFailure(
     nodeAddress!,
     new Fault('invalidParams', 'parameters of etcd.restart: Unrecognized key'),
   );
@@ -24,7 +24,7 @@ it.each([
 ])(
   'if an agent rejects a connection with HTTP status %i, the advice depends on that status and not on the message',
   (status, next) => {
-    const { parts } = nodeFailure(nodeAddress!, new DialError('refused', 'in words of tomorrow', status));
+    const { parts } = toNodeFailure(nodeAddress!, new DialError('refused', 'in words of tomorrow', status));
     expect(parts).toMatchObject({ exit: 'identity', next: expect.stringMatching(next) });
   },
 );

@@ -2,43 +2,46 @@
 
 import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError } from '@etcd-agent/protocol';
-import { coordinator, withState } from '../../base/advice/coordinator.js';
-import { refusals } from '../../base/advice/refusals.js';
-import { runAgain, runAgainToResume } from '../../base/advice/retry.js';
-import { stageCommand } from '../../base/advice/route.js';
+import { addStateFlag, coordinator } from '../../base/advice/coordinator.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
+import { rerunAdvice, rerunToResumeAdvice } from '../../base/advice/retry.js';
+import { suggestedStageCommand } from '../../base/advice/route.js';
 import { ageText } from '../../base/durations.js';
-import { Failure, type FailureParts } from '../../base/failure.js';
+import { Failure, type FailureDetails } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { newIdentity, notEnrolledAdvice } from './advice.js';
+import { newIdentityAdvice, notEnrolledAdvice } from './advice.js';
 
 /** A call that timed out while the agent kept answering pings. */
-export class SlowCall extends LinkError {}
+export class SlowCallError extends LinkError {}
 
 /** The host is up, but its agent did not respond in time. Advice must not treat the host as lost. */
-export class SlowAgent extends Failure {}
+export class SlowAgentFailure extends Failure {}
 
 /** Converts an error to a Failure that includes the node's name and address, the likely cause and the next step. */
-export function nodeFailure(nodeAddress: NodeAddress, error: unknown): Failure {
+export function toNodeFailure(nodeAddress: NodeAddress, error: unknown): Failure {
   if (error instanceof Failure) return error;
   const where = [`${nodeAddress.name} (${nodeAddress.address} port ${nodeAddress.agentPort})`];
-  const isSlow = error instanceof SlowCall || (error instanceof DialError && error.stage === 'stalled');
-  return new (isSlow ? SlowAgent : Failure)({ where, ...partsOf(nodeAddress, error) }, { cause: error });
+  const isSlow = error instanceof SlowCallError || (error instanceof DialError && error.stage === 'stalled');
+  return new (isSlow ? SlowAgentFailure : Failure)(
+    { where, ...failureDetails(nodeAddress, error) },
+    { cause: error },
+  );
 }
 
-function partsOf(nodeAddress: NodeAddress, error: unknown): FailureParts {
-  if (error instanceof DialError) return dialParts(nodeAddress, error);
-  if (error instanceof SlowCall)
+function failureDetails(nodeAddress: NodeAddress, error: unknown): FailureDetails {
+  if (error instanceof DialError) return dialDetails(nodeAddress, error);
+  if (error instanceof SlowCallError)
     return {
       exit: 'unreachable',
       what: `the agent on ${nodeAddress.name} is running but slow: ${error.message}`,
-      ...refusals.agentSlow({ node: nodeAddress.name }),
+      ...refusalAdvice.agentSlow({ node: nodeAddress.name }),
     };
   if (error instanceof LinkError) {
     return {
       exit: 'unreachable',
       what: `the connection to ${nodeAddress.name} failed: ${error.message}`,
       cause: 'the agent, its host or the network went down, or the agent is hung',
-      next: runAgainToResume,
+      next: rerunToResumeAdvice,
     };
   }
   if (error instanceof Fault) {
@@ -48,13 +51,13 @@ function partsOf(nodeAddress: NodeAddress, error: unknown): FailureParts {
       error.kind === 'invalidParams'
         ? {
             cause: "the node's agent may be older than this coordinator",
-            next: `to upgrade the agent: ${stageCommand(`install ${nodeAddress.name}`)} --package FILE`,
+            next: `to upgrade the agent: ${suggestedStageCommand(`install ${nodeAddress.name}`)} --package FILE`,
           }
         : {};
     return {
       exit: error.kind === 'refused' || error.kind === 'staleGeneration' ? 'refused' : 'failed',
-      what: `${nodeAddress.name} ${error.kind === 'refused' ? 'refused' : 'failed'}: ${withState(error.message)}`,
-      ...(error.hint === undefined ? older : { next: withState(error.hint) }),
+      what: `${nodeAddress.name} ${error.kind === 'refused' ? 'refused' : 'failed'}: ${addStateFlag(error.message)}`,
+      ...(error.hint === undefined ? older : { next: addStateFlag(error.hint) }),
     };
   }
   return {
@@ -63,7 +66,7 @@ function partsOf(nodeAddress: NodeAddress, error: unknown): FailureParts {
   };
 }
 
-function dialParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
+function dialDetails(nodeAddress: NodeAddress, error: DialError): FailureDetails {
   switch (error.stage) {
     case 'resolve':
       return {
@@ -91,21 +94,21 @@ function dialParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
       return {
         exit: 'unreachable',
         what: `the agent on ${nodeAddress.name} is slow or hung: its port is open, but ${error.message}`,
-        ...refusals.agentSlow({ node: nodeAddress.name }),
+        ...refusalAdvice.agentSlow({ node: nodeAddress.name }),
       };
     case 'tls':
-      return tlsParts(nodeAddress, error);
+      return tlsDetails(nodeAddress, error);
     case 'identity':
       return {
         exit: 'identity',
         what: `the server at ${nodeAddress.name}'s address is not the expected agent: ${error.message}`,
         cause:
           "the agent's identity was replaced, another node has its address, or the connection is being intercepted",
-        next: newIdentity(nodeAddress.name),
+        next: newIdentityAdvice(nodeAddress.name),
       };
     case 'refused':
       return (
-        clockSkewFailureParts(nodeAddress, error.offsetMs) ?? {
+        clockSkewFailureDetails(nodeAddress, error.offsetMs) ?? {
           exit: 'identity',
           what: `the agent on ${nodeAddress.name} rejected this coordinator: ${error.message}`,
           ...rejectionAdvice(error, nodeAddress.name),
@@ -121,13 +124,13 @@ function rejectionAdvice({ status, message }: DialError, node: string) {
   return message.includes('CERT_HAS_EXPIRED')
     ? {
         cause: "the node's copy of the agent CA certificate has expired, so the node must be enrolled again",
-        next: enrolAgain(node),
+        next: reenrolAdvice(node),
       }
-    : { cause: 'the agent was enrolled from a different state directory', ...refusals.otherState() };
+    : { cause: 'the agent was enrolled from a different state directory', ...refusalAdvice.otherState() };
 }
 
 /** Returns true if the connection may have failed because the coordinator and the agent trust different CAs. */
-export function isForeignCa({ stage, status, code = '' }: DialError): boolean {
+export function isCaMismatch({ stage, status, code = '' }: DialError): boolean {
   return status === 401 || (stage === 'tls' && foreignCertificate.test(code));
 }
 
@@ -138,7 +141,7 @@ export function isForeignCa({ stage, status, code = '' }: DialError): boolean {
 const foreignCertificate =
   /^(INVALID_PURPOSE|DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|CERT_SIGNATURE_FAILURE|UNABLE_TO_.*)$/;
 
-function tlsParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
+function tlsDetails(nodeAddress: NodeAddress, error: DialError): FailureDetails {
   const { code = '', message } = error;
   if (code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID') {
     const state = code === 'CERT_HAS_EXPIRED' ? 'has expired' : 'is not valid yet';
@@ -152,7 +155,7 @@ function tlsParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
           }
         : {
             cause: 'the local clock is wrong, or was wrong when the certificate was issued',
-            next: `compare the output of date -u on this host and on ${nodeAddress.name}; for a new certificate: ${newIdentity(nodeAddress.name)}`,
+            next: `compare the output of date -u on this host and on ${nodeAddress.name}; for a new certificate: ${newIdentityAdvice(nodeAddress.name)}`,
           }),
     };
   }
@@ -162,17 +165,17 @@ function tlsParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
       what: `${nodeAddress.name} presented a certificate that was not issued by this cluster's agent CA (${message})`,
       cause:
         'the agent is not enrolled, it belongs to another cluster, or the connection is being intercepted',
-      next: newIdentity(nodeAddress.name),
+      next: newIdentityAdvice(nodeAddress.name),
     };
   }
   return {
     exit: 'identity',
     what: `the server at ${nodeAddress.name}'s address is not the expected agent: ${message}`,
-    ...refusals.portTaken({ node: nodeAddress.name, port: nodeAddress.agentPort }),
+    ...refusalAdvice.portInUse({ node: nodeAddress.name, port: nodeAddress.agentPort }),
   };
 }
 
-export function enrolAgain(node: string, option = ''): string {
+export function reenrolAdvice(node: string, option = ''): string {
   return [
     `${coordinator()} token ${node}${option} > ${node}.token`,
     `copy ${node}.token to ${node}, then run on that host: etcd-agent enrol --token-file ${node}.token`,
@@ -181,25 +184,25 @@ export function enrolAgain(node: string, option = ''): string {
 }
 
 function checkAgent(node: string): string {
-  return `on ${node}: systemctl status etcd-agent; then ${runAgain}`;
+  return `on ${node}: systemctl status etcd-agent; then ${rerunAdvice}`;
 }
 
 /** Certificates are backdated by five minutes, so they tolerate up to five minutes of clock skew. */
-const offMsMax = 5 * 60_000;
+const clockSkewMsMax = 5 * 60_000;
 
 /**
  * Builds the error to show when an agent rejects a certificate or token because of clock skew. `offsetMs` is the
  * agent's time minus the local time. Returns undefined if the offset is unknown or too small to explain the rejection.
  */
-export function clockSkewFailureParts(
+export function clockSkewFailureDetails(
   { name }: Pick<NodeAddress, 'name'>,
   offsetMs: number | undefined,
-): FailureParts | undefined {
-  if (offsetMs === undefined || Math.abs(offsetMs) < offMsMax) return undefined;
+): FailureDetails | undefined {
+  if (offsetMs === undefined || Math.abs(offsetMs) < clockSkewMsMax) return undefined;
   const difference = `${ageText(Math.abs(offsetMs))} ${offsetMs < 0 ? 'behind' : 'ahead of'}`;
   return {
     exit: 'identity',
     what: `the clock on ${name} is ${difference} this host's clock, so its agent rejects certificates and tokens`,
-    ...refusals.clockOff({ node: name }),
+    ...refusalAdvice.clockSkew({ node: name }),
   };
 }

@@ -1,25 +1,25 @@
 /** Tests which hosts receive an agent certificate, against a fake agent on the loopback interface. */
 import { randomBytes } from 'node:crypto';
-import { certificateSha256, createRequest, generateKey, readRequest } from '@etcd-agent/pki';
+import { certificateSha256, createCsr, generateKey, readCertificateRequest } from '@etcd-agent/pki';
 import { type LinkChannel, listenLink } from '@etcd-agent/platform';
 import {
   agentProof,
   type EnrolmentMethods,
   enrolmentKey,
   enrolmentMethods,
-  exporterBytes,
-  exporterLabel,
-  type Handlers,
   type JoinToken,
-  limits,
+  type RpcHandlers,
+  rpcLimits,
   serveRpc,
   subprotocols,
+  tlsExporterBytes,
+  tlsExporterLabel,
 } from '@etcd-agent/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { createAuthorities, readLinkCredentials } from '../../store/ca/authority.js';
 import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
 import { enrolNode } from './enrol-node.js';
-import { createJoinToken, readToken } from './join-tokens.js';
+import { createJoinToken, readJoinToken } from './join-tokens.js';
 
 const keyRequest = { algo: 'ecdsa', size: 256 } as const;
 
@@ -56,12 +56,12 @@ async function pendingEnrolment() {
       host: '127.0.0.1',
       port: 0,
       identity: { ...credentials, trustedCa: undefined },
-      limits,
+      limits: rpcLimits,
       admit: () => ({ kind: 'admit', subprotocol: subprotocols.enrolment, serve }),
     });
     onTestFinished(() => server.close());
     const nodeAddress = { ...nodeAddresses[0]!, address: '127.0.0.1', agentPort: server.port };
-    await enrolNode(state, nodeAddress, 'c1', credentials, (await readToken(state, 'n0'))!, () => {});
+    await enrolNode(state, nodeAddress, 'c1', credentials, (await readJoinToken(state, 'n0'))!, () => {});
   };
   return { enrol, installed };
 }
@@ -70,12 +70,12 @@ function fakeAgent(
   key: string,
   token: JoinToken,
   installed: string[],
-): Handlers<EnrolmentMethods, LinkChannel> {
+): RpcHandlers<EnrolmentMethods, LinkChannel> {
   return {
     async 'enrolment.prove'(_params, channel) {
-      const request = await createRequest({ key, subject: { CN: token.node, names: [] } });
-      const { publicKeySha256 } = await readRequest(request);
-      const sharedKey = enrolmentKey(token.secret, channel.exportKey(exporterLabel, exporterBytes));
+      const request = await createCsr({ key, subject: { CN: token.node, names: [] } });
+      const { publicKeySha256 } = await readCertificateRequest(request);
+      const sharedKey = enrolmentKey(token.secret, channel.exportKey(tlsExporterLabel, tlsExporterBytes));
       return { request, proof: agentProof(sharedKey, token, publicKeySha256) };
     },
     async 'enrolment.install'({ certificate }) {

@@ -3,7 +3,7 @@
  * coordinator then issues a certificate, saves it and sends it to the agent. A retry with the same token and key
  * returns the same certificate. Reusing the token with a different key is rejected.
  */
-import { certificateSha256, readRequest } from '@etcd-agent/pki';
+import { certificateSha256, readCertificateRequest } from '@etcd-agent/pki';
 import { dialLink } from '@etcd-agent/platform';
 import {
   agentProof,
@@ -12,29 +12,29 @@ import {
   type EnrolmentMethods,
   enrolmentKey,
   enrolmentMethods,
-  exporterBytes,
-  exporterLabel,
   Fault,
-  limits,
   linkPaths,
   proofsEqual,
   rpcClient,
+  rpcLimits,
   subprotocols,
+  tlsExporterBytes,
+  tlsExporterLabel,
 } from '@etcd-agent/protocol';
 import { Failure } from '../../base/failure.js';
-import { audit } from '../../store/audit/audit.js';
+import { appendAuditEntry } from '../../store/audit/audit.js';
 import type { LinkCredentials } from '../../store/ca/authority.js';
-import { issueIdentity } from '../../store/ca/issue.js';
+import { issueAgentCertificate } from '../../store/ca/issue.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { TokenRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { newIdentity } from './advice.js';
+import { newIdentityAdvice } from './advice.js';
 import { saveTokenRecord } from './join-tokens.js';
 import { saveNodeRecord } from './node-records.js';
 
 /** Timeout for enrolment requests. It must exceed the delay that the agent adds before rejecting an enrolment. */
-const answerMsMax = limits.enrolmentRefusalDelayMs + 10_000;
+const responseMsMax = rpcLimits.enrolmentRefusalDelayMs + 10_000;
 
 /**
  * Enrols a node using its pending join token. Passes the agent's clock offset, if known, to `onClock`. Throws
@@ -59,13 +59,13 @@ export async function enrolNode(
     // Skip certificate verification, because the agent has no trusted certificate yet. The agent authenticates by
     // proving that it knows the join token. The proof is valid only for this TLS connection.
     trust: { kind: 'nobody' },
-    limits,
+    limits: rpcLimits,
   });
   onClock(channel.offsetMs);
   try {
     const caller = rpcClient<EnrolmentMethods>(channel, enrolmentMethods);
-    const key = enrolmentKey(token.secret, channel.exportKey(exporterLabel, exporterBytes));
-    const answer = await caller.call(
+    const key = enrolmentKey(token.secret, channel.exportKey(tlsExporterLabel, tlsExporterBytes));
+    const response = await caller.call(
       'enrolment.prove',
       {
         cluster,
@@ -74,31 +74,31 @@ export async function enrolNode(
         agentCa: credentials.agentCa,
         proof: coordinatorProof(key, token, token.agentCaSha256),
       },
-      answerMsMax,
+      responseMsMax,
     );
-    const { publicKeySha256 } = await readRequest(answer.request);
-    if (!proofsEqual(answer.proof, agentProof(key, token, publicKeySha256))) {
+    const { publicKeySha256 } = await readCertificateRequest(response.request);
+    if (!proofsEqual(response.proof, agentProof(key, token, publicKeySha256))) {
       throw refused(
         nodeAddress,
         'the agent does not have the token secret, or the connection is being intercepted',
       );
     }
-    const certificate = await certify(state, nodeAddress, cluster, record, answer.request, publicKeySha256);
-    await caller.call('enrolment.install', { certificate }, answerMsMax);
+    const certificate = await certify(state, nodeAddress, cluster, record, response.request, publicKeySha256);
+    await caller.call('enrolment.install', { certificate }, responseMsMax);
     await saveNodeRecord(state, {
       name: nodeAddress.name,
       certificate,
       certificateSha256: certificateSha256(certificate),
       enrolledAt: new Date().toISOString(),
     });
-    await audit(state, {
+    await appendAuditEntry(state, {
       action: 'enrol',
       node: nodeAddress.name,
       outcome: 'ok',
       detail: { publicKeySha256, tokenId: token.id },
     });
   } catch (error) {
-    await audit(state, {
+    await appendAuditEntry(state, {
       action: 'enrol',
       node: nodeAddress.name,
       outcome: error instanceof Failure || error instanceof Fault ? 'refused' : 'failed',
@@ -128,8 +128,8 @@ async function certify(
   }
   const now = new Date();
   const authority = await readAuthority(state, 'agent', now);
-  const { publicKey } = await readRequest(request);
-  const certificate = await issueIdentity(authority, cluster, nodeAddress, publicKey, now);
+  const { publicKey } = await readCertificateRequest(request);
+  const certificate = await issueAgentCertificate(authority, cluster, nodeAddress, publicKey, now);
   await saveTokenRecord(state, { ...record, bound: { publicKeySha256, certificate } });
   return certificate;
 }
@@ -141,6 +141,6 @@ function refused(nodeAddress: NodeAddress, why: string): Failure {
     where: [`${nodeAddress.address} port ${nodeAddress.agentPort}`],
     cause:
       'the token is for another node or cluster, it was already used, or the connection is being intercepted',
-    next: newIdentity(nodeAddress.name),
+    next: newIdentityAdvice(nodeAddress.name),
   });
 }

@@ -2,11 +2,11 @@
 import { createHash } from 'node:crypto';
 import { PartialFile } from '@etcd-agent/platform';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { runAgain } from '../../base/advice/retry.js';
+import { rerunAdvice } from '../../base/advice/retry.js';
 import { Failure } from '../../base/failure.js';
 import type { NodeLink } from './dial-node.js';
 
-const pieceMsMax = 60_000;
+const chunkMsMax = 60_000;
 /** Hides the round trip, and fills less than half of the agent's send queue. On a slow link, pongs wait behind these. */
 const readsAhead = 3;
 
@@ -27,7 +27,7 @@ export async function fetchSnapshot(
       await growing.append(data);
     }
     await growing.sync();
-    if (hash.digest('hex') !== sha256) throw checksumMismatch(link, sha256);
+    if (hash.digest('hex') !== sha256) throw checksumMismatchFailure(link, sha256);
     await growing.publish(path);
   } catch (error) {
     await growing.discard();
@@ -35,18 +35,18 @@ export async function fetchSnapshot(
   }
 }
 
-export function checksumMismatch(link: NodeLink, sha256: string): Failure {
+export function checksumMismatchFailure(link: NodeLink, sha256: string): Failure {
   return new Failure({
     exit: 'failed',
     what: `checksum mismatch in snapshot ${sha256.slice(0, 12)} downloaded from ${link.nodeAddress.name}`,
-    next: runAgain,
+    next: rerunAdvice,
   });
 }
 
 /** Streams a snapshot from an agent. The caller must verify the checksum. */
 export async function* snapshotChunks(link: NodeLink, sha256: string): AsyncGenerator<Uint8Array> {
   const read = (offset: number) =>
-    link.call('snapshot.readBinary', { sha256, offset }, readsAhead * pieceMsMax);
+    link.call('snapshot.readBinary', { sha256, offset }, readsAhead * chunkMsMax);
   const first = await ignoreUnknownMethod(read(0));
   if (first === undefined) return yield* base64Chunks(link, sha256);
   const chunkBytes = first.attachment.length;
@@ -66,16 +66,16 @@ export async function* snapshotChunks(link: NodeLink, sha256: string): AsyncGene
 /** For agents that cannot send binary frames. */
 async function* base64Chunks(link: NodeLink, sha256: string): AsyncGenerator<Uint8Array> {
   for (let offset = 0, bytes = 1; offset < bytes; ) {
-    const answer = await link.call('snapshot.read', { sha256, offset }, pieceMsMax);
-    const data = Buffer.from(answer.piece.data, 'base64');
+    const response = await link.call('snapshot.read', { sha256, offset }, chunkMsMax);
+    const data = Buffer.from(response.piece.data, 'base64');
     if (data.length === 0) return;
     yield data;
-    bytes = answer.bytes;
+    bytes = response.bytes;
     offset += data.length;
   }
 }
 
 /** Whether `fetchSnapshot` failed because its signal was aborted. */
-export function isInterrupted(error: unknown): boolean {
+export function isFetchInterrupted(error: unknown): boolean {
   return error instanceof Failure && error.parts.exit === 'interrupted';
 }

@@ -1,7 +1,7 @@
 import { Fault, LinkError } from '@etcd-agent/protocol';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { system } from '../../base/system.js';
-import { followTask } from './follow-task.js';
+import { followTaskProgress } from './follow-task.js';
 
 beforeEach(() => {
   const sleep = vi.spyOn(system.clock, 'sleep').mockResolvedValue();
@@ -10,7 +10,7 @@ beforeEach(() => {
 
 function follow(error: Error, task: Promise<string>, note = vi.fn()) {
   const call = vi.fn().mockResolvedValueOnce({ task: 'copying', writtenBytes: 0 }).mockRejectedValue(error);
-  return followTask({ nodeAddress: { name: 'n0' }, call } as never, { note } as never, task);
+  return followTaskProgress({ nodeAddress: { name: 'n0' }, call } as never, { note } as never, task);
 }
 
 test('a long call shows its progress, and fails once the agent cannot read its disk', async () => {

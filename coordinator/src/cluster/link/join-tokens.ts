@@ -4,7 +4,7 @@
  */
 import { randomBytes, randomUUID } from 'node:crypto';
 import { certificateSha256 } from '@etcd-agent/pki';
-import { encodeToken, type JoinToken } from '@etcd-agent/protocol';
+import { encodeJoinToken, type JoinToken } from '@etcd-agent/protocol';
 import { type TokenRecord, tokenRecordSchema } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 
@@ -17,7 +17,7 @@ export async function createJoinToken(
   cluster: string,
   node: string,
   agentCa: string,
-  lifeMs: number,
+  ttlMs: number,
 ): Promise<{ text: string; token: JoinToken }> {
   const now = Date.now();
   const token: JoinToken = {
@@ -26,15 +26,15 @@ export async function createJoinToken(
     node,
     agentCaSha256: certificateSha256(agentCa),
     secret: randomBytes(16).toString('base64url'),
-    expiresAt: new Date(now + lifeMs).toISOString(),
+    expiresAt: new Date(now + ttlMs).toISOString(),
   };
   await state.makeDirectory('tokens');
   await saveTokenRecord(state, { token, madeAt: new Date(now).toISOString() });
-  return { text: encodeToken(token), token };
+  return { text: encodeJoinToken(token), token };
 }
 
 /** Returns the node's pending join token, if any, even if it has expired. */
-export function readToken(state: StateDir, node: string): Promise<TokenRecord | undefined> {
+export function readJoinToken(state: StateDir, node: string): Promise<TokenRecord | undefined> {
   return state.json(tokenRecordSchema, 'tokens', `${node}.json`);
 }
 

@@ -3,7 +3,7 @@ import { readCertificate } from '@etcd-agent/pki';
 import { type NodeRecord, nodeRecordSchema } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 
-export function readNode(state: StateDir, name: string): Promise<NodeRecord | undefined> {
+export function readNodeRecord(state: StateDir, name: string): Promise<NodeRecord | undefined> {
   return state.json(nodeRecordSchema, 'nodes', `${name}.json`);
 }
 
@@ -16,7 +16,7 @@ export async function saveNodeRecord(state: StateDir, record: NodeRecord): Promi
  * Identifies an agent by its public key and by the certificate issued at its latest enrolment. The key stays the same
  * when the certificate is renewed.
  */
-export interface Enrolled {
+export interface EnrolledIdentity {
   readonly certificateSha256: string;
   readonly publicKeySha256: string;
 }
@@ -25,8 +25,8 @@ export interface Enrolled {
 export async function enrolledNodes(
   state: StateDir,
   names: readonly string[],
-): Promise<ReadonlyMap<string, Enrolled>> {
-  const nodes = await Promise.all(names.map((name) => readNode(state, name)));
+): Promise<ReadonlyMap<string, EnrolledIdentity>> {
+  const nodes = await Promise.all(names.map((name) => readNodeRecord(state, name)));
   return new Map(
     nodes.flatMap((node) => {
       if (node === undefined) return [];

@@ -6,19 +6,19 @@
 
 import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError, replaceCoordinatorOption } from '@etcd-agent/protocol';
-import { orConverge, stageCommand } from '../../base/advice/route.js';
+import { manualOrConvergeAdvice, suggestedStageCommand } from '../../base/advice/route.js';
 import { Failure } from '../../base/failure.js';
 import type { LinkCredentials } from '../../store/ca/authority.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { newIdentity, notEnrolledAdvice } from './advice.js';
-import { clockSkewFailureParts } from './dial-error.js';
+import { newIdentityAdvice, notEnrolledAdvice } from './advice.js';
+import { clockSkewFailureDetails } from './dial-error.js';
 import { dialNode, type NodeLink } from './dial-node.js';
 import { enrolNode } from './enrol-node.js';
-import { deleteJoinToken, readToken } from './join-tokens.js';
-import { readNode, saveNodeRecord } from './node-records.js';
+import { deleteJoinToken, readJoinToken } from './join-tokens.js';
+import { readNodeRecord, saveNodeRecord } from './node-records.js';
 
-export interface ReachOptions {
+export interface NodeConnectOptions {
   readonly state: StateDir;
   readonly cluster: string;
   readonly credentials: LinkCredentials;
@@ -29,14 +29,17 @@ export interface ReachOptions {
 }
 
 /**
- * Connects to a node's agent. Throws DialError, LinkError, Fault or Failure. Use `nodeFailure` to convert these to
+ * Connects to a node's agent. Throws DialError, LinkError, Fault or Failure. Use `toNodeFailure` to convert these to
  * user-facing errors.
  */
-export async function reachNode(nodeAddress: NodeAddress, options: ReachOptions): Promise<NodeLink> {
+export async function connectToNode(
+  nodeAddress: NodeAddress,
+  options: NodeConnectOptions,
+): Promise<NodeLink> {
   const { state, cluster, credentials } = options;
   const [node, token] = await Promise.all([
-    readNode(state, nodeAddress.name),
-    readToken(state, nodeAddress.name),
+    readNodeRecord(state, nodeAddress.name),
+    readJoinToken(state, nodeAddress.name),
   ]);
   if (token === undefined || !options.mayEnrol) {
     if (node === undefined) throw notEnrolled(nodeAddress, token !== undefined);
@@ -46,7 +49,7 @@ export async function reachNode(nodeAddress: NodeAddress, options: ReachOptions)
   // enrolment again.
   if (token.bound !== undefined) {
     const link = await tryDial(nodeAddress, cluster, credentials, token.bound.certificate);
-    if (link !== undefined) return burnt(state, nodeAddress, link, token.bound.certificate);
+    if (link !== undefined) return consumeToken(state, nodeAddress, link, token.bound.certificate);
   }
   if (Date.parse(token.token.expiresAt) > Date.now() || token.bound !== undefined) {
     let offsetMs: number | undefined;
@@ -54,9 +57,9 @@ export async function reachNode(nodeAddress: NodeAddress, options: ReachOptions)
       await enrolNode(state, nodeAddress, cluster, credentials, token, (its) => {
         offsetMs = its;
       });
-      const enrolled = await readNode(state, nodeAddress.name);
+      const enrolled = await readNodeRecord(state, nodeAddress.name);
       const link = await dialNode(nodeAddress, cluster, credentials, enrolled?.certificate);
-      return await burnt(state, nodeAddress, link, enrolled!.certificate);
+      return await consumeToken(state, nodeAddress, link, enrolled!.certificate);
     } catch (error) {
       // Enrolment failed, possibly because the agent has not received the new token yet. If so, the agent still uses
       // its existing certificate, so try connecting with that.
@@ -78,13 +81,13 @@ export async function reachNode(nodeAddress: NodeAddress, options: ReachOptions)
   });
 }
 
-async function burnt(
+async function consumeToken(
   state: StateDir,
   nodeAddress: NodeAddress,
   link: NodeLink,
   certificate: string,
 ): Promise<NodeLink> {
-  const known = await readNode(state, nodeAddress.name);
+  const known = await readNodeRecord(state, nodeAddress.name);
   if (known?.certificateSha256 !== link.certificateSha256) {
     await saveNodeRecord(state, {
       name: nodeAddress.name,
@@ -121,7 +124,7 @@ function mayStillBeOld(error: unknown): boolean {
 
 function tokenRefused(nodeAddress: NodeAddress, offsetMs: number | undefined): Failure {
   const where = [`${nodeAddress.address} port ${nodeAddress.agentPort}`];
-  const clock = clockSkewFailureParts(nodeAddress, offsetMs);
+  const clock = clockSkewFailureDetails(nodeAddress, offsetMs);
   if (clock !== undefined) return new Failure({ where, ...clock });
   return new Failure({
     exit: 'identity',
@@ -129,7 +132,7 @@ function tokenRefused(nodeAddress: NodeAddress, offsetMs: number | undefined): F
     where,
     cause:
       "the agent's join token is missing, superseded, expired, or for another node or cluster; see the agent log",
-    next: newIdentity(nodeAddress.name),
+    next: newIdentityAdvice(nodeAddress.name),
   });
 }
 
@@ -141,7 +144,7 @@ function notEnrolled(nodeAddress: NodeAddress, tokenOut: boolean): Failure {
       : `${nodeAddress.name} is not enrolled`,
     where: [`${nodeAddress.address} port ${nodeAddress.agentPort}`],
     ...(tokenOut
-      ? { next: `${stageCommand('bootstrap')}   # enrols the node` }
-      : { next: orConverge(newIdentity(nodeAddress.name)) }),
+      ? { next: `${suggestedStageCommand('bootstrap')}   # enrols the node` }
+      : { next: manualOrConvergeAdvice(newIdentityAdvice(nodeAddress.name)) }),
   });
 }

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import { pieceBytesMax } from '@etcd-agent/protocol';
+import { fileChunkBytesMax } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
 import { sendFile } from './send-file.js';
 
@@ -10,7 +10,7 @@ test.each([
 ])(
   'an agent at level %i gets %i chunks at a time, and the whole file after losing a part',
   async (level, expected) => {
-    const data = randomBytes(6.5 * pieceBytesMax);
+    const data = randomBytes(6.5 * fileChunkBytesMax);
     const chunks = { handled: 0, pending: 0, pendingMax: 0 };
     let stored = Buffer.of();
     const call = async (method: string, { offset, attachment }: { offset: number; attachment: Buffer }) => {

@@ -1,18 +1,18 @@
 /** Uploads a file in chunks. The agent acknowledges each chunk after writing it. */
 
-import { ignoreUnknownMethod, pieceBytesMax } from '@etcd-agent/protocol';
-import { runAgain } from '../../base/advice/retry.js';
+import { fileChunkBytesMax, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { rerunAdvice } from '../../base/advice/retry.js';
 import { Failure } from '../../base/failure.js';
 import { localDisk } from '../../base/local-disk.js';
 import type { NodeLink } from './dial-node.js';
 
 /** Timeout for one chunk, long enough to send 1 MiB at 1 Mbit/s or to write the chunk to a slow disk. */
-const pieceMsMax = 60_000;
+const chunkMsMax = 60_000;
 /**
  * Abort the upload if more than this many consecutive requests make no progress. A stall suggests that another process
  * is modifying or deleting the file on the agent.
  */
-const standstillsMax = 3;
+const stallsMax = 3;
 /** Hides the round trip. Agents queue the chunks of a snapshot from level 11. */
 const chunksAheadMax = 3;
 
@@ -36,25 +36,25 @@ export async function sendFile(
     what === 'install'
       ? await link.call('install.begin', { sha256, bytes, ...more })
       : (binary ?? (await link.call('snapshot.begin', { sha256, bytes })));
-  const isLarge = binary !== undefined && bytes - received > pieceBytesMax;
+  const isLarge = binary !== undefined && bytes - received > fileChunkBytesMax;
   const ahead = isLarge && (await link.call('agent.level', {})).level >= 11 ? chunksAheadMax : 1;
   const send: SendChunk = (offset, chunk) =>
     binary === undefined
-      ? link.call(`${what}.piece`, { sha256, offset, data: chunk.toString('base64') }, pieceMsMax)
-      : link.call('snapshot.binaryPiece', { sha256, offset, attachment: chunk }, ahead * pieceMsMax);
-  let standstills = 0;
+      ? link.call(`${what}.piece`, { sha256, offset, data: chunk.toString('base64') }, chunkMsMax)
+      : link.call('snapshot.binaryPiece', { sha256, offset, attachment: chunk }, ahead * chunkMsMax);
+  let stalls = 0;
   while (received < bytes) {
-    const reached = await sendChunks(file, { from: received, ahead }, send, onProgress);
-    standstills = reached > received ? 0 : standstills + 1;
-    if (standstills > standstillsMax) {
+    const newOffset = await sendChunks(file, { from: received, ahead }, send, onProgress);
+    stalls = newOffset > received ? 0 : stalls + 1;
+    if (stalls > stallsMax) {
       throw new Failure({
         exit: 'failed',
         what: `the upload to ${link.nodeAddress.name} stalled at ${received} of ${bytes} bytes`,
         cause: 'another coordinator is uploading to that agent, or another process is deleting the upload',
-        next: runAgain,
+        next: rerunAdvice,
       });
     }
-    received = reached;
+    received = newOffset;
   }
   onProgress(bytes);
 }
@@ -73,11 +73,11 @@ async function sendChunks(
   for (
     let offset = from, expected = from;
     received === expected && received < file.bytes;
-    expected += pieceBytesMax
+    expected += fileChunkBytesMax
   ) {
     onProgress(received);
-    for (; offset < file.bytes && pending.length < ahead; offset += pieceBytesMax) {
-      const sending = send(offset, await file.read(offset, pieceBytesMax));
+    for (; offset < file.bytes && pending.length < ahead; offset += fileChunkBytesMax) {
+      const sending = send(offset, await file.read(offset, fileChunkBytesMax));
       // The error is thrown when this chunk's turn comes.
       sending.catch(() => {});
       pending.push(sending);
@@ -91,8 +91,8 @@ export interface LocalFile {
   readonly path: string;
   readonly sha256: string;
   readonly bytes: number;
-  /** Reads up to `wanted` bytes starting at `offset`. */
-  read(offset: number, wanted: number): Promise<Buffer>;
+  /** Reads up to `length` bytes starting at `offset`. */
+  read(offset: number, length: number): Promise<Buffer>;
   close(): Promise<void>;
 }
 
@@ -110,8 +110,8 @@ export async function openLocalFile(
     path,
     sha256: about.sha256,
     bytes: about.bytes,
-    async read(offset, wanted) {
-      const buffer = Buffer.allocUnsafe(Math.min(wanted, about.bytes - offset));
+    async read(offset, length) {
+      const buffer = Buffer.allocUnsafe(Math.min(length, about.bytes - offset));
       const { bytesRead } = await handle.read(buffer, 0, buffer.length, offset);
       return buffer.subarray(0, bytesRead);
     },

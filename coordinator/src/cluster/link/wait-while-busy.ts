@@ -1,4 +1,4 @@
-import { Fault, limits } from '@etcd-agent/protocol';
+import { Fault, rpcLimits } from '@etcd-agent/protocol';
 import { system } from '../../base/system.js';
 import type { NodeLink } from './dial-node.js';
 
@@ -8,9 +8,9 @@ const busyPollMs = 500;
  * Wraps an agent connection to retry calls while the agent is busy. For example, the agent may be taking the snapshot
  * that follows a restore, or one for an interrupted command.
  */
-export function waitingWhileBusy(link: NodeLink): NodeLink {
+export function withBusyRetry(link: NodeLink): NodeLink {
   const call: NodeLink['call'] = async (...args) => {
-    const untilMs = system.clock.monotonicMs() + limits.dataRequestMsMax;
+    const untilMs = system.clock.monotonicMs() + rpcLimits.dataRequestMsMax;
     for (;;) {
       try {
         return await link.call(...args);

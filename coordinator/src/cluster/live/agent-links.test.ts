@@ -2,17 +2,17 @@ import { LinkError } from '@etcd-agent/protocol';
 import { expect, test, vi } from 'vitest';
 import { Failure } from '../../base/failure.js';
 import { nodeAddresses } from '../../testing/situations.js';
-import type { Reached } from '../link/connect.js';
+import type { AgentConnections } from '../link/connect.js';
 import type { NodeLink } from '../link/dial-node.js';
-import type { ReachOptions } from '../link/reach-node.js';
-import { AgentLinks } from './agent-links.js';
-import { liveLimits } from './limits.js';
+import type { NodeConnectOptions } from '../link/reach-node.js';
+import { AgentLinkPool } from './agent-links.js';
+import { liveStatusLimits } from './limits.js';
 
 const [node] = nodeAddresses(1);
 
 function setUp() {
   const world = { nowMs: 0, generation: 1, open: 0, error: undefined as Error | undefined };
-  const connected = (): Reached => {
+  const connected = (): AgentConnections => {
     world.open += 1;
     const call = async () => {
       if (world.error !== undefined) throw world.error;
@@ -27,71 +27,71 @@ function setUp() {
     return { links: [link as unknown as NodeLink], failures: [] };
   };
   const dial = vi.fn(async () => connected());
-  const links = new AgentLinks(dial, () => world.nowMs);
-  const reach = (certificate = 'first', nodeAddress = node!) =>
-    links.reachAll([nodeAddress], {
+  const links = new AgentLinkPool(dial, () => world.nowMs);
+  const connect = (certificate = 'first', nodeAddress = node!) =>
+    links.connectToNodes([nodeAddress], {
       state: { json: async () => undefined },
       credentials: { certificate },
-    } as unknown as ReachOptions);
-  return { world, dial, links, reach, connected };
+    } as unknown as NodeConnectOptions);
+  return { world, dial, links, connect, connected };
 }
 
 test("a connection to an agent is reused after its caller closes it, and reports the agent's current configuration generation", async () => {
-  const { world, dial, reach } = setUp();
-  (await reach()).links[0]!.close();
+  const { world, dial, connect } = setUp();
+  (await connect()).links[0]!.close();
   world.generation = 2;
-  expect((await reach()).links[0]!.hello.generation).toBe(2);
+  expect((await connect()).links[0]!.hello.generation).toBe(2);
   expect([dial.mock.calls.length, world.open]).toEqual([1, 1]);
 });
 
 test('a connection to an agent is replaced when it is old, the agent closes it, or the certificate or address changes', async () => {
-  const { world, dial, links, reach } = setUp();
-  await reach();
-  world.nowMs += liveLimits.reuseMs;
-  await reach();
-  await reach('renewed');
-  await reach('renewed', { ...node!, agentPort: 2401 });
+  const { world, dial, links, connect } = setUp();
+  await connect();
+  world.nowMs += liveStatusLimits.reuseMs;
+  await connect();
+  await connect('renewed');
+  await connect('renewed', { ...node!, agentPort: 2401 });
   world.error = new LinkError('closed', 'restarted');
-  expect((await reach('renewed', { ...node!, agentPort: 2401 })).failures).toEqual([]);
+  expect((await connect('renewed', { ...node!, agentPort: 2401 })).failures).toEqual([]);
   expect([dial.mock.calls.length, world.open]).toEqual([5, 1]);
   links.closeExcept([]);
   expect(world.open).toBe(0);
 });
 
 test('a hung agent is reported as unreachable while a single connection attempt continues in the background', async () => {
-  const { world, dial, reach, connected } = setUp();
-  await reach();
+  const { world, dial, connect, connected } = setUp();
+  await connect();
   world.error = new LinkError('timeout', 'timed out');
-  let finish = (_: Reached) => {};
+  let finish = (_: AgentConnections) => {};
   dial.mockReturnValue(
     new Promise((resolve) => {
       finish = resolve;
     }),
   );
-  for (const reached of [await reach(), await reach()])
-    expect(reached.failures.map(({ failure }) => failure.parts.exit)).toEqual(['unreachable']);
+  for (const result of [await connect(), await connect()])
+    expect(result.failures.map(({ failure }) => failure.parts.exit)).toEqual(['unreachable']);
   world.error = undefined;
   finish(connected());
-  expect((await reach()).links).toHaveLength(1);
+  expect((await connect()).links).toHaveLength(1);
   expect([dial.mock.calls.length, world.open]).toEqual([2, 1]);
 });
 
 test('a connection that completes after the node was dropped is closed', async () => {
-  const { world, dial, links, reach, connected } = setUp();
+  const { world, dial, links, connect, connected } = setUp();
   dial.mockImplementation(async () => {
     links.closeExcept([]);
     return connected();
   });
-  await reach();
+  await connect();
   expect(world.open).toBe(0);
 });
 
 test('an agent that rejects the coordinator is not dialled in every observation', async () => {
-  const { world, dial, reach } = setUp();
+  const { world, dial, connect } = setUp();
   const failure = new Failure({ exit: 'identity', what: 'rejected' });
   dial.mockResolvedValueOnce({ links: [], failures: [{ nodeAddress: node!, failure }] });
-  await reach();
-  expect((await reach()).failures).toHaveLength(1);
-  world.nowMs += liveLimits.rejectedMs;
-  expect((await reach()).links).toHaveLength(1);
+  await connect();
+  expect((await connect()).failures).toHaveLength(1);
+  world.nowMs += liveStatusLimits.rejectedMs;
+  expect((await connect()).links).toHaveLength(1);
 });

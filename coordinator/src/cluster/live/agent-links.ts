@@ -6,24 +6,27 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { DialError } from '@etcd-agent/platform';
 import { LinkError } from '@etcd-agent/protocol';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { type Reached, reachAll } from '../link/connect.js';
-import { nodeFailure } from '../link/dial-error.js';
-import { greet, type NodeLink } from '../link/dial-node.js';
-import { readNode } from '../link/node-records.js';
-import type { ReachOptions } from '../link/reach-node.js';
-import { liveLimits } from './limits.js';
+import { type AgentConnections, connectToNodes } from '../link/connect.js';
+import { toNodeFailure } from '../link/dial-error.js';
+import { callAgentHello, type NodeLink } from '../link/dial-node.js';
+import { readNodeRecord } from '../link/node-records.js';
+import type { NodeConnectOptions } from '../link/reach-node.js';
+import { liveStatusLimits } from './limits.js';
 
-export class AgentLinks {
+export class AgentLinkPool {
   private readonly slots = new Map<string, Slot>();
 
   constructor(
-    private readonly dial = reachAll,
+    private readonly dial = connectToNodes,
     private readonly nowMs = () => performance.now(),
   ) {}
 
-  /** Like `reachAll`, but the links stay open. Calls must not overlap. */
-  async reachAll(nodeAddresses: readonly NodeAddress[], options: ReachOptions): Promise<Reached> {
-    const outcomes = await Promise.all(nodeAddresses.map((each) => this.reach(each, options)));
+  /** Like `connectToNodes`, but the links stay open. Calls must not overlap. */
+  async connectToNodes(
+    nodeAddresses: readonly NodeAddress[],
+    options: NodeConnectOptions,
+  ): Promise<AgentConnections> {
+    const outcomes = await Promise.all(nodeAddresses.map((each) => this.connect(each, options)));
     return {
       links: outcomes.flatMap(({ links }) => links.map(shared)),
       failures: outcomes.flatMap(({ failures }) => failures),
@@ -43,10 +46,10 @@ export class AgentLinks {
     }
   }
 
-  private async reach(nodeAddress: NodeAddress, options: ReachOptions): Promise<Reached> {
+  private async connect(nodeAddress: NodeAddress, options: NodeConnectOptions): Promise<AgentConnections> {
     const { name } = nodeAddress;
     // If the record is damaged, dialling reports that for this node.
-    const enrolled = await readNode(options.state, name).catch(() => undefined);
+    const enrolled = await readNodeRecord(options.state, name).catch(() => undefined);
     const identity = JSON.stringify([
       nodeAddress,
       options.cluster,
@@ -60,39 +63,39 @@ export class AgentLinks {
       slot = new Slot(identity, dial, this.nowMs);
       this.slots.set(name, slot);
     }
-    return slot.reach();
+    return slot.connect();
   }
 }
 
 /** The link to one agent, for as long as its address and both sides' certificates stay the same. */
 class Slot {
   link: NodeLink | undefined;
-  private failed: Reached | undefined;
+  private failed: AgentConnections | undefined;
   private dialledAtMs = 0;
-  private dialling: Promise<Reached> | undefined;
+  private dialling: Promise<AgentConnections> | undefined;
   private isClosed = false;
 
   constructor(
     readonly identity: string,
-    private readonly dial: () => Promise<Reached>,
+    private readonly dial: () => Promise<AgentConnections>,
     private readonly nowMs: () => number,
   ) {}
 
-  async reach(): Promise<Reached> {
+  async connect(): Promise<AgentConnections> {
     const ageMs = this.nowMs() - this.dialledAtMs;
-    if (this.link !== undefined && ageMs < liveLimits.reuseMs && (await this.responds(this.link)))
+    if (this.link !== undefined && ageMs < liveStatusLimits.reuseMs && (await this.responds(this.link)))
       return { links: [this.link], failures: [] };
     this.link?.close();
     this.link = undefined;
     const { failed } = this;
-    if (failed?.failures[0]?.failure.parts.exit === 'identity' && ageMs < liveLimits.rejectedMs)
+    if (failed?.failures[0]?.failure.parts.exit === 'identity' && ageMs < liveStatusLimits.rejectedMs)
       return failed;
     this.dialling ??= this.redial().finally(() => {
       this.dialling = undefined;
     });
     return failed === undefined
       ? this.dialling
-      : Promise.race([this.dialling, sleep(liveLimits.redialWaitMs, failed)]);
+      : Promise.race([this.dialling, sleep(liveStatusLimits.redialWaitMs, failed)]);
   }
 
   close(): void {
@@ -103,33 +106,33 @@ class Slot {
   /** Also refreshes the agent's generation and clock offset. */
   private async responds(link: NodeLink): Promise<boolean> {
     try {
-      this.link = { ...link, ...(await greet(link, liveLimits.callMs)) };
+      this.link = { ...link, ...(await callAgentHello(link, liveStatusLimits.callMs)) };
       return true;
     } catch (error) {
       // A closed link is not a failure yet, because the agent may have restarted.
       if (error instanceof LinkError && error.kind === 'timeout') {
         const { nodeAddress } = link;
-        const failure = nodeFailure(nodeAddress, new DialError('timeout', error.message));
+        const failure = toNodeFailure(nodeAddress, new DialError('timeout', error.message));
         this.failed = { links: [], failures: [{ nodeAddress, failure }] };
       }
       return false;
     }
   }
 
-  private async redial(): Promise<Reached> {
-    const reached = await this.dial();
+  private async redial(): Promise<AgentConnections> {
+    const connections = await this.dial();
     this.dialledAtMs = this.nowMs();
-    [this.link] = reached.links;
-    this.failed = this.link === undefined ? reached : undefined;
+    [this.link] = connections.links;
+    this.failed = this.link === undefined ? connections : undefined;
     if (this.isClosed) this.link?.close();
-    return reached;
+    return connections;
   }
 }
 
 function shared(link: NodeLink): NodeLink {
   return {
     ...link,
-    call: (method, params, timeoutMs = 2 * liveLimits.callMs) => link.call(method, params, timeoutMs),
+    call: (method, params, timeoutMs = 2 * liveStatusLimits.callMs) => link.call(method, params, timeoutMs),
     close: () => {},
   };
 }

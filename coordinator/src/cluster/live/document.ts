@@ -4,7 +4,7 @@
  * ISO 8601 instants on the coordinator's clock, and ages are relative to `observedAt`.
  */
 
-export interface LiveDocument {
+export interface LiveStatusDocument {
   /** When this document was sent. Subtract `observedAt` from this, not from the browser's clock, to get the age. */
   readonly sentAt: string;
   /** Data older than this is stale. */
@@ -16,13 +16,13 @@ export interface LiveDocument {
 }
 
 /** The results of `coordinator status`. `failed` means not bootstrapped, and `identity` that TLS hides the quorum. */
-export type Verdict = 'ok' | 'degraded' | 'noQuorum' | 'unreachable' | 'identity' | 'failed';
+export type ClusterVerdict = 'ok' | 'degraded' | 'noQuorum' | 'unreachable' | 'identity' | 'failed';
 
 export interface LiveCluster {
   readonly observedAt: string;
   readonly name: string;
   readonly id: string | null;
-  readonly verdict: Verdict;
+  readonly verdict: ClusterVerdict;
   /** The first line of `status`, without the cluster's name and ID. */
   readonly headline: string;
   /** The parts of the headline that `verdict` and `quorum.tolerates` do not express. */
@@ -87,12 +87,12 @@ export interface LiveNode {
   } | null;
   /** `state` is the etcd service's state, or the reason why the agent is unreachable. */
   readonly agent: { readonly connected: boolean; readonly version: string | null; readonly state: string };
-  readonly activity: LiveActivity;
+  readonly activity: LiveAgentActivity;
   readonly pendingRestart: string | null;
 }
 
 /** What an agent is doing. `text` is a short description for every kind. */
-export type LiveActivity = { readonly text: string } & (
+export type LiveAgentActivity = { readonly text: string } & (
   | { readonly kind: 'idle' | 'acting' | 'paused' | 'watchOnly' | 'unknown' }
   /** `needsPerson` is set if the agents cannot end the wait themselves. */
   | { readonly kind: 'waiting'; readonly needsPerson?: boolean }

@@ -1,5 +1,5 @@
 /** Time and size limits of the continuous observation. */
-export const liveLimits = {
+export const liveStatusLimits = {
   /** The pause between two observations. */
   intervalMs: 2_000,
   /** Subscribers get a document at least this often, even while an observation hangs. */

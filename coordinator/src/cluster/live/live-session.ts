@@ -2,21 +2,22 @@
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import type { EndpointView } from '../members/probe-members.js';
-import { runningQuota } from '../members/running-quota.js';
-import { type Cluster, readCluster, type Session } from '../record/open-cluster.js';
-import { AgentLinks } from './agent-links.js';
+import { readRunningQuota } from '../members/running-quota.js';
+import { type Cluster, type ClusterSession, readCluster } from '../record/open-cluster.js';
+import { AgentLinkPool } from './agent-links.js';
 import type { TimelineEntry } from './document.js';
-import { liveLimits } from './limits.js';
+import { liveStatusLimits } from './limits.js';
 import { MemberConnections } from './member-connections.js';
-import { Timeline } from './timeline.js';
+import { EventTimeline } from './timeline.js';
 
-export class LiveSession implements Session {
-  private readonly agents = new AgentLinks();
+export class LiveStatusSession implements ClusterSession {
+  private readonly agents = new AgentLinkPool();
   private readonly members = new MemberConnections();
-  private readonly history = new Timeline();
+  private readonly history = new EventTimeline();
   private readonly results = new Map<string, { readonly value: unknown; readonly atMs: number }>();
 
-  readonly reachAll: Session['reachAll'] = (nodes, options) => this.agents.reachAll(nodes, options);
+  readonly connectToNodes: ClusterSession['connectToNodes'] = (nodes, options) =>
+    this.agents.connectToNodes(nodes, options);
   readonly connectMember = this.members.connect;
 
   constructor(private readonly stateDir: string) {}
@@ -29,7 +30,7 @@ export class LiveSession implements Session {
     // A command that has run in the meantime may have changed any result.
     if (await this.history.readAuditLog(cluster.state)) this.results.clear();
     for (const [key, { atMs }] of this.results)
-      if (performance.now() - atMs >= liveLimits.reuseMs) this.results.delete(key);
+      if (performance.now() - atMs >= liveStatusLimits.reuseMs) this.results.delete(key);
     return { ...cluster, session: this };
   }
 
@@ -47,7 +48,7 @@ export class LiveSession implements Session {
     const quotas = endpoints
       .filter(({ status }) => status !== undefined)
       .map(async ({ name, endpoint }) => {
-        const read = async () => runningQuota(endpoint, await readAdminCredentials(state));
+        const read = async () => readRunningQuota(endpoint, await readAdminCredentials(state));
         // A member that is starting or stopping does not report its quota, so ask again next time.
         const quota = await this.recent(`quota ${endpoint}`, read, (bytes) => bytes !== undefined);
         return [name, quota] as const;

@@ -1,6 +1,6 @@
 import { GrpcError } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
-import { liveLimits } from './limits.js';
+import { liveStatusLimits } from './limits.js';
 import { MemberConnections } from './member-connections.js';
 
 function setUp() {
@@ -33,7 +33,7 @@ function setUp() {
 
 test('successive status polls reuse one etcd connection and the result of one test write until the connection is old', async () => {
   const { world, connections, member } = setUp();
-  for (const stepMs of [0, 2_000, 2_000, liveLimits.reuseMs]) {
+  for (const stepMs of [0, 2_000, 2_000, liveStatusLimits.reuseMs]) {
     world.nowMs += stepMs;
     const reader = member();
     await reader.probeWrite();

@@ -1,17 +1,17 @@
 /** Keeps one connection to each etcd member between observations. */
-import { connectReader, EtcdError } from '@etcd-agent/etcd';
-import { GrpcError, grpcStatus, openGrpc } from '@etcd-agent/platform';
-import type { ConnectMember } from '../members/probe-members.js';
-import { liveLimits } from './limits.js';
+import { connectMemberClient, EtcdError } from '@etcd-agent/etcd';
+import { GrpcError, grpcStatus, openGrpcClient } from '@etcd-agent/platform';
+import type { MemberClientFactory } from '../members/probe-members.js';
+import { liveStatusLimits } from './limits.js';
 
-type Server = Parameters<typeof openGrpc>[0];
-type Calls = ReturnType<typeof openGrpc>;
+type Server = Parameters<typeof openGrpcClient>[0];
+type Calls = ReturnType<typeof openGrpcClient>;
 
 interface Connection {
   readonly identity: string;
   readonly calls: Calls;
   readonly openedAtMs: number;
-  hasAnswered: boolean;
+  hasResponded: boolean;
   isBroken: boolean;
   testWrite?: Promise<void> | undefined;
 }
@@ -20,13 +20,13 @@ export class MemberConnections {
   private connections: Connection[] = [];
 
   constructor(
-    private readonly open = openGrpc,
+    private readonly open = openGrpcClient,
     private readonly nowMs = () => performance.now(),
   ) {}
 
-  readonly connect: ConnectMember = (options) => {
-    const reader = connectReader(options, (server) => {
-      // Connect now, because `connectReader` reports unusable certificates at this point.
+  readonly connect: MemberClientFactory = (options) => {
+    const reader = connectMemberClient(options, (server) => {
+      // Connect now, because `connectMemberClient` reports unusable certificates at this point.
       this.connectionTo(server);
       return { call: (...request) => this.call(server, request), close: () => {} };
     });
@@ -34,7 +34,7 @@ export class MemberConnections {
   };
 
   /** Closes broken and old connections. Call this between observations, when no call is in flight. */
-  closeExpired(reuseMs: number = liveLimits.reuseMs): void {
+  closeExpired(reuseMs: number = liveStatusLimits.reuseMs): void {
     const kept = this.connections.filter(
       ({ isBroken, openedAtMs }) => !isBroken && this.nowMs() - openedAtMs < reuseMs,
     );
@@ -48,11 +48,11 @@ export class MemberConnections {
     mayRetry = true,
   ): Promise<Uint8Array> {
     const connection = this.connectionTo(server);
-    const wasWorking = connection.hasAnswered;
+    const wasWorking = connection.hasResponded;
     try {
-      const answer = await connection.calls.call(...request);
-      connection.hasAnswered = true;
-      return answer;
+      const response = await connection.calls.call(...request);
+      connection.hasResponded = true;
+      return response;
     } catch (error) {
       const status = error instanceof GrpcError ? error.status : grpcStatus.unavailable;
       // Only a working connection delivers any other status.
@@ -70,7 +70,7 @@ export class MemberConnections {
     const found = this.connections.find((each) => each.identity === identity && !each.isBroken);
     if (found !== undefined) return found;
     const calls = this.open(server);
-    const opened = { identity, calls, openedAtMs: this.nowMs(), hasAnswered: false, isBroken: false };
+    const opened = { identity, calls, openedAtMs: this.nowMs(), hasResponded: false, isBroken: false };
     this.connections.push(opened);
     return opened;
   }

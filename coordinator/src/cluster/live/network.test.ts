@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { LiveLink } from './document.js';
-import { linkState, partitionOf } from './network.js';
+import { findNetworkPartition, linkState } from './network.js';
 
 test.each([
   ['up', 'healthy', 'up'],
@@ -26,7 +26,7 @@ function partition(...rows: string[]): string[] {
       row === column ? [] : [{ from, to, state: states[rows[row]![column]!]! }],
     ),
   );
-  return partitionOf(names, links).map((group) => group.join(''));
+  return findNetworkPartition(names, links).map((group) => group.join(''));
 }
 
 test('agents that report each other as unreachable form a partition, largest group first', () => {

@@ -5,17 +5,20 @@ import type { LiveLink } from './document.js';
 /** An etcd that responds is reachable, even if it has no quorum. */
 export function linkState(report: Pick<Reachability, 'agent' | 'etcd'> | undefined): LiveLink['state'] {
   const known = [report?.agent, report?.etcd].filter((each) => each !== undefined && each !== 'unknown');
-  const silent = known.filter((each) => each === 'silent');
+  const unreachable = known.filter((each) => each === 'silent');
   if (known.length === 0) return 'unknown';
-  if (silent.length === 0) return 'up';
-  return silent.length === known.length ? 'down' : 'partial';
+  if (unreachable.length === 0) return 'up';
+  return unreachable.length === known.length ? 'down' : 'partial';
 }
 
 /**
  * Returns the groups of nodes that cannot reach each other, largest first, or no groups if there is no partition. Each
  * group must contain an agent that has reported, because a node that no agent reaches may simply be down.
  */
-export function partitionOf(names: readonly string[], links: readonly Omit<LiveLink, 'text'>[]): string[][] {
+export function findNetworkPartition(
+  names: readonly string[],
+  links: readonly Omit<LiveLink, 'text'>[],
+): string[][] {
   let groups = names.map((name) => [name]);
   for (const { from, to, state } of links) {
     if (state !== 'up' && state !== 'partial') continue;

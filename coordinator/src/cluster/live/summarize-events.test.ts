@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { mergeAcrossNodes, type NodeEvent, summarizeEvents } from './summarize-events.js';
+import { mergeEntriesAcrossNodes, type NodeEvent, summarizeEvents } from './summarize-events.js';
 
 type Row = [second: number, kind: NodeEvent['kind'], rule: string, message: string, node?: string];
 
@@ -8,7 +8,7 @@ function summary(...rows: Row[]) {
   const events = rows.map(([second, kind, rule, message, node = 'n0'], index) => {
     return { id: `${index}`, at: new Date(second * 1000).toISOString(), node, kind, rule, message };
   });
-  return mergeAcrossNodes(summarizeEvents(events.reverse())).reverse();
+  return mergeEntriesAcrossNodes(summarizeEvents(events.reverse())).reverse();
 }
 
 test('each step of a repair is one timeline entry with its reason, without internal names or brief waits', () => {

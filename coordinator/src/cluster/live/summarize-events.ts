@@ -18,7 +18,7 @@ const briefMs = 10_000;
 const simultaneousMs = 1_000;
 
 /** Successful backups and deliveries recur on a schedule, and would push the repairs out of the timeline. */
-export function isRoutine({ kind, rule }: Pick<AgentEvent, 'kind' | 'rule'>): boolean {
+export function isRoutineEvent({ kind, rule }: Pick<AgentEvent, 'kind' | 'rule'>): boolean {
   return ['snapshot', 'upload', 'webhook'].includes(rule) && (kind === 'decided' || kind === 'done');
 }
 
@@ -37,7 +37,7 @@ export function summarizeEvents(events: readonly NodeEvent[]): TimelineEntry[] {
 }
 
 /** Merges entries that differ only in their node, such as a pause that every agent records. Newest first. */
-export function mergeAcrossNodes(entries: readonly TimelineEntry[]): TimelineEntry[] {
+export function mergeEntriesAcrossNodes(entries: readonly TimelineEntry[]): TimelineEntry[] {
   const merged: TimelineEntry[] = [];
   for (const entry of entries.toReversed()) {
     const last = merged.at(-1);

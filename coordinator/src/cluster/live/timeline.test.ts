@@ -5,8 +5,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { StateDir } from '../../store/state/state-dir.js';
 import { nodeAddresses } from '../../testing/situations.js';
 import type { NodeLink } from '../link/dial-node.js';
-import { liveLimits } from './limits.js';
-import { Timeline } from './timeline.js';
+import { liveStatusLimits } from './limits.js';
+import { EventTimeline } from './timeline.js';
 
 const at = (second: number) => new Date(Date.UTC(2026, 0, 1, 0, 0, second)).toISOString();
 
@@ -36,7 +36,7 @@ function agent(
   } as unknown as NodeLink;
 }
 
-const texts = (timeline: Timeline) => timeline.entries(false).map(({ text }) => text);
+const texts = (timeline: EventTimeline) => timeline.entries(false).map(({ text }) => text);
 
 async function emptyState(): Promise<StateDir> {
   const dir = mkdtempSync(join(tmpdir(), 'timeline-'));
@@ -46,7 +46,7 @@ async function emptyState(): Promise<StateDir> {
 }
 
 test("agents' events are ordered after correcting for clock offsets, and stay in the timeline if their agent becomes unreachable", async () => {
-  const timeline = new Timeline();
+  const timeline = new EventTimeline();
   await timeline.readEvents([agent(0, [10, 30]), agent(1, [80], { offsetMs: 60_000 })]);
   await timeline.readEvents([
     agent(0, [10, 30, 40]),
@@ -56,7 +56,7 @@ test("agents' events are ordered after correcting for clock offsets, and stay in
 });
 
 test("the events of a reinstalled agent are read from the start, and renewing an agent's certificate duplicates none", async () => {
-  const timeline = new Timeline();
+  const timeline = new EventTimeline();
   await timeline.readEvents([agent(0, [1])]);
   await timeline.readEvents([agent(0, [5, 6], { certificate: 'b' })]);
   await timeline.readEvents([agent(0, [5, 6], { certificate: 'c' })]);
@@ -64,14 +64,14 @@ test("the events of a reinstalled agent are read from the start, and renewing an
 });
 
 test('scheduled snapshots do not push other entries out', async () => {
-  const timeline = new Timeline();
-  const hours = Array.from({ length: liveLimits.timelineEntriesMax }, (_, hour) => 3_600 * (hour + 1));
+  const timeline = new EventTimeline();
+  const hours = Array.from({ length: liveStatusLimits.timelineEntriesMax }, (_, hour) => 3_600 * (hour + 1));
   await timeline.readEvents([agent(0, [1]), agent(1, hours, { rule: 'snapshot' })]);
   expect(texts(timeline)).toEqual(['1']);
 });
 
 test('only the newest entries are kept', async () => {
-  const timeline = new Timeline();
+  const timeline = new EventTimeline();
   for (const length of [700, 1_500])
     await timeline.readEvents([
       agent(
@@ -79,13 +79,13 @@ test('only the newest entries are kept', async () => {
         Array.from({ length }, (_, second) => second),
       ),
     ]);
-  expect(texts(timeline)).toHaveLength(liveLimits.timelineEntriesMax);
+  expect(texts(timeline)).toHaveLength(liveStatusLimits.timelineEntriesMax);
   expect(texts(timeline)[0]).toBe('1499');
 });
 
 test('an unfinished command is shown as running while the state directory is locked, otherwise as failed, and without its details', async () => {
   const state = await emptyState();
-  const timeline = new Timeline();
+  const timeline = new EventTimeline();
   const lines = [
     { at: at(1), by: 'root', action: 'token', outcome: 'ok', detail: { tokenId: 'private' } },
     { at: at(2), by: 'root', action: 'restart', operation: 'x', event: 'began', plan: ['private'] },

@@ -5,15 +5,20 @@ import type { StateDir } from '../../store/state/state-dir.js';
 import { readEventsAfter, readNewestEvents } from '../events/read-events.js';
 import type { NodeLink } from '../link/dial-node.js';
 import type { TimelineEntry } from './document.js';
-import { liveLimits } from './limits.js';
-import { isRoutine, mergeAcrossNodes, type NodeEvent, summarizeEvents } from './summarize-events.js';
+import { liveStatusLimits } from './limits.js';
+import {
+  isRoutineEvent,
+  mergeEntriesAcrossNodes,
+  type NodeEvent,
+  summarizeEvents,
+} from './summarize-events.js';
 
 type Agent = Pick<NodeLink, 'call' | 'nodeAddress' | 'certificateSha256' | 'clock'>;
 
 /** Smaller clock offsets are mostly measurement error, which would reorder events. */
 const offsetMsMin = 1_000;
 
-export class Timeline {
+export class EventTimeline {
   private events: NodeEvent[] = [];
   private readonly cursors = new Map<string, { readonly certificate: string; readonly seq: number }>();
   private commands: readonly AuditRecord[] = [];
@@ -25,8 +30,8 @@ export class Timeline {
     const file = await linuxFiles.stat(path);
     const version = file.kind === 'file' ? `${file.ino} ${file.size}` : '';
     if (version === this.auditVersion) return false;
-    const text = version === '' ? '' : await linuxFiles.readTail(path, liveLimits.auditBytesMax);
-    this.commands = parseAuditLog(text).records.slice(-liveLimits.timelineEntriesMax);
+    const text = version === '' ? '' : await linuxFiles.readTail(path, liveStatusLimits.auditBytesMax);
+    this.commands = parseAuditLog(text).records.slice(-liveStatusLimits.timelineEntriesMax);
     this.auditVersion = version;
     return true;
   }
@@ -40,7 +45,7 @@ export class Timeline {
   entries(isCommandRunning: boolean): TimelineEntry[] {
     const running = isCommandRunning ? this.commands.findLast(({ endedAt }) => !endedAt) : undefined;
     const commands = this.commands.map((record) => commandEntry(record, record === running));
-    return mergeAcrossNodes(newestFirst([...summarizeEvents(this.events), ...commands.reverse()]));
+    return mergeEntriesAcrossNodes(newestFirst([...summarizeEvents(this.events), ...commands.reverse()]));
   }
 
   private async newEventsOf(agent: Agent): Promise<NodeEvent[]> {
@@ -50,11 +55,11 @@ export class Timeline {
     const { events, newest } =
       cursor?.certificate === certificate
         ? await readEventsAfter(agent, cursor.seq)
-        : await readNewestEvents(agent, { sinceMs: undefined, limit: liveLimits.timelineEntriesMax });
+        : await readNewestEvents(agent, { sinceMs: undefined, limit: liveStatusLimits.timelineEntriesMax });
     this.cursors.set(nodeAddress.name, { certificate, seq: newest });
     const offsetMs = Math.abs(clock.offsetMs) - clock.uncertainMs > offsetMsMin ? clock.offsetMs : 0;
     return events
-      .filter((event) => !isRoutine(event))
+      .filter((event) => !isRoutineEvent(event))
       .reverse()
       .map(({ node, seq, at, kind, rule, message }) => ({
         id: `${node} ${seq} ${at}`,
@@ -97,5 +102,5 @@ function newestFirst<T extends Pick<TimelineEntry, 'id' | 'at'>>(entries: readon
   return [...new Map(entries.map((entry) => [entry.id, entry])).values()]
     .filter(({ at }) => !Number.isNaN(Date.parse(at)))
     .sort((a, b) => Date.parse(b.at) - Date.parse(a.at))
-    .slice(0, liveLimits.timelineEntriesMax);
+    .slice(0, liveStatusLimits.timelineEntriesMax);
 }

@@ -1,43 +1,43 @@
 /** Converts etcd errors and timeouts into user-facing failures. */
 import { EtcdError, type EtcdErrorKind } from '@etcd-agent/etcd';
-import { refusals } from '../../base/advice/refusals.js';
-import { type ExitName, Failure } from '../../base/failure.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
+import { type ExitCodeName, Failure } from '../../base/failure.js';
 
 /**
  * Wraps an etcd error in a Failure. `what` is the message, such as "cannot list keys". `next` is the fallback
  * suggestion for errors that have no specific advice.
  */
 export function etcdFailure(error: EtcdError, what: string, { next }: { next: string }): Failure {
-  const told = words()[error.kind];
+  const description = errorDescriptions()[error.kind];
   return new Failure(
     {
-      exit: told?.exit ?? 'failed',
+      exit: description?.exit ?? 'failed',
       what,
       where: [error.message],
-      ...(told?.cause === undefined ? {} : { cause: told.cause }),
-      next: told?.next ?? next,
+      ...(description?.cause === undefined ? {} : { cause: description.cause }),
+      next: description?.next ?? next,
     },
     { cause: error },
   );
 }
 
-interface Words {
-  readonly exit: ExitName;
+interface ErrorDescription {
+  readonly exit: ExitCodeName;
   readonly cause: string;
   readonly next?: string;
 }
 
-const words = (): Partial<Record<EtcdErrorKind, Words>> => ({
+const errorDescriptions = (): Partial<Record<EtcdErrorKind, ErrorDescription>> => ({
   unreachable: { exit: 'unreachable', cause: 'no member was reachable before the timeout' },
   deadline: { exit: 'unreachable', cause: 'the etcd request timed out' },
   noLeader: { exit: 'noQuorum', cause: 'the cluster has no leader because quorum is lost' },
   permissionDenied: {
     exit: 'identity',
-    ...refusals.accessDenied(),
+    ...refusalAdvice.accessDenied(),
   },
   alarmed: {
     exit: 'failed',
-    ...refusals.alarmActive(),
+    ...refusalAdvice.alarmActive(),
   },
   tls: { exit: 'identity', cause: 'certificate verification failed' },
 });
@@ -46,7 +46,7 @@ const words = (): Partial<Record<EtcdErrorKind, Words>> => ({
  * Returns a rejection handler that converts an EtcdError to a Failure and throws it. Other errors are rethrown
  * unchanged.
  */
-export function asEtcdFailure(
+export function rethrowAsEtcdFailure(
   what: string,
   advice: Parameters<typeof etcdFailure>[2],
 ): (error: unknown) => never {

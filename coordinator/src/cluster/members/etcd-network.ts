@@ -1,23 +1,23 @@
 /** Connections to the etcd members. The simulator replaces these properties. */
 import {
   connectAuthClient,
-  connectDowngrade,
+  connectDowngradeClient,
   connectEtcd,
-  connectKeys,
-  connectReader,
-  connectSnapshots,
+  connectKeyClient,
+  connectMemberClient,
+  connectSnapshotClient,
 } from '@etcd-agent/etcd';
 import { acceptsConnections, handshakeError } from '@etcd-agent/platform';
-import { getText } from './get-text.js';
+import { httpGetText } from './get-text.js';
 
 export const etcdNetwork = {
   connectEtcd,
-  connectReader,
-  connectKeys,
+  connectReader: connectMemberClient,
+  connectKeys: connectKeyClient,
   connectAuthClient,
-  connectSnapshots,
-  connectDowngrade,
+  connectSnapshots: connectSnapshotClient,
+  connectDowngrade: connectDowngradeClient,
   acceptsConnections,
   handshakeError,
-  getText,
+  getText: httpGetText,
 };

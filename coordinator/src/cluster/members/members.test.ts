@@ -1,7 +1,7 @@
 import { clusterId, EtcdError, memberId } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
-import { Members } from './members.js';
+import { MemberClients } from './members.js';
 import { hashDifferences } from './plan/hash-differences.js';
 
 interface FakeMember {
@@ -36,7 +36,7 @@ async function compare(fakes: readonly FakeMember[], unavailable: 'ignore' | 're
       close: () => void open--,
     };
   };
-  const members = new Members(
+  const members = new MemberClients(
     fakes.map((_, at) => ({ node: `n${at}`, endpoint: String(at) })),
     { ca: '', cert: '', key: '' },
     { openReader, clock: { ...systemClock, sleep: async () => {} } },

@@ -1,12 +1,18 @@
 /** Verifies a set of etcd members: waits until they are healthy, tests writes and compares their data. */
-import { type connectReader, type EtcdAdmin, EtcdError, hashAt, workMsFor } from '@etcd-agent/etcd';
-import { type Clock, observeUntil, openGrpc } from '@etcd-agent/platform';
+import {
+  type connectMemberClient,
+  type EtcdAdmin,
+  EtcdError,
+  extraTimeoutMsForSize,
+  hashAtRevision,
+} from '@etcd-agent/etcd';
+import { type Clock, observeUntil, openGrpcClient } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { Failure } from '../../base/failure.js';
 import { system } from '../../base/system.js';
 import { etcdNetwork } from './etcd-network.js';
-import { hashDifferences, isKnown, type MemberHash } from './plan/hash-differences.js';
-import { type AdminCredentials, type ClusterView, viewClusterWithClients } from './probe-members.js';
+import { hashDifferences, isHashKnown, type MemberHash } from './plan/hash-differences.js';
+import { type AdminCredentials, type ClusterView, probeClusterWithClients } from './probe-members.js';
 
 const callMsMax = 10_000;
 /** Timeout for a HashKV request, before the time for the database's size. */
@@ -19,17 +25,17 @@ export interface MemberEndpoint {
   readonly endpoint: string;
 }
 
-type Connection = Parameters<typeof connectReader>[0];
+type Connection = Parameters<typeof connectMemberClient>[0];
 type Reader = Pick<EtcdAdmin, 'linearizableRead' | 'status' | 'hashKV' | 'preload' | 'close'>;
 
-export interface MembersOptions {
+export interface MemberClientsOptions {
   /** Timeout for each request, except those that compute a hash. */
   readonly deadlineMs?: number;
   readonly clock?: Clock;
   readonly openReader?: (connection: Connection) => Reader;
 }
 
-export interface ComparisonPolicy {
+export interface HashComparisonPolicy {
   /** Hashes differ briefly after a compaction, until every member has applied it, so a mismatch is rechecked. */
   readonly attemptsMax: number;
   readonly intervalMs: number;
@@ -41,16 +47,16 @@ export interface ComparisonPolicy {
  * Probes and writes share one connection per member, which stays open until `close`. Revisions and hashes are read over
  * short-lived connections, so a caller that needs only those has nothing to close.
  */
-export class Members {
+export class MemberClients {
   private readonly clients = new Map<string, Promise<EtcdAdmin>>();
-  private readonly options: Required<MembersOptions>;
+  private readonly options: Required<MemberClientsOptions>;
 
   constructor(
     private readonly endpoints: readonly MemberEndpoint[],
     private readonly credentials: AdminCredentials,
-    options: MembersOptions = {},
+    options: MemberClientsOptions = {},
   ) {
-    const openReader = (connection: Connection) => etcdNetwork.connectReader(connection, openGrpc);
+    const openReader = (connection: Connection) => etcdNetwork.connectReader(connection, openGrpcClient);
     this.options = { deadlineMs: callMsMax, clock: system.clock, openReader, ...options };
   }
 
@@ -70,7 +76,7 @@ export class Members {
   /** Returns the health and status of the given members, and etcd's member list. */
   async probe(nodes = this.endpoints.map(({ node }) => node)): Promise<ClusterView> {
     const clients = nodes.map(async (name) => ({ name, admin: await this.connect(name) }));
-    return viewClusterWithClients(await Promise.all(clients));
+    return probeClusterWithClients(await Promise.all(clients));
   }
 
   /** Probes the given members until all are healthy or the deadline passes, and returns the last result. */
@@ -131,10 +137,10 @@ export class Members {
           const { dbSizeBytes } = await this.readCurrent(this.connectionTo(node, hashMsMin), (reader) =>
             reader.status(),
           );
-          const connection = this.connectionTo(node, hashMsMin + workMsFor(dbSizeBytes));
+          const connection = this.connectionTo(node, hashMsMin + extraTimeoutMsForSize(dbSizeBytes));
           return {
             node,
-            ...(await this.readCurrent(connection, (reader) => hashAt(reader, String(revision)))),
+            ...(await this.readCurrent(connection, (reader) => hashAtRevision(reader, String(revision)))),
           };
         } catch (error) {
           if (!(error instanceof EtcdError)) throw error;
@@ -145,7 +151,7 @@ export class Members {
   }
 
   /** Hashes all members at the current revision until they match. Returns undefined if they do, or the last hashes. */
-  async findMismatch(policy: ComparisonPolicy): Promise<readonly MemberHash[] | undefined> {
+  async findMismatch(policy: HashComparisonPolicy): Promise<readonly MemberHash[] | undefined> {
     const [first] = this.endpoints;
     if (first === undefined) return undefined;
     for (let attempt = 1; ; attempt++) {
@@ -154,7 +160,7 @@ export class Members {
         revision instanceof EtcdError
           ? this.endpoints.map(({ node }) => ({ node, error: revision }))
           : await this.hashAt(revision);
-      const hashes = policy.unavailable === 'ignore' ? all.filter(isKnown) : all;
+      const hashes = policy.unavailable === 'ignore' ? all.filter(isHashKnown) : all;
       if (hashDifferences(hashes).length === 0) return undefined;
       if (attempt >= policy.attemptsMax) return hashes;
       await this.options.clock.sleep(policy.intervalMs);
@@ -178,7 +184,7 @@ export class Members {
   }
 }
 
-export function endpointsOf(nodes: readonly { name: string; clientURL: string }[]): MemberEndpoint[] {
+export function memberEndpoints(nodes: readonly { name: string; clientURL: string }[]): MemberEndpoint[] {
   return nodes.map(({ name, clientURL }) => ({ node: name, endpoint: clientURL }));
 }
 

@@ -3,9 +3,9 @@ import { alarmSkipsPermissions, type EtcdAdmin, EtcdError } from '@etcd-agent/et
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { etcdNetwork } from './etcd-network.js';
 import type { ClusterState, MemberState } from './plan/member-states.js';
-import { findMemberEntry, hasNoSpace } from './plan/member-states.js';
-import { type AdminCredentials, viewCluster } from './probe-members.js';
-import { runningQuota } from './running-quota.js';
+import { findMemberEntry, hasNoSpaceAlarm } from './plan/member-states.js';
+import { type AdminCredentials, probeCluster } from './probe-members.js';
+import { readRunningQuota } from './running-quota.js';
 
 const callMsMax = 5_000;
 
@@ -18,7 +18,7 @@ export async function observeMembers(
   credentials: AdminCredentials,
   detailBytesMin = 0,
 ): Promise<ClusterState> {
-  const view = await viewCluster(nodeAddresses, credentials);
+  const view = await probeCluster(nodeAddresses, credentials);
   const members = await Promise.all(
     view.endpoints.map(
       async ({ name, endpoint, health, status, tlsError, commits }): Promise<MemberState> => {
@@ -42,7 +42,7 @@ export async function observeMembers(
           isLeader: status.leader === status.memberId,
           fileBytes: status.dbSizeBytes,
           usedBytes: isDetailed ? status.dbSizeInUseBytes : undefined,
-          quotaBytes: isDetailed ? await runningQuota(endpoint, credentials) : undefined,
+          quotaBytes: isDetailed ? await readRunningQuota(endpoint, credentials) : undefined,
           appliedIndex: status.raftAppliedIndex,
         };
       },
@@ -59,7 +59,7 @@ export async function observeMembers(
     return await withMaintenanceClient(healthy.endpoint, credentials, async (client) => {
       const state: ClusterState = { members, listed, alarms: await client.alarms() };
       const isAffected =
-        hasNoSpace(state) && members.some(({ version = '' }) => alarmSkipsPermissions(version));
+        hasNoSpaceAlarm(state) && members.some(({ version = '' }) => alarmSkipsPermissions(version));
       return isAffected ? { ...state, skipsPermissions: await client.isAuthEnabled() } : state;
     });
   } catch (error) {

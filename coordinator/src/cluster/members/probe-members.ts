@@ -1,6 +1,6 @@
 /** Queries all etcd endpoints directly and in parallel, using the operator certificate. */
 import {
-  type connectReader,
+  type connectMemberClient,
   EtcdError,
   type EtcdErrorKind,
   type EtcdReader,
@@ -10,11 +10,11 @@ import {
   type MemberStatus,
   type QuorumProbe,
 } from '@etcd-agent/etcd';
-import { openGrpc } from '@etcd-agent/platform';
+import { openGrpcClient } from '@etcd-agent/platform';
 import { system } from '../../base/system.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { etcdNetwork } from './etcd-network.js';
-import type { Contact } from './plan/tls-failure.js';
+import type { MemberConnectivity } from './plan/tls-failure.js';
 import { watchCommits } from './watch-commits.js';
 
 /** Per-endpoint timeout. Matches etcdctl's default command timeout. */
@@ -35,9 +35,9 @@ export interface EndpointView {
     | { readonly kind: 'healthy'; readonly tookMs: number }
     | { readonly kind: 'unhealthy'; readonly why: string; readonly error?: EtcdErrorKind };
   readonly status: MemberStatus | undefined;
-  /** The error message if the TLS handshake failed. Filled in by `viewCluster`. */
+  /** The error message if the TLS handshake failed. Filled in by `probeCluster`. */
   readonly tlsError?: string | undefined;
-  /** Set on every endpoint if no read succeeded, but the cluster still commits writes. Filled in by `viewCluster`. */
+  /** Set on every endpoint if no read succeeded, but the cluster still commits writes. Filled in by `probeCluster`. */
   readonly commits?: boolean | undefined;
   /**
    * The error, if the test write failed. The write is attempted only if `probeWrites` is set and the member passed its
@@ -59,27 +59,28 @@ export interface ClusterView {
  * Timeout for probing a member's previous address during an address change. The timeout is short because that address
  * may no longer exist.
  */
-const formerMsMax = 1_000;
+const previousUrlMsMax = 1_000;
 
-/** Creates the client for one endpoint. `viewCluster` closes it. */
-export type ConnectMember = (
-  connection: Parameters<typeof connectReader>[0],
-) => ReturnType<typeof connectReader>;
+/** Creates the client for one endpoint. `probeCluster` closes it. */
+export type MemberClientFactory = (
+  connection: Parameters<typeof connectMemberClient>[0],
+) => ReturnType<typeof connectMemberClient>;
 
-const connectMember: ConnectMember = (connection) => etcdNetwork.connectReader(connection, openGrpc);
+const connectMember: MemberClientFactory = (connection) =>
+  etcdNetwork.connectReader(connection, openGrpcClient);
 
-interface ViewOptions {
+interface ProbeOptions {
   readonly probeWrites?: boolean;
-  readonly connect?: ConnectMember | undefined;
+  readonly connect?: MemberClientFactory | undefined;
   /** Turn this off if the endpoints are not the whole cluster, or if `commits` is not needed. It can take 15 s. */
   readonly watchesCommits?: boolean;
 }
 
-export async function viewCluster(
+export async function probeCluster(
   endpoints: readonly Pick<NodeAddress, 'name' | 'clientURL' | 'formerClientURL'>[],
   credentials: AdminCredentials,
   deadlineMs = endpointMsMax,
-  { probeWrites = false, connect = connectMember, watchesCommits = true }: ViewOptions = {},
+  { probeWrites = false, connect = connectMember, watchesCommits = true }: ProbeOptions = {},
 ): Promise<ClusterView> {
   const clientOf = (name: string, endpoint: string, ms: number) => ({
     name,
@@ -89,11 +90,11 @@ export async function viewCluster(
     clientOf(name, clientURL, deadlineMs),
     ...(formerClientURL === clientURL
       ? []
-      : [clientOf(name, formerClientURL, Math.min(deadlineMs, formerMsMax))]),
+      : [clientOf(name, formerClientURL, Math.min(deadlineMs, previousUrlMsMax))]),
   ]);
   try {
     const startedMs = system.clock.monotonicMs();
-    const view = await viewClusterWithClients(clients);
+    const view = await probeClusterWithClients(clients);
     // Attempt a test write only after a successful read has confirmed quorum. Without quorum, an isolated leader could
     // append the write to its Raft log but would be unable to commit it.
     const views = await Promise.all(
@@ -103,7 +104,7 @@ export async function viewCluster(
           : withTlsError(each, credentials),
       ),
     );
-    const found = endpoints.map(({ name }) => whereItAnswers(name, views));
+    const found = endpoints.map(({ name }) => respondingEndpoint(name, views));
     const members = found.map((each) => ({
       admin: clients[views.indexOf(each)]!.admin,
       probe: probeOf(each),
@@ -123,7 +124,7 @@ function probeOf({ health, status }: EndpointView): QuorumProbe {
   return { servesReads, timedOut: !servesReads && health.error === 'deadline', status };
 }
 
-export function contactsOf(endpoints: readonly EndpointView[]): Contact[] {
+export function memberConnectivity(endpoints: readonly EndpointView[]): MemberConnectivity[] {
   return endpoints.map(({ name, status, health, tlsError, commits }) => ({
     node: name,
     answers: status !== undefined,
@@ -158,16 +159,16 @@ async function writeErrorOf(probe: Promise<void>): Promise<EtcdError | undefined
   }
 }
 
-function whereItAnswers(name: string, views: readonly EndpointView[]): EndpointView {
+function respondingEndpoint(name: string, views: readonly EndpointView[]): EndpointView {
   const own = views.filter((view) => view.name === name);
   return own.find(({ status }) => status !== undefined) ?? own[0]!;
 }
 
-/** Like `viewCluster`, but uses existing clients and leaves them open. */
-export async function viewClusterWithClients(
+/** Like `probeCluster`, but uses existing clients and leaves them open. */
+export async function probeClusterWithClients(
   clients: readonly { readonly name: string; readonly admin: EtcdReader }[],
 ): Promise<ClusterView> {
-  const views = await Promise.all(clients.map(({ name, admin }) => viewEndpoint(name, admin)));
+  const views = await Promise.all(clients.map(({ name, admin }) => probeEndpoint(name, admin)));
   return {
     endpoints: views,
     members: await memberList(
@@ -177,7 +178,7 @@ export async function viewClusterWithClients(
   };
 }
 
-async function viewEndpoint(name: string, admin: EtcdReader): Promise<EndpointView> {
+async function probeEndpoint(name: string, admin: EtcdReader): Promise<EndpointView> {
   const [health, status] = await Promise.all([healthOf(admin), orUndefined(admin.status())]);
   return { name, endpoint: admin.endpoint, health, status };
 }

@@ -10,7 +10,7 @@ import type { AdminCredentials } from './probe-members.js';
 const metricsLimits = { msMax: 5_000, bytesMax: 8 * 1024 * 1024 };
 
 /** Returns the quota in bytes, or undefined if the member is unreachable or does not report it. */
-export async function runningQuota(
+export async function readRunningQuota(
   endpoint: string,
   credentials: AdminCredentials,
 ): Promise<number | undefined> {

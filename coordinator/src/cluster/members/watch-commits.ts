@@ -21,8 +21,8 @@ export async function watchCommits(
     for (const [at, { admin, probe }] of members.entries()) {
       if (pending.has(at)) continue;
       pending.add(at);
-      void probeAgain(admin, probe).then((again) => {
-        probes[at] = again;
+      void repeatProbe(admin, probe).then((repeated) => {
+        probes[at] = repeated;
         pending.delete(at);
       });
     }
@@ -32,7 +32,7 @@ export async function watchCommits(
   return track.state === 'committing';
 }
 
-async function probeAgain(admin: Pick<EtcdReader, 'status'>, first: QuorumProbe): Promise<QuorumProbe> {
+async function repeatProbe(admin: Pick<EtcdReader, 'status'>, first: QuorumProbe): Promise<QuorumProbe> {
   try {
     return { ...first, status: await admin.status() };
   } catch (error) {

@@ -1,10 +1,10 @@
 /** Causes and next steps that several files of this folder share. */
 
-import { shellWord } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-word.js';
 import type { Remedy } from '../../base/failure.js';
 
-export function directoryClosedAdvice({ node, path }: { node: string; path: string }): Remedy {
-  return { next: `on ${node}: chmod a+x ${shellWord(path)}` };
+export function directoryInaccessibleAdvice({ node, path }: { node: string; path: string }): Remedy {
+  return { next: `on ${node}: chmod a+x ${shellQuote(path)}` };
 }
 
 export function dataDirUnreadableAdvice({

@@ -1,34 +1,37 @@
 /** Checks the agent.yaml that is on a host's disk now. A mistake in it has no effect until the agent's next start. */
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { Failure } from '../../base/failure.js';
-import { askAgents } from '../agents/ask-agents.js';
-import type { Reached } from '../link/connect.js';
+import { queryAgents } from '../agents/ask-agents.js';
+import type { AgentConnections } from '../link/connect.js';
 import type { NodeLink } from '../link/dial-node.js';
-import { type Finding, finding } from './findings.js';
+import { type PreflightFinding, preflightFinding } from './findings.js';
 
 /** Returns no finding if the file is valid and in effect, or if the agent is too old to check it. */
-export async function checkAgentConfig({ nodeAddress, call }: NodeLink): Promise<Finding[]> {
+export async function checkAgentConfig({ nodeAddress, call }: NodeLink): Promise<PreflightFinding[]> {
   const facts = await ignoreUnknownMethod(call('preflight.config', {}));
   if (facts === undefined) return [];
   const { name } = nodeAddress;
   if (facts.problems.length > 0)
     return facts.problems.map((problem) =>
-      finding(nodeAddress, 'agent-config', 'fail', `the agent would not start again: ${problem}`, {
+      preflightFinding(nodeAddress, 'agent-config', 'fail', `the agent would not start again: ${problem}`, {
         next: `on ${name}: correct the agent's configuration file, then verify it with etcd-agent status`,
       }),
     );
   if (facts.changed.length === 0) return [];
   const message = `the agent's next start changes ${facts.changed.join(', ')}`;
   return [
-    finding(nodeAddress, 'agent-config', 'warn', message, {
+    preflightFinding(nodeAddress, 'agent-config', 'warn', message, {
       next: `if that is intended, on ${name}: systemctl restart etcd-agent`,
     }),
   ];
 }
 
 /** Throws Failure if the agent on one of these nodes would not start after a reboot. An empty list selects all nodes. */
-export async function requireValidAgentConfigs(reached: Reached, nodes: readonly string[]): Promise<void> {
-  const { answered } = await askAgents(reached, checkAgentConfig);
+export async function requireValidAgentConfigs(
+  connections: AgentConnections,
+  nodes: readonly string[],
+): Promise<void> {
+  const { answered } = await queryAgents(connections, checkAgentConfig);
   const failed = answered
     .flatMap(({ value }) => value)
     .find(({ node, result }) => result === 'fail' && (nodes.length === 0 || nodes.includes(node)));

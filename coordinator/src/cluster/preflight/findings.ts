@@ -1,9 +1,9 @@
 /** Input and result types for preflight checks. */
-import type { DnsReport, PreflightFacts, ProbeResult, SecurityFacts } from '@etcd-agent/protocol';
+import type { DnsReport, HostSecurityFacts, PreflightFacts, ProbeResult } from '@etcd-agent/protocol';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
 /** The names of the preflight checks. Each is documented in docs/guides/troubleshooting.md. */
-export const checks = [
+export const preflightCheckNames = [
   'agent',
   'agent-config',
   'dependents',
@@ -41,19 +41,19 @@ export const checks = [
   'keys',
   'certificates',
 ] as const;
-export type Check = (typeof checks)[number];
+export type PreflightCheckName = (typeof preflightCheckNames)[number];
 
 /** The result of one check on one node. */
-export interface Finding {
+export interface PreflightFinding {
   readonly node: string;
-  readonly check: Check;
+  readonly check: PreflightCheckName;
   readonly result: 'ok' | 'warn' | 'fail';
   readonly message: string;
   /** The suggested fix. */
   readonly next?: string;
 }
 
-export interface NodeReport {
+export interface PreflightReport {
   readonly nodeAddress: NodeAddress;
   readonly facts: PreflightFacts;
   readonly probes: readonly ProbeResult[];
@@ -61,15 +61,15 @@ export interface NodeReport {
   readonly dns?: { readonly report: DnsReport | undefined } | undefined;
   readonly clock: { readonly offsetMs: number; readonly uncertainMs: number };
   /** Undefined if the agent is too old to report these facts. */
-  readonly security?: SecurityFacts | undefined;
+  readonly security?: HostSecurityFacts | undefined;
   /** Errors from validating `etcd.options` against the installed etcd binary. */
   readonly optionProblems?: readonly string[];
   /** The results of the `walDir` checks, if the node has a `walDir`. */
-  readonly wal?: readonly Finding[];
+  readonly wal?: readonly PreflightFinding[];
 }
 
 /** Values saved by an earlier bootstrap run. When bootstrap is rerun, the nodes are checked against these values. */
-export interface Expectation {
+export interface PreflightExpectation {
   readonly bootstrapId: string;
   /** The oldest etcd version on any member, as of the last check. */
   readonly etcdVersion: string;
@@ -77,13 +77,13 @@ export interface Expectation {
   readonly completedAt?: string | undefined;
 }
 
-export function finding(
+export function preflightFinding(
   nodeAddress: Pick<NodeAddress, 'name'>,
-  check: Check,
-  result: Finding['result'],
+  check: PreflightCheckName,
+  result: PreflightFinding['result'],
   message: string,
   advice: { readonly next?: string | undefined } = {},
-): Finding {
+): PreflightFinding {
   return {
     node: nodeAddress.name,
     check,

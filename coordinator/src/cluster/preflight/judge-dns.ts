@@ -1,11 +1,11 @@
 /** Pure functions that check whether the DNS names used as node addresses resolve correctly on every host. */
 import { type DnsReport, isLocalAddress } from '@etcd-agent/protocol';
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { Remedy } from '../../base/failure.js';
 import { canonicalAddress, isDnsName, isLoopback } from '../../store/topology/addresses.js';
 import { dnsNamesOf, type NodeAddress } from '../../store/topology/node-addresses.js';
 
-export interface HostLookups {
+export interface HostDnsLookups {
   readonly nodeAddress: NodeAddress;
   /** Undefined if the agent is too old to resolve names. */
   readonly report: DnsReport | undefined;
@@ -21,17 +21,19 @@ export interface DnsProblem {
 }
 
 /** Returns at most one problem for each combination of host and name. */
-export function dnsProblems(hosts: readonly HostLookups[]): DnsProblem[] {
+export function dnsProblems(hosts: readonly HostDnsLookups[]): DnsProblem[] {
   // Loopback is correct only for a test cluster whose nodes all run on one machine.
   const isOneMachine =
     hosts.length > 1 &&
-    hosts.every(({ nodeAddress: { address }, report }) => resolved(address, report).every(isLoopback)) &&
+    hosts.every(({ nodeAddress: { address }, report }) =>
+      resolvedAddresses(address, report).every(isLoopback),
+    ) &&
     new Set(hosts.map(({ report }) => report?.local.join())).size === 1;
   return hosts.flatMap(({ nodeAddress, report }): DnsProblem[] => {
     const { name: node } = nodeAddress;
     if (report === undefined) {
       const message = 'this etcd-agent is too old to use DNS names as addresses';
-      return [{ node, name: '', kind: 'oldAgent', message, ...refusals.agentsTooOld() }];
+      return [{ node, name: '', kind: 'oldAgent', message, ...refusalAdvice.agentsTooOld() }];
     }
     return report.lookups.flatMap(({ name, addresses, error }): DnsProblem[] => {
       const problem = (kind: DnsProblem['kind'], message: string, { next }: { readonly next: string }) => [
@@ -49,20 +51,24 @@ export function dnsProblems(hosts: readonly HostLookups[]): DnsProblem[] {
       const { local } = owner.report;
       if (addresses.every((each) => isLocalAddress(each, local))) return [];
       const advice = nameWrongAdvice({ node, name });
-      const there = resolved(name, owner.report).join(', ');
-      return there === '' || there === addresses.join(', ')
+      const ownerAddresses = resolvedAddresses(name, owner.report).join(', ');
+      return ownerAddresses === '' || ownerAddresses === addresses.join(', ')
         ? problem(
             'notLocal',
             `${resolves}, but ${owner.nodeAddress.name} has only ${local.join(', ')}`,
             advice,
           )
-        : problem('differs', `${resolves} here, but to ${there} on ${owner.nodeAddress.name}`, advice);
+        : problem(
+            'differs',
+            `${resolves} here, but to ${ownerAddresses} on ${owner.nodeAddress.name}`,
+            advice,
+          );
     });
   });
 }
 
 /** Returns the IP addresses that a host resolved for a node address. An IP address resolves to itself. */
-export function resolved(address: string, report: DnsReport | undefined): readonly string[] {
+export function resolvedAddresses(address: string, report: DnsReport | undefined): readonly string[] {
   if (!isDnsName(address)) return [canonicalAddress(address)];
   return report?.lookups.find(({ name }) => name === address)?.addresses ?? [];
 }

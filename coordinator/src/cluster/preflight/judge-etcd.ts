@@ -11,52 +11,74 @@ import {
   parseEtcdVersion,
   skipsMinor,
 } from '@etcd-agent/etcd';
-import { comparedBytesMax, type EtcdView } from '@etcd-agent/protocol';
+import { type EtcdStatusView, hashCheckDbBytesMax } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { keepCluster, refusals, stopOtherEtcd, thenApply } from '../../base/advice/refusals.js';
+import {
+  changeThenApplyAdvice,
+  keepClusterAdvice,
+  refusalAdvice,
+  stopOtherEtcdAdvice,
+} from '../../base/advice/refusals.js';
 import type { AdviceContext } from '../../base/advice/row.js';
 import type { Remedy } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { newestOf } from '../agents/plan/versions.js';
-import { dataDirUnreadableAdvice, directoryClosedAdvice } from './advice.js';
-import { type Expectation, type Finding, finding, type NodeReport } from './findings.js';
+import { newestVersion } from '../agents/plan/versions.js';
+import { dataDirUnreadableAdvice, directoryInaccessibleAdvice } from './advice.js';
+import {
+  type PreflightExpectation,
+  type PreflightFinding,
+  type PreflightReport,
+  preflightFinding,
+} from './findings.js';
 
-export function etcdBinary({ nodeAddress, facts: { etcd } }: NodeReport): Finding {
+export function checkEtcdBinary({ nodeAddress, facts: { etcd } }: PreflightReport): PreflightFinding {
   switch (etcd.kind) {
     case 'found':
-      return finding(nodeAddress, 'etcd', 'ok', `${etcd.path} ${etcd.version}`);
+      return preflightFinding(nodeAddress, 'etcd', 'ok', `${etcd.path} ${etcd.version}`);
     case 'missing':
-      return finding(nodeAddress, 'etcd', 'fail', `${etcd.path} does not exist`, refusals.noEtcd());
+      return preflightFinding(
+        nodeAddress,
+        'etcd',
+        'fail',
+        `${etcd.path} does not exist`,
+        refusalAdvice.noEtcd(),
+      );
     case 'broken':
-      return finding(
+      return preflightFinding(
         nodeAddress,
         'etcd',
         'fail',
         etcd.why,
-        refusals.etcdBroken({ node: nodeAddress.name, path: etcd.path }),
+        refusalAdvice.etcdBroken({ node: nodeAddress.name, path: etcd.path }),
       );
   }
 }
 
 // A new cluster needs the same etcd version on every node. Otherwise, the cluster would silently run at the oldest
 // member's version. An existing cluster may have mixed versions during a rolling upgrade.
-export function etcdVersion(
-  { nodeAddress, facts }: NodeReport,
-  reports: readonly NodeReport[],
-  expected: Expectation | undefined,
-): Finding {
+export function checkEtcdVersion(
+  { nodeAddress, facts }: PreflightReport,
+  reports: readonly PreflightReport[],
+  expected: PreflightExpectation | undefined,
+): PreflightFinding {
   const check = 'etcd-version';
   if (facts.etcd.kind !== 'found')
-    return finding(nodeAddress, check, 'fail', 'cannot determine the version without a working etcd binary', {
-      next: 'see the result of the "etcd" check',
-    });
+    return preflightFinding(
+      nodeAddress,
+      check,
+      'fail',
+      'cannot determine the version without a working etcd binary',
+      {
+        next: 'see the result of the "etcd" check',
+      },
+    );
   const version = parseEtcdVersion(facts.etcd.version)!;
   const verdict = checkVersionSupport(version);
   if (verdict.kind === 'refuse')
-    return finding(nodeAddress, check, 'fail', verdict.why, refusals.etcdVersionsDiffer());
+    return preflightFinding(nodeAddress, check, 'fail', verdict.why, refusalAdvice.etcdVersionsDiffer());
   const recorded = expected === undefined ? undefined : parseEtcdVersion(expected.etcdVersion);
   if (recorded !== undefined && isOlderMinor(version, recorded))
-    return finding(
+    return preflightFinding(
       nodeAddress,
       check,
       'fail',
@@ -64,7 +86,7 @@ export function etcdVersion(
       { next: `install etcd ${minorOf(recorded)} or newer` },
     );
   if (recorded !== undefined && expected?.completedAt !== undefined && skipsMinor(recorded, version))
-    return finding(
+    return preflightFinding(
       nodeAddress,
       check,
       'fail',
@@ -77,16 +99,16 @@ export function etcdVersion(
     const found = etcd.kind === 'found' ? parseEtcdVersion(etcd.version)! : version;
     return compareVersions(found, version) === 0 ? [] : [{ name: other.name, found }];
   });
-  const newest = newestOf([version, ...others.map(({ found }) => found)])!;
+  const newest = newestVersion([version, ...others.map(({ found }) => found)])!;
   const differs = `${version.text}, but ${others.map(({ name, found }) => `${name} has ${found.text}`).join(', ')}`;
   if (others.length > 0 && expected?.completedAt === undefined)
-    return finding(nodeAddress, check, 'fail', differs, refusals.etcdVersionsDiffer());
+    return preflightFinding(nodeAddress, check, 'fail', differs, refusalAdvice.etcdVersionsDiffer());
   if (compareVersions(version, newest) < 0)
-    return finding(nodeAddress, check, 'warn', differs, {
+    return preflightFinding(nodeAddress, check, 'warn', differs, {
       next: `an etcd upgrade is in progress: once all members are healthy, upgrade this node to ${newest.text} too`,
     });
   return verdict.kind === 'warn'
-    ? finding(
+    ? preflightFinding(
         nodeAddress,
         check,
         'warn',
@@ -95,13 +117,13 @@ export function etcdVersion(
           ? { next: 'try this etcd version on a test cluster, or install a tested version' }
           : { next: `keep a verified snapshot: ${coordinator()} snapshot save --verify` },
       )
-    : finding(nodeAddress, check, 'ok', version.text);
+    : preflightFinding(nodeAddress, check, 'ok', version.text);
 }
 
 /** Returns a failed check for each problem that etcd found in `etcd.options`. */
-export function etcdOptions({ nodeAddress, optionProblems = [] }: NodeReport): Finding[] {
+export function checkEtcdOptions({ nodeAddress, optionProblems = [] }: PreflightReport): PreflightFinding[] {
   return optionProblems.map((problem) =>
-    finding(nodeAddress, 'etcd-options', 'fail', problem, {
+    preflightFinding(nodeAddress, 'etcd-options', 'fail', problem, {
       next: 'correct etcd.options; run etcd --help on a host to list the supported options',
     }),
   );
@@ -113,40 +135,40 @@ export function etcdOptions({ nodeAddress, optionProblems = [] }: NodeReport): F
  * etcd 3.6 and later, which runs its own consistency check on compaction.
  */
 export function keyComparisonFindings(
-  members: readonly { nodeAddress: NodeAddress; etcd: EtcdView }[],
-): Finding[] {
+  members: readonly { nodeAddress: NodeAddress; etcd: EtcdStatusView }[],
+): PreflightFinding[] {
   const large = members.flatMap(({ nodeAddress, etcd }) => {
     const version = etcd.kind === 'answering' ? parseEtcdVersion(etcd.version) : undefined;
     const isCompared =
       etcd.kind !== 'answering' ||
-      etcd.dbSize <= comparedBytesMax ||
+      etcd.dbSize <= hashCheckDbBytesMax ||
       (version !== undefined && featuresOf(version).compactHashCheck);
     return isCompared ? [] : [{ nodeAddress, bytes: etcd.dbSize }];
   })[0];
   if (large === undefined) return [];
   const size = (large.bytes / 1024 ** 3).toFixed(1);
   const message = `the database is ${size} GiB; above 1 GiB, agents compare keys across members only while a CORRUPT alarm is active`;
-  return [finding(large.nodeAddress, 'keys', 'warn', message, keysNotComparedAdvice())];
+  return [preflightFinding(large.nodeAddress, 'keys', 'warn', message, keysNotComparedAdvice())];
 }
 
-function runsOtherEtcd({ manager, unit: { style }, state }: NodeReport['facts']['service']): boolean {
+function runsOtherEtcd({ manager, unit: { style }, state }: PreflightReport['facts']['service']): boolean {
   return (
     manager === 'systemd' && style !== 'ours' && ['active', 'activating', 'restarting'].includes(state.kind)
   );
 }
 
-export function unit(
-  { nodeAddress, facts: { service } }: NodeReport,
-  expected: Expectation | undefined,
-): Finding {
+export function checkSystemdUnit(
+  { nodeAddress, facts: { service } }: PreflightReport,
+  expected: PreflightExpectation | undefined,
+): PreflightFinding {
   const { unit: found } = service;
   const message = found.detail === '' ? found.style : `${service.manager}: ${found.detail}`;
   // Fail if an unmanaged etcd is already running (the Debian package, for example, starts one on installation). That
   // instance would continue to occupy etcd.service with its own data and configuration, so our member would never
   // start.
   if (runsOtherEtcd(service)) {
-    const advice = expected === undefined ? otherEtcdRunsBeforeBootstrapAdvice : refusals.otherEtcdRuns;
-    return finding(
+    const advice = expected === undefined ? otherEtcdRunsBeforeBootstrapAdvice : refusalAdvice.otherEtcdRuns;
+    return preflightFinding(
       nodeAddress,
       'unit',
       'fail',
@@ -158,9 +180,9 @@ export function unit(
     case 'none':
     case 'environment':
     case 'ours':
-      return finding(nodeAddress, 'unit', 'ok', message);
+      return preflightFinding(nodeAddress, 'unit', 'ok', message);
     case 'flags':
-      return finding(
+      return preflightFinding(
         nodeAddress,
         'unit',
         'warn',
@@ -168,7 +190,7 @@ export function unit(
         settingsIgnoredAdvice(),
       );
     case 'configFile':
-      return finding(
+      return preflightFinding(
         nodeAddress,
         'unit',
         'warn',
@@ -176,14 +198,17 @@ export function unit(
         settingsIgnoredAdvice(),
       );
     case 'unknown':
-      return finding(nodeAddress, 'unit', 'fail', message, {
+      return preflightFinding(nodeAddress, 'unit', 'fail', message, {
         next: `on ${nodeAddress.name}: systemctl status etcd; systemctl unmask etcd`,
       });
   }
 }
 
 /** Reports host environment variables that the agent overrides, and proxy settings that etcd will not use. */
-export function environment({ nodeAddress, facts: { environment: found } }: NodeReport): Finding[] {
+export function checkEnvironment({
+  nodeAddress,
+  facts: { environment: found },
+}: PreflightReport): PreflightFinding[] {
   const check = 'environment';
   const { proxies = [], overridden = [] } = found ?? {};
   if (overridden.length > 0) {
@@ -193,7 +218,7 @@ export function environment({ nodeAddress, facts: { environment: found } }: Node
       return `${names.join(', ')} in ${each}`;
     });
     return [
-      finding(
+      preflightFinding(
         nodeAddress,
         check,
         'warn',
@@ -203,40 +228,45 @@ export function environment({ nodeAddress, facts: { environment: found } }: Node
     ];
   }
   if (proxies.length === 0) return [];
-  return [finding(nodeAddress, check, 'ok', `etcd does not use the proxy set by ${proxies.join(', ')}`)];
+  return [
+    preflightFinding(nodeAddress, check, 'ok', `etcd does not use the proxy set by ${proxies.join(', ')}`),
+  ];
 }
 
-export function account({ nodeAddress, facts: { account: found } }: NodeReport): Finding {
+export function checkEtcdAccount({
+  nodeAddress,
+  facts: { account: found },
+}: PreflightReport): PreflightFinding {
   switch (found.kind) {
     case 'present':
       if (found.closed !== undefined)
-        return finding(
+        return preflightFinding(
           nodeAddress,
           'account',
           'fail',
           `user ${found.name} cannot access ${found.closed}, which etcd requires`,
-          directoryClosedAdvice({ node: nodeAddress.name, path: found.closed }),
+          directoryInaccessibleAdvice({ node: nodeAddress.name, path: found.closed }),
         );
-      return finding(nodeAddress, 'account', 'ok', `${found.name} (${found.uid})`);
+      return preflightFinding(nodeAddress, 'account', 'ok', `${found.name} (${found.uid})`);
     case 'notUsed':
-      return finding(nodeAddress, 'account', 'ok', "etcd runs as the agent's own user");
+      return preflightFinding(nodeAddress, 'account', 'ok', "etcd runs as the agent's own user");
     case 'missing':
-      return finding(nodeAddress, 'account', 'fail', `user ${found.name} does not exist`, {
+      return preflightFinding(nodeAddress, 'account', 'fail', `user ${found.name} does not exist`, {
         next: `on ${nodeAddress.name}: useradd --system --user-group etcd; or set etcdUser in agent.yaml`,
       });
   }
 }
 
-export function dataDir(
-  { nodeAddress, facts: { dataDir: found, service } }: NodeReport,
-  expected: Expectation | undefined,
-): Finding {
+export function checkDataDir(
+  { nodeAddress, facts: { dataDir: found, service } }: PreflightReport,
+  expected: PreflightExpectation | undefined,
+): PreflightFinding {
   const check = 'data-dir';
   const where = { node: nodeAddress.name, dataDir: nodeAddress.dataDir };
   switch (found.kind) {
     case 'missing':
     case 'empty':
-      return finding(
+      return preflightFinding(
         nodeAddress,
         check,
         'ok',
@@ -244,19 +274,20 @@ export function dataDir(
       );
     case 'ours': {
       const same = expected !== undefined && found.bootstrapId === expected.bootstrapId;
-      if (same) return finding(nodeAddress, check, 'ok', `${nodeAddress.dataDir} belongs to this cluster`);
-      return finding(
+      if (same)
+        return preflightFinding(nodeAddress, check, 'ok', `${nodeAddress.dataDir} belongs to this cluster`);
+      return preflightFinding(
         nodeAddress,
         check,
         'fail',
         `${nodeAddress.dataDir} contains data from a different bootstrap (${found.bootstrapId ?? 'unknown'})`,
         expected === undefined
-          ? refusals.otherState()
+          ? refusalAdvice.otherState()
           : { next: `${coordinator()} bootstrap --reset   # moves the data aside` },
       );
     }
     case 'foreign':
-      return finding(
+      return preflightFinding(
         nodeAddress,
         check,
         'fail',
@@ -265,10 +296,10 @@ export function dataDir(
           ? {
               next: `only if that etcd is no longer needed, and after you have stopped it, on ${where.node}: mv ${where.dataDir} ${where.dataDir}.old`,
             }
-          : refusals.foreignData(where),
+          : refusalAdvice.foreignData(where),
       );
     case 'unknown':
-      return finding(
+      return preflightFinding(
         nodeAddress,
         check,
         'fail',
@@ -279,11 +310,15 @@ export function dataDir(
 }
 
 function otherEtcdRunsBeforeBootstrapAdvice({ node }: AdviceContext): Remedy {
-  return { next: `${keepCluster()}\n${stopOtherEtcd(node)}` };
+  return { next: `${keepClusterAdvice()}\n${stopOtherEtcdAdvice(node)}` };
 }
 
 function settingsIgnoredAdvice(): Remedy {
-  return { next: thenApply('before bootstrapping, copy any etcd settings you need into the topology file') };
+  return {
+    next: changeThenApplyAdvice(
+      'before bootstrapping, copy any etcd settings you need into the topology file',
+    ),
+  };
 }
 
 /**

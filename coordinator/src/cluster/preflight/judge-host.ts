@@ -1,9 +1,9 @@
 /** Pure functions that evaluate the preflight checks for the host's clock, disk, memory and snapshot prerequisites. */
 import { dataDiskBytesMin } from '@etcd-agent/etcd';
-import { sizeText } from '@etcd-agent/protocol';
-import { refusals } from '../../base/advice/refusals.js';
+import { formatBytes } from '@etcd-agent/protocol';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { Remedy } from '../../base/failure.js';
-import { type Finding, finding, type NodeReport } from './findings.js';
+import { type PreflightFinding, type PreflightReport, preflightFinding } from './findings.js';
 
 /** Clock skew thresholds. etcd itself warns at one second, and a much larger skew disrupts certificates and leases. */
 const clockWarnMs = 1_000;
@@ -20,17 +20,26 @@ const memoryWarnBytes = 1024 ** 3;
 /** Warning threshold for swap usage, set high enough to ignore idle pages that are swapped out after boot. */
 const swapWarnBytes = 256 * 1024 ** 2;
 
-export function clock({ nodeAddress, clock: { offsetMs, uncertainMs } }: NodeReport): Finding {
+export function checkClockSkew({
+  nodeAddress,
+  clock: { offsetMs, uncertainMs },
+}: PreflightReport): PreflightFinding {
   const off = Math.max(0, Math.abs(offsetMs) - uncertainMs);
   const message = `${offsetMs >= 0 ? '+' : ''}${(offsetMs / 1000).toFixed(2)} s offset from the coordinator (± ${(uncertainMs / 1000).toFixed(2)} s)`;
   const result = off > clockFailMs ? 'fail' : off > clockWarnMs ? 'warn' : 'ok';
-  return finding(nodeAddress, 'clock', result, message, refusals.clockOff({ node: nodeAddress.name }));
+  return preflightFinding(
+    nodeAddress,
+    'clock',
+    result,
+    message,
+    refusalAdvice.clockSkew({ node: nodeAddress.name }),
+  );
 }
 
-export function disk({ nodeAddress, facts: { disk: found } }: NodeReport): Finding[] {
+export function checkDisk({ nodeAddress, facts: { disk: found } }: PreflightReport): PreflightFinding[] {
   if (found.kind === 'failed')
     return [
-      finding(
+      preflightFinding(
         nodeAddress,
         'disk-free',
         'fail',
@@ -38,24 +47,24 @@ export function disk({ nodeAddress, facts: { disk: found } }: NodeReport): Findi
         found.next === undefined ? diskTooFullAdvice(nodeAddress) : found,
       ),
     ];
-  const free = `${sizeText(found.freeBytes)} free`;
+  const free = `${formatBytes(found.freeBytes)} free`;
   const freeFinding =
     found.freeBytes < dataDiskBytesMin
-      ? finding(
+      ? preflightFinding(
           nodeAddress,
           'disk-free',
           'fail',
-          `${free}: etcd needs at least ${sizeText(dataDiskBytesMin)} to start`,
+          `${free}: etcd needs at least ${formatBytes(dataDiskBytesMin)} to start`,
           diskTooFullAdvice(nodeAddress),
         )
-      : finding(nodeAddress, 'disk-free', found.freeBytes < freeWarnBytes ? 'warn' : 'ok', free, {
-          next: `use a larger file system for ${nodeAddress.dataDir}: a full database plus one copy needs ${sizeText(freeWarnBytes)}`,
+      : preflightFinding(nodeAddress, 'disk-free', found.freeBytes < freeWarnBytes ? 'warn' : 'ok', free, {
+          next: `use a larger file system for ${nodeAddress.dataDir}: a full database plus one copy needs ${formatBytes(freeWarnBytes)}`,
         });
   const slow = found.fsyncMsMedian > fsyncWarnMs;
   const latency = `fsync ${found.fsyncMsMedian.toFixed(1)} ms median, ${found.fsyncMsMax.toFixed(1)} ms worst`;
   return [
     freeFinding,
-    finding(
+    preflightFinding(
       nodeAddress,
       'disk-fsync',
       slow ? 'warn' : 'ok',
@@ -65,26 +74,32 @@ export function disk({ nodeAddress, facts: { disk: found } }: NodeReport): Findi
   ];
 }
 
-export function memory({ nodeAddress, facts: { memory: found } }: NodeReport): Finding[] {
+export function checkMemory({ nodeAddress, facts: { memory: found } }: PreflightReport): PreflightFinding[] {
   if (found === undefined) return [];
   const { totalBytes, availableBytes, swapUsedBytes } = found;
-  const state = `${sizeText(availableBytes)} of ${sizeText(totalBytes)} available`;
+  const state = `${formatBytes(availableBytes)} of ${formatBytes(totalBytes)} available`;
   if (availableBytes < memoryWarnBytes)
     return [
-      finding(nodeAddress, 'memory', 'warn', `${state}: etcd needs enough memory for its whole database`, {
-        next: 'add memory, or run fewer programs on that host',
-      }),
+      preflightFinding(
+        nodeAddress,
+        'memory',
+        'warn',
+        `${state}: etcd needs enough memory for its whole database`,
+        {
+          next: 'add memory, or run fewer programs on that host',
+        },
+      ),
     ];
   return [
     swapUsedBytes > swapWarnBytes
-      ? finding(
+      ? preflightFinding(
           nodeAddress,
           'memory',
           'warn',
-          `${state}, ${sizeText(swapUsedBytes)} swapped out: swapping can cause missed heartbeats`,
+          `${state}, ${formatBytes(swapUsedBytes)} swapped out: swapping can cause missed heartbeats`,
           { next: 'run swapoff -a on that host, or add memory' },
         )
-      : finding(nodeAddress, 'memory', 'ok', state),
+      : preflightFinding(nodeAddress, 'memory', 'ok', state),
   ];
 }
 
@@ -92,17 +107,26 @@ export function memory({ nodeAddress, facts: { memory: found } }: NodeReport): F
  * Warns if the agent cannot take snapshots. The problem does not block a bootstrap, but without a warning it could go
  * unnoticed until a restore is needed.
  */
-export function snapshots({ nodeAddress, facts: { snapshots: found } }: NodeReport): Finding[] {
+export function checkSnapshotSupport({
+  nodeAddress,
+  facts: { snapshots: found },
+}: PreflightReport): PreflightFinding[] {
   if (found === undefined) return [];
   return [
     found.kind === 'ready'
-      ? finding(
+      ? preflightFinding(
           nodeAddress,
           'snapshots',
           'ok',
           `snapshots can be stored in ${found.dir} and verified with a test restore`,
         )
-      : finding(nodeAddress, 'snapshots', 'warn', `the agent cannot take snapshots: ${found.why}`, found),
+      : preflightFinding(
+          nodeAddress,
+          'snapshots',
+          'warn',
+          `the agent cannot take snapshots: ${found.why}`,
+          found,
+        ),
   ];
 }
 

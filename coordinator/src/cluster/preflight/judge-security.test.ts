@@ -1,33 +1,33 @@
-import { Fault, type SecurityFacts, type SelinuxFacts, type SelinuxLabel } from '@etcd-agent/protocol';
+import { Fault, type HostSecurityFacts, type SelinuxFacts, type SelinuxLabel } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import type { NodeLink } from '../link/dial-node.js';
-import type { NodeReport } from './findings.js';
-import { security } from './judge-security.js';
-import { querySecurity } from './run.js';
+import type { PreflightReport } from './findings.js';
+import { checkHostSecurity } from './judge-security.js';
+import { queryHostSecurity } from './run.js';
 
-function judged(facts: Partial<SecurityFacts>, probes: unknown[] = []) {
+function evaluate(facts: Partial<HostSecurityFacts>, probes: unknown[] = []) {
   const report = {
     nodeAddress: { name: 'a' },
     security: { errors: [], ...facts },
     probes,
-  } as unknown as NodeReport;
-  return security(report, [report]).map(({ check, result, next }) => [check, result, next]);
+  } as unknown as PreflightReport;
+  return checkHostSecurity(report, [report]).map(({ check, result, next }) => [check, result, next]);
 }
 
 function selinux(label: Partial<SelinuxLabel>, rest: Partial<SelinuxFacts> = {}) {
   const labels = [
     { role: 'program', path: '/opt/etcd', actual: 'bin_t', byPolicy: 'bin_t', ...label } as const,
   ];
-  return judged({ selinux: { mode: 'enforcing', labels, booleans: [], hasSemanage: true, ...rest } });
+  return evaluate({ selinux: { mode: 'enforcing', labels, booleans: [], hasSemanage: true, ...rest } });
 }
 
 it('reports nothing for a host without SELinux, firewalld, fapolicyd or FIPS mode', () => {
-  expect(judged({})).toEqual([]);
+  expect(evaluate({})).toEqual([]);
 });
 
 it('skips the security checks if the agent is too old to support them', async () => {
   const call = () => Promise.reject(new Fault('unknownMethod', 'preflight.security'));
-  expect(await querySecurity({ nodeAddress: {}, call } as unknown as NodeLink, [])).toBeUndefined();
+  expect(await queryHostSecurity({ nodeAddress: {}, call } as unknown as NodeLink, [])).toBeUndefined();
 });
 
 it('fails for a mislabeled etcd only if SELinux is enforcing', () => {
@@ -72,7 +72,7 @@ it('reports a wrong SELinux boolean and an etcd that runs in the wrong domain', 
 });
 
 it('a port closed in firewalld is a warning, and a failure only if another node cannot reach it', () => {
-  const firewalld: SecurityFacts['firewalld'] = {
+  const firewalld: HostSecurityFacts['firewalld'] = {
     ports: [
       { door: 'agent', port: 2400, zone: 'work', state: 'open' },
       { door: 'peer', port: 2380, zone: 'work', state: 'closed' },
@@ -81,13 +81,13 @@ it('a port closed in firewalld is a warning, and a failure only if another node 
   const next =
     'on a: firewall-cmd --zone=work --add-port=2380/tcp && firewall-cmd --permanent --zone=work --add-port=2380/tcp';
   const probe = { target: { node: 'a', door: 'peer' }, outcome: { kind: 'failed' } };
-  expect(judged({ firewalld })).toEqual([['firewalld', 'warn', next]]);
-  expect(judged({ firewalld }, [probe])).toEqual([['firewalld', 'fail', next]]);
+  expect(evaluate({ firewalld })).toEqual([['firewalld', 'warn', next]]);
+  expect(evaluate({ firewalld }, [probe])).toEqual([['firewalld', 'fail', next]]);
 });
 
 it('warns about fapolicyd, FIPS mode and a component that cannot be inspected', () => {
   expect(
-    judged({
+    evaluate({
       fapolicyd: { permissive: false, untrusted: ['/opt/etcd'] },
       fips: { agent: false },
       errors: [{ of: 'firewalld', why: 'timeout' }],

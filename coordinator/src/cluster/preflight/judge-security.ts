@@ -1,12 +1,12 @@
 /** Evaluates SELinux, fapolicyd, firewalld and FIPS mode. A component that is not active produces no finding. */
-import type { FirewallPort, SecurityFacts, SelinuxFacts, SelinuxLabel } from '@etcd-agent/protocol';
-import { fileContextPattern } from '@etcd-agent/protocol';
+import type { FirewallPort, HostSecurityFacts, SelinuxFacts, SelinuxLabel } from '@etcd-agent/protocol';
+import { selinuxFileContextPattern } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { shellWord } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-word.js';
 import type { Remedy } from '../../base/failure.js';
-import { type Finding, finding, type NodeReport } from './findings.js';
+import { type PreflightFinding, type PreflightReport, preflightFinding } from './findings.js';
 
-type Node = Pick<NodeReport['nodeAddress'], 'name'>;
+type Node = Pick<PreflightReport['nodeAddress'], 'name'>;
 
 const statusCommands = {
   selinux: 'sestatus && matchpathcon /etc/etcd',
@@ -16,10 +16,10 @@ const statusCommands = {
 };
 
 /** `reports` supplies the other nodes' probes of this node. */
-export function security(
-  { nodeAddress: node, security: facts }: NodeReport,
-  reports: readonly NodeReport[],
-): Finding[] {
+export function checkHostSecurity(
+  { nodeAddress: node, security: facts }: PreflightReport,
+  reports: readonly PreflightReport[],
+): PreflightFinding[] {
   if (facts === undefined) return [];
   const unreachable = reports
     .flatMap(({ probes }) => probes)
@@ -31,30 +31,30 @@ export function security(
     ...(facts.firewalld === undefined ? [] : firewalld(node, facts.firewalld.ports, unreachable)),
     ...(facts.fips === undefined ? [] : [fips(node, facts.fips)]),
     ...facts.errors.map(({ of, why }) =>
-      finding(node, of, 'warn', `cannot be checked: ${why}`, {
+      preflightFinding(node, of, 'warn', `cannot be checked: ${why}`, {
         next: `on ${node.name}: ${statusCommands[of]}`,
       }),
     ),
   ];
 }
 
-function selinux(node: Node, facts: SelinuxFacts): Finding[] {
+function selinux(node: Node, facts: SelinuxFacts): PreflightFinding[] {
   const { mode, labels, booleans, domain } = facts;
   const problems = [
     ...labels.flatMap((label) => labelProblem(node, label, facts)),
     ...booleans.map(({ name, needed }) =>
-      finding(
+      preflightFinding(
         node,
         'selinux',
         mode === 'enforcing' ? 'fail' : 'warn',
         `${mode}; boolean ${name} is ${needed ? 'off' : 'on'}, which denies the agent executable memory`,
-        { next: `on ${node.name}: setsebool -P ${shellWord(name)} ${needed ? 'on' : 'off'}` },
+        { next: `on ${node.name}: setsebool -P ${shellQuote(name)} ${needed ? 'on' : 'off'}` },
       ),
     ),
   ];
   if (domain === 'init_t')
     problems.push(
-      finding(
+      preflightFinding(
         node,
         'selinux',
         'warn',
@@ -65,11 +65,17 @@ function selinux(node: Node, facts: SelinuxFacts): Finding[] {
   if (problems.length > 0) return problems;
   const types = labels.flatMap(({ role, actual }) => (actual === null ? [] : [`${role} ${actual}`]));
   const details = [...new Set(types), ...(domain === undefined ? [] : [`etcd runs as ${domain}`])];
-  return [finding(node, 'selinux', 'ok', details.length === 0 ? mode : `${mode}; ${details.join(', ')}`)];
+  return [
+    preflightFinding(node, 'selinux', 'ok', details.length === 0 ? mode : `${mode}; ${details.join(', ')}`),
+  ];
 }
 
 /** Only the program's label can fail the check, because the agent labels the directories before it starts etcd. */
-function labelProblem(node: Node, label: SelinuxLabel, { mode, hasSemanage }: SelinuxFacts): Finding[] {
+function labelProblem(
+  node: Node,
+  label: SelinuxLabel,
+  { mode, hasSemanage }: SelinuxFacts,
+): PreflightFinding[] {
   const { role, path, actual, byPolicy, needed } = label;
   const isDirectory = role !== 'program';
   const exists = actual !== null;
@@ -84,33 +90,42 @@ function labelProblem(node: Node, label: SelinuxLabel, { mode, hasSemanage }: Se
       labelRuleMissingAdvice({ ...about, type: needed, isDirectory, exists }),
     ];
     const message = `${mode}; ${path} needs the label ${needed}, but the policy assigns ${byPolicy ?? 'none'}`;
-    return [finding(node, 'selinux', result, message, { next: steps.map(({ next }) => next).join('\n') })];
+    return [
+      preflightFinding(node, 'selinux', result, message, { next: steps.map(({ next }) => next).join('\n') }),
+    ];
   }
   if (actual === byPolicy) return [];
   const message = `${mode}; ${path} is labeled ${actual} instead of ${byPolicy}`;
   return [
-    finding(node, 'selinux', result, message, {
-      next: `on ${about.node}: restorecon -R ${shellWord(about.path)}`,
+    preflightFinding(node, 'selinux', result, message, {
+      next: `on ${about.node}: restorecon -R ${shellQuote(about.path)}`,
     }),
   ];
 }
 
 /** Only warns, because the operator's own rules may allow an untrusted binary. */
-function fapolicyd(node: Node, { permissive, untrusted }: NonNullable<SecurityFacts['fapolicyd']>): Finding {
+function fapolicyd(
+  node: Node,
+  { permissive, untrusted }: NonNullable<HostSecurityFacts['fapolicyd']>,
+): PreflightFinding {
   const mode = permissive ? 'permissive' : 'enforcing';
   return untrusted.length === 0
-    ? finding(node, 'fapolicyd', 'ok', `${mode}; no untrusted etcd is installed`)
-    : finding(
+    ? preflightFinding(node, 'fapolicyd', 'ok', `${mode}; no untrusted etcd is installed`)
+    : preflightFinding(
         node,
         'fapolicyd',
         'warn',
         `${mode}; etcd may be blocked because fapolicyd does not trust ${untrusted.join(', ')}`,
-        programUntrustedAdvice({ node: node.name, paths: untrusted }),
+        binaryUntrustedAdvice({ node: node.name, paths: untrusted }),
       );
 }
 
 /** A closed port fails the check only if a probe confirms it, because a rule outside the zone may open the port. */
-function firewalld(node: Node, ports: readonly FirewallPort[], unreachable: readonly string[]): Finding[] {
+function firewalld(
+  node: Node,
+  ports: readonly FirewallPort[],
+  unreachable: readonly string[],
+): PreflightFinding[] {
   return [...new Set(ports.map(({ zone }) => zone))].map((zone) => {
     const inZone = ports.filter((each) => each.zone === zone);
     const inState = (state: FirewallPort['state']) => inZone.filter((each) => each.state === state);
@@ -118,14 +133,14 @@ function firewalld(node: Node, ports: readonly FirewallPort[], unreachable: read
     const temporary = inState('runtimeOnly');
     const wrong = [...closed, ...temporary];
     if (wrong.length === 0)
-      return finding(node, 'firewalld', 'ok', `zone ${zone} allows ${portList(inZone)}`);
+      return preflightFinding(node, 'firewalld', 'ok', `zone ${zone} allows ${portList(inZone)}`);
     const parts = [
       ...(closed.length === 0 ? [] : [`blocks ${portList(closed)}`]),
       ...(temporary.length === 0
         ? []
         : [`allows ${portList(temporary)} only until the next reload or reboot`]),
     ];
-    return finding(
+    return preflightFinding(
       node,
       'firewalld',
       closed.some(({ door }) => unreachable.includes(door)) ? 'fail' : 'warn',
@@ -139,10 +154,10 @@ function portList(ports: readonly FirewallPort[]): string {
   return ports.map(({ door, port }) => `${door} port ${port}`).join(', ');
 }
 
-function fips(node: Node, { agent }: NonNullable<SecurityFacts['fips']>): Finding {
+function fips(node: Node, { agent }: NonNullable<HostSecurityFacts['fips']>): PreflightFinding {
   const outside = agent ? 'upstream etcd builds' : "the agent's Node.js and upstream etcd builds";
   const message = `FIPS mode is on, but ${outside} do not use the host's validated cryptographic module`;
-  return finding(node, 'fips', 'warn', message, {
+  return preflightFinding(node, 'fips', 'warn', message, {
     next: `if you need validated cryptography, see docs/guides/hardened-hosts.md#fips-mode; if the host does not need FIPS mode, on ${node.name}: fips-mode-setup --disable`,
   });
 }
@@ -158,13 +173,13 @@ function labelRuleMissingAdvice({
   readonly isDirectory: boolean;
   readonly exists: boolean;
 }): Remedy {
-  const pattern = fileContextPattern(path, isDirectory ? 'tree' : 'file');
-  const relabel = exists ? ` && restorecon -R ${shellWord(path)}` : '';
-  return { next: `on ${node}: semanage fcontext -a -t ${shellWord(type)} ${shellWord(pattern)}${relabel}` };
+  const pattern = selinuxFileContextPattern(path, isDirectory ? 'tree' : 'file');
+  const relabel = exists ? ` && restorecon -R ${shellQuote(path)}` : '';
+  return { next: `on ${node}: semanage fcontext -a -t ${shellQuote(type)} ${shellQuote(pattern)}${relabel}` };
 }
 
-function programUntrustedAdvice({ node, paths }: { node: string; paths: readonly string[] }): Remedy {
-  const adds = paths.map((path) => `fapolicyd-cli --file add ${shellWord(path)} --trust-file etcd-agent`);
+function binaryUntrustedAdvice({ node, paths }: { node: string; paths: readonly string[] }): Remedy {
+  const adds = paths.map((path) => `fapolicyd-cli --file add ${shellQuote(path)} --trust-file etcd-agent`);
   return { next: `on ${node}: ${[...adds, 'fapolicyd-cli --update'].join(' && ')}` };
 }
 
@@ -178,6 +193,6 @@ function zoneClosedAdvice({
   zone: string;
   ports: readonly number[];
 }): Remedy {
-  const options = [`--zone=${shellWord(zone)}`, ...ports.map((port) => `--add-port=${port}/tcp`)].join(' ');
+  const options = [`--zone=${shellQuote(zone)}`, ...ports.map((port) => `--add-port=${port}/tcp`)].join(' ');
   return { next: `on ${node}: firewall-cmd ${options} && firewall-cmd --permanent ${options}` };
 }

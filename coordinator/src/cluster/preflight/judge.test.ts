@@ -1,16 +1,16 @@
 /** Tests which conditions block a bootstrap and how they are reported. */
-import type { EtcdView, PreflightFacts, ProbeResult } from '@etcd-agent/protocol';
+import type { EtcdStatusView, PreflightFacts, ProbeResult } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { parseTopology } from '../../store/topology/read.js';
-import { threeNodes } from '../../testing/topologies.js';
-import type { Finding, NodeReport } from './findings.js';
-import { judge } from './judge.js';
+import { threeNodeTopology } from '../../testing/topologies.js';
+import type { PreflightFinding, PreflightReport } from './findings.js';
+import { evaluatePreflight } from './judge.js';
 import { keyComparisonFindings } from './judge-etcd.js';
 
-const { topology } = parseTopology(threeNodes, 'c.yaml', () => '');
+const { topology } = parseTopology(threeNodeTopology, 'c.yaml', () => '');
 const nodeAddresses = nodeAddressesOf(topology);
-const bootstrapId = '5f6d3a55-6b6b-4f4e-9c0f-3a6b0b6f2d11';
+const incarnationId = '5f6d3a55-6b6b-4f4e-9c0f-3a6b0b6f2d11';
 
 const goodFacts = (address: string): PreflightFacts => ({
   now: '2026-01-01T00:00:00.000Z',
@@ -28,13 +28,13 @@ const goodFacts = (address: string): PreflightFacts => ({
   ports: { client: { kind: 'listening' }, peer: { kind: 'listening' } },
 });
 
-function goodReport(index: number): NodeReport {
+function goodReport(index: number): PreflightReport {
   const nodeAddress = nodeAddresses[index]!;
   const probes = nodeAddresses.flatMap((target): ProbeResult[] =>
     target === nodeAddress
       ? []
-      : (['agent', 'client', 'peer'] as const).map((door) => ({
-          target: { node: target.name, door, endpoint: { host: target.address, port: 1 } },
+      : (['agent', 'client', 'peer'] as const).map((listener) => ({
+          target: { node: target.name, door: listener, endpoint: { host: target.address, port: 1 } },
           outcome: { kind: 'reached', sourceAddress: nodeAddress.address },
           ms: 1,
         })),
@@ -47,17 +47,17 @@ function goodReport(index: number): NodeReport {
   };
 }
 
-const good = (): NodeReport[] => nodeAddresses.map((_place, index) => goodReport(index));
+const good = (): PreflightReport[] => nodeAddresses.map((_address, index) => goodReport(index));
 
 /** Applies `change` to the second node's report and returns the warnings and failures. */
 function problemsWith(
-  change: Partial<Omit<NodeReport, 'facts'>> & { facts?: Partial<PreflightFacts> },
+  change: Partial<Omit<PreflightReport, 'facts'>> & { facts?: Partial<PreflightFacts> },
   expected?: { bootstrapId: string; etcdVersion: string; completedAt?: string },
-): Finding[] {
+): PreflightFinding[] {
   const reports = good();
   const report = reports[1]!;
   reports[1] = { ...report, ...change, facts: { ...report.facts, ...change.facts } };
-  return judge(reports, expected).filter(({ result }) => result !== 'ok');
+  return evaluatePreflight(reports, expected).filter(({ result }) => result !== 'ok');
 }
 
 const found = (version: string) => ({
@@ -66,7 +66,7 @@ const found = (version: string) => ({
 
 describe('preflight', () => {
   it('passes three healthy hosts and lists the checks that ran', () => {
-    const findings = judge(good(), undefined);
+    const findings = evaluatePreflight(good(), undefined);
     expect(findings.filter(({ result }) => result !== 'ok')).toEqual([]);
     expect(findings.filter(({ node }) => node === 'n1').map(({ check }) => check)).toEqual([
       'clock',
@@ -147,7 +147,7 @@ describe('preflight', () => {
       ...report,
       facts: { ...report.facts, ...found(version).facts },
     }));
-    const failed = judge(reports, undefined).filter(({ result }) => result === 'fail');
+    const failed = evaluatePreflight(reports, undefined).filter(({ result }) => result === 'fail');
     expect(failed.map(({ node, check }) => `${node} ${check}`)).toEqual([
       'n0 etcd-version',
       'n1 etcd-version',
@@ -158,7 +158,7 @@ describe('preflight', () => {
   });
 
   it('fails if the installed etcd is older than the cluster, and states the minimum version', () => {
-    const findings = problemsWith({}, { bootstrapId, etcdVersion: '3.6.17' });
+    const findings = problemsWith({}, { bootstrapId: incarnationId, etcdVersion: '3.6.17' });
     expect(findings).toHaveLength(3);
     expect(findings[0]).toMatchObject({
       check: 'etcd-version',
@@ -169,11 +169,11 @@ describe('preflight', () => {
   });
 
   it('accepts an etcd newer than the version recorded at bootstrap', () => {
-    expect(problemsWith({}, { bootstrapId, etcdVersion: '3.4.23' })).toEqual([]);
+    expect(problemsWith({}, { bootstrapId: incarnationId, etcdVersion: '3.4.23' })).toEqual([]);
   });
 
   it('fails if the installed etcd skips a minor version, before a reboot can start it', () => {
-    const running = { bootstrapId, completedAt: '2026-12-01T00:00:00Z' };
+    const running = { bootstrapId: incarnationId, completedAt: '2026-12-01T00:00:00Z' };
     expect(problemsWith({}, { ...running, etcdVersion: '3.3.25' })[0]).toMatchObject({
       check: 'etcd-version',
       result: 'fail',
@@ -184,7 +184,11 @@ describe('preflight', () => {
   });
 
   it('warns about the members that still run the old version while a cluster is being upgraded', () => {
-    const running = { bootstrapId, etcdVersion: '3.5.16', completedAt: '2026-01-01T00:00:00.000Z' };
+    const running = {
+      bootstrapId: incarnationId,
+      etcdVersion: '3.5.16',
+      completedAt: '2026-01-01T00:00:00.000Z',
+    };
     const findings = problemsWith(found('3.5.30'), running);
     expect(findings.map(({ node, result, next }) => [node, result, next])).toEqual(
       ['n0', 'n2'].map((node) => [
@@ -197,17 +201,17 @@ describe('preflight', () => {
 
   it.each(['client', 'peer'] as const)(
     'fails if another process uses the %s port, and suggests how to find it',
-    (door) => {
+    (listener) => {
       const ports = {
         client: { kind: 'listening' },
         peer: { kind: 'listening' },
-        [door]: { kind: 'inUse' },
+        [listener]: { kind: 'inUse' },
       } as never;
-      const number = door === 'client' ? 2379 : 2380;
+      const number = listener === 'client' ? 2379 : 2380;
       expect(problemsWith({ facts: { ports } })).toEqual([
         {
           node: 'n1',
-          check: `port-${door}`,
+          check: `port-${listener}`,
           result: 'fail',
           message: `10.0.0.11 port ${number} is in use by another process`,
           next: `on n1: ss -ltnp sport = :${number}`,
@@ -245,8 +249,8 @@ describe('preflight', () => {
   });
 
   it('accepts a data directory only if it belongs to the current bootstrap', () => {
-    const dataDir = { kind: 'ours', bootstrapId, wal: { kind: 'none' } } as const;
-    const expected = { bootstrapId, etcdVersion: '3.5.16' };
+    const dataDir = { kind: 'ours', bootstrapId: incarnationId, wal: { kind: 'none' } } as const;
+    const expected = { bootstrapId: incarnationId, etcdVersion: '3.5.16' };
     expect(problemsWith({ facts: { dataDir } }, expected)).toEqual([]);
     const other = { ...expected, bootstrapId: 'c0ffee00-6b6b-4f4e-9c0f-3a6b0b6f2d11' };
     expect(problemsWith({ facts: { dataDir } }, other)).toMatchObject([
@@ -429,9 +433,9 @@ describe('preflight', () => {
     expect(dataDir!.next).toBe(
       `only if that etcd is no longer needed, and after you have stopped it, on n1: mv ${nodeAddresses[1]!.dataDir} ${nodeAddresses[1]!.dataDir}.old`,
     );
-    expect(problemsWith({ facts }, { bootstrapId, etcdVersion: '3.5.16' })[0]!.next).not.toContain(
-      'adopt take',
-    );
+    expect(
+      problemsWith({ facts }, { bootstrapId: incarnationId, etcdVersion: '3.5.16' })[0]!.next,
+    ).not.toContain('adopt take');
   });
 
   it.each([
@@ -467,7 +471,7 @@ it('warns once, suggesting hashkv, if the database is too large for automatic ke
     keyComparisonFindings(
       nodeAddresses.map((nodeAddress) => ({
         nodeAddress,
-        etcd: { kind: 'answering', version, dbSize } as EtcdView,
+        etcd: { kind: 'answering', version, dbSize } as EtcdStatusView,
       })),
     );
   expect(findings('3.5.30', gibibyte)).toEqual([]);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { nextLines } from './next-lines.js';
+import { preflightNextSteps } from './next-lines.js';
 
 it('advice shared by several nodes is printed once, with each command on its own line', () => {
   const lost = { check: 'healing', result: 'warn', message: 'no quorum' } as const;
@@ -10,7 +10,7 @@ it('advice shared by several nodes is printed once, with each command on its own
     { node: 'etcd1', ...lost, next },
     { node: 'etcd2', check: 'clock', result: 'warn', message: '2 s', next: 'chronyc makestep' } as const,
   ];
-  expect(nextLines(findings)).toEqual([
+  expect(preflightNextSteps(findings)).toEqual([
     `etcd0, etcd1 healing:
   bring them back
   where their data is lost: coordinator recover --dry-run   # changes nothing`,

@@ -2,9 +2,9 @@
  * Formats the suggested fixes for preflight problems. Nodes that need the same fix are grouped together. This module
  * has no side effects.
  */
-import type { Finding } from './findings.js';
+import type { PreflightFinding } from './findings.js';
 
-export function nextLines(findings: readonly Finding[]): string[] {
+export function preflightNextSteps(findings: readonly PreflightFinding[]): string[] {
   const nodes = new Map<string, Set<string>>();
   const advised = findings.flatMap(({ node, check, next }) =>
     next === undefined ? [] : [{ node, check, next }],

@@ -4,13 +4,13 @@ import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { dnsNamesOf, type NodeAddress } from '../../store/topology/node-addresses.js';
 import { runOnAllAgents } from '../link/connect.js';
 import type { NodeLink } from '../link/dial-node.js';
-import type { HostLookups } from './judge-dns.js';
+import type { HostDnsLookups } from './judge-dns.js';
 
 /** Resolves the names of `nodes` on every host in `links`. Returns an empty list if the nodes use only IP addresses. */
-export async function resolveNames(
+export async function resolveNodeHostnames(
   links: readonly NodeLink[],
   nodes: readonly NodeAddress[] = links.map(({ nodeAddress }) => nodeAddress),
-): Promise<readonly HostLookups[]> {
+): Promise<readonly HostDnsLookups[]> {
   const names = dnsNamesOf(nodes);
   if (names.length === 0) return [];
   return runOnAllAgents(links, async ({ nodeAddress, call }) => ({

@@ -4,16 +4,16 @@
  */
 import { randomBytes } from 'node:crypto';
 import { type KeyRequest, readCertificate } from '@etcd-agent/pki';
-import type { ProbeTarget, SecurityFacts } from '@etcd-agent/protocol';
+import type { HostSecurityFacts, ProbeTarget } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { keptAddresses } from '../../store/ca/ledger/kept-addresses.js';
+import { retainedCertificateAddresses } from '../../store/ca/ledger/kept-addresses.js';
 import { bindAddress } from '../../store/topology/addresses.js';
 import type { Topology } from '../../store/topology/read.js';
-import { nodeFailure } from '../link/dial-error.js';
+import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
-import type { NodeReport } from './findings.js';
-import { sourceAddress } from './judge-network.js';
-import { resolveNames } from './resolve-names.js';
+import type { PreflightReport } from './findings.js';
+import { checkSourceAddress } from './judge-network.js';
+import { resolveNodeHostnames } from './resolve-names.js';
 import { checkWalDir } from './wal-dir.js';
 
 /** Collects a preflight report from each node. Throws Failure on the first error. */
@@ -24,7 +24,7 @@ export async function runPreflight(
     etcd: { options },
     pkiSettings,
   }: Pick<Topology, 'snapshots' | 'etcd' | 'pkiSettings'>,
-): Promise<NodeReport[]> {
+): Promise<PreflightReport[]> {
   const nonce = randomBytes(16).toString('hex');
   const dir = settings?.dir;
   const snapshots = dir === undefined ? {} : { dir };
@@ -49,16 +49,18 @@ export async function runPreflight(
       ),
     );
     // Test `etcd.options` only on nodes that have an etcd binary. A missing binary is reported by a separate check.
-    const tried = await Promise.all(
+    const optionResults = await Promise.all(
       links.map(async (link, index) =>
         options === undefined || facts[index]!.etcd.kind !== 'found'
           ? []
           : (await named(link, () => link.call('etcd.tryOptions', { options }))).problems,
       ),
     );
-    const lookups = await resolveNames(links);
+    const lookups = await resolveNodeHostnames(links);
     const wal = await Promise.all(links.map((link) => named(link, () => checkWalDir(link))));
-    const security = await Promise.all(links.map((link) => named(link, () => querySecurity(link, links))));
+    const security = await Promise.all(
+      links.map((link) => named(link, () => queryHostSecurity(link, links))),
+    );
     const reports = links.map((link, index) => ({
       nodeAddress: link.nodeAddress,
       facts: facts[index]!,
@@ -66,7 +68,7 @@ export async function runPreflight(
       dns: lookups[index],
       clock: link.clock,
       security: security[index],
-      optionProblems: tried[index]!,
+      optionProblems: optionResults[index]!,
       wal: wal[index]!,
     }));
     return await Promise.all(reports.map((report) => withKeptAddresses(report, links, pkiSettings.leaf.key)));
@@ -81,17 +83,22 @@ export async function runPreflight(
  * the source address check pass if the member still connects to its peers from an old address.
  */
 async function withKeptAddresses(
-  report: NodeReport,
+  report: PreflightReport,
   links: readonly NodeLink[],
   key: KeyRequest,
-): Promise<NodeReport> {
+): Promise<PreflightReport> {
   const { nodeAddress, facts } = report;
-  if (facts.dataDir.kind !== 'ours' || sourceAddress(report).result === 'ok') return report;
+  if (facts.dataDir.kind !== 'ours' || checkSourceAddress(report).result === 'ok') return report;
   const link = links.find((each) => each.nodeAddress === nodeAddress)!;
   const { present } = await named(link, () => link.call('pki.request', { key }));
   if (present === undefined) return report;
   const all = links.map((each) => each.nodeAddress);
-  const kept = keptAddresses(nodeAddress, all, readCertificate(present.peer), present.addresses);
+  const kept = retainedCertificateAddresses(
+    nodeAddress,
+    all,
+    readCertificate(present.peer),
+    present.addresses,
+  );
   return { ...report, nodeAddress: { ...nodeAddress, ips: [...nodeAddress.ips, ...kept] } };
 }
 
@@ -99,7 +106,7 @@ async function named<T>(link: NodeLink, act: () => Promise<T>): Promise<T> {
   try {
     return await act();
   } catch (error) {
-    throw nodeFailure(link.nodeAddress, error);
+    throw toNodeFailure(link.nodeAddress, error);
   }
 }
 
@@ -129,10 +136,10 @@ function targetsOf(link: NodeLink, links: readonly NodeLink[]): ProbeTarget[] {
 const queryMsMax = 150_000;
 
 /** Returns undefined if the agent is too old to answer. */
-export function querySecurity(
+export function queryHostSecurity(
   link: NodeLink,
   links: readonly NodeLink[],
-): Promise<SecurityFacts | undefined> {
+): Promise<HostSecurityFacts | undefined> {
   const { address, peerAddress, agentPort, clientPort, peerPort, dataDir, walDir } = link.nodeAddress;
   const others = links.filter((other) => other !== link).map(({ nodeAddress }) => nodeAddress);
   const sources = others.map((other) => other.address);

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
-import { checks } from './findings.js';
+import { preflightCheckNames } from './findings.js';
 
 it('docs/guides/troubleshooting.md lists every preflight check, and none that does not exist', () => {
   const text = readFileSync(
@@ -14,5 +14,5 @@ it('docs/guides/troubleshooting.md lists every preflight check, and none that do
   const names = rows.flatMap((row) =>
     [...row.split('|')[1]!.matchAll(/`([a-z-]+)`/g)].map(([, name]) => name),
   );
-  expect(names.sort()).toEqual([...checks].sort());
+  expect(names.sort()).toEqual([...preflightCheckNames].sort());
 });

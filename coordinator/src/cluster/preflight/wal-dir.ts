@@ -1,36 +1,37 @@
 /** Collects and evaluates the preflight facts about a node's `walDir`. */
 import { walDiskBytesMin } from '@etcd-agent/etcd';
-import { type AgentMethods, ignoreUnknownMethod, type ResultOf, sizeText } from '@etcd-agent/protocol';
-import { refusals } from '../../base/advice/refusals.js';
-import { shellWord } from '../../base/advice/shell-word.js';
+import { type AgentMethods, formatBytes, ignoreUnknownMethod, type RpcResult } from '@etcd-agent/protocol';
+import { refusalAdvice } from '../../base/advice/refusals.js';
+import { shellQuote } from '../../base/advice/shell-word.js';
 import type { Remedy } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { NodeLink } from '../link/dial-node.js';
-import { dataDirUnreadableAdvice, directoryClosedAdvice } from './advice.js';
-import { type Finding, finding } from './findings.js';
+import { dataDirUnreadableAdvice, directoryInaccessibleAdvice } from './advice.js';
+import { type PreflightFinding, preflightFinding } from './findings.js';
 import { diskSlowAdvice, fsyncWarnMs } from './judge-host.js';
 
 /** etcd keeps at least five segments, and a quarantined WAL stays on the same disk. */
 const freeWarnBytes = 1024 ** 3;
 
 /** Returns no findings if the node has no `walDir`. */
-export async function checkWalDir({ call, nodeAddress }: NodeLink): Promise<Finding[]> {
+export async function checkWalDir({ call, nodeAddress }: NodeLink): Promise<PreflightFinding[]> {
   const { dataDir, walDir } = nodeAddress;
   if (walDir === undefined) return [];
   const facts = await ignoreUnknownMethod(call('preflight.wal', { dataDir, walDir }));
-  return judgeWalDir({ ...nodeAddress, walDir }, facts);
+  return evaluateWalDir({ ...nodeAddress, walDir }, facts);
 }
 
 /** `facts` is undefined if the agent is too old to support `walDir`. */
-function judgeWalDir(
+function evaluateWalDir(
   nodeAddress: Pick<NodeAddress, 'name'> & { readonly walDir: string },
-  facts: ResultOf<AgentMethods, 'preflight.wal'> | undefined,
-): Finding[] {
+  facts: RpcResult<AgentMethods, 'preflight.wal'> | undefined,
+): PreflightFinding[] {
   const { name: node, walDir } = nodeAddress;
   const fail = (message: string, advice: { readonly next?: string | undefined }) => [
-    finding(nodeAddress, 'wal-dir', 'fail', message, advice),
+    preflightFinding(nodeAddress, 'wal-dir', 'fail', message, advice),
   ];
-  if (facts === undefined) return fail('the agent is too old to support walDir', refusals.agentsTooOld());
+  if (facts === undefined)
+    return fail('the agent is too old to support walDir', refusalAdvice.agentsTooOld());
   if (facts.kind === 'unmounted') return fail(facts.why, walDiskUnmountedAdvice({ node, walDir }));
   if (facts.kind === 'foreign')
     return fail(facts.why, {
@@ -39,7 +40,7 @@ function judgeWalDir(
   if (facts.kind === 'closed')
     return fail(
       `the etcd user cannot enter ${facts.path}`,
-      directoryClosedAdvice({ node, path: facts.path }),
+      directoryInaccessibleAdvice({ node, path: facts.path }),
     );
   const { disk } = facts;
   if (disk.kind === 'failed')
@@ -47,15 +48,15 @@ function judgeWalDir(
       disk.why,
       disk.next === undefined ? dataDirUnreadableAdvice({ node, dataDir: walDir }) : disk,
     );
-  const free = `${walDir} has ${sizeText(disk.freeBytes)} free`;
+  const free = `${walDir} has ${formatBytes(disk.freeBytes)} free`;
   const small = { next: `free up disk space for ${walDir}, or use a larger disk` };
   if (disk.freeBytes < walDiskBytesMin)
-    return fail(`${free}: etcd needs at least ${sizeText(walDiskBytesMin)}`, small);
+    return fail(`${free}: etcd needs at least ${formatBytes(walDiskBytesMin)}`, small);
   const isSlow = disk.fsyncMsMedian > fsyncWarnMs;
   const latency = `fsync ${disk.fsyncMsMedian.toFixed(1)} ms median, ${disk.fsyncMsMax.toFixed(1)} ms worst`;
   return [
-    finding(nodeAddress, 'wal-dir', disk.freeBytes < freeWarnBytes ? 'warn' : 'ok', free, small),
-    finding(
+    preflightFinding(nodeAddress, 'wal-dir', disk.freeBytes < freeWarnBytes ? 'warn' : 'ok', free, small),
+    preflightFinding(
       nodeAddress,
       'wal-fsync',
       isSlow ? 'warn' : 'ok',
@@ -72,7 +73,7 @@ function walDiskUnmountedAdvice({
   readonly node: string;
   readonly walDir: string;
 }): Remedy {
-  const path = shellWord(walDir);
+  const path = shellQuote(walDir);
   return {
     next: [
       `mount the WAL disk on ${node}, or correct walDir in your topology file`,

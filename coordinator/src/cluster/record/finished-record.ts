@@ -2,26 +2,26 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { coordinator, storedCommand } from '../../base/advice/coordinator.js';
-import { refusals } from '../../base/advice/refusals.js';
-import { stageCommand } from '../../base/advice/route.js';
+import { coordinator, formatStoredCommand } from '../../base/advice/coordinator.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
+import { suggestedStageCommand } from '../../base/advice/route.js';
 import { Failure } from '../../base/failure.js';
 import { type ClusterRecord, clusterRecordSchema } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { readTopology, type TopologyReading } from '../../store/topology/read.js';
-import { type Cluster, readClusterRecord, storedName } from './open-cluster.js';
+import { type ParsedTopology, readTopology } from '../../store/topology/read.js';
+import { type Cluster, readClusterRecord, storedCfsslFileName } from './open-cluster.js';
 
 /** Returns the cluster record. Throws Failure if the bootstrap has not completed or a restore is in progress. */
 export async function requireBootstrappedRecord({ state, topology }: Cluster): Promise<ClusterRecord> {
   const record = await readClusterRecord(state);
   refuseDuringRestore(record);
   if (record?.completedAt !== undefined && record.resetting === undefined) return record;
-  if (record !== undefined && (await readLostCluster(state)) !== undefined)
+  if (record !== undefined && (await readLostClusterRecord(state)) !== undefined)
     throw new Failure({
       exit: 'failed',
       what: `cluster ${topology.name} is being rebuilt and has no data yet`,
-      ...refusals.restoreRebuilt({
+      ...refusalAdvice.restoreRebuilt({
         hasS3: topology.snapshots?.s3 !== undefined,
         hasLog: topology.snapshots?.continuous,
       }),
@@ -29,7 +29,7 @@ export async function requireBootstrappedRecord({ state, topology }: Cluster): P
   throw new Failure({
     exit: 'failed',
     what: `cluster ${topology.name} is not ${record === undefined ? 'bootstrapped' : 'fully bootstrapped'} yet`,
-    next: stageCommand('bootstrap'),
+    next: suggestedStageCommand('bootstrap'),
   });
 }
 
@@ -45,7 +45,7 @@ export function refuseDuringRestore(record: Pick<ClusterRecord, 'underWay' | 'un
     what: `${kind === 'undo' || record.undoes !== undefined ? 'the rollback of a restore' : 'a restore'} has not finished: operation ${id}`,
     where: [`on ${nodes.join(', ')}`],
     cause: 'the operation was interrupted or is still running; other changes are blocked until it finishes',
-    next: `${storedCommand(command)}\n${coordinator()} audit show ${id}   # shows its progress`,
+    next: `${formatStoredCommand(command)}\n${coordinator()} audit show ${id}   # shows its progress`,
   });
 }
 
@@ -58,14 +58,14 @@ export function isUndoing({ underWay, undoes }: Pick<ClusterRecord, 'underWay' |
 }
 
 /** Returns the nodes in the topology, excluding those that an operator has removed. */
-export function wantedNodes(
+export function desiredNodes(
   nodeAddresses: readonly NodeAddress[],
   record: Pick<ClusterRecord, 'unwanted'> | undefined,
 ): readonly NodeAddress[] {
   return nodeAddresses.filter(({ name }) => record?.unwanted.includes(name) !== true);
 }
 
-export const lostRecordFile = 'bootstrap.lost.json';
+export const lostClusterRecordFile = 'bootstrap.lost.json';
 
 /**
  * Returns the record of the lost cluster, or undefined unless the cluster is being rebuilt.
@@ -73,8 +73,8 @@ export const lostRecordFile = 'bootstrap.lost.json';
  * The rebuild lasts from `coordinator rebuild` until a restore begins. In that period, `bootstrap` does not start etcd,
  * so no client sees an empty database and no backup of one replaces a good backup.
  */
-export async function readLostCluster(state: StateDir): Promise<ClusterRecord | undefined> {
-  const lost = await state.json(clusterRecordSchema, lostRecordFile);
+export async function readLostClusterRecord(state: StateDir): Promise<ClusterRecord | undefined> {
+  const lost = await state.json(clusterRecordSchema, lostClusterRecordFile);
   return lost === undefined || (await readClusterRecord(state))?.completedAt !== undefined ? undefined : lost;
 }
 
@@ -82,10 +82,10 @@ export async function readLostCluster(state: StateDir): Promise<ClusterRecord | 
  * Reads the operator's topology file. In a rebuilt cluster, the stored copies stand in for cfssl files and CA
  * certificates that were lost with the previous coordinator host.
  */
-export function readEditedTopology(file: string, stateDir: string): TopologyReading {
-  if (!existsSync(join(stateDir, lostRecordFile))) return readTopology(file);
+export function readEditedTopology(file: string, stateDir: string): ParsedTopology {
+  if (!existsSync(join(stateDir, lostClusterRecordFile))) return readTopology(file);
   return readTopology(file, (name) => {
-    const stored = join(stateDir, 'cfssl', storedName(name));
+    const stored = join(stateDir, 'cfssl', storedCfsslFileName(name));
     return existsSync(stored) ? readFileSync(stored, 'utf8') : undefined;
   });
 }

@@ -1,26 +1,26 @@
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { type LinkCredentials, readLinkCredentials } from '../../store/ca/authority.js';
 import { type ClusterRecord, clusterRecordSchema } from '../../store/state/records.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import { type NodeAddress, nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { parseTopology, type Topology } from '../../store/topology/read.js';
-import type { reachAll } from '../link/connect.js';
-import type { ConnectMember } from '../members/probe-members.js';
+import type { connectToNodes } from '../link/connect.js';
+import type { MemberClientFactory } from '../members/probe-members.js';
 
 export interface Cluster {
   readonly state: StateDir;
   readonly topology: Topology;
   readonly nodeAddresses: readonly NodeAddress[];
   /** Set by commands that observe the cluster repeatedly. */
-  readonly session?: Session;
+  readonly session?: ClusterSession;
 }
 
 /** Keeps connections and expensive results between observations. Closing a shared connection has no effect. */
-export interface Session {
+export interface ClusterSession {
   /** Never enrols a node, and accepts expired agent certificates. */
-  readonly reachAll: typeof reachAll;
-  readonly connectMember: ConnectMember;
+  readonly connectToNodes: typeof connectToNodes;
+  readonly connectMember: MemberClientFactory;
   /** Returns the result of `read`, or a recent result with the same key. */
   recent<T>(key: string, read: () => Promise<T>): Promise<T>;
 }
@@ -36,8 +36,8 @@ export async function readCluster(state: StateDir): Promise<Cluster> {
   const topology = await parseStoredTopology(state, text);
   const moving = record?.moving ?? [];
   const nodeAddresses = nodeAddressesOf(topology).map((nodeAddress) => {
-    const former = moving.find(({ node }) => node === nodeAddress.name);
-    return former === undefined ? nodeAddress : { ...nodeAddress, formerClientURL: former.clientURL };
+    const previous = moving.find(({ node }) => node === nodeAddress.name);
+    return previous === undefined ? nodeAddress : { ...nodeAddress, formerClientURL: previous.clientURL };
   });
   return { state, topology, nodeAddresses };
 }
@@ -47,19 +47,19 @@ export async function parseStoredTopology(state: StateDir, text: string): Promis
   const named = new Map<string, string>();
   for (const name of await state.names('cfssl')) named.set(name, (await state.text('cfssl', name)) ?? '');
   const { topology } = parseTopology(text, state.file('cluster.yaml'), (name) => {
-    const found = named.get(storedName(name));
+    const found = named.get(storedCfsslFileName(name));
     if (found !== undefined) return found;
     throw new Failure({
       exit: 'failed',
       what: `the copy of ${name} is missing from ${state.file('cfssl')}`,
-      ...refusals.stateFileUnusable(),
+      ...refusalAdvice.stateFileUnusable(),
     });
   });
   return topology;
 }
 
 /** Converts the path of a cfssl file to a safe file name, to prevent path traversal. */
-export function storedName(name: string): string {
+export function storedCfsslFileName(name: string): string {
   return name.replace(/[^A-Za-z0-9._-]/g, '_').replace(/^\.+/, '_');
 }
 
@@ -73,11 +73,11 @@ export function nodeAddressOf({ nodeAddresses }: Cluster, name: string, command:
   throw new Failure({
     exit: 'usage',
     what: `there is no node ${name} in this cluster`,
-    ...refusals.noSuchNode({ subcommand: command, nodes: nodeAddresses.map((each) => each.name) }),
+    ...refusalAdvice.noSuchNode({ subcommand: command, nodes: nodeAddresses.map((each) => each.name) }),
   });
 }
 
-export function credentialsOf({ state }: Cluster): Promise<LinkCredentials> {
+export function clusterLinkCredentials({ state }: Cluster): Promise<LinkCredentials> {
   return readLinkCredentials(state, new Date());
 }
 

@@ -6,12 +6,12 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { observeMembers } from '../members/observe-members.js';
 import type { ClusterState, MemberState } from '../members/plan/member-states.js';
-import { refuseApparentLoss } from '../members/plan/tls-failure.js';
+import { refuseApparentQuorumLoss } from '../members/plan/tls-failure.js';
 import type { AdminCredentials } from '../members/probe-members.js';
-import { requireBootstrappedRecord, wantedNodes } from './finished-record.js';
+import { desiredNodes, requireBootstrappedRecord } from './finished-record.js';
 import { type Cluster, openCluster } from './open-cluster.js';
 
-export interface Maintenance {
+export interface MaintenanceContext {
   readonly cluster: Cluster;
   readonly record: ClusterRecord;
   /** The cluster's nodes, excluding those that an operator has removed. */
@@ -21,10 +21,10 @@ export interface Maintenance {
 }
 
 /** Loads the topology, cluster record and admin credentials. Throws Failure if the cluster is not bootstrapped yet. */
-export async function openMaintenance(stateDir: string): Promise<Maintenance> {
+export async function openMaintenanceContext(stateDir: string): Promise<MaintenanceContext> {
   const cluster = await openCluster(stateDir);
   const record = await requireBootstrappedRecord(cluster);
-  const nodeAddresses = wantedNodes(cluster.nodeAddresses, record);
+  const nodeAddresses = desiredNodes(cluster.nodeAddresses, record);
   const credentials = await readAdminCredentials(cluster.state);
   return {
     cluster,
@@ -36,11 +36,11 @@ export async function openMaintenance(stateDir: string): Promise<Maintenance> {
 }
 
 /** Returns a healthy member, preferably a follower. Throws Failure if there is none. */
-export function healthyMember({ members }: ClusterState): MemberState {
+export function pickHealthyMember({ members }: ClusterState): MemberState {
   const healthy = members.filter((member) => member.healthy);
   const found = healthy.find(({ isLeader }) => isLeader !== true) ?? healthy[0];
   if (found !== undefined) return found;
-  refuseApparentLoss(members);
+  refuseApparentQuorumLoss(members);
   throw new Failure({
     exit: members.some(({ answers }) => answers) ? 'noQuorum' : 'unreachable',
     what: 'no member can serve a linearizable read',

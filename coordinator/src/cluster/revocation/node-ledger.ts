@@ -9,24 +9,24 @@ import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import {
   type LedgerEntry,
-  type ListName,
+  type RevocationListName,
   readLedger,
   recordCertificates,
-  revokeRecorded,
+  revokeLedgerEntries,
 } from '../../store/ca/ledger/ledger.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { LedgerRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { askAgents } from '../agents/ask-agents.js';
+import { queryAgents } from '../agents/ask-agents.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { openCluster, readClusterRecord } from '../record/open-cluster.js';
 
-type Installed = { readonly list: ListName; readonly pem: string }[];
+type Installed = { readonly list: RevocationListName; readonly pem: string }[];
 
 const handshakeMsMax = 3_000;
 
 /** Whether the ledger lists both the node's server certificate and its agent's client certificate. */
-export function isRecorded({ certificates }: LedgerRecord, name: string): boolean {
+export function isNodeInLedger({ certificates }: LedgerRecord, name: string): boolean {
   const entries = certificates.filter(({ node, list }) => node === name && list === 'etcd');
   return new Set(entries.map(({ publicKeySha256 }) => publicKeySha256)).size >= 2;
 }
@@ -39,7 +39,7 @@ export async function recordInstalledCertificates(
   state: StateDir,
   links: readonly NodeLink[],
 ): Promise<void> {
-  const { answered } = await askAgents({ links, failures: [] }, async (link) => {
+  const { answered } = await queryAgents({ links, failures: [] }, async (link) => {
     const verified: Installed = [];
     for (const { list, pem } of (await installedOn(link)) ?? (await visibleOn(state, link))) {
       const { known } = await readAuthority(state, list, new Date(), true);
@@ -56,7 +56,7 @@ export async function recordInstalledCertificates(
  * only the state directory, so a later command can finish the revocation after an interrupted removal. Returns the
  * certificates that could not be revoked.
  */
-export async function revokeDeparted(state: StateDir): Promise<LedgerEntry[]> {
+export async function revokeRemovedNodeCertificates(state: StateDir): Promise<LedgerEntry[]> {
   const [record, { certificates, revoked }] = await Promise.all([
     readClusterRecord(state),
     readLedger(state),
@@ -66,19 +66,22 @@ export async function revokeDeparted(state: StateDir): Promise<LedgerEntry[]> {
     node !== null && !record.members.some(({ name }) => name === node);
   if (certificates.filter(isUnlisted).every(({ list, serial }) => revoked[list].includes(serial))) return [];
   const { nodeAddresses } = await openCluster(state.path);
-  return revokeRecorded(
+  return revokeLedgerEntries(
     state,
     (entry) => isUnlisted(entry) && !nodeAddresses.some(({ name }) => name === entry.node),
   );
 }
 
 /** Revokes the certificates that each node had before its host was reinstalled. */
-export async function revokePreviousHosts(state: StateDir, links: readonly NodeLink[]): Promise<void> {
-  const { answered } = await askAgents({ links, failures: [] }, installedOn);
+export async function revokePreviousHostCertificates(
+  state: StateDir,
+  links: readonly NodeLink[],
+): Promise<void> {
+  const { answered } = await queryAgents({ links, failures: [] }, installedOn);
   for (const { nodeAddress, value = [] } of answered) {
     const keys = value.map(({ pem }) => readCertificate(pem).publicKeySha256);
     if (keys.length > 0)
-      await revokeRecorded(
+      await revokeLedgerEntries(
         state,
         ({ node, publicKeySha256 }) => node === nodeAddress.name && !keys.includes(publicKeySha256),
       );
@@ -87,8 +90,8 @@ export async function revokePreviousHosts(state: StateDir, links: readonly NodeL
 
 /** Returns the node's installed certificates, or undefined if its agent is too old to report them. */
 async function installedOn(link: NodeLink): Promise<Installed | undefined> {
-  const answer = await ignoreUnknownMethod(link.call('pki.installed', {}));
-  return answer && ledgerEntries(answer.certificates ?? {});
+  const response = await ignoreUnknownMethod(link.call('pki.installed', {}));
+  return response && certificateLedgerEntries(response.certificates ?? {});
 }
 
 /**
@@ -106,10 +109,10 @@ async function visibleOn(state: StateDir, link: NodeLink): Promise<Installed> {
     () => undefined,
   );
   socket.destroy();
-  return ledgerEntries({ etcd, peer: present?.peer });
+  return certificateLedgerEntries({ etcd, peer: present?.peer });
 }
 
-export function ledgerEntries(
+export function certificateLedgerEntries(
   pems: Partial<Record<'etcd' | 'peer' | 'client', string | undefined>>,
 ): Installed {
   return (['etcd', 'peer', 'client'] as const).flatMap((name) => {

@@ -1,20 +1,20 @@
 import { generateKey, revokedSerials, serialsOf } from '@etcd-agent/pki';
 import { Fault, type Revocations } from '@etcd-agent/protocol';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { audit } from '../../store/audit/audit.js';
-import { createAuthorities, operatorRequest } from '../../store/ca/authority.js';
-import { issueOperator } from '../../store/ca/issue.js';
+import { appendAuditEntry } from '../../store/audit/audit.js';
+import { createAuthorities, createOperatorCsr } from '../../store/ca/authority.js';
+import { issueOperatorCertificate } from '../../store/ca/issue.js';
 import {
   addRevocations,
+  assertNotRevoked,
   readLedger,
   recordCertificates,
-  refuseRevoked,
 } from '../../store/ca/ledger/ledger.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { bootstrappedTestCluster, fakeLink } from '../../testing/fake-agents.js';
 import type { Cluster } from '../record/open-cluster.js';
-import { revokePreviousHosts } from './node-ledger.js';
+import { revokePreviousHostCertificates } from './node-ledger.js';
 import { syncRevocations } from './revocation.js';
 
 const key = { algo: 'ecdsa', size: 256 } as const;
@@ -54,9 +54,9 @@ const older = (generation = 3) =>
 
 async function recordedFor(...nodes: string[]): Promise<string> {
   const { pkiSettings } = cluster.topology;
-  const request = await operatorRequest(await generateKey(key), pkiSettings);
+  const request = await createOperatorCsr(await generateKey(key), pkiSettings);
   const now = new Date();
-  const pem = await issueOperator(
+  const pem = await issueOperatorCertificate(
     await readAuthority(state, 'etcd', now),
     pkiSettings,
     { name: 'agent', request },
@@ -107,7 +107,7 @@ describe('an older agent that needs revocation lists signed by the coordinator',
   });
 
   it("is reported and gets no list if the coordinator's state directory was imported", async () => {
-    await audit(state, { action: 'state import', outcome: 'ok' });
+    await appendAuditEntry(state, { action: 'state import', outcome: 'ok' });
     expect(await syncRevocations(state, [older()], ['n1'])).toHaveLength(1);
     expect(sent).toEqual([]);
   });
@@ -121,7 +121,7 @@ it('revokes the leftover certificates of a removed node, except those shared wit
   ]);
   await syncRevocations(state, [current(null)]);
   expect(sent).toEqual([serialsOf(own)]);
-  await expect(refuseRevoked(state, 'etcd', own, 'gone')).rejects.toMatchObject({
+  await expect(assertNotRevoked(state, 'etcd', own, 'gone')).rejects.toMatchObject({
     parts: { exit: 'refused' },
   });
 });
@@ -131,7 +131,7 @@ it('after a host is reinstalled, revokes its previous certificates but not its c
   const pem = await recordedFor('n0');
   await recordedFor('n1');
   const certificates = { etcd: pem, peer: pem, etcdCa: pem, peerCa: pem };
-  await revokePreviousHosts(state, [
+  await revokePreviousHostCertificates(state, [
     fakeLink(cluster.nodeAddresses[0]!, { 'pki.installed': () => ({ certificates }) }),
     older(),
   ]);

@@ -6,13 +6,13 @@ import type { Revocations } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { Failure } from '../../base/failure.js';
-import { revokeAbandoned } from '../../store/ca/ledger/abandoned.js';
+import { revokeAbandonedCrossCertificates } from '../../store/ca/ledger/abandoned.js';
 import { addRevocations, readLedger } from '../../store/ca/ledger/ledger.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { askAgents, type FailedAgent } from '../agents/ask-agents.js';
+import { type FailedAgent, queryAgents } from '../agents/ask-agents.js';
 import type { NodeLink } from '../link/dial-node.js';
-import { isRecorded, recordInstalledCertificates, revokeDeparted } from './node-ledger.js';
-import { sendSignedLists } from './signed-lists.js';
+import { isNodeInLedger, recordInstalledCertificates, revokeRemovedNodeCertificates } from './node-ledger.js';
+import { sendSignedCrls } from './signed-lists.js';
 
 /**
  * Syncs the CRLs with the agents and returns the agents that could not be updated. Writes nothing if the CRLs already
@@ -27,14 +27,14 @@ export async function syncRevocations(
   const isStarting = ({ nodeAddress }: NodeLink) => starting.includes(nodeAddress.name);
   // Skip nodes that are not configured yet, because bootstrap will send them the revocation lists.
   const members = links.filter((link) => link.hello.generation > 0 || isStarting(link));
-  await revokeDeparted(state);
-  await revokeAbandoned(state);
+  await revokeRemovedNodeCertificates(state);
+  await revokeAbandonedCrossCertificates(state);
   const { revoked, agents, silent } = await learnRevocations(state, members);
   // Earlier releases did not record the certificates they issued. Read those certificates from the nodes and record
   // them now, because this is no longer possible once a host has failed permanently.
   const ledger = await readLedger(state);
   const unrecorded = agents.filter(
-    ({ link, lists }) => lists !== undefined && !isRecorded(ledger, link.nodeAddress.name),
+    ({ link, lists }) => lists !== undefined && !isNodeInLedger(ledger, link.nodeAddress.name),
   );
   await recordInstalledCertificates(
     state,
@@ -44,10 +44,10 @@ export async function syncRevocations(
     lists !== undefined && (lacksAny(lists, revoked) || (lists === null && isStarting(link))) ? [link] : [],
   );
   const older = agents.flatMap(({ link, lists }) => (lists === undefined ? [link] : []));
-  const sent = await askAgents({ links: behind, failures: silent }, (link) =>
+  const sent = await queryAgents({ links: behind, failures: silent }, (link) =>
     link.call('pki.revoke', revoked),
   );
-  return [...sent.silent, ...(await sendSignedLists(state, older))];
+  return [...sent.silent, ...(await sendSignedCrls(state, older))];
 }
 
 /**
@@ -55,7 +55,7 @@ export async function syncRevocations(
  * lists, and undefined if the agent is too old to report them.
  */
 async function learnRevocations(state: StateDir, links: readonly NodeLink[]) {
-  const { answered, silent } = await askAgents({ links, failures: [] }, async (link) => ({
+  const { answered, silent } = await queryAgents({ links, failures: [] }, async (link) => ({
     link,
     lists: (await ignoreUnknownMethod(link.call('pki.revocations', {})))?.lists,
   }));
@@ -76,8 +76,8 @@ export async function enforceRevocations(
   const updated = links.filter(
     (link) => !failures.some(({ nodeAddress }) => nodeAddress === link.nodeAddress),
   );
-  const { silent } = await askAgents({ links: updated, failures }, async (link) => {
-    if (await runsWithoutLists(link))
+  const { silent } = await queryAgents({ links: updated, failures }, async (link) => {
+    if (await runsWithoutCrls(link))
       throw new Failure({
         exit: 'degraded',
         what: 'etcd started without a revocation list and needs a restart',
@@ -88,7 +88,7 @@ export async function enforceRevocations(
 }
 
 /** Returns true if the agent has revocation lists that etcd will load only at its next start. */
-export async function runsWithoutLists(link: NodeLink): Promise<boolean> {
+export async function runsWithoutCrls(link: NodeLink): Promise<boolean> {
   const { pendingRestart } = await link.call('node.observe', { etcd: 'leave' });
   return pendingRestart?.settings.includes('ETCD_CLIENT_CRL_FILE') === true;
 }

@@ -7,17 +7,17 @@
 import { createRevocationList } from '@etcd-agent/pki';
 import type { Revocations } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { readAuditLog } from '../../store/audit/audit-log.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
 import { readLedger, updateLedger } from '../../store/ca/ledger/ledger.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { askAgents, type FailedAgent } from '../agents/ask-agents.js';
+import { type FailedAgent, queryAgents } from '../agents/ask-agents.js';
 import type { NodeLink } from '../link/dial-node.js';
 
-export async function sendSignedLists(
+export async function sendSignedCrls(
   state: StateDir,
   older: readonly NodeLink[],
 ): Promise<readonly FailedAgent[]> {
@@ -26,9 +26,9 @@ export async function sendSignedLists(
   const count = revoked.etcd.length + revoked.peer.length;
   const isNew = ({ hello }: NodeLink) => hello.generation === 0;
   const links = older.filter((link) => isNew(link) || (delivered[link.nodeAddress.name] ?? 0) !== count);
-  const { answered, silent } = await askAgents({ links, failures: [] }, async (link) => {
-    const obstacle = isNew(link) ? undefined : await signedListsObstacle(state);
-    if (obstacle !== undefined) throw needsNewerAgents([link.nodeAddress.name], obstacle);
+  const { answered, silent } = await queryAgents({ links, failures: [] }, async (link) => {
+    const blocker = isNew(link) ? undefined : await crlSigningBlocker(state);
+    if (blocker !== undefined) throw needsNewerAgents([link.nodeAddress.name], blocker);
     const lists = await sign(state, revoked);
     const result = lists && (await ignoreUnknownMethod(link.call('pki.revoked', lists)));
     if (result === undefined && count > 0)
@@ -40,7 +40,7 @@ export async function sendSignedLists(
 }
 
 /** Returns the reason this state directory cannot be used to update the CRLs on older agents, if there is one. */
-export async function signedListsObstacle(state: StateDir): Promise<string | undefined> {
+export async function crlSigningBlocker(state: StateDir): Promise<string | undefined> {
   if ((await localAuthorities(state)).length === 0)
     return 'the state directory has no CA key to sign the revocation list';
   const { records } = await readAuditLog(state);
@@ -50,11 +50,11 @@ export async function signedListsObstacle(state: StateDir): Promise<string | und
     : undefined;
 }
 
-function needsNewerAgents(nodes: readonly string[], obstacle: string): Failure {
+function needsNewerAgents(nodes: readonly string[], blocker: string): Failure {
   return new Failure({
     exit: 'refused',
-    what: `revocation requires a newer etcd-agent on ${nodes.join(', ')}: ${obstacle}`,
-    ...refusals.agentsTooOld(),
+    what: `revocation requires a newer etcd-agent on ${nodes.join(', ')}: ${blocker}`,
+    ...refusalAdvice.agentsTooOld(),
   });
 }
 

@@ -43,7 +43,7 @@ export function secretDigest<C extends SecretConfig>(secret: AgentSecret<C>, con
 }
 
 /** Returns the agents that do not have exactly this configuration, including those too old to have any. */
-export function outdatedAgents<C extends SecretConfig>(
+export function agentsWithOutdatedSecret<C extends SecretConfig>(
   secret: AgentSecret<C>,
   config: C,
   links: readonly NodeLink[],

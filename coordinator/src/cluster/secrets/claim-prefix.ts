@@ -11,9 +11,9 @@ const ownerSchema = z.strictObject({ owner: sha256Schema });
 
 /**
  * Returns the ID under which this state owns its prefix. It is derived from the agent CA, so that a dry run or an export
- * made before the first upload arrives at the same ID. `saveOwnerId` stores it, because the CA can be rotated later.
+ * made before the first upload arrives at the same ID. `saveBucketPrefixOwnerId` stores it, because the CA can be rotated later.
  */
-export async function ownerId(state: StateDir): Promise<string> {
+export async function bucketPrefixOwnerId(state: StateDir): Promise<string> {
   const stored = await state.json(ownerSchema, ownerFile);
   if (stored !== undefined) return stored.owner;
   return createHash('sha256')
@@ -21,19 +21,19 @@ export async function ownerId(state: StateDir): Promise<string> {
     .digest('hex');
 }
 
-export async function saveOwnerId(state: StateDir): Promise<void> {
+export async function saveBucketPrefixOwnerId(state: StateDir): Promise<void> {
   if ((await state.text(ownerFile)) === undefined)
-    await state.writeJson({ owner: await ownerId(state) }, ownerFile);
+    await state.writeJson({ owner: await bucketPrefixOwnerId(state) }, ownerFile);
 }
 
 /**
  * Marks the prefix as this state's. Throws Failure if another cluster owns it, and OffsiteError if a request fails. Does
  * nothing in the bucket if the credentials may not read the marker.
  */
-export async function claimPrefix(state: StateDir, bucket: Bucket, cluster: string): Promise<void> {
+export async function claimBucketPrefix(state: StateDir, bucket: Bucket, cluster: string): Promise<void> {
   const { claimOwnership, foreignOwnerProblem } = await import('@etcd-agent/offsite');
-  await saveOwnerId(state);
-  if ((await claimOwnership(bucket, cluster, await ownerId(state))) !== 'foreign') return;
+  await saveBucketPrefixOwnerId(state);
+  if ((await claimOwnership(bucket, cluster, await bucketPrefixOwnerId(state))) !== 'foreign') return;
   const { message, likelyCause } = foreignOwnerProblem(bucket.destination, cluster);
   throw new Failure({ exit: 'refused', what: message, cause: likelyCause });
 }

@@ -1,20 +1,20 @@
 /** Reads the files that the topology's `webhook` section names. No message quotes their contents. */
 import {
+  serializeWebhookConfig,
   type WebhookConfig,
   type WebhookSettings,
-  webhookConfigText,
   webhookSecretLengthMax,
 } from '@etcd-agent/protocol';
 import { Failure } from '../../base/failure.js';
 import { webhookSettings } from '../../store/topology/schema/webhook-settings.js';
 import type { AgentSecret } from './agent-secrets.js';
-import { namedFileUnusableAdvice, readCaFile, readSmallFile } from './named-files.js';
+import { readCaFile, readSmallFile, referencedFileUnusableAdvice } from './named-files.js';
 
 export const webhookSecret: AgentSecret<WebhookConfig> = {
   label: 'webhook configuration',
   settingsOf: ({ webhook }) => webhook && webhookSettings(webhook),
   read: (_state, settings) => readWebhookConfig(settings),
-  text: webhookConfigText,
+  text: serializeWebhookConfig,
   stored: async (link) => (await link.call('webhook.status', {})).config,
   send: (link, config) => link.call('webhook.configure', { config }),
 };
@@ -51,7 +51,7 @@ async function readLine(
   throw new Failure({
     exit: 'usage',
     what: `cannot use the ${kind} ${path}: ${problem}`,
-    ...namedFileUnusableAdvice(),
+    ...referencedFileUnusableAdvice(),
   });
 }
 

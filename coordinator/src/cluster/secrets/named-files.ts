@@ -19,7 +19,7 @@ export async function readCaFile(path: string, kind: string): Promise<string> {
     throw new Failure({
       exit: 'usage',
       what: `cannot use the ${kind}: ${error.message}`,
-      ...namedFileUnusableAdvice(),
+      ...referencedFileUnusableAdvice(),
     });
   }
 }
@@ -30,7 +30,7 @@ export async function readSmallFile(path: string, kind: string): Promise<Buffer>
     new Failure({
       exit: 'usage',
       what: `cannot read the ${kind} ${path}: ${why}`,
-      ...namedFileUnusableAdvice(),
+      ...referencedFileUnusableAdvice(),
     });
   const rethrow = ({ code }: NodeJS.ErrnoException): never => {
     throw unusable(code === 'ENOENT' ? 'no such file' : (code ?? 'unknown error'));
@@ -40,6 +40,6 @@ export async function readSmallFile(path: string, kind: string): Promise<Buffer>
   return readPipeOnce(path, () => readFile(path)).catch(rethrow);
 }
 
-export function namedFileUnusableAdvice(): Remedy {
+export function referencedFileUnusableAdvice(): Remedy {
   return { next: 'correct the file or its path on this host, then run the same command again' };
 }

@@ -4,18 +4,18 @@ import {
   CredentialProcess,
   type Credentials,
   type CredentialsFile,
-  type Destination,
   isOffsiteError,
   parseCredentials,
+  type S3Destination,
 } from '@etcd-agent/offsite/formats';
 import { runProgram } from '@etcd-agent/platform';
 import type { S3Settings, UploadConfig } from '@etcd-agent/protocol';
-import { shellWord } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-word.js';
 import { Failure } from '../../base/failure.js';
 import { readCaFile, readSmallFile } from './named-files.js';
 
 /** Throws Failure if `caFile` is unreadable or has no certificate. */
-export async function readDestination(settings: S3Settings): Promise<Destination> {
+export async function readS3Destination(settings: S3Settings): Promise<S3Destination> {
   const { endpoint, bucket, prefix, region, addressing, proxy, caFile } = settings;
   const ca = caFile === undefined ? undefined : await readCaFile(caFile, 'S3 CA file');
   return {
@@ -33,7 +33,7 @@ export async function readDestination(settings: S3Settings): Promise<Destination
 const processes = new Map<string, CredentialProcess>();
 
 /** Returns the coordinator's own credentials. Throws Failure if the file is unusable. */
-export async function readCredentials(path: string): Promise<Credentials | CredentialProcess> {
+export async function readS3Credentials(path: string): Promise<Credentials | CredentialProcess> {
   const file = await readCredentialsFile(path);
   if (!('command' in file)) return file;
   await refuseUntrustedFile(path);
@@ -53,7 +53,7 @@ export async function readCredentials(path: string): Promise<Credentials | Crede
 }
 
 /** Returns the part of the file that the agents receive, which never includes a program. */
-export async function readAgentCredentials(path: string): Promise<UploadConfig['credentials']> {
+export async function readAgentS3Credentials(path: string): Promise<UploadConfig['credentials']> {
   const file = await readCredentialsFile(path);
   return 'command' in file ? { ...(file.proxyAuth && { proxyAuth: file.proxyAuth }) } : file;
 }
@@ -65,7 +65,7 @@ async function refuseUntrustedFile(path: string): Promise<void> {
   throw new Failure({
     exit: 'usage',
     what: `${path} sets credential_process, but another user can change the file`,
-    next: `check its contents, then: chown "$(id -u)" ${shellWord(path)} && chmod 600 ${shellWord(path)}`,
+    next: `check its contents, then: chown "$(id -u)" ${shellQuote(path)} && chmod 600 ${shellQuote(path)}`,
   });
 }
 

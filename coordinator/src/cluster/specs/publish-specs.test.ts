@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { bootstrappedTestCluster, fakeConnections, fakeLink } from '../../testing/fake-agents.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { readClusterRecord } from '../record/open-cluster.js';
-import { publish, syncEtcdVersion } from './publish-specs.js';
+import { publishSpecs, syncEtcdVersion } from './publish-specs.js';
 
 async function setUp(generations: readonly number[] = [3, 3, 3]) {
   const { cluster, record } = await bootstrappedTestCluster();
@@ -30,13 +30,13 @@ async function setUp(generations: readonly number[] = [3, 3, 3]) {
 describe("publishing each node's configuration (spec) to the agents", () => {
   it('sends nothing and keeps the generation if nothing changed', async () => {
     const { cluster, record, sent, links } = await setUp();
-    const published = await publish(cluster, record, fakeConnections(links));
+    const published = await publishSpecs(cluster, record, fakeConnections(links));
     expect([published.record.generation, sent]).toEqual([3, []]);
   });
 
   it('increments the generation for a removed node and saves the record before sending', async () => {
     const { cluster, record, sent, onDisk, links } = await setUp();
-    const published = await publish(cluster, { ...record, unwanted: ['n2'] }, fakeConnections(links));
+    const published = await publishSpecs(cluster, { ...record, unwanted: ['n2'] }, fakeConnections(links));
     expect(published.updated).toEqual(['n0', 'n1', 'n2']);
     expect(sent.map(({ generation, unwanted }) => [generation, unwanted])).toEqual(
       Array.from({ length: 3 }, () => [4, ['n2']]),
@@ -46,7 +46,7 @@ describe("publishing each node's configuration (spec) to the agents", () => {
 
   it('sends the same generation on a retry, only to the agents that missed it', async () => {
     const { cluster, record, sent, links } = await setUp();
-    const first = await publish(
+    const first = await publishSpecs(
       cluster,
       { ...record, unwanted: ['n2'] },
       fakeConnections(links.slice(0, 2), [cluster.nodeAddresses[2]!]),
@@ -56,7 +56,11 @@ describe("publishing each node's configuration (spec) to the agents", () => {
       ...link,
       hello: { ...link.hello, generation: index === 2 ? 3 : 4 },
     }));
-    const second = await publish(cluster, (await readClusterRecord(cluster.state))!, fakeConnections(later));
+    const second = await publishSpecs(
+      cluster,
+      (await readClusterRecord(cluster.state))!,
+      fakeConnections(later),
+    );
     expect([second.record.generation, second.missed]).toEqual([4, []]);
     expect(sent.map(({ node, generation }) => `${node} ${generation}`)).toEqual(['n0 4', 'n1 4', 'n2 4']);
   });
@@ -67,7 +71,7 @@ describe("publishing each node's configuration (spec) to the agents", () => {
     const keep = async () => {
       kept = true;
     };
-    const published = publish(cluster, { ...record, unwanted: ['n2'] }, fakeConnections(links), keep);
+    const published = publishSpecs(cluster, { ...record, unwanted: ['n2'] }, fakeConnections(links), keep);
     await expect(published).rejects.toMatchObject({
       exitCode: 6,
       parts: { where: ['n1 has configuration generation 5'] },
@@ -78,14 +82,14 @@ describe("publishing each node's configuration (spec) to the agents", () => {
   it('skips a re-enrolled node and suggests the bootstrap command, which also issues its certificates', async () => {
     const { cluster, record, sent, links } = await setUp([3, 3, 0]);
     const replaces = [{ node: 'n2', memberId: record.members[2]!.memberId }];
-    const { missed } = await publish(cluster, { ...record, replaces }, fakeConnections(links));
+    const { missed } = await publishSpecs(cluster, { ...record, replaces }, fakeConnections(links));
     expect(sent.map(({ node }) => node)).toEqual(['n0', 'n1']);
     expect(missed.map(({ failure }) => failure.parts.next)).toEqual(['coordinator bootstrap']);
   });
 
   it('suggests both an upgrade and a replacement if an older agent has no spec and no replacement is recorded', async () => {
     const { cluster, record, links } = await setUp([3, 3, 0]);
-    const { missed } = await publish(cluster, record, fakeConnections(links));
+    const { missed } = await publishSpecs(cluster, record, fakeConnections(links));
     expect(missed[0]?.failure.parts.next).toMatch(
       /upgrade the etcd-agent package on n2, .*\nif the host was reinstalled: coordinator token n2 --replace/,
     );

@@ -5,23 +5,23 @@
  */
 
 import { ignoreUnknownMethod, type MemberSpec } from '@etcd-agent/protocol';
-import { refusals } from '../../base/advice/refusals.js';
-import { applyCommand, stageCommand } from '../../base/advice/route.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
+import { suggestedApplyCommand, suggestedStageCommand } from '../../base/advice/route.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { type Answers, askAgents, type FailedAgent } from '../agents/ask-agents.js';
+import { type AgentResponses, type FailedAgent, queryAgents } from '../agents/ask-agents.js';
 import { currentEtcdVersion } from '../agents/etcd-versions.js';
-import type { Reached } from '../link/connect.js';
+import type { AgentConnections } from '../link/connect.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { enrolledNodes } from '../link/node-records.js';
 import { saveClusterRecord } from '../record/cluster-record.js';
-import { wantedNodes } from '../record/finished-record.js';
+import { desiredNodes } from '../record/finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../record/open-cluster.js';
 import { syncRevocations } from '../revocation/revocation.js';
 import { sendMissingSecrets } from '../secrets/send-missing-secrets.js';
 import { memberSpecs, specDigests } from './specs.js';
 
-export interface Published {
+export interface PublishSpecsResult {
   /** The cluster record as saved on disk. */
   readonly record: ClusterRecord;
   /** The nodes whose agents now have the latest member spec. */
@@ -38,19 +38,19 @@ export interface Published {
  * Use the `keep` callback to save the topology. The callback runs before any other write, so that a rerun after an
  * interruption can detect changes that were never sent.
  */
-export async function publish(
+export async function publishSpecs(
   cluster: Cluster,
   given: ClusterRecord,
-  reached: Reached,
+  connections: AgentConnections,
   keep: () => Promise<void> = async () => {},
-): Promise<Published> {
-  refuseOlderState(given, reached);
+): Promise<PublishSpecsResult> {
+  refuseStaleState(given, connections);
   await keep();
   const { state, nodeAddresses } = cluster;
-  const wanted = wantedNodes(nodeAddresses, given).map(({ name }) => name);
+  const desired = desiredNodes(nodeAddresses, given).map(({ name }) => name);
   const record =
     given.underWay === undefined
-      ? { ...given, etcdVersion: await currentEtcdVersion(reached, wanted, given) }
+      ? { ...given, etcdVersion: await currentEtcdVersion(connections, desired, given) }
       : given;
   const inputs = await specInputs(cluster, record);
   const digests = specDigests(inputs);
@@ -58,7 +58,7 @@ export async function publish(
   const next = isNew ? { ...record, ...digests, generation: record.generation + 1 } : record;
   if (isNew) await saveClusterRecord(state, next, 'next');
   const specs = memberSpecs(inputs, next.generation);
-  const answers: Answers<unknown> = await askAgents(reached, async (link) => {
+  const responses: AgentResponses<unknown> = await queryAgents(connections, async (link) => {
     const { name } = link.nodeAddress;
     const spec = specs.find(({ node }) => node === name)!;
     if (link.hello.generation === 0) {
@@ -66,16 +66,16 @@ export async function publish(
       await restoreSpec(cluster, link, spec);
     } else if (link.hello.generation < next.generation) await link.call('spec.apply', { spec });
   });
-  await sendMissingSecrets(cluster, reached.links);
+  await sendMissingSecrets(cluster, connections.links);
   return {
     record: next,
-    updated: answers.answered.map(({ nodeAddress }) => nodeAddress.name),
-    missed: answers.silent,
+    updated: responses.answered.map(({ nodeAddress }) => nodeAddress.name),
+    missed: responses.silent,
   };
 }
 
-/** Returns the members whose agents have lost their spec. `publish` sends it again. */
-export function nodesWithLostSpec(record: ClusterRecord, { links }: Reached): string[] {
+/** Returns the members whose agents have lost their spec. `publishSpecs` sends it again. */
+export function nodesWithLostSpec(record: ClusterRecord, { links }: AgentConnections): string[] {
   return links
     .filter(({ hello }) => hello.generation === 0)
     .map(({ nodeAddress }) => nodeAddress.name)
@@ -87,7 +87,7 @@ async function restoreSpec({ state }: Cluster, link: NodeLink, spec: MemberSpec)
     throw new Failure({
       exit: 'refused',
       what: `${spec.node} has lost its configuration, and its agent is too old to receive it again`,
-      next: `if it still has its data: upgrade the etcd-agent package on ${spec.node}, then ${applyCommand()}\n${refusals.hostReinstalled(spec).next}`,
+      next: `if it still has its data: upgrade the etcd-agent package on ${spec.node}, then ${suggestedApplyCommand()}\n${refusalAdvice.hostReinstalled(spec).next}`,
     });
   // Revocations skip an agent while it has no spec.
   const configured = { ...link, hello: { ...link.hello, generation: spec.generation } };
@@ -96,10 +96,10 @@ async function restoreSpec({ state }: Cluster, link: NodeLink, spec: MemberSpec)
 }
 
 /** Whether the reachable agents already have the specs that follow from the stored topology and cluster record. */
-export async function isPublished(
+export async function areSpecsPublished(
   cluster: Cluster,
   record: ClusterRecord,
-  { links }: Reached,
+  { links }: AgentConnections,
 ): Promise<boolean> {
   return (
     specDigests(await specInputs(cluster, record)).specsSha256 === record.specsSha256 &&
@@ -118,11 +118,11 @@ async function specInputs({ state, topology, nodeAddresses }: Cluster, record: C
 }
 
 /**
- * Like `publish`, but throws if any agent could not be updated. Only the first failure is reported. Returns the saved
+ * Like `publishSpecs`, but throws if any agent could not be updated. Only the first failure is reported. Returns the saved
  * cluster record.
  */
-export async function publishToAll(...order: Parameters<typeof publish>): Promise<ClusterRecord> {
-  const { record, missed } = await publish(...order);
+export async function publishSpecsToAll(...order: Parameters<typeof publishSpecs>): Promise<ClusterRecord> {
+  const { record, missed } = await publishSpecs(...order);
   if (missed[0] !== undefined) throw missed[0].failure;
   return record;
 }
@@ -131,7 +131,7 @@ export async function publishToAll(...order: Parameters<typeof publish>): Promis
  * Throws Failure if any agent has a newer configuration generation, which means that the cluster was changed from
  * another copy of the state directory.
  */
-export function refuseOlderState({ generation }: ClusterRecord, { links }: Reached): void {
+export function refuseStaleState({ generation }: ClusterRecord, { links }: AgentConnections): void {
   const ahead = links.filter(({ hello }) => hello.generation > generation);
   if (ahead.length === 0) return;
   throw new Failure({
@@ -140,7 +140,7 @@ export function refuseOlderState({ generation }: ClusterRecord, { links }: Reach
     where: ahead.map(
       ({ nodeAddress, hello }) => `${nodeAddress.name} has configuration generation ${hello.generation}`,
     ),
-    ...refusals.stateStale(),
+    ...refusalAdvice.stateStale(),
   });
 }
 
@@ -151,7 +151,7 @@ function withoutSpec(name: string): Failure {
     exit: 'failed',
     what: `${name} has not been configured yet`,
     cause: 'the node has not been configured since it was re-enrolled',
-    next: stageCommand('bootstrap'),
+    next: suggestedStageCommand('bootstrap'),
   });
 }
 
@@ -165,17 +165,19 @@ function isToJoin(name: string, { replaces }: ClusterRecord): boolean {
  */
 export async function syncEtcdVersion(
   cluster: Cluster,
-  reached: Reached,
+  connections: AgentConnections,
 ): Promise<ClusterRecord | undefined> {
   const { state, nodeAddresses } = cluster;
   const record = await readClusterRecord(state);
   if (!isSettled(record)) return record;
-  const wanted = wantedNodes(nodeAddresses, record).map(({ name }) => name);
-  if ((await currentEtcdVersion(reached, wanted, record)) === record.etcdVersion) return record;
+  const desired = desiredNodes(nodeAddresses, record).map(({ name }) => name);
+  if ((await currentEtcdVersion(connections, desired, record)) === record.etcdVersion) return record;
   return state.whileLocked('coordinator check', async () => {
     // Now that we hold the lock, reread the cluster record and topology. Another command may have changed them.
     const now = await readClusterRecord(state);
-    return isSettled(now) ? (await publish(await openCluster(state.path), now, reached)).record : now;
+    return isSettled(now)
+      ? (await publishSpecs(await openCluster(state.path), now, connections)).record
+      : now;
   });
 }
 

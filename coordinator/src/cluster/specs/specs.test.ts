@@ -2,9 +2,9 @@
 import { memberSpecSchema } from '@etcd-agent/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { expectedIds, nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import { expectedEtcdIds, nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { topologySchema } from '../../store/topology/schema/schema.js';
-import { ourBootstrap } from '../../testing/situations.js';
+import { ownIncarnationId } from '../../testing/situations.js';
 import { validTopology } from '../../testing/topologies.js';
 import { memberSpecs, type SpecInputs, specDigests } from './specs.js';
 
@@ -20,9 +20,9 @@ function inputsOf(written: unknown, token = 'c1-0123456789abcdef'): SpecInputs {
     topology,
     nodeAddresses,
     record: {
-      bootstrapId: ourBootstrap,
+      bootstrapId: ownIncarnationId,
       token,
-      ...expectedIds(nodeAddresses, token),
+      ...expectedEtcdIds(nodeAddresses, token),
       etcdVersion: '3.5.16',
       unwanted: [],
       replaces: [],
@@ -90,15 +90,15 @@ describe('the per-node configurations (specs) generated from any valid topology'
         const before = specDigests(inputs);
         const { name } = inputs.nodeAddresses[0]!;
         const watching = inputsOf({ ...written, healing: { orphan: '17m' } });
-        const unwanted = { ...inputs, record: { ...inputs.record, unwanted: [name] } };
+        const removed = { ...inputs, record: { ...inputs.record, unwanted: [name] } };
         const memberId = 'ab'.repeat(8);
         const replaced = { ...inputs, record: { ...inputs.record, replaces: [{ node: name, memberId }] } };
-        for (const changed of [watching, unwanted, replaced]) {
+        for (const changed of [watching, removed, replaced]) {
           expect(specDigests(changed).specsSha256).not.toBe(before.specsSha256);
           expect(specDigests(changed).settingsSha256).toBe(before.settingsSha256);
         }
         for (const spec of memberSpecs(watching, 2)) expect(spec.healing.orphanMs).toBe(17 * 60_000);
-        for (const spec of memberSpecs(unwanted, 2)) expect(spec.unwanted).toEqual([name]);
+        for (const spec of memberSpecs(removed, 2)) expect(spec.unwanted).toEqual([name]);
         for (const spec of memberSpecs(replaced, 2))
           expect(spec.replaces).toBe(spec.node === name ? memberId : undefined);
       }),

@@ -11,8 +11,8 @@ import { maintenancePolicy } from '../../store/topology/schema/maintenance-setti
 import type { TopologyFile } from '../../store/topology/schema/schema.js';
 import { snapshotPolicy } from '../../store/topology/schema/snapshot-settings.js';
 import { webhookSettings } from '../../store/topology/schema/webhook-settings.js';
-import type { Enrolled } from '../link/node-records.js';
-import { etcdSettingsOf, tuningOfNode } from './plan/tuning.js';
+import type { EnrolledIdentity } from '../link/node-records.js';
+import { etcdSettingsOf, nodeEtcdTuning } from './plan/tuning.js';
 
 export interface SpecInputs {
   readonly topology: Pick<
@@ -26,7 +26,7 @@ export interface SpecInputs {
   > &
     Partial<Pick<ClusterRecord, 'previous' | 'underWay' | 'pinsKeys' | 'rollout' | 'adoption'>>;
   /** The hashes of each enrolled agent's certificate and public key, by node name. */
-  readonly certificates: ReadonlyMap<string, Enrolled>;
+  readonly certificates: ReadonlyMap<string, EnrolledIdentity>;
 }
 
 /**
@@ -71,7 +71,7 @@ export function memberSpecs(
     memberId: record.members.find(({ name }) => name === nodeAddress.name)!.memberId,
     etcd: {
       version: record.etcdVersion,
-      ...etcdSettingsOf(tuningOfNode(topology, record, nodeAddress.name), nodeAddress),
+      ...etcdSettingsOf(nodeEtcdTuning(topology, record, nodeAddress.name), nodeAddress),
     },
     // List the properties explicitly to keep their order stable. The order affects the digest, and it can differ
     // between a newly created cluster record and one read from disk.
@@ -106,8 +106,8 @@ function replacesOf(
   { name }: NodeAddress,
   { replaces }: Pick<ClusterRecord, 'replaces'>,
 ): Pick<MemberSpec, 'replaces'> {
-  const former = replaces.find(({ node }) => node === name);
-  return former === undefined ? {} : { replaces: former.memberId };
+  const previous = replaces.find(({ node }) => node === name);
+  return previous === undefined ? {} : { replaces: previous.memberId };
 }
 
 /**

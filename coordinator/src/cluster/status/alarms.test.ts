@@ -1,10 +1,10 @@
 /** Tests how active alarms are detected and how they affect the verdict and advice. */
 import { describe, expect, it } from 'vitest';
 import { alarmTable } from '../../cli/output/alarms.js';
-import { healthLine } from '../../cli/output/members.js';
+import { endpointHealthLine } from '../../cli/output/members.js';
 import type { EndpointView } from '../members/probe-members.js';
-import { alarmNotes, alarmRows, alarmsOf, withAlarmHealth } from './alarms.js';
-import { countVoters, headlineText, verdictHeadline, verdictOf } from './verdict.js';
+import { alarmNotes, alarmRows, parseStatusAlarms, withAlarmHealth } from './alarms.js';
+import { countVoters, evaluateHealth, headlineText, verdictHeadline } from './verdict.js';
 
 /** etcd prints this ID in decimal, as 10276657743932975437. */
 const id = '8e9e05c52164694d';
@@ -29,7 +29,7 @@ const members = (['n0', 'n1', 'n2'] as const).map((name, index) => ({
 const healthyCluster = {
   bootstrapped: true,
   counts: countVoters(3, members),
-  anyAnswers: true,
+  anyResponds: true,
   allAgents: true,
   missing: 0,
 };
@@ -40,12 +40,12 @@ describe('an alarm', () => {
     ['memberID:10276657743932975437  alarm:CORRUPT', { type: 'CORRUPT', memberId: id }],
     ['alarm:CORRUPT ', { type: 'CORRUPT', memberId: null }],
   ])('is parsed from the etcd status error: %s', (text, alarm) => {
-    expect(alarmsOf(endpoint([text]))).toEqual([alarm]);
+    expect(parseStatusAlarms(endpoint([text]))).toEqual([alarm]);
   });
 
   it('is not reported if etcd returns another error or does not respond', () => {
-    expect(alarmsOf(endpoint(['etcdserver: no leader']))).toEqual([]);
-    expect(alarmsOf({ status: undefined })).toEqual([]);
+    expect(parseStatusAlarms(endpoint(['etcdserver: no leader']))).toEqual([]);
+    expect(parseStatusAlarms({ status: undefined })).toEqual([]);
   });
 
   it('is listed once, even if several members report it', () => {
@@ -67,7 +67,9 @@ describe('the cluster verdict', () => {
   const active = alarmRows([endpoint([noSpace])], [], members);
 
   it('is degraded while an alarm is active, with the alarm type and a next step', () => {
-    expect(verdictOf({ certificateEnds: false, ...healthyCluster, alarms: active })).toBe('degraded');
+    expect(evaluateHealth({ hasUrgentCertificate: false, ...healthyCluster, alarms: active })).toBe(
+      'degraded',
+    );
     expect(headlineText(verdictHeadline('degraded', healthyCluster.counts, active))).toBe(
       'degraded: 3 of 3 voters healthy, tolerates 1 more failure; active alarm: NOSPACE',
     );
@@ -77,22 +79,24 @@ describe('the cluster verdict', () => {
   });
 
   it('is ok only if there is no alarm, and no agent or voter is missing', () => {
-    expect(verdictOf({ certificateEnds: false, ...healthyCluster, alarms: [] })).toBe('ok');
-    expect(verdictOf({ certificateEnds: false, ...healthyCluster, alarms: [], allAgents: false })).toBe(
+    expect(evaluateHealth({ hasUrgentCertificate: false, ...healthyCluster, alarms: [] })).toBe('ok');
+    expect(
+      evaluateHealth({ hasUrgentCertificate: false, ...healthyCluster, alarms: [], allAgents: false }),
+    ).toBe('degraded');
+    expect(evaluateHealth({ hasUrgentCertificate: false, ...healthyCluster, alarms: [], missing: 1 })).toBe(
       'degraded',
     );
-    expect(verdictOf({ certificateEnds: false, ...healthyCluster, alarms: [], missing: 1 })).toBe('degraded');
   });
 
   it('is degraded if one member serves reads, or if none does but the cluster still commits', () => {
     const inputs = (healthy: number) => ({
       ...healthyCluster,
-      certificateEnds: false,
+      hasUrgentCertificate: false,
       alarms: [],
       counts: { voters: 3, healthy, tolerates: 0 },
     });
-    expect(verdictOf(inputs(1))).toBe('degraded');
-    expect(verdictOf({ ...inputs(0), isOnlySlow: true })).toBe('degraded');
+    expect(evaluateHealth(inputs(1))).toBe('degraded');
+    expect(evaluateHealth({ ...inputs(0), isOnlySlow: true })).toBe('degraded');
   });
 
   it('is noQuorum without a quorum, even with an alarm; unreachable if no member responds; failed before bootstrap', () => {
@@ -100,18 +104,26 @@ describe('the cluster verdict', () => {
       3,
       members.map((member) => ({ ...member, health: 'unhealthy' })),
     );
-    expect(verdictOf({ certificateEnds: false, ...healthyCluster, counts, alarms: active })).toBe('noQuorum');
-    expect(
-      verdictOf({ certificateEnds: false, ...healthyCluster, counts, alarms: [], anyAnswers: false }),
-    ).toBe('unreachable');
-    expect(verdictOf({ certificateEnds: false, ...healthyCluster, bootstrapped: false, alarms: [] })).toBe(
-      'failed',
+    expect(evaluateHealth({ hasUrgentCertificate: false, ...healthyCluster, counts, alarms: active })).toBe(
+      'noQuorum',
     );
+    expect(
+      evaluateHealth({
+        hasUrgentCertificate: false,
+        ...healthyCluster,
+        counts,
+        alarms: [],
+        anyResponds: false,
+      }),
+    ).toBe('unreachable');
+    expect(
+      evaluateHealth({ hasUrgentCertificate: false, ...healthyCluster, bootstrapped: false, alarms: [] }),
+    ).toBe('failed');
   });
 });
 
 it("an endpoint with an active alarm is reported as unhealthy, in etcdctl's format", () => {
-  expect(healthLine(withAlarmHealth(endpoint([noSpace])))).toBe(
+  expect(endpointHealthLine(withAlarmHealth(endpoint([noSpace])))).toBe(
     'https://10.0.0.10:2379 is unhealthy: failed to commit proposal: Active Alarm(s): NOSPACE',
   );
   const quiet = endpoint([]);

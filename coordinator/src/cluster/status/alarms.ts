@@ -1,8 +1,8 @@
 /** Pure functions that report active etcd alarms, which block writes even when all members are up. */
 import { featuresOf, memberIdFromUint64, parseEtcdVersion } from '@etcd-agent/etcd';
-import type { Waiting } from '@etcd-agent/protocol';
+import type { WaitReason } from '@etcd-agent/protocol';
 import { type NextStep, nextStep } from '../../base/advice/next-step.js';
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { EndpointView } from '../members/probe-members.js';
 import type { MemberRow } from './members.js';
 
@@ -16,7 +16,7 @@ export interface AlarmRow {
 }
 
 /** Parses alarms from a member's status errors, such as `memberID:10276657743932975437 alarm:NOSPACE `. */
-export function alarmsOf({ status }: Pick<EndpointView, 'status'>): Omit<AlarmRow, 'node'>[] {
+export function parseStatusAlarms({ status }: Pick<EndpointView, 'status'>): Omit<AlarmRow, 'node'>[] {
   return (status?.errors ?? []).flatMap((text) => {
     const type = /\balarm: *(\w+)/.exec(text)?.[1];
     const id = /\bmemberID: *(\d+)/.exec(text)?.[1];
@@ -42,17 +42,17 @@ const waitingRules: Readonly<Record<string, string>> = {
  */
 export function alarmRows(
   endpoints: readonly Pick<EndpointView, 'status'>[],
-  waiting: readonly Waiting[],
+  waiting: readonly WaitReason[],
   members: readonly Pick<MemberRow, 'id' | 'name'>[],
 ): AlarmRow[] {
-  const told = endpoints.some(({ status }) => status !== undefined && tellsAlarms(status.version))
-    ? endpoints.flatMap(alarmsOf)
+  const isReported = endpoints.some(({ status }) => status !== undefined && reportsAlarms(status.version))
+    ? endpoints.flatMap(parseStatusAlarms)
     : waiting.flatMap(({ rule }) => {
         const type = waitingRules[rule];
         return type === undefined ? [] : [{ type, memberId: null }];
       });
   const rows = new Map(
-    told.map(({ type, memberId }): [string, AlarmRow] => {
+    isReported.map(({ type, memberId }): [string, AlarmRow] => {
       const node = members.find(({ id }) => id === memberId)?.name ?? null;
       return [`${type} ${memberId}`, { type, memberId, node }];
     }),
@@ -63,18 +63,18 @@ export function alarmRows(
 /** Returns one line of advice per alarm type. */
 export function alarmNotes(alarms: readonly AlarmRow[]): NextStep[] {
   return [...new Set(alarms.map(({ type }) => type))].map((type) =>
-    nextStep(refusals.alarmOf({ type }).next),
+    nextStep(refusalAdvice.alarmOf({ type }).next),
   );
 }
 
 /** Marks an endpoint as unhealthy if it reports an alarm. Uses the same message as etcdctl 3.5 and later. */
 export function withAlarmHealth(view: EndpointView): EndpointView {
-  const types = [...new Set(alarmsOf(view).map(({ type }) => type))];
+  const types = [...new Set(parseStatusAlarms(view).map(({ type }) => type))];
   if (view.health.kind === 'unhealthy' || types.length === 0) return view;
   return { ...view, health: { kind: 'unhealthy', why: `Active Alarm(s): ${types.join(' ')}` } };
 }
 
-function tellsAlarms(version: string): boolean {
+function reportsAlarms(version: string): boolean {
   const parsed = parseEtcdVersion(version);
   // Alarms were added to the status response in etcd 3.4. That release also introduced learners, so learner support
   // serves as the version check.

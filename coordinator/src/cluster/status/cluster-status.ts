@@ -1,21 +1,21 @@
 /** Runs the checks of `status` and combines their findings. This module has no side effects. */
 
-import type { ExitName } from '../../base/failure.js';
+import type { ExitCodeName } from '../../base/failure.js';
 import { type ClusterSummary, clusterSummary } from './cluster-summary.js';
 import { statusChecks, stepPriority } from './findings/checks.js';
 import type { Finding, StatusCheck } from './findings/finding.js';
-import type { StatusFacts } from './gather.js';
+import type { ClusterStatusInputs } from './gather.js';
 
 export interface ClusterStatus extends ClusterSummary {
   /** The overall result, which also determines the exit code. */
-  readonly verdict: ExitName;
+  readonly verdict: ExitCodeName;
   readonly findings: readonly Finding[];
   /** The next steps of all findings, by priority and without duplicates. */
   readonly next: readonly string[];
 }
 
 export function clusterStatus(
-  facts: StatusFacts,
+  facts: ClusterStatusInputs,
   checks: readonly StatusCheck[] = statusChecks,
 ): ClusterStatus {
   const summary = clusterSummary(facts);

@@ -1,35 +1,39 @@
 /** Derives the values that several findings, the tables or the live views share. This module has no side effects. */
 
-import type { HealStatus, Waiting } from '@etcd-agent/protocol';
-import type { ExitName } from '../../base/failure.js';
+import type { HealStatus, WaitReason } from '@etcd-agent/protocol';
+import type { ExitCodeName } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { contactsOf } from '../members/probe-members.js';
+import { memberConnectivity } from '../members/probe-members.js';
 import { type AlarmRow, alarmRows } from './alarms.js';
-import { type ArchivedLog, archivedLog } from './backups/archived-log.js';
-import { missedRestore, type ScheduledSnapshots, scheduledSnapshots } from './backups/scheduled-snapshots.js';
+import { type LogArchiveStatus, logArchiveStatus } from './backups/archived-log.js';
+import {
+  agentMissedRestore,
+  type ScheduledSnapshots,
+  scheduledSnapshots,
+} from './backups/scheduled-snapshots.js';
 import { type UploadedSnapshots, uploadedSnapshots } from './backups/uploaded-snapshots.js';
-import type { StatusFacts } from './gather.js';
-import type { AgentReport, AgentRow } from './gather-agents.js';
+import type { ClusterStatusInputs } from './gather.js';
+import type { AgentReport, AgentStatusRow } from './gather-agents.js';
 import { type LatencyRow, type SlowMember, slowMembers } from './latency.js';
 import { leaderOf, type MemberRow, memberRows } from './members.js';
 import { type Reachability, reachabilityRows } from './reachability.js';
 import { type CertificateView, certificateRows } from './security/certificates.js';
-import { diagnoseTrust, type Trust } from './security/trust.js';
-import { countVoters, type VoterCounts, verdictOf } from './verdict.js';
+import { diagnoseTlsTrust, type TlsTrustDiagnosis } from './security/trust.js';
+import { countVoters, evaluateHealth, type VoterCounts } from './verdict.js';
 
 export interface ClusterSummary {
-  readonly facts: StatusFacts;
+  readonly facts: ClusterStatusInputs;
   readonly name: string;
   readonly record: ClusterRecord | undefined;
   /** The verdict on the members' health and the quorum. A finding can lower `ok` to `degraded`. */
-  readonly availability: ExitName;
+  readonly availability: ExitCodeName;
   readonly quorum: VoterCounts;
   /** Whether reads time out, for the coordinator or for an agent, although the cluster still commits writes. */
   readonly readsTimeOut: boolean;
   readonly leader: string | undefined;
   readonly alarms: readonly AlarmRow[];
   readonly members: readonly MemberRow[];
-  readonly agents: readonly AgentRow[];
+  readonly agents: readonly AgentStatusRow[];
   /** Excludes the nodes that an operator has removed, as do `healing` and `latency`. */
   readonly reports: readonly AgentReport[];
   readonly healing: readonly HealStatus[];
@@ -40,12 +44,12 @@ export interface ClusterSummary {
   /** Null if the topology has no S3 destination. */
   readonly uploads: UploadedSnapshots | null;
   /** Undefined without `snapshots.continuous`. */
-  readonly archive: ArchivedLog | undefined;
+  readonly archive: LogArchiveStatus | undefined;
   readonly certificates: readonly CertificateView[];
-  readonly trust: Trust;
+  readonly trust: TlsTrustDiagnosis;
 }
 
-export function clusterSummary(facts: StatusFacts): ClusterSummary {
+export function clusterSummary(facts: ClusterStatusInputs): ClusterSummary {
   const { cluster, record, wanted, observed, agents } = facts;
   const endpoints = observed?.endpoints ?? [];
   const reports = agents.reports.filter(({ node }) => isDesired(node, facts));
@@ -63,19 +67,19 @@ export function clusterSummary(facts: StatusFacts): ClusterSummary {
   const readsTimeOut = commits || healing.some(({ waiting }) => waiting.some(reportsCommits));
   const latency = reports.flatMap(({ node, latency }) => (latency ? [{ node, ...latency }] : []));
   const trust = trustOf(facts);
-  const availability = verdictOf({
+  const availability = evaluateHealth({
     bootstrapped: record !== undefined,
     isStale: facts.stale !== undefined,
-    isTaking: isPartlyAdopted(record),
+    isPartlyAdopted: isPartlyAdopted(record),
     tlsHidesQuorum: trust.hidesQuorum,
     isOnlySlow: readsTimeOut,
     counts: quorum,
-    anyAnswers: endpoints.some(({ status }) => status !== undefined) || reports.length > 0,
+    anyResponds: endpoints.some(({ status }) => status !== undefined) || reports.length > 0,
     // Each of these is a finding with its own severity.
     allAgents: true,
     missing: 0,
     alarms: [],
-    certificateEnds: false,
+    hasUrgentCertificate: false,
   });
   return {
     facts,
@@ -104,7 +108,7 @@ export function clusterSummary(facts: StatusFacts): ClusterSummary {
 }
 
 /** False if an operator has removed the node, or an adoption has not taken it yet. */
-export function isDesired(node: string, { wanted }: StatusFacts): boolean {
+export function isDesired(node: string, { wanted }: ClusterStatusInputs): boolean {
   return wanted.some(({ name }) => name === node);
 }
 
@@ -112,7 +116,7 @@ export function isPartlyAdopted(record: ClusterRecord | undefined): boolean {
   return record?.adoption?.stage === 'taking';
 }
 
-function observedMembers({ cluster, record, wanted, observed }: StatusFacts): MemberRow[] {
+function observedMembers({ cluster, record, wanted, observed }: ClusterStatusInputs): MemberRow[] {
   if (observed === undefined) return [];
   const listed = observed.members === undefined ? wanted : cluster.nodeAddresses;
   return memberRows(listed, observed).map((row) =>
@@ -122,10 +126,10 @@ function observedMembers({ cluster, record, wanted, observed }: StatusFacts): Me
   );
 }
 
-function trustOf(facts: StatusFacts): Trust {
+function trustOf(facts: ClusterStatusInputs): TlsTrustDiagnosis {
   const { observed, agents } = facts;
-  return diagnoseTrust({
-    members: contactsOf(observed?.endpoints ?? []),
+  return diagnoseTlsTrust({
+    members: memberConnectivity(observed?.endpoints ?? []),
     reported: agents.hashed.filter(({ node }) => isDesired(node, facts)),
     known: facts.knownCas,
     operatorRevoked: facts.operatorRevoked,
@@ -135,19 +139,19 @@ function trustOf(facts: StatusFacts): Trust {
   });
 }
 
-function backupsOf(facts: StatusFacts): Pick<ClusterSummary, 'snapshots' | 'uploads' | 'archive'> {
+function backupsOf(facts: ClusterStatusInputs): Pick<ClusterSummary, 'snapshots' | 'uploads' | 'archive'> {
   const { cluster, record, wanted, agents } = facts;
   const settings = cluster.topology.snapshots;
   const views = agents.reports
     .flatMap(({ view }) => view ?? [])
-    .filter((view) => !missedRestore(view, record));
+    .filter((view) => !agentMissedRestore(view, record));
   const archives = new Map(
     agents.reports.flatMap(({ node, log }) => (log?.archive ? [[node, log.archive]] : [])),
   );
   return {
     snapshots: scheduledSnapshots(settings, views, facts.scheduleHistory),
     uploads: uploadedSnapshots(settings, facts.uploads),
-    archive: settings?.continuous ? archivedLog(wanted, archives) : undefined,
+    archive: settings?.continuous ? logArchiveStatus(wanted, archives) : undefined,
   };
 }
 
@@ -162,14 +166,14 @@ function withoutRefutedWaits(
 ): HealStatus {
   const serves = members.some(({ name, health }) => name === status.node && health === 'healthy');
   const hasQuorum = commits || members.some(({ health }) => health === 'healthy');
-  const isRefuted = (wait: Waiting) =>
+  const isRefuted = (wait: WaitReason) =>
     wait.rule === 'readsTimeOut'
       ? !hasQuorum || (serves && !reportsCommits(wait))
       : wait.rule === 'quorumLost' && (serves || commits);
   return { ...status, waiting: status.waiting.filter((wait) => !isRefuted(wait)) };
 }
 
-function reportsCommits({ rule, evidence }: Waiting): boolean {
+function reportsCommits({ rule, evidence }: WaitReason): boolean {
   return rule === 'readsTimeOut' && evidence?.commits === true;
 }
 

@@ -1,15 +1,15 @@
 import { clusterId, type MemberStatus, memberId } from '@etcd-agent/etcd';
 import { expect, test } from 'vitest';
 import type { EndpointView } from '../members/probe-members.js';
-import { endpointsVerdict, untakenNodes } from './etcd-view.js';
+import { endpointsVerdict, unadoptedNodes } from './etcd-view.js';
 
 test('during an adoption, the health command skips only the nodes that the agents do not manage yet', () => {
   const nodes = [{ name: 'n0' }, { name: 'n1' }, { name: 'n2' }];
-  expect(untakenNodes(nodes, { adoption: { stage: 'taking', taken: ['n1'], endpoints: [] } })).toEqual([
+  expect(unadoptedNodes(nodes, { adoption: { stage: 'taking', taken: ['n1'], endpoints: [] } })).toEqual([
     'n0',
     'n2',
   ]);
-  expect(untakenNodes(nodes, {})).toEqual([]);
+  expect(unadoptedNodes(nodes, {})).toEqual([]);
 });
 
 const status: MemberStatus = {

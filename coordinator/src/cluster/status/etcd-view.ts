@@ -1,45 +1,47 @@
 /** Reads the member list and endpoint health directly from etcd. */
 
-import { countVoters, type Verdict, verdictOf } from '@etcd-agent/etcd';
+import { countVoters, evaluateHealth, type HealthVerdict } from '@etcd-agent/etcd';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { stageCommand } from '../../base/advice/route.js';
+import { suggestedStageCommand } from '../../base/advice/route.js';
 import { Failure } from '../../base/failure.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { findMemberEntry } from '../members/plan/member-states.js';
-import { refuseApparentLoss, tlsHidesQuorum } from '../members/plan/tls-failure.js';
-import { type ClusterView, contactsOf, viewCluster } from '../members/probe-members.js';
-import { wantedNodes } from '../record/finished-record.js';
+import { isQuorumMaskedByTlsErrors, refuseApparentQuorumLoss } from '../members/plan/tls-failure.js';
+import { type ClusterView, memberConnectivity, probeCluster } from '../members/probe-members.js';
+import { desiredNodes } from '../record/finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../record/open-cluster.js';
-import { alarmsOf, withAlarmHealth } from './alarms.js';
+import { parseStatusAlarms, withAlarmHealth } from './alarms.js';
 
 export async function readMemberList(stateDir: string) {
   const { cluster, record } = await openBootstrapped(stateDir);
-  const { members, endpoints } = await viewCluster(
+  const { members, endpoints } = await probeCluster(
     cluster.nodeAddresses,
     await readAdminCredentials(cluster.state),
   );
   if (members !== undefined) return members;
-  refuseApparentLoss(contactsOf(endpoints.filter(({ name }) => !record.unwanted.includes(name))));
-  throw nobodyAnswers(cluster);
+  refuseApparentQuorumLoss(
+    memberConnectivity(endpoints.filter(({ name }) => !record.unwanted.includes(name))),
+  );
+  throw noMemberRespondsFailure(cluster);
 }
 
 export async function readHealth(stateDir: string) {
   const { cluster, record } = await openBootstrapped(stateDir);
-  const untaken = untakenNodes(cluster.nodeAddresses, record);
-  const nodes = wantedNodes(cluster.nodeAddresses, record).filter(({ name }) => !untaken.includes(name));
-  const view = await viewCluster(nodes, await readAdminCredentials(cluster.state));
-  const exit = endpointsVerdict(nodes, view, untaken.length > 0);
-  return { judged: view.endpoints.map(withAlarmHealth), untaken, exit };
+  const unadopted = unadoptedNodes(cluster.nodeAddresses, record);
+  const nodes = desiredNodes(cluster.nodeAddresses, record).filter(({ name }) => !unadopted.includes(name));
+  const view = await probeCluster(nodes, await readAdminCredentials(cluster.state));
+  const exit = endpointsVerdict(nodes, view, unadopted.length > 0);
+  return { judged: view.endpoints.map(withAlarmHealth), untaken: unadopted, exit };
 }
 
 /** Applies the verdict of `status` to the facts that etcd alone provides. `view` has one endpoint for each node. */
 export function endpointsVerdict(
   nodes: readonly Pick<NodeAddress, 'name' | 'peerURL'>[],
   { endpoints, members }: ClusterView,
-  isTaking: boolean,
-): Verdict {
+  isAdopting: boolean,
+): HealthVerdict {
   // A learner or a node outside the member list fails the health check, but does not count toward quorum.
   const voters = endpoints.filter(
     ({ health }, at) =>
@@ -47,25 +49,25 @@ export function endpointsVerdict(
       members === undefined ||
       findMemberEntry(nodes[at]!, members)?.role === 'voter',
   );
-  return verdictOf({
+  return evaluateHealth({
     bootstrapped: true,
-    isTaking,
-    tlsHidesQuorum: tlsHidesQuorum(contactsOf(endpoints)),
+    isPartlyAdopted: isAdopting,
+    tlsHidesQuorum: isQuorumMaskedByTlsErrors(memberConnectivity(endpoints)),
     counts: countVoters(
       nodes.length,
       voters.map(({ health }) => ({ role: 'voter', health: health.kind })),
     ),
     isOnlySlow: endpoints.some(({ commits }) => commits),
-    anyAnswers: endpoints.some(({ status }) => status !== undefined),
+    anyResponds: endpoints.some(({ status }) => status !== undefined),
     missing: nodes.length - voters.length,
-    alarms: endpoints.flatMap(alarmsOf),
+    alarms: endpoints.flatMap(parseStatusAlarms),
     allAgents: true,
-    certificateEnds: false,
+    hasUrgentCertificate: false,
   });
 }
 
 /** A member that an adoption has not taken yet may have no https port, or reject the coordinator's credentials. */
-export function untakenNodes(
+export function unadoptedNodes(
   nodes: readonly { readonly name: string }[],
   { adoption }: Pick<ClusterRecord, 'adoption'>,
 ): string[] {
@@ -84,11 +86,11 @@ async function openBootstrapped(stateDir: string): Promise<{ cluster: Cluster; r
   throw new Failure({
     exit: 'failed',
     what: `cluster ${cluster.topology.name} is not bootstrapped yet`,
-    next: stageCommand('bootstrap'),
+    next: suggestedStageCommand('bootstrap'),
   });
 }
 
-function nobodyAnswers({ nodeAddresses }: Cluster): Failure {
+function noMemberRespondsFailure({ nodeAddresses }: Cluster): Failure {
   return new Failure({
     exit: 'unreachable',
     what: 'no member is responding',

@@ -1,24 +1,24 @@
 /** Queries every agent for `status`, without interpreting the responses. */
 
 import type { MemberSpec, NodeObservation, PendingRestart } from '@etcd-agent/protocol';
-import { adviceOnWait } from '../../base/advice/advice.js';
+import { adviceForBlockedHealing } from '../../base/advice/advice.js';
 import { distinctNotes, NextStep } from '../../base/advice/next-step.js';
 import { readAdoptedPki } from '../../store/ca/adopted.js';
 import type { CertificateRow } from '../../store/ca/ledger/certificate-row.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { reachAgents } from '../agents/ask-agents.js';
-import { nodeFailure } from '../link/dial-error.js';
+import { connectToAgents } from '../agents/ask-agents.js';
+import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
-import { OutdatedCa } from '../link/missed-rotation.js';
+import { OutdatedCaFailure } from '../link/missed-rotation.js';
 import type { Cluster } from '../record/open-cluster.js';
-import { agentUploads } from './backups/gather-uploads.js';
-import { askLatency } from './latency.js';
-import { caKeyFilesOn, markAdopted } from './security/adopted-certificates.js';
+import { queryAgentUploads } from './backups/gather-uploads.js';
+import { queryLatency } from './latency.js';
+import { markAdoptedCertificate, queryCaKeyFiles } from './security/adopted-certificates.js';
 import type { HardeningFacts } from './security/hardening.js';
 import type { HashedCertificate } from './security/trust.js';
-import { agentWebhook } from './webhook-deliveries.js';
+import { queryWebhookStatus } from './webhook-deliveries.js';
 
-export interface AgentRow {
+export interface AgentStatusRow {
   readonly name: string;
   readonly address: string;
   readonly connected: boolean;
@@ -34,7 +34,7 @@ export interface AgentRow {
 export type AgentReport = Readonly<Awaited<ReturnType<typeof queryAgent>>>;
 
 export interface AgentsView {
-  readonly rows: readonly AgentRow[];
+  readonly rows: readonly AgentStatusRow[];
   /** One for each agent that responded, in topology order. */
   readonly reports: readonly AgentReport[];
   readonly certificates: readonly CertificateRow[];
@@ -53,7 +53,7 @@ export interface AgentsView {
 export async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): Promise<AgentsView> {
   const generation = record?.generation ?? 0;
   const { state, nodeAddresses } = cluster;
-  const { links, failures } = await reachAgents(cluster, nodeAddresses, true);
+  const { links, failures } = await connectToAgents(cluster, nodeAddresses, true);
   const adopted = await readAdoptedPki(state);
   const specs: MemberSpec[] = [];
   const failed = [...failures];
@@ -64,7 +64,7 @@ export async function viewAgents(cluster: Cluster, record: ClusterRecord | undef
         if (spec !== null) specs.push(spec);
         return await queryAgent(link, cluster, adopted !== undefined);
       } catch (error) {
-        failed.push({ nodeAddress: link.nodeAddress, failure: nodeFailure(link.nodeAddress, error) });
+        failed.push({ nodeAddress: link.nodeAddress, failure: toNodeFailure(link.nodeAddress, error) });
         return undefined;
       } finally {
         link.close();
@@ -72,7 +72,7 @@ export async function viewAgents(cluster: Cluster, record: ClusterRecord | undef
     }),
   );
   const reports = nodeAddresses.flatMap(({ name }) => responses.find((each) => each?.node === name) ?? []);
-  const rows = nodeAddresses.map(({ name, address, agentPort }): AgentRow => {
+  const rows = nodeAddresses.map(({ name, address, agentPort }): AgentStatusRow => {
     const observation = reports.find(({ node }) => node === name)?.observation;
     const failure = failed.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
     return {
@@ -85,7 +85,7 @@ export async function viewAgents(cluster: Cluster, record: ClusterRecord | undef
     };
   });
   const hashed = reports.flatMap(({ node, observation }) =>
-    observation.certificates.map((each) => markAdopted({ node, ...each }, adopted)),
+    observation.certificates.map((each) => markAdoptedCertificate({ node, ...each }, adopted)),
   );
   const steps = failed
     .filter(({ nodeAddress }) => !record?.unwanted.includes(nodeAddress.name))
@@ -96,7 +96,7 @@ export async function viewAgents(cluster: Cluster, record: ClusterRecord | undef
     certificates: hashed.map(({ sha256: _, ...each }) => each),
     hashed,
     adopted,
-    caOutdated: failures.some(({ failure }) => failure instanceof OutdatedCa),
+    caOutdated: failures.some(({ failure }) => failure instanceof OutdatedCaFailure),
     notes: distinctNotes(steps.map((step) => new NextStep(step, 'aligned'))),
     olderSpecs: specs.filter((spec) => spec.generation <= generation),
     newerSpec: specs
@@ -114,13 +114,13 @@ function queryAgent(link: NodeLink, { topology }: Cluster, isAdopted: boolean) {
     observation: link.call('node.observe', { etcd: 'leave' }),
     view: optional(link.call('peer.view', {})),
     healing: optional(link.call('heal.status', {})),
-    latency: askLatency(link),
+    latency: queryLatency(link),
     rewritten: optional(link.call('files.rewritten', {})),
-    uploads: snapshots?.s3 && agentUploads(link, snapshots.s3),
-    webhook: webhook && agentWebhook(link),
+    uploads: snapshots?.s3 && queryAgentUploads(link, snapshots.s3),
+    webhook: webhook && queryWebhookStatus(link),
     log: snapshots?.continuous ? optional(link.call('peer.archive', {})) : undefined,
     diskBudget: optional(link.call('disk.budget', {})),
-    caKeyFiles: isAdopted ? caKeyFilesOn(link) : undefined,
+    caKeyFiles: isAdopted ? queryCaKeyFiles(link) : undefined,
   });
 }
 
@@ -138,7 +138,7 @@ function describeService({ service, waiting }: NodeObservation): string {
   const detail = service.detail === undefined || service.detail === '' ? '' : ` (${service.detail})`;
   // List the agent's reasons for postponing self-healing, except those for which `coordinator status` already prints
   // advice. `coordinator explain` shows the full list.
-  const others = waiting.filter((wait) => adviceOnWait(wait, { node: '' }) === undefined);
+  const others = waiting.filter((wait) => adviceForBlockedHealing(wait, { node: '' }) === undefined);
   const waits = others.map(({ reason }) => `; waiting: ${reason}`).join('');
   return `${service.kind}${detail}${waits}`;
 }

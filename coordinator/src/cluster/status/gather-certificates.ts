@@ -2,7 +2,7 @@
 import { Failure } from '../../base/failure.js';
 import type { CertificateRow } from '../../store/ca/ledger/certificate-row.js';
 import type { Cluster } from '../record/open-cluster.js';
-import { gatherStatus, ownCertificates } from './gather.js';
+import { gatherStatus, stateDirCertificates } from './gather.js';
 
 interface Gathered {
   readonly certificates: readonly CertificateRow[];
@@ -13,12 +13,12 @@ interface Gathered {
 export async function gatherCertificates(cluster: Cluster): Promise<Gathered> {
   try {
     const { agents, certificates, wanted } = await gatherStatus(cluster);
-    const silent = agents.rows.filter(
+    const unreachable = agents.rows.filter(
       ({ name, connected }) => !connected && wanted.some((each) => each.name === name),
     );
     return {
       certificates: [...agents.certificates, ...certificates],
-      silent: silent.map(({ name: node, state: why }) => ({ node, why })),
+      silent: unreachable.map(({ name: node, state: why }) => ({ node, why })),
     };
   } catch (error) {
     // The coordinator cannot connect to any agent if its own certificate has expired. In that case, list only the local
@@ -26,7 +26,7 @@ export async function gatherCertificates(cluster: Cluster): Promise<Gathered> {
     if (!(error instanceof Failure) || error.parts.exit !== 'identity') throw error;
     const { what: why } = error.parts;
     return {
-      certificates: await ownCertificates(cluster),
+      certificates: await stateDirCertificates(cluster),
       silent: cluster.nodeAddresses.map(({ name: node }) => ({ node, why })),
     };
   }

@@ -3,34 +3,34 @@
 import { certificateSha256, splitCertificates } from '@etcd-agent/pki';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { readAdminCredentials } from '../../store/ca/authority.js';
-import { type CertificateRow, rowOf } from '../../store/ca/ledger/certificate-row.js';
-import { clientRows } from '../../store/ca/ledger/issued.js';
+import { type CertificateRow, certificateRowOf } from '../../store/ca/ledger/certificate-row.js';
+import { clientCertificateRows } from '../../store/ca/ledger/issued.js';
 import { revokedSerialIn } from '../../store/ca/ledger/ledger.js';
-import { monitorRows } from '../../store/ca/monitor.js';
+import { monitorCertificateRows } from '../../store/ca/monitor.js';
 import { isOwnCa } from '../../store/ca/own-ca.js';
 import { readRotation } from '../../store/ca/rotation-record.js';
 import type { ClusterRecord, RotationRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { withAgents } from '../agents/ask-agents.js';
-import { withPeerErrors } from '../agents/peer-tls.js';
-import { type AuthDrift, authDrift } from '../auth/auth-drift.js';
+import { withPeerTlsErrors } from '../agents/peer-tls.js';
+import { type AuthDrift, detectAuthDrift } from '../auth/auth-drift.js';
 import { findMemberEntry } from '../members/plan/member-states.js';
-import { type ClusterView, viewCluster } from '../members/probe-members.js';
+import { type ClusterView, probeCluster } from '../members/probe-members.js';
 import { isOnNewHosts } from '../record/cluster-record.js';
-import { wantedNodes } from '../record/finished-record.js';
+import { desiredNodes } from '../record/finished-record.js';
 import { type Cluster, readClusterRecord } from '../record/open-cluster.js';
-import { scheduleHistory, uploadFacts } from './backups/gather-uploads.js';
-import type { ScheduleHistory } from './backups/scheduled-snapshots.js';
+import { gatherSnapshotScheduleHistory, gatherUploadFacts } from './backups/gather-uploads.js';
+import type { SnapshotScheduleHistory } from './backups/scheduled-snapshots.js';
 import type { UploadFacts } from './backups/uploaded-snapshots.js';
 import { type AgentsView, viewAgents } from './gather-agents.js';
 import type { HardeningFacts } from './security/hardening.js';
 import type { HashedCertificate } from './security/trust.js';
-import { v2Usage } from './security/v2-usage.js';
+import { readV2ApiUsage } from './security/v2-usage.js';
 import { type UnfinishedChange, unfinishedChange } from './unfinished-change.js';
 import { type WebhookDeliveries, webhookDeliveries } from './webhook-deliveries.js';
 
 /** The input to `clusterStatus`. */
-export interface StatusFacts {
+export interface ClusterStatusInputs {
   readonly cluster: Pick<Cluster, 'topology' | 'nodeAddresses'>;
   /** The cluster record, or undefined if the cluster has not been bootstrapped. */
   readonly record: ClusterRecord | undefined;
@@ -47,7 +47,7 @@ export interface StatusFacts {
   readonly authDrift?: AuthDrift | undefined;
   readonly v2?: HardeningFacts['v2'];
   /** Undefined if scheduled snapshots cannot be overdue. */
-  readonly scheduleHistory: ScheduleHistory | undefined;
+  readonly scheduleHistory: SnapshotScheduleHistory | undefined;
   readonly uploads?: UploadFacts | undefined;
   readonly webhook?: WebhookDeliveries | undefined;
   readonly at: Date;
@@ -59,17 +59,17 @@ export interface StatusFacts {
   readonly knownCas: readonly HashedCertificate[];
 }
 
-export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
+export async function gatherStatus(cluster: Cluster): Promise<ClusterStatusInputs> {
   const record = await readClusterRecord(cluster.state);
   // A member that is not taken yet may reject the coordinator's credentials, so it is not queried.
   const taken = record?.adoption?.stage === 'taking' ? record.adoption.taken : undefined;
   const nodeAddresses = cluster.nodeAddresses.filter(({ name }) => taken?.includes(name) ?? true);
-  const wanted = wantedNodes(nodeAddresses, record);
+  const desired = desiredNodes(nodeAddresses, record);
   const [agents, observed, certificates, rotation, unfinished, knownCas, operatorRevoked] = await Promise.all(
     [
       viewAgents(cluster, record),
-      record === undefined ? undefined : viewMembers({ ...cluster, nodeAddresses }, wanted),
-      ownCertificates(cluster),
+      record === undefined ? undefined : viewMembers({ ...cluster, nodeAddresses }, desired),
+      stateDirCertificates(cluster),
       readRotation(cluster.state),
       unfinishedChange(cluster.state),
       readKnownCas(cluster),
@@ -83,16 +83,16 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
   const facts = {
     cluster,
     record,
-    wanted,
+    wanted: desired,
     observed: observed && (await checkPeerPorts(cluster, observed, agents)),
     agents,
-    authDrift: await recent('auth', () => authDrift(cluster, record)),
+    authDrift: await recent('auth', () => detectAuthDrift(cluster, record)),
     scheduleHistory: await recent(`schedule ${views.map(({ node }) => node).join()}`, () =>
-      scheduleHistory(cluster, record, views),
+      gatherSnapshotScheduleHistory(cluster, record, views),
     ),
-    v2: agents.adopted && (await recent('v2', () => v2Usage(cluster, observed))),
-    uploads: await uploadFacts(cluster, record, uploads, views),
-    webhook: record && (await webhookDeliveries(cluster, wanted, webhooks)),
+    v2: agents.adopted && (await recent('v2', () => readV2ApiUsage(cluster, observed))),
+    uploads: await gatherUploadFacts(cluster, record, uploads, views),
+    webhook: record && (await webhookDeliveries(cluster, desired, webhooks)),
     at: new Date(),
     rotation,
     certificates,
@@ -112,7 +112,7 @@ async function checkPeerPorts(
 ): Promise<ClusterView> {
   if (view.endpoints.some(({ health }) => health.kind === 'healthy')) return view;
   const connected = cluster.nodeAddresses.filter((_, at) => rows[at]!.connected);
-  return withAgents(cluster, connected, (reached) => withPeerErrors(view, reached), true);
+  return withAgents(cluster, connected, (connections) => withPeerTlsErrors(view, connections), true);
 }
 
 /**
@@ -122,7 +122,7 @@ async function checkPeerPorts(
 async function staleFacts(
   { state, session }: Cluster,
   spec: MemberSpec | undefined,
-): Promise<Partial<StatusFacts>> {
+): Promise<Partial<ClusterStatusInputs>> {
   if (spec === undefined) return {};
   // Reread the cluster record before reporting it as stale. A concurrent command may have just updated it.
   const generation = (await readClusterRecord(state))?.generation ?? 0;
@@ -137,7 +137,7 @@ async function staleFacts(
   return {
     stale: { generation, agentGeneration: spec.generation },
     unfinished: undefined,
-    observed: await viewCluster(endpoints, await readAdminCredentials(state), undefined, {
+    observed: await probeCluster(endpoints, await readAdminCredentials(state), undefined, {
       connect: session?.connectMember,
     }),
   };
@@ -147,17 +147,17 @@ async function staleFacts(
  * Queries the etcd members directly. Skips nodes that the operator has removed, unless they are still in etcd's member
  * list.
  */
-async function viewMembers(cluster: Cluster, wanted: readonly NodeAddress[]): Promise<ClusterView> {
+async function viewMembers(cluster: Cluster, desired: readonly NodeAddress[]): Promise<ClusterView> {
   const credentials = await readAdminCredentials(cluster.state);
   const connect = cluster.session?.connectMember;
-  const seen = await viewCluster(wanted, credentials, undefined, { probeWrites: true, connect });
+  const observed = await probeCluster(desired, credentials, undefined, { probeWrites: true, connect });
   const left = cluster.nodeAddresses.filter(
     (nodeAddress) =>
-      !wanted.includes(nodeAddress) && findMemberEntry(nodeAddress, seen.members ?? []) !== undefined,
+      !desired.includes(nodeAddress) && findMemberEntry(nodeAddress, observed.members ?? []) !== undefined,
   );
-  if (left.length === 0) return seen;
-  const { endpoints } = await viewCluster(left, credentials, undefined, { connect, watchesCommits: false });
-  return { ...seen, endpoints: [...seen.endpoints, ...endpoints] };
+  if (left.length === 0) return observed;
+  const { endpoints } = await probeCluster(left, credentials, undefined, { connect, watchesCommits: false });
+  return { ...observed, endpoints: [...observed.endpoints, ...endpoints] };
 }
 
 async function isOperatorRevoked({ state }: Cluster): Promise<boolean> {
@@ -177,7 +177,7 @@ async function readKnownCas({ state }: Cluster): Promise<HashedCertificate[]> {
     if (text === undefined) return [];
     const isOwn = await isOwnCa(state, text);
     return splitCertificates(text).map((pem) => ({
-      ...rowOf('coordinator', name, pem),
+      ...certificateRowOf('coordinator', name, pem),
       sha256: certificateSha256(pem),
       ...(isOwn ? { isOwn } : {}),
     }));
@@ -186,14 +186,14 @@ async function readKnownCas({ state }: Cluster): Promise<HashedCertificate[]> {
 }
 
 /** Returns the coordinator, operator, CA and application certificates. */
-export async function ownCertificates({ state }: Pick<Cluster, 'state'>): Promise<CertificateRow[]> {
+export async function stateDirCertificates({ state }: Pick<Cluster, 'state'>): Promise<CertificateRow[]> {
   const own = [
     ...caFiles,
     ['operator', 'admin', 'etcd-client.pem'],
     ['coordinator', 'link', 'coordinator.pem'],
   ] as const;
   const [clients, ...texts] = await Promise.all([
-    clientRows(state, new Date()),
+    clientCertificateRows(state, new Date()),
     ...own.map(async ([name, ...path]) => {
       const text = await state.text(...path);
       const isOwn = text !== undefined && path[0] === 'ca' && (await isOwnCa(state, text));
@@ -202,9 +202,11 @@ export async function ownCertificates({ state }: Pick<Cluster, 'state'>): Promis
   ]);
   return [
     ...texts.flatMap(({ name, text, isOwn }) =>
-      text === undefined ? [] : [{ ...rowOf('coordinator', name, text), ...(isOwn ? { isOwn } : {}) }],
+      text === undefined
+        ? []
+        : [{ ...certificateRowOf('coordinator', name, text), ...(isOwn ? { isOwn } : {}) }],
     ),
     ...clients,
-    ...(await monitorRows(state, new Date())),
+    ...(await monitorCertificateRows(state, new Date())),
   ];
 }

@@ -1,12 +1,12 @@
 /** Collects and formats the latency that each agent reports for its member. The agents apply all thresholds. */
-import type { MemberLatency, Slowness } from '@etcd-agent/protocol';
+import type { MemberLatency, SlownessDiagnosis } from '@etcd-agent/protocol';
 import type { NodeLink } from '../link/dial-node.js';
 
 export type LatencyRow = { readonly node: string } & MemberLatency;
-export type SlowMember = { readonly node: string } & Slowness;
+export type SlowMember = { readonly node: string } & SlownessDiagnosis;
 
 /** Returns undefined if the latency is unknown, for example because the agent is too old to report it. */
-export function askLatency(link: NodeLink): Promise<MemberLatency | undefined> {
+export function queryLatency(link: NodeLink): Promise<MemberLatency | undefined> {
   return link.call('peer.latency', {}).catch(() => undefined);
 }
 
@@ -22,7 +22,7 @@ export function millisecondText(ms: number): string {
 }
 
 /** The known figures in groups, such as `WAL sync 1.2 ms, commit 14 ms`. A group without known figures is empty. */
-export function figureTexts({ figures }: MemberLatency) {
+export function latencyFigureTexts({ figures }: MemberLatency) {
   const list = (format: (value: number) => string, values: Readonly<Record<string, number | null>>) =>
     Object.entries(values)
       .flatMap(([name, value]) => (value === null ? [] : `${name} ${format(value)}`))

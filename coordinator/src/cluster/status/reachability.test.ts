@@ -13,16 +13,16 @@ const reachable: Omit<Reachability, 'node'> = {
   etcdForMs: 60_000,
 };
 
-/** Builds views in which all peers are healthy, except for the overrides in `trouble`. */
+/** Builds views in which all peers are healthy, except for the overrides in `problem`. */
 function views(
-  trouble: Record<string, Partial<Reachability>>,
+  problem: Record<string, Partial<Reachability>>,
   own: Record<string, Partial<PeerView>> = {},
 ): PeerView[] {
   return names.map((by) =>
     peerView(by, {
       sights: names
         .filter((node) => node !== by)
-        .map((node) => ({ node, ...reachable, ...trouble[`${by}>${node}`] })),
+        .map((node) => ({ node, ...reachable, ...problem[`${by}>${node}`] })),
       ...own[by],
     }),
   );

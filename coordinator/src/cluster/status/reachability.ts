@@ -30,18 +30,18 @@ export function reachabilityRows(
   const rows = views.flatMap((view): Reachability[] => {
     const status = statuses.find(({ node }) => node === view.node);
     const { node, etcd, etcdForMs } = status?.view ?? view;
-    const isSilent = status !== undefined && ownEtcdState(status) === 'unresponsive';
+    const isUnresponsive = status !== undefined && localEtcdState(status) === 'unresponsive';
     return [
-      { by: node, node, agent: 'up', agentForMs: 0, etcd: isSilent ? 'silent' : etcd, etcdForMs },
-      ...view.sights.map((sight) => ({ by: node, ...sight })),
+      { by: node, node, agent: 'up', agentForMs: 0, etcd: isUnresponsive ? 'silent' : etcd, etcdForMs },
+      ...view.sights.map((observation) => ({ by: node, ...observation })),
     ];
   });
   const recovered = rows.filter((row) => row.by === row.node && hasJustRecovered(row, serving));
-  return rows.map((row) => (recovered.some(({ node }) => node === row.node) ? withoutTrouble(row) : row));
+  return rows.map((row) => (recovered.some(({ node }) => node === row.node) ? withoutProblem(row) : row));
 }
 
 /** On the wire, a process that has stopped responding is `starting`. */
-export function ownEtcdState({ view, seen }: HealStatus): PeerView['etcd'] | 'unresponsive' {
+export function localEtcdState({ view, seen }: HealStatus): PeerView['etcd'] | 'unresponsive' {
   return seen.some(({ what }) => what === 'unresponsive') ? 'unresponsive' : view.etcd;
 }
 
@@ -51,7 +51,7 @@ function hasJustRecovered({ node, etcd, etcdForMs }: Reachability, serving?: rea
   return (etcd === 'down' || etcd === 'starting') && serving?.includes(node) === true;
 }
 
-function withoutTrouble(row: Reachability): Reachability {
+function withoutProblem(row: Reachability): Reachability {
   return {
     ...row,
     ...(row.etcd === 'healthy' ? {} : { etcd: 'unknown', etcdForMs: 0 }),
@@ -59,7 +59,7 @@ function withoutTrouble(row: Reachability): Reachability {
   };
 }
 
-export function etcdTrouble({ by, node, etcd }: Reachability): string {
+export function etcdProblemText({ by, node, etcd }: Reachability): string {
   if (etcd === 'healthy') return '';
   if (etcd !== 'silent') return etcd;
   return by === node ? 'unresponsive' : 'down';
@@ -74,12 +74,12 @@ export function reachabilityProblems(names: readonly string[], rows: readonly Re
     const others = rows.filter((row) => row.node === node && row.by !== node);
     const etcd = others
       .filter((row) => row.etcd !== 'unknown')
-      .map((row) => ({ by: row.by, trouble: etcdTrouble(row), forMs: row.etcdForMs }));
+      .map((row) => ({ by: row.by, problem: etcdProblemText(row), forMs: row.etcdForMs }));
     const agent = others
       .filter((row) => row.agent !== 'unknown')
       .map((row) => ({
         by: row.by,
-        trouble: row.agent === 'up' ? '' : 'unreachable',
+        problem: row.agent === 'up' ? '' : 'unreachable',
         forMs: row.agentForMs,
       }));
     const own = rows.find((row) => row.node === node && row.by === node);
@@ -94,33 +94,37 @@ export function reachabilityProblems(names: readonly string[], rows: readonly Re
 /** Agents observe at different times, so they disagree briefly after every restart or election. */
 const disagreementMsMin = 10_000;
 
-interface Opinion {
+interface PeerReport {
   readonly by: string;
   /** The problem that this agent reports for the node, or an empty string if the node appears healthy. */
-  readonly trouble: string;
+  readonly problem: string;
   readonly forMs: number;
 }
 
 function disagreement(
   node: string,
   what: string,
-  opinions: readonly Opinion[],
+  reports: readonly PeerReport[],
   confirmed: boolean,
 ): string[] {
-  const troubled = opinions.filter(({ trouble }) => trouble !== '');
-  if (troubled.length === 0) return [];
-  const longest = Math.max(...troubled.map(({ forMs }) => forMs));
-  const state = `${[...new Set(troubled.map(({ trouble }) => trouble))].sort().join(' or ')} for ${ageText(longest)}`;
-  const who = troubled.map(({ by }) => by).join(', ');
+  const withProblems = reports.filter(({ problem }) => problem !== '');
+  if (withProblems.length === 0) return [];
+  const longest = Math.max(...withProblems.map(({ forMs }) => forMs));
+  const state = `${[...new Set(withProblems.map(({ problem }) => problem))].sort().join(' or ')} for ${ageText(longest)}`;
+  const reporters = withProblems.map(({ by }) => by).join(', ');
   // A report from a single agent cannot distinguish a node failure from a network failure, so do not suggest a cause.
-  if (opinions.length === 1) return [`${what}: ${state} according to ${who} (no other agent is responding)`];
-  if (troubled.length === opinions.length) return [`${what}: ${state} according to all peers; check ${node}`];
+  if (reports.length === 1)
+    return [`${what}: ${state} according to ${reporters} (no other agent is responding)`];
+  if (withProblems.length === reports.length)
+    return [`${what}: ${state} according to all peers; check ${node}`];
   // A peer can still report its last observation from before the failure.
-  if (confirmed) return [`${what}: ${state} according to ${who} and the node's own agent; check ${node}`];
-  const untroubled = opinions.filter(({ trouble }) => trouble === '');
-  if (Math.min(longest, Math.max(...untroubled.map(({ forMs }) => forMs))) < disagreementMsMin) return [];
-  const well = untroubled.map(({ by }) => by);
+  if (confirmed)
+    return [`${what}: ${state} according to ${reporters} and the node's own agent; check ${node}`];
+  const withoutProblems = reports.filter(({ problem }) => problem === '');
+  if (Math.min(longest, Math.max(...withoutProblems.map(({ forMs }) => forMs))) < disagreementMsMin)
+    return [];
+  const well = withoutProblems.map(({ by }) => by);
   return [
-    `${what}: ${state} according to ${who}, but ${well.join(', ')} ${well.length === 1 ? 'reports' : 'report'} it as healthy; check the network between ${who} and ${node}`,
+    `${what}: ${state} according to ${reporters}, but ${well.join(', ')} ${well.length === 1 ? 'reports' : 'report'} it as healthy; check the network between ${reporters} and ${node}`,
   ];
 }

@@ -6,7 +6,7 @@ import type { HealStatus } from '@etcd-agent/protocol';
 import type { Cluster } from '../record/open-cluster.js';
 import { clusterSummary } from './cluster-summary.js';
 import { gatherStatus } from './gather.js';
-import { remedyFor } from './security/trust.js';
+import { certificateRemedy } from './security/trust.js';
 
 /**
  * If an agent reports quorum loss but the real cause is a TLS failure, returns the commands that fix the failure.
@@ -17,5 +17,5 @@ export async function tlsRemedy(
   status: HealStatus | undefined,
 ): Promise<readonly string[] | undefined> {
   if (!status?.waiting.some(({ rule }) => rule === 'quorumLost')) return undefined;
-  return remedyFor(status.node, clusterSummary(await gatherStatus(cluster)).trust);
+  return certificateRemedy(status.node, clusterSummary(await gatherStatus(cluster)).trust);
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { settleInterrupted } from '../../store/audit/audit-log.js';
+import { markInterruptedChangeDone } from '../../store/audit/audit-log.js';
 import { beginOperation } from '../../store/audit/operation.js';
 import { saveMigration } from '../../store/state/migration-record.js';
 import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
@@ -29,7 +29,7 @@ test('an interrupted upgrade is no longer reported as unfinished after a success
 
 test('an interrupted upgrade is no longer reported as unfinished after a rerun finds nothing to do', async () => {
   const state = await killedUpgrade();
-  await settleInterrupted(state, 'upgrade');
+  await markInterruptedChangeDone(state, 'upgrade');
   expect(await unfinishedChange(state)).toBeUndefined();
 });
 

@@ -1,8 +1,8 @@
 /** Detects an interrupted change that the operator still needs to finish. */
 
-import { coordinator, storedCommand } from '../../base/advice/coordinator.js';
-import { stageCommand } from '../../base/advice/route.js';
-import { shellWord } from '../../base/advice/shell-word.js';
+import { coordinator, formatStoredCommand } from '../../base/advice/coordinator.js';
+import { suggestedStageCommand } from '../../base/advice/route.js';
+import { shellQuote } from '../../base/advice/shell-word.js';
 import type { Remedy } from '../../base/failure.js';
 import { interruptedChange, runningCommand } from '../../store/audit/audit-log.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
@@ -11,7 +11,7 @@ import { unfinishedMigration } from '../../store/state/migration-record.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { readClusterRecord } from '../record/open-cluster.js';
-import { resumeRotation } from './security/rotation.js';
+import { resumeCaRotationAdvice } from './security/rotation.js';
 
 export interface UnfinishedChange {
   readonly action: string;
@@ -55,7 +55,7 @@ export function isPartlyApplied({ action }: UnfinishedChange, record: ClusterRec
 }
 
 async function interruptedRotation(state: StateDir): Promise<UnfinishedChange | undefined> {
-  const [next] = resumeRotation(await readRotation(state));
+  const [next] = resumeCaRotationAdvice(await readRotation(state));
   return next === undefined ? undefined : { action: loggedActions.rotateCa, next };
 }
 
@@ -66,11 +66,12 @@ async function recordedChange(state: StateDir): Promise<UnfinishedChange | undef
   if (migration !== undefined || (killed?.action === loggedActions.migrate && record?.underWay === undefined))
     return { action: 'migrate', ...migrationUnfinishedAdvice() };
   if (record?.underWay !== undefined)
-    return { action: record.underWay.kind, next: storedCommand(record.underWay.command) };
+    return { action: record.underWay.kind, next: formatStoredCommand(record.underWay.command) };
   if (killed?.resume !== undefined && !notResumedFromLog.includes(killed.action))
     return { action: killed.action, next: killed.resume };
   if (record === undefined) return undefined;
-  if (record.completedAt === undefined) return { action: 'bootstrap', next: stageCommand('bootstrap') };
+  if (record.completedAt === undefined)
+    return { action: 'bootstrap', next: suggestedStageCommand('bootstrap') };
   const { moving = [], rollout = [] } = record;
   if (moving.length + rollout.length === 0) return undefined;
   // To roll back the change, the operator has to apply the previous topology. Suggest the copy in the state directory,
@@ -79,7 +80,7 @@ async function recordedChange(state: StateDir): Promise<UnfinishedChange | undef
   const file = isUsable ? state.file('cluster.yaml') : 'PREVIOUS_FILE';
   return {
     action: 'apply',
-    next: `${coordinator()} apply -f ${shellWord(file)}   # rolls back; apply the edited file instead to resume`,
+    next: `${coordinator()} apply -f ${shellQuote(file)}   # rolls back; apply the edited file instead to resume`,
   };
 }
 

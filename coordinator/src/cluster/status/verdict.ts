@@ -1,26 +1,30 @@
 /** Summarizes cluster health as an exit status and a one-line message. This module has no side effects. */
 import { quorum, type VoterCounts } from '@etcd-agent/etcd';
-import type { ExitName } from '../../base/failure.js';
+import type { ExitCodeName } from '../../base/failure.js';
 import type { AlarmRow } from './alarms.js';
 
-export { countVoters, type VoterCounts, verdictOf } from '@etcd-agent/etcd';
+export { countVoters, evaluateHealth, type VoterCounts } from '@etcd-agent/etcd';
 
-export const readsTimeOutText = 'reads time out, but the cluster still commits writes';
+export const readTimeoutText = 'reads time out, but the cluster still commits writes';
 
 /** The first line of `status`, in parts, so that a view can omit the parts that it shows elsewhere. */
-export interface Headline {
+export interface StatusHeadline {
   readonly label?: string;
   readonly state: string;
   readonly tolerance?: string;
   readonly findings: readonly string[];
 }
 
-export function headlineText({ label, state, tolerance, findings }: Headline): string {
+export function headlineText({ label, state, tolerance, findings }: StatusHeadline): string {
   const start = `${label === undefined ? '' : `${label}: `}${state}`;
   return [tolerance === undefined ? start : `${start}, ${tolerance}`, ...findings].join('; ');
 }
 
-export function verdictHeadline(exit: ExitName, counts: VoterCounts, alarms: readonly AlarmRow[]): Headline {
+export function verdictHeadline(
+  exit: ExitCodeName,
+  counts: VoterCounts,
+  alarms: readonly AlarmRow[],
+): StatusHeadline {
   const { voters, healthy, tolerates: more } = counts;
   const state = `${healthy} of ${voters} voters healthy`;
   const tolerance = `tolerates ${more} more failure${more === 1 ? '' : 's'}`;

@@ -1,13 +1,13 @@
 /** Collects and summarizes the state of the agents' webhook deliveries for `status`. */
 import { isDeepStrictEqual } from 'node:util';
-import { type DeliveryProblem, timeText, type WebhookStatus } from '@etcd-agent/protocol';
-import { refusals } from '../../base/advice/refusals.js';
+import { formatDuration, type WebhookDeliveryProblem, type WebhookStatus } from '@etcd-agent/protocol';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { NodeLink } from '../link/dial-node.js';
 import type { Cluster } from '../record/open-cluster.js';
 import { secretDigest } from '../secrets/agent-secrets.js';
 import { readWebhookConfig, webhookSecret } from '../secrets/configure-webhook.js';
 
-export interface AgentWebhook extends WebhookStatus {
+export interface AgentWebhookStatus extends WebhookStatus {
   readonly node: string;
   /** The agent's wall-clock time. */
   readonly nowMs: number;
@@ -17,7 +17,7 @@ export interface WebhookDeliveries {
   /** The keys of the problems that an agent has reported and not yet resolved. */
   readonly firing: readonly string[];
   /** The agents whose latest delivery failed. */
-  readonly failures: readonly (DeliveryProblem & {
+  readonly failures: readonly (WebhookDeliveryProblem & {
     readonly node: string;
     readonly forMs: number;
     readonly queued: number;
@@ -27,7 +27,7 @@ export interface WebhookDeliveries {
 }
 
 /** Returns undefined if the agent does not answer. */
-export async function agentWebhook(link: NodeLink): Promise<AgentWebhook | undefined> {
+export async function queryWebhookStatus(link: NodeLink): Promise<AgentWebhookStatus | undefined> {
   const status = await link.call('webhook.status', {}).catch(() => undefined);
   return status && { ...status, node: link.nodeAddress.name, nowMs: Date.now() + link.clock.offsetMs };
 }
@@ -35,8 +35,8 @@ export async function agentWebhook(link: NodeLink): Promise<AgentWebhook | undef
 /** Returns undefined if the topology has no webhook. */
 export async function webhookDeliveries(
   { topology }: Pick<Cluster, 'topology'>,
-  wanted: readonly { readonly name: string }[],
-  reported: readonly AgentWebhook[],
+  desired: readonly { readonly name: string }[],
+  reported: readonly AgentWebhookStatus[],
 ): Promise<WebhookDeliveries | undefined> {
   const settings = webhookSecret.settingsOf(topology);
   if (settings === undefined) return undefined;
@@ -45,7 +45,7 @@ export async function webhookDeliveries(
     (config) => secretDigest(webhookSecret, config),
     () => undefined,
   );
-  const agents = wanted.flatMap(({ name }) => reported.find(({ node }) => node === name) ?? []);
+  const agents = desired.flatMap(({ name }) => reported.find(({ node }) => node === name) ?? []);
   return {
     firing: [...new Set(agents.flatMap(({ firing }) => firing))].sort(),
     failures: agents.flatMap(({ node, failure, queued, nowMs }) =>
@@ -66,7 +66,7 @@ export async function webhookDeliveries(
   };
 }
 
-export function webhookLines(webhook: WebhookDeliveries | undefined): string[] {
+export function webhookStatusLines(webhook: WebhookDeliveries | undefined): string[] {
   if (webhook === undefined) return [];
   const { firing, failures, unconfigured } = webhook;
   const problems = firing.length === 0 ? 'no open problems' : `open problems: ${firing.join(', ')}`;
@@ -74,7 +74,7 @@ export function webhookLines(webhook: WebhookDeliveries | undefined): string[] {
     `webhook: ${problems}${failures.length === 0 ? '' : '; deliveries are FAILING'}`,
     ...failures.map(
       ({ node, message, likelyCause, forMs, queued }) =>
-        `  ${node}: failing for ${timeText(forMs)}, ${queued} queued: ${message}. ${likelyCause}`,
+        `  ${node}: failing for ${formatDuration(forMs)}, ${queued} queued: ${message}. ${likelyCause}`,
     ),
     ...(unconfigured.length === 0
       ? []
@@ -84,6 +84,6 @@ export function webhookLines(webhook: WebhookDeliveries | undefined): string[] {
 
 export function webhookAdvice(webhook: WebhookDeliveries | undefined): string[] {
   if (webhook === undefined) return [];
-  if (webhook.unconfigured.length > 0) return [refusals.sendWebhookConfig().next];
-  return webhook.failures.length > 0 ? [refusals.testWebhook().next] : [];
+  if (webhook.unconfigured.length > 0) return [refusalAdvice.sendWebhookConfig().next];
+  return webhook.failures.length > 0 ? [refusalAdvice.testWebhook().next] : [];
 }

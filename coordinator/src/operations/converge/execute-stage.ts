@@ -1,33 +1,38 @@
 /** Runs one stage of `apply --converge` by calling the operation that the corresponding command uses. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Cancellation } from '../../base/cancellation.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { combineNodeFailures } from '../../cluster/link/connect.js';
-import { readEditedTopology, wantedNodes } from '../../cluster/record/finished-record.js';
+import { desiredNodes, readEditedTopology } from '../../cluster/record/finished-record.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
 import { rememberConvergeFile } from '../../store/state/converge-file.js';
 import { initBackup } from '../backup/bucket/init-backup.js';
 import { applyChange } from '../change/apply/apply-change.js';
 import { readdressChange, readdressMsMax } from '../change/readdress/readdress-change.js';
-import { resumeChange } from '../recovery/from-snapshot/resume-change.js';
+import { resumeRestoreChange } from '../recovery/from-snapshot/resume-change.js';
 import { resultOfChange, runChange } from '../runner/run-change.js';
-import { guarded, type StageGuard } from '../runner/run-stages.js';
-import type { Observed } from '../setup/bootstrap/observe-and-plan.js';
+import { type StageGuard, stageRunOptions } from '../runner/run-stages.js';
+import type { BootstrapObservation } from '../setup/bootstrap/observe-and-plan.js';
 import { bootstrap } from '../setup/bootstrap/run.js';
-import { initState } from '../setup/init-state.js';
+import { initStateDirectory } from '../setup/init-state.js';
 import { installAgentsChange } from '../setup/install-agent/install-agents.js';
-import { applyEffects, bootstrapEffects, installEffects, upgradeEffects } from './plan/effects.js';
+import {
+  describeApplyEffects,
+  describeBootstrapEffects,
+  describeInstallEffects,
+  describeUpgradeEffects,
+} from './plan/effects.js';
 import type { ConvergeStage, PlannedApply } from './plan/plan-stages.js';
-import { upgradeOf } from './preview-upgrade.js';
+import { convergeUpgradeChange } from './preview-upgrade.js';
 import type { ConvergeRequest, SshAccess } from './request.js';
 
 /** How long to wait for new members to become healthy. A joining member must first receive the whole database. */
 const healthyMsMax = 5 * 60_000;
 
-export async function executeStage(
+export async function executeConvergeStage(
   context: CommandContext,
   request: ConvergeRequest,
   stage: ConvergeStage,
@@ -40,7 +45,7 @@ export async function executeStage(
       refuseEditedFile(request, context.stateDir);
       guard.onStep();
       // `init` ignores Ctrl-C from its last step on, which must not affect the later stages.
-      await initState({ ...context, cancellation: new Cancellation() }, file);
+      await initStateDirectory({ ...context, cancellation: new Cancellation() }, file);
       return;
     case 'backup-key':
       refuseEditedFile(request, context.stateDir);
@@ -57,21 +62,21 @@ export async function executeStage(
       if (stage.isResumed)
         await runChange(
           context,
-          resumeChange(context, loggedActions.restore, readdressMsMax),
-          guarded(guard, () => []),
+          resumeRestoreChange(context, loggedActions.restore, readdressMsMax),
+          stageRunOptions(guard, () => []),
         );
       else
         await runChange(
           context,
           readdressChange(context, { reading, resume, timeoutMs: readdressMsMax }),
-          guarded(guard, ({ steps }) => steps),
+          stageRunOptions(guard, ({ steps }) => steps),
         );
       return;
     case 'upgrade':
       await runChange(
         context,
-        upgradeOf(context, request),
-        guarded(guard, (plan, { target }) => upgradeEffects(plan, target)),
+        convergeUpgradeChange(context, request),
+        stageRunOptions(guard, (plan, { target }) => describeUpgradeEffects(plan, target)),
       );
       return;
     case 'bootstrap':
@@ -86,7 +91,9 @@ export async function applyTopology(
   guard: StageGuard,
 ): Promise<void> {
   const change = applyChange(context, request, async () => reading, resume);
-  const published = resultOfChange(await runChange(context, change, guarded(guard, applyEffects)));
+  const published = resultOfChange(
+    await runChange(context, change, stageRunOptions(guard, describeApplyEffects)),
+  );
   // A joining node receives its first spec from `bootstrap`.
   const missed = published?.missed.filter(
     ({ nodeAddress }) => !published.record.replaces.some(({ node }) => node === nodeAddress.name),
@@ -98,8 +105,8 @@ export async function bootstrapNodes(context: CommandContext, guard: StageGuard)
   const outcome = await bootstrap(context, {
     reset: false,
     timeoutMs: healthyMsMax,
-    ...guarded<Observed, unknown>(guard, (_, { cluster, record, reset }) =>
-      bootstrapEffects(wantedNodes(cluster.nodeAddresses, record), {
+    ...stageRunOptions<BootstrapObservation, unknown>(guard, (_, { cluster, record, reset }) =>
+      describeBootstrapEffects(desiredNodes(cluster.nodeAddresses, record), {
         leaving: record?.leaving ?? [],
         isReset: reset,
       }),
@@ -116,7 +123,7 @@ function refuseEditedFile({ file, reading }: ConvergeRequest, stateDir: string):
     throw new Failure({
       exit: 'refused',
       what: `${file} has changed since the plan was made`,
-      ...refusals.changedMeanwhile(),
+      ...refusalAdvice.changedConcurrently(),
     });
 }
 
@@ -144,7 +151,9 @@ export async function installAgents(
           approve(hosts) {
             for (const { target, observation } of hosts)
               if (!(observation instanceof Failure) && observation.plan.kind === 'steps')
-                approve(installEffects(target.nodeAddress.name, observation.probe, observation.plan.steps));
+                approve(
+                  describeInstallEffects(target.nodeAddress.name, observation.probe, observation.plan.steps),
+                );
           },
         },
       },

@@ -2,15 +2,15 @@
 import { acceptsConnections } from '@etcd-agent/platform';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { inParallel } from '../../base/in-parallel.js';
+import { mapInParallel } from '../../base/in-parallel.js';
 import { combineNodeFailures } from '../../cluster/link/connect.js';
-import { readNode } from '../../cluster/link/node-records.js';
+import { readNodeRecord } from '../../cluster/link/node-records.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import type { Target } from '../setup/install-agent/context.js';
-import { desiredStateFor } from '../setup/install-agent/desired-state.js';
+import type { InstallTarget } from '../setup/install-agent/context.js';
+import { desiredHostStateFor } from '../setup/install-agent/desired-state.js';
 import { hostFailure, probeHost } from '../setup/install-agent/install-host.js';
-import { type HostWork, planHost } from './plan/plan-host.js';
+import { type HostSetupPlan, planHostSetup } from './plan/plan-host.js';
 import type { SshAccess } from './request.js';
 
 const connectMsMax = 2_000;
@@ -20,7 +20,7 @@ interface HostsRequest extends SshAccess {
   readonly reading: Pick<Cluster, 'topology'>;
 }
 
-export interface Stored {
+export interface StoredCluster {
   readonly cluster: Cluster;
   readonly record: ClusterRecord | undefined;
 }
@@ -29,12 +29,12 @@ export interface Stored {
 export async function inspectHosts(
   { progress, cancellation }: CommandContext,
   request: HostsRequest,
-  targets: readonly Target[],
-  stored: Stored | undefined,
-): Promise<HostWork[]> {
+  targets: readonly InstallTarget[],
+  stored: StoredCluster | undefined,
+): Promise<HostSetupPlan[]> {
   const results = await progress.phase('Inspect the hosts', () =>
     cancellation.abortable((signal) =>
-      inParallel(targets, request.parallel, (target) =>
+      mapInParallel(targets, request.parallel, (target) =>
         inspectHost(target, request, stored, signal).catch((error: unknown) => hostFailure(target, error)),
       ),
     ),
@@ -51,11 +51,11 @@ export async function inspectHosts(
 }
 
 async function inspectHost(
-  target: Target,
+  target: InstallTarget,
   { file, packages, settings, reading: { topology } }: HostsRequest,
-  stored: Stored | undefined,
+  stored: StoredCluster | undefined,
   signal: AbortSignal,
-): Promise<HostWork | undefined> {
+): Promise<HostSetupPlan | undefined> {
   const { name, address, agentPort, clientPort, peerPort } = target.nodeAddress;
   const source = { kind: 'files', files: packages } as const;
   const hasPackage = packages.length > 0;
@@ -63,15 +63,15 @@ async function inspectHost(
   const desired =
     stored === undefined
       ? { cluster: topology.name, node: name, source, enrolled: false, tokenOut: undefined, bootstrapped }
-      : await desiredStateFor(target, { cluster: stored.cluster, source, bootstrapped });
-  const isEnrolled = stored !== undefined && (await readNode(stored.cluster.state, name)) !== undefined;
+      : await desiredHostStateFor(target, { cluster: stored.cluster, source, bootstrapped });
+  const isEnrolled = stored !== undefined && (await readNodeRecord(stored.cluster.state, name)) !== undefined;
   if (!hasPackage && isEnrolled && desired.tokenOut === undefined) return undefined;
 
-  const answers = (port: number) => acceptsConnections(address, port, connectMsMax);
+  const isListening = (port: number) => acceptsConnections(address, port, connectMsMax);
   const probed = await probeHost(target, { settings, signal }).catch(async (error: unknown) => {
     if (hasPackage || signal.aborted || !(error instanceof Failure)) throw error;
     // The operator may have delivered the join token manually. In that case, `bootstrap` enrols the node without ssh.
-    if (desired.tokenOut !== undefined && (await answers(agentPort))) return undefined;
+    if (desired.tokenOut !== undefined && (await isListening(agentPort))) return undefined;
     const next = [
       error.parts.next ?? [],
       'to enrol hosts without ssh, follow docs/guides/manual-stages.md#without-ssh',
@@ -82,8 +82,8 @@ async function inspectHost(
   });
   if (probed === undefined) return undefined;
   const ports = desired.enrolled ? [] : [clientPort, peerPort];
-  const open = await Promise.all(ports.map(answers));
-  return planHost({
+  const open = await Promise.all(ports.map(isListening));
+  return planHostSetup({
     ...probed,
     desired,
     hasPackage,

@@ -1,27 +1,27 @@
-/** Collects the input for `planStages`, and validates as much of the request as is possible before any change. */
+/** Collects the input for `planConvergeStages`, and validates as much of the request as is possible before any change. */
 
 import { join } from 'node:path';
-import { checkCompaction, harmfulSettings } from '@etcd-agent/etcd';
+import { checkCompactionSettings, harmfulSettings } from '@etcd-agent/etcd';
 import { linuxFiles } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { refusals } from '../../base/advice/refusals.js';
-import { shellWord } from '../../base/advice/shell-word.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
+import { shellQuote } from '../../base/advice/shell-word.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { refuseDuringRestore } from '../../cluster/record/finished-record.js';
 import { openCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
-import { leftoversIn } from '../../store/state/leftovers.js';
+import { leftoverStateFiles } from '../../store/state/leftovers.js';
 import { changesMembers } from '../../store/topology/changes/may-apply.js';
 import { applyChange } from '../change/apply/apply-change.js';
 import { isReaddressingTo } from '../change/readdress/readdress-change.js';
 import { checkEtcdFile } from '../install-etcd/etcd-file.js';
-import { previewOnly, withScope } from '../runner/run-stages.js';
-import { ownCaNotes } from '../security/certificates/rehearse-locally.js';
+import { previewRunOptions, withResourceScope } from '../runner/run-stages.js';
+import { userSuppliedCaProblems } from '../security/certificates/rehearse-locally.js';
 import { bootstrap } from '../setup/bootstrap/run.js';
-import { inspectHosts, type Stored } from './inspect-hosts.js';
+import { inspectHosts, type StoredCluster } from './inspect-hosts.js';
 import type { ConvergeFacts } from './plan/plan-stages.js';
 import { previewBackupKey } from './preview-backup-key.js';
-import { type Preview, previewRunning } from './preview-running.js';
+import { type ConvergePreview, previewRunningCluster } from './preview-running.js';
 import type { ConvergeRequest } from './request.js';
 
 export async function observeConverge(
@@ -46,15 +46,15 @@ export async function observeConverge(
     throw new Failure({
       exit: 'refused',
       what: 'a bootstrap reset is in progress',
-      ...refusals.resetUnderWay(),
+      ...refusalAdvice.resetInProgress(),
     });
 
   const recoveryFile = await previewBackupKey(context, request, stored);
   let facts: ConvergeFacts;
   if (stored !== undefined && record?.completedAt !== undefined) {
     const hosts = await inspectHosts(context, request, targets, stored);
-    const preview = await withScope(context, (scope) =>
-      previewRunning(context, scope, request, { ...stored, record }, { hosts, recoveryFile }),
+    const preview = await withResourceScope(context, (scope) =>
+      previewRunningCluster(context, scope, request, { ...stored, record }, { hosts, recoveryFile }),
     );
     facts = { ...base, lifecycle: 'running', hosts, recoveryFile, ...preview };
   } else {
@@ -80,7 +80,7 @@ export async function observeConverge(
   return { ...facts, warnings: [...removed, ...facts.warnings, ...(await previewBootstrap(context, facts))] };
 }
 
-async function readStored(stateDir: string): Promise<Stored | undefined> {
+async function readStored(stateDir: string): Promise<StoredCluster | undefined> {
   if ((await linuxFiles.stat(join(stateDir, 'cluster.yaml'))).kind === 'missing') return undefined;
   const cluster = await openCluster(stateDir);
   return { cluster, record: await readClusterRecord(cluster.state) };
@@ -92,43 +92,46 @@ function refuseBadFirstTopology({ file, reading: { topology }, remove }: Converg
     throw new Failure({
       exit: 'usage',
       what: `cannot remove ${remove.join(', ')}: this state directory has no running cluster`,
-      ...refusals.unknownCluster(),
+      ...refusalAdvice.unknownCluster(),
     });
-  const where = [...checkCompaction(topology.etcd), ...harmfulSettings(topology.etcd)];
+  const where = [...checkCompactionSettings(topology.etcd), ...harmfulSettings(topology.etcd)];
   if (where.length > 0)
     throw new Failure({
       exit: 'usage',
       what: `${file} is invalid`,
       where,
-      ...refusals.topologyWrong({ file }),
+      ...refusalAdvice.topologyWrong({ file }),
     });
 }
 
 async function previewInit(
   { stateDir }: CommandContext,
   { file, reading: { topology } }: ConvergeRequest,
-): Promise<Preview> {
-  await leftoversIn(stateDir);
+): Promise<ConvergePreview> {
+  await leftoverStateFiles(stateDir);
   const { install } = topology.etcd;
   if (install?.from === 'file') await checkEtcdFile(file, install);
   return {
     joining: topology.nodes.map(({ name }) => name),
-    warnings: ownCaNotes(topology).map((note) => `warning: ${note}`),
+    warnings: userSuppliedCaProblems(topology).map((note) => `warning: ${note}`),
   };
 }
 
 /** Plans to store the topology of a cluster whose bootstrap has not completed. */
-function previewStore(context: CommandContext, { file, reading, resume }: ConvergeRequest): Promise<Preview> {
+function previewStore(
+  context: CommandContext,
+  { file, reading, resume }: ConvergeRequest,
+): Promise<ConvergePreview> {
   const request = { file, remove: [], noRestart: false, canary: undefined, restartsPending: false };
   const change = applyChange(context, request, async () => reading, resume);
-  return withScope(context, async (scope) => {
+  return withResourceScope(context, async (scope) => {
     const observed = await change.observe(scope);
     const plan = change.plan(observed);
     if (observed.record !== undefined && changesMembers(plan.changes))
       throw new Failure({
         exit: 'refused',
         what: `${file} differs from the topology of an unfinished bootstrap`,
-        next: `restore the previous ${file}, or start over: ${coordinator()} apply -f ${shellWord(file)}; ${coordinator()} bootstrap --reset`,
+        next: `restore the previous ${file}, or start over: ${coordinator()} apply -f ${shellQuote(file)}; ${coordinator()} bootstrap --reset`,
       });
     return {
       joining: reading.topology.nodes.map(({ name }) => name),
@@ -146,5 +149,5 @@ async function previewBootstrap(context: CommandContext, facts: ConvergeFacts): 
     (settings ?? upgrade ?? additions ?? recoveryFile) === undefined &&
     hosts.every(({ steps }) => steps.length === 0);
   if (!isFirst || joining.length === 0) return [];
-  return (await bootstrap(context, { ...previewOnly, reset: false, timeoutMs: 0 })).warnings;
+  return (await bootstrap(context, { ...previewRunOptions, reset: false, timeoutMs: 0 })).warnings;
 }

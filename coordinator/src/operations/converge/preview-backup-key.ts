@@ -1,19 +1,19 @@
 /** Validates the `backup-key` stage before any stage runs. Works without a state directory. */
-import { sameCommand } from '../../base/advice/coordinator.js';
+import { rerunCommand } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { readCredentials } from '../../cluster/secrets/s3-access.js';
+import { readS3Credentials } from '../../cluster/secrets/s3-access.js';
 import { readBackupKey } from '../../store/state/backup-key.js';
-import { testDestination } from '../backup/bucket/init-backup.js';
+import { testBackupDestination } from '../backup/bucket/init-backup.js';
 import { checkNewRecoveryFile } from '../backup/bucket/recovery-file.js';
-import type { Stored } from './inspect-hosts.js';
+import type { StoredCluster } from './inspect-hosts.js';
 import type { ConvergeRequest } from './request.js';
 
 /** Returns the recovery file to write, or undefined if no key has to be created. */
 export async function previewBackupKey(
   { stateDir, progress }: CommandContext,
   { file, recoveryFile, reading: { topology } }: ConvergeRequest,
-  stored: Stored | undefined,
+  stored: StoredCluster | undefined,
 ): Promise<string | undefined> {
   if (stored !== undefined && (await readBackupKey(stored.cluster.state)) !== undefined) return undefined;
   const s3 = topology.snapshots?.s3;
@@ -24,7 +24,7 @@ export async function previewBackupKey(
     throw new Failure({
       exit: 'refused',
       what: 'snapshots.s3 is set, but there is no key to encrypt the snapshots to',
-      next: `${sameCommand('--recovery-file recovery.txt')}   # creates the key`,
+      next: `${rerunCommand('--recovery-file recovery.txt')}   # creates the key`,
     });
   }
   if (s3 === undefined)
@@ -34,7 +34,7 @@ export async function previewBackupKey(
       next: `add snapshots.s3 to ${file}, or omit --recovery-file`,
     });
   await checkNewRecoveryFile(recoveryFile, stateDir);
-  await readCredentials(s3.credentialsFile);
-  await progress.phase('Test the destination', () => testDestination(s3, topology.name));
+  await readS3Credentials(s3.credentialsFile);
+  await progress.phase('Test the destination', () => testBackupDestination(s3, topology.name));
   return recoveryFile;
 }

@@ -1,44 +1,57 @@
 /** Validates and rehearses the changes to a running cluster, using the planners of the individual operations. */
 
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { askDependents } from '../../cluster/agents/ask-dependents.js';
-import { dependentWarnings } from '../../cluster/agents/plan/dependents.js';
-import { openMaintenance } from '../../cluster/record/open-maintenance.js';
-import { isPublished } from '../../cluster/specs/publish-specs.js';
+import { queryDependentUnits } from '../../cluster/agents/ask-dependents.js';
+import { dependentUnitWarnings } from '../../cluster/agents/plan/dependents.js';
+import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js';
+import { areSpecsPublished } from '../../cluster/specs/publish-specs.js';
 import { interruptedChange } from '../../store/audit/audit-log.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
-import { addedNodes, changesByName, droppedNodes } from '../../store/topology/changes/differences.js';
-import { keepRetention, withNodesOf, withoutNodesOf } from '../../store/topology/changes/edit.js';
-import { isInstall } from '../../store/topology/changes/may-apply.js';
+import {
+  addedNodes,
+  diffTopologiesByNodeName,
+  droppedNodes,
+} from '../../store/topology/changes/differences.js';
+import {
+  addNodesToYaml,
+  preserveRetentionNotation,
+  removeNodesFromYaml,
+} from '../../store/topology/changes/edit.js';
+import { isInstallSourceChange } from '../../store/topology/changes/may-apply.js';
 import { dnsNamesOf, nodeAddressesOf } from '../../store/topology/node-addresses.js';
-import { parseTopology, type TopologyReading } from '../../store/topology/read.js';
+import { type ParsedTopology, parseTopology } from '../../store/topology/read.js';
 import { applyChange } from '../change/apply/apply-change.js';
 import { readdressChange, readdressMsMax } from '../change/readdress/readdress-change.js';
-import { checkNames } from '../rehearsal/check-names.js';
-import type { Scope } from '../runner/change.js';
-import type { Stored } from './inspect-hosts.js';
-import { hasWork, planAdditions, withUpdatedAgents, withUpgradedEtcd } from './plan/plan-applies.js';
+import { checkNameResolution } from '../rehearsal/check-names.js';
+import type { ResourceScope } from '../runner/change.js';
+import type { StoredCluster } from './inspect-hosts.js';
+import {
+  applyPlanHasWork,
+  planNodeAdditions,
+  withUpdatedAgents,
+  withUpgradedEtcd,
+} from './plan/plan-applies.js';
 import type { ConvergeFacts } from './plan/plan-stages.js';
 import { previewUpgrade } from './preview-upgrade.js';
 import type { ConvergeRequest } from './request.js';
 
-export type Preview = Omit<ConvergeFacts, 'target' | 'wanted' | 'lifecycle' | 'hosts'>;
+export type ConvergePreview = Omit<ConvergeFacts, 'target' | 'wanted' | 'lifecycle' | 'hosts'>;
 
 /** The level of agents that can rehearse every setting in the topology except parts of `snapshots`, and `webhook`. */
 const currentAgentLevel = 5;
 
-export async function previewRunning(
+export async function previewRunningCluster(
   context: CommandContext,
-  scope: Scope,
+  scope: ResourceScope,
   request: ConvergeRequest,
-  { cluster, record }: Stored & { readonly record: object },
+  { cluster, record }: StoredCluster & { readonly record: object },
   { hosts, recoveryFile }: Pick<ConvergeFacts, 'hosts' | 'recoveryFile'>,
-): Promise<Preview> {
+): Promise<ConvergePreview> {
   const { file, canary, resume } = request;
   const { topology: target } = request.reading;
-  const changes = changesByName(cluster.topology, target);
+  const changes = diffTopologiesByNodeName(cluster.topology, target);
   const added = addedNodes(changes);
   const inFile = (node: string) => target.nodes.some(({ name }) => name === node);
   const replacing = record.replaces.map(({ node }) => node).filter(inFile);
@@ -75,25 +88,26 @@ export async function previewRunning(
   const expected = { ...observed, live: isUpgradeFirst ? withUpgradedEtcd(live) : live };
   const plan = change.plan(expected);
   if (plan.kind !== 'live') {
-    if (joining.length === 0 && !changes.some(isInstall)) return previewReaddress(context, scope, request);
+    if (joining.length === 0 && !changes.some(isInstallSourceChange))
+      return previewReaddress(context, scope, request);
     throw new Failure({
       exit: 'refused',
       what: 'the cluster must be restarted at its new addresses, which cannot be combined with new nodes or another etcd version',
       next: `change only the addresses in ${file} and apply it, then make the other changes`,
     });
   }
-  const { topology: final } = keepRetention(observed.target, request.reading);
+  const { topology: final } = preserveRetentionNotation(observed.target, request.reading);
   const second = { ...first, remove, canary: undefined, restartsPending: false };
   const additions =
     added.length === 0
       ? undefined
-      : { request: second, reading: request.reading, plan: planAdditions(second, expected, plan, final) };
+      : { request: second, reading: request.reading, plan: planNodeAdditions(second, expected, plan, final) };
   const rebuilt = plan.rebuilt.find(({ name }) => !joining.includes(name));
   if (rebuilt !== undefined)
     throw new Failure({
       exit: 'refused',
       what: `the host at the new address of ${rebuilt.name} does not have that node's identity`,
-      ...refusals.identityLost({ node: rebuilt.name }),
+      ...refusalAdvice.identityLost({ node: rebuilt.name }),
     });
 
   // An agent that is stopped or too old cannot test the change yet. Each stage rehearses again before it acts.
@@ -106,9 +120,9 @@ export async function previewRunning(
   const mayRehearse = updated.every((node) => (observed.live!.levels.get(node) ?? 0) >= neededLevel);
   const arriving = nodeAddressesOf(target).filter(({ name }) => added.includes(name));
   if (mayRehearse && dnsNamesOf(arriving).length > 0)
-    await checkNames(context.stateDir, observed.reached.links, arriving);
+    await checkNameResolution(context.stateDir, observed.reached.links, arriving);
   const rehearsed =
-    (mayRehearse && hasWork(plan, observed) && (await change.rehearse!(plan, observed))) || [];
+    (mayRehearse && applyPlanHasWork(plan, observed) && (await change.rehearse!(plan, observed))) || [];
   const { upgrade, warnings } = await previewUpgrade(context, request, {
     observed,
     topology: isUpgradeFirst ? cluster.topology : reading.topology,
@@ -125,7 +139,7 @@ export async function previewRunning(
     interrupted === loggedActions.apply ||
     (joining.length === 0 &&
       upgrade === undefined &&
-      !(await isPublished(cluster, record, observed.reached)));
+      !(await areSpecsPublished(cluster, record, observed.reached)));
   const last = additions?.plan ?? plan;
   const leaving = last.kind === 'live' ? last.leaving : [];
   const removed = [...plan.removeFirst, ...plan.removeLast, ...leaving];
@@ -133,7 +147,9 @@ export async function previewRunning(
   return {
     joining,
     settings:
-      hasWork(plan, observed) || isUnfinished || createsKey ? { request: first, reading, plan } : undefined,
+      applyPlanHasWork(plan, observed) || isUnfinished || createsKey
+        ? { request: first, reading, plan }
+        : undefined,
     upgrade,
     isUpgradeFirst,
     additions,
@@ -142,7 +158,7 @@ export async function previewRunning(
     warnings: [
       ...rehearsed,
       ...warnings,
-      ...(stopsEtcd ? dependentWarnings(await askDependents(observed.reached.links), removed) : []),
+      ...(stopsEtcd ? dependentUnitWarnings(await queryDependentUnits(observed.reached.links), removed) : []),
       ...observed.clientNotes,
       ...(observed.revocationNotes ?? []),
       ...(added.length > 0 && leaving.length > 0
@@ -161,29 +177,29 @@ async function beforeAdditions(
   { file, reading: { topology, sources } }: ConvergeRequest,
   added: readonly string[],
   dropped: readonly string[],
-): Promise<TopologyReading> {
-  const { cluster, observe } = await openMaintenance(stateDir);
+): Promise<ParsedTopology> {
+  const { cluster, observe } = await openMaintenanceContext(stateDir);
   const members = dropped.length === 0 ? [] : (await observe()).members;
   const kept = dropped.filter((name) => members.some(({ node, healthy }) => node === name && healthy));
-  const text = withNodesOf(
+  const text = addNodesToYaml(
     cluster.topology,
     kept,
-    withoutNodesOf(topology, added, sources.get('cluster.yaml')!),
+    removeNodesFromYaml(topology, added, sources.get('cluster.yaml')!),
   );
   return parseTopology(text, `${file} (without the new nodes)`, (name) => sources.get(name)!);
 }
 
 async function previewReaddress(
   context: CommandContext,
-  scope: Scope,
+  scope: ResourceScope,
   { reading, resume }: ConvergeRequest,
-): Promise<Preview> {
+): Promise<ConvergePreview> {
   const change = readdressChange(context, { reading, resume, timeoutMs: readdressMsMax });
   const observed = await change.observe(scope);
   const plan = change.plan(observed);
   const warnings = [
     ...((await change.rehearse!(plan, observed)) ?? []),
-    ...dependentWarnings(await askDependents(observed.reached.links)),
+    ...dependentUnitWarnings(await queryDependentUnits(observed.reached.links)),
   ];
   return { joining: [], readdress: { steps: plan.steps, isResumed: false }, warnings };
 }

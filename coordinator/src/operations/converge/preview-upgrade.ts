@@ -3,30 +3,33 @@ import { stat } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
-import { askAgents } from '../../cluster/agents/ask-agents.js';
-import type { Reached } from '../../cluster/link/connect.js';
+import { queryAgents } from '../../cluster/agents/ask-agents.js';
+import type { AgentConnections } from '../../cluster/link/connect.js';
 import { openLocalFile } from '../../cluster/link/send-file.js';
-import { openMaintenance } from '../../cluster/record/open-maintenance.js';
+import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js';
 import type { Topology } from '../../store/topology/read.js';
-import type { ApplyObserved } from '../change/apply/apply-change.js';
-import { type ObservedUpgrade, readUpgradeFacts } from '../change/upgrade/observe.js';
-import type { Target } from '../change/upgrade/plan/facts.js';
+import type { ApplyObservation } from '../change/apply/apply-change.js';
+import { readUpgradeFacts, type UpgradeObservation } from '../change/upgrade/observe.js';
+import type { UpgradeTarget } from '../change/upgrade/plan/facts.js';
 import { planUpgrade } from '../change/upgrade/plan/plan-upgrade.js';
 import { upgradeChange } from '../change/upgrade/upgrade.js';
 import { openEtcdFile } from '../install-etcd/etcd-file.js';
-import { refusalOf, stageEtcdFile } from '../install-etcd/install-on-nodes.js';
-import { ownEtcd } from '../install-etcd/plan/plan-install.js';
+import { installRefusalFailure, stageEtcdFile } from '../install-etcd/install-on-nodes.js';
+import { customBinaryRefusal } from '../install-etcd/plan/plan-install.js';
 import { withoutNodes } from '../rolling/plan/next-member.js';
 import type { PlannedUpgrade } from './plan/plan-stages.js';
 import type { ConvergeRequest } from './request.js';
 
-export function upgradeOf(context: CommandContext, { canary, snapshotDirectory, resume }: ConvergeRequest) {
+export function convergeUpgradeChange(
+  context: CommandContext,
+  { canary, snapshotDirectory, resume }: ConvergeRequest,
+) {
   const snapshot = { file: undefined, directory: snapshotDirectory, from: undefined };
   return upgradeChange(context, { canary, snapshot, resume });
 }
 
 interface Situation {
-  readonly observed: ApplyObserved;
+  readonly observed: ApplyObservation;
   /** The stored topology at the time of the upgrade. */
   readonly topology: Topology;
   /** The members that exist both now and at the time of the upgrade. */
@@ -42,27 +45,30 @@ export async function previewUpgrade(
   { observed, topology, members, levels, mayRehearse }: Situation,
 ): Promise<{ readonly upgrade?: PlannedUpgrade; readonly warnings: readonly string[] }> {
   const { install } = observed.target.etcd;
-  const isMember = ({ nodeAddress }: Reached['links' | 'failures'][number]) =>
+  const isMember = ({ nodeAddress }: AgentConnections['links' | 'failures'][number]) =>
     members.includes(nodeAddress.name);
-  const reached = {
+  const connections = {
     links: observed.reached.links.filter(isMember),
     failures: observed.reached.failures.filter(isMember),
   };
-  if (install === undefined || reached.links.length === 0) return { warnings: [] };
-  const looks = (await askAgents(reached, (link) => link.call('install.look', {}))).answered;
-  const installed = looks.flatMap(({ value: { etcd } }) => (etcd.kind === 'found' ? [etcd.version] : []));
+  if (install === undefined || connections.links.length === 0) return { warnings: [] };
+  const installations = (await queryAgents(connections, (link) => link.call('install.look', {}))).answered;
+  const installed = installations.flatMap(({ value: { etcd } }) =>
+    etcd.kind === 'found' ? [etcd.version] : [],
+  );
   const running = observed.live!.state.members.flatMap(({ node, version }) =>
     members.includes(node) ? (version ?? []) : [],
   );
   const versions = new Set([...installed, ...running, observed.record!.etcdVersion]);
 
-  let known: Target | undefined;
+  let known: UpgradeTarget | undefined;
   const warnings: string[] = [];
   if (install.from === 'file') {
-    const active = looks.find(({ value }) => value.installed?.sha256 === install.sha256)?.value.installed;
-    const refusal = refusalOf(
-      looks.flatMap(({ nodeAddress, value }) =>
-        value.directory === null ? ownEtcd(nodeAddress.name, value.etcd.path) : [],
+    const active = installations.find(({ value }) => value.installed?.sha256 === install.sha256)?.value
+      .installed;
+    const refusal = installRefusalFailure(
+      installations.flatMap(({ nodeAddress, value }) =>
+        value.directory === null ? customBinaryRefusal(nodeAddress.name, value.etcd.path) : [],
       ),
     );
     if (active == null && refusal !== undefined) throw refusal;
@@ -71,7 +77,7 @@ export async function previewUpgrade(
       active?.version ??
       (request.dryRun
         ? /^etcd-v(\d+\.\d+\.\d+)-linux/.exec(basename(install.file))?.[1]
-        : await stage(context, observed, reached, install.sha256));
+        : await stage(context, observed, connections, install.sha256));
     if (active == null && request.dryRun)
       warnings.push(`warning: a dry run does not upload ${install.file}, so its etcd binary was not tested`);
     if (text === undefined)
@@ -81,17 +87,20 @@ export async function previewUpgrade(
   }
   if (versions.size === 1) return { warnings: [] };
 
-  const stored = await openMaintenance(context.stateDir);
+  const stored = await openMaintenanceContext(context.stateDir);
   const maintenance = { ...stored, cluster: { ...stored.cluster, topology } };
   const facts = {
-    ...onlyMembers(await readUpgradeFacts(context, { maintenance, reached }, undefined, known), members),
+    ...onlyMembers(
+      await readUpgradeFacts(context, { maintenance, reached: connections }, undefined, known),
+      members,
+    ),
     agentLevels: levels,
   };
   const plan = planUpgrade(facts, request.canary);
   if (plan.steps.length === 0) return { warnings: [] };
   const isOnHosts = !request.dryRun || known === undefined;
   if (mayRehearse && isOnHosts)
-    warnings.push(...((await upgradeOf(context, request).rehearse!(plan, facts)) ?? []));
+    warnings.push(...((await convergeUpgradeChange(context, request).rehearse!(plan, facts)) ?? []));
   else warnings.push(...plan.warnings.map((warning) => `warning: ${warning}`));
   if (plan.steps.some(({ kind }) => kind === 'snapshot'))
     warnings.push(`the snapshot will be saved in ${request.snapshotDirectory}`);
@@ -101,8 +110,8 @@ export async function previewUpgrade(
 /** Unpacks the etcd file alongside the active etcd, as `upgrade` does before it prompts. Returns the version. */
 async function stage(
   { progress }: CommandContext,
-  { etcdFile, cluster }: ApplyObserved,
-  { links }: Reached,
+  { etcdFile, cluster }: ApplyObservation,
+  { links }: AgentConnections,
   sha256: string,
 ): Promise<string> {
   const file =
@@ -113,7 +122,7 @@ async function stage(
 }
 
 /** Leaves out the members that `apply` removes before the upgrade starts. */
-function onlyMembers(facts: ObservedUpgrade, members: readonly string[]): ObservedUpgrade {
+function onlyMembers(facts: UpgradeObservation, members: readonly string[]): UpgradeObservation {
   const gone = facts.state.members.filter(({ node }) => !members.includes(node));
   const stays = ({ id }: { readonly id: string }) => !gone.some(({ memberId }) => memberId === id);
   return {

@@ -1,7 +1,7 @@
 /** The input of `apply --converge`. */
-import type { TopologyReading } from '../../store/topology/read.js';
+import type { ParsedTopology } from '../../store/topology/read.js';
 import type { Canary } from '../rolling/restart-members.js';
-import type { Target } from '../setup/install-agent/context.js';
+import type { InstallTarget } from '../setup/install-agent/context.js';
 import type { LocalPackage } from '../setup/install-agent/plan/plan.js';
 import type { SshSettings } from '../setup/install-agent/ssh.js';
 
@@ -17,14 +17,14 @@ export interface SshAccess {
 
 export interface ConvergeRequest extends SshAccess {
   readonly file: string;
-  readonly reading: TopologyReading;
+  readonly reading: ParsedTopology;
   readonly remove: readonly string[];
   readonly disconnectClients: boolean;
   readonly canary: Canary | undefined;
   /** Where to write the recovery file if the state has no backup key yet. */
   readonly recoveryFile: string | undefined;
   /** Every node in the file, with its ssh destination. */
-  readonly targets: readonly Target[];
+  readonly targets: readonly InstallTarget[];
   /** Where an etcd upgrade saves its snapshot. */
   readonly snapshotDirectory: string;
   readonly dryRun: boolean;

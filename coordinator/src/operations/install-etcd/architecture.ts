@@ -10,13 +10,13 @@ import { elfArchitecture, elfHeadBytes } from '@etcd-agent/etcd';
 import { linuxFiles } from '@etcd-agent/platform';
 import { extract } from 'tar-stream';
 import { Failure } from '../../base/failure.js';
-import { nodeFailure } from '../../cluster/link/dial-error.js';
+import { toNodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import {
   type ArchitectureRefusal,
+  findArchitectureMismatches,
   type InstallDecision,
   needsEtcdInstall,
-  planArchitecture,
 } from './plan/plan-install.js';
 
 /** Throws a Failure that lists every node that cannot run the etcd in the file at `path`. */
@@ -41,12 +41,12 @@ export async function architectureRefusals(
   const hosts = await Promise.all(
     links.map(async (link) => {
       const { architecture } = await link.call('install.look', {}).catch((error: unknown) => {
-        throw nodeFailure(link.nodeAddress, error);
+        throw toNodeFailure(link.nodeAddress, error);
       });
       return { node: link.nodeAddress.name, architecture };
     }),
   );
-  return planArchitecture(builtFor, hosts);
+  return findArchitectureMismatches(builtFor, hosts);
 }
 
 /** Returns the links of the nodes on which etcd will be installed. */

@@ -8,7 +8,7 @@ import { copyFile, mkdir, open, rename, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { sha256OfFile } from '@etcd-agent/platform';
 import { etcdFileBytesMax } from '@etcd-agent/protocol';
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { type LocalFile, openLocalFile } from '../../cluster/link/send-file.js';
 import type { StateDir } from '../../store/state/state-dir.js';
@@ -68,7 +68,7 @@ export async function openEtcdFile(state: StateDir, sha256: string): Promise<Loc
       {
         exit: 'failed',
         what: error.parts.what,
-        ...refusals.etcdFileLost(),
+        ...refusalAdvice.etcdFileLost(),
       },
       { cause: error },
     );

@@ -1,32 +1,32 @@
 /** Installs etcd from the source specified in the topology, without starting it. Skips hosts that already have etcd. */
 
 import { coordinator } from '../../base/advice/coordinator.js';
-import { addInstallSource } from '../../base/advice/refusals.js';
-import { shellWord } from '../../base/advice/shell-word.js';
+import { addInstallSourceAdvice } from '../../base/advice/refusals.js';
+import { shellQuote } from '../../base/advice/shell-word.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { combineNodeFailures, type Reached, reachAll } from '../../cluster/link/connect.js';
-import { readToken } from '../../cluster/link/join-tokens.js';
+import { type AgentConnections, combineNodeFailures, connectToNodes } from '../../cluster/link/connect.js';
+import { readJoinToken } from '../../cluster/link/join-tokens.js';
 import {
   type Cluster,
-  credentialsOf,
+  clusterLinkCredentials,
   nodeAddressOf,
   openCluster,
 } from '../../cluster/record/open-cluster.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import type { Change, Scope, Steps } from '../runner/change.js';
+import type { AuditedSteps, Change, ResourceScope } from '../runner/change.js';
 import { linksNeedingEtcd, requireArchitecture } from './architecture.js';
 import { checkEtcdFile, openEtcdFile, storeEtcdFile, type VerifiedEtcdFile } from './etcd-file.js';
-import { decideInstalls, type InstallOutcome, installEtcdOnNodes } from './install-on-nodes.js';
+import { decideEtcdInstalls, type EtcdInstallOutcome, installEtcdOnNodes } from './install-on-nodes.js';
 import {
-  describeDecision,
-  etcdNotByPackageAdvice,
+  describeInstallDecision,
+  type EtcdInstallSource,
   type InstallDecision,
+  installEtcdFromFileAdvice,
   needsEtcdInstall,
-  type Source,
 } from './plan/plan-install.js';
 
-export interface InstallRequest {
+export interface EtcdInstallRequest {
   /** The nodes to install etcd on. An empty list selects all nodes. */
   readonly nodes: readonly string[];
   /** Absolute path of the etcd archive. Required after `state import`, because exports do not include the archive. */
@@ -35,23 +35,23 @@ export interface InstallRequest {
 
 interface Observed {
   readonly cluster: Cluster;
-  readonly source: Source;
+  readonly source: EtcdInstallSource;
   readonly file: VerifiedEtcdFile | undefined;
-  readonly reached: Reached;
+  readonly connections: AgentConnections;
   /** Nodes with a pending join token. They cannot be inspected until they are enrolled. */
   readonly toEnrol: readonly NodeAddress[];
   readonly decisions: readonly InstallDecision[];
 }
 
-export interface InstallReport {
+export interface EtcdInstallReport {
   readonly decisions: readonly InstallDecision[];
-  readonly outcomes: readonly InstallOutcome[];
+  readonly outcomes: readonly EtcdInstallOutcome[];
 }
 
 export function installEtcdChange(
   context: CommandContext,
-  request: InstallRequest,
-): Change<Observed, InstallReport, InstallReport> {
+  request: EtcdInstallRequest,
+): Change<Observed, EtcdInstallReport, EtcdInstallReport> {
   const words = [...request.nodes, ...(request.file === undefined ? [] : ['--file', request.file])];
   return {
     action: 'etcd install',
@@ -59,9 +59,9 @@ export function installEtcdChange(
     excludesMaintenance: false,
     duringAdoption: 'refused',
     observe: (scope) => observe(context, scope, request),
-    plan: ({ decisions, reached, toEnrol }) => ({
+    plan: ({ decisions, connections, toEnrol }) => ({
       decisions: [...decisions, ...toEnrol.map(({ name }) => ({ node: name, kind: 'enrol' as const }))],
-      outcomes: unreached(reached),
+      outcomes: unreachableOutcomes(connections),
     }),
     outline({ decisions }, { source, file }) {
       const pending = decisions.filter((decision) => needsEtcdInstall(decision) || decision.kind === 'enrol');
@@ -69,10 +69,10 @@ export function installEtcdChange(
         nodes: pending.map(({ node }) => node),
         steps: [
           ...(file === undefined ? [] : [`copy ${file.path} into the state directory`]),
-          ...pending.map((decision) => `${decision.node}: ${describeDecision(decision)}`),
+          ...pending.map((decision) => `${decision.node}: ${describeInstallDecision(decision)}`),
         ],
         before: { ...source },
-        resume: [`${coordinator()} etcd install`, ...words.map(shellWord)].join(' '),
+        resume: [`${coordinator()} etcd install`, ...words.map(shellQuote)].join(' '),
       };
     },
     execute: (_plan, observed, operation) => execute(context, observed, operation),
@@ -89,8 +89,8 @@ export function installEtcdChange(
 
 async function observe(
   { stateDir, progress }: CommandContext,
-  scope: Scope,
-  request: InstallRequest,
+  scope: ResourceScope,
+  request: EtcdInstallRequest,
 ): Promise<Observed> {
   const cluster = await openCluster(stateDir);
   const source = cluster.topology.etcd.install;
@@ -98,7 +98,7 @@ async function observe(
     throw new Failure({
       exit: 'usage',
       what: 'the topology does not specify an installation source for etcd',
-      next: addInstallSource('...'),
+      next: addInstallSourceAdvice('...'),
     });
   const file = request.file === undefined ? undefined : await checkFile(source, request.file);
   const nodeAddresses =
@@ -108,60 +108,68 @@ async function observe(
   const all = await progress.phase('Connect to the agents', () => scope.agents(cluster, nodeAddresses));
   const toEnrol: NodeAddress[] = [];
   for (const { nodeAddress } of all.failures)
-    if ((await readToken(cluster.state, nodeAddress.name)) !== undefined) toEnrol.push(nodeAddress);
-  const reached = {
+    if ((await readJoinToken(cluster.state, nodeAddress.name)) !== undefined) toEnrol.push(nodeAddress);
+  const connections = {
     ...all,
     failures: all.failures.filter(({ nodeAddress }) => !toEnrol.includes(nodeAddress)),
   };
-  if (reached.failures.length === nodeAddresses.length) throw combineNodeFailures(reached.failures);
-  const decisions = await decideInstalls(reached.links, source);
+  if (connections.failures.length === nodeAddresses.length) throw combineNodeFailures(connections.failures);
+  const decisions = await decideEtcdInstalls(connections.links, source);
   // Open the stored etcd installation file now, so that even a dry run detects a missing file.
   if (source.from === 'file' && file === undefined && decisions.some(needsEtcdInstall))
     await (await openEtcdFile(cluster.state, source.sha256)).close();
   if (source.from === 'file')
     await requireArchitecture(
       file?.path ?? cluster.state.file('etcd', source.sha256),
-      linksNeedingEtcd(reached.links, decisions),
+      linksNeedingEtcd(connections.links, decisions),
     );
-  return { cluster, source, file, reached, toEnrol, decisions };
+  return { cluster, source, file, connections, toEnrol, decisions };
 }
 
-function checkFile(source: Source, file: string): Promise<VerifiedEtcdFile> {
+function checkFile(source: EtcdInstallSource, file: string): Promise<VerifiedEtcdFile> {
   if (source.from === 'file') return checkEtcdFile('the topology', { ...source, file });
   throw new Failure({
     exit: 'usage',
     what: '--file cannot be used because the topology installs etcd from a package',
-    ...etcdNotByPackageAdvice(),
+    ...installEtcdFromFileAdvice(),
   });
 }
 
 async function execute(
   { progress }: CommandContext,
   observed: Observed,
-  operation: Steps,
-): Promise<InstallReport> {
-  const { cluster, source, file, reached, toEnrol } = observed;
+  operation: AuditedSteps,
+): Promise<EtcdInstallReport> {
+  const { cluster, source, file, connections, toEnrol } = observed;
   const { state, topology } = cluster;
   if (file !== undefined)
     await operation.step('copy the etcd archive into the state directory', () => storeEtcdFile(state, file));
   return operation.step('install etcd', async () => {
-    const credentials = await credentialsOf(cluster);
-    const enrolled = await reachAll(toEnrol, { state, cluster: topology.name, credentials, mayEnrol: true });
+    const credentials = await clusterLinkCredentials(cluster);
+    const enrolled = await connectToNodes(toEnrol, {
+      state,
+      cluster: topology.name,
+      credentials,
+      mayEnrol: true,
+    });
     try {
-      const links = [...reached.links, ...enrolled.links];
-      if (links.length === 0) throw combineNodeFailures([...reached.failures, ...enrolled.failures]);
-      const decisions = [...observed.decisions, ...(await decideInstalls(enrolled.links, source))];
+      const links = [...connections.links, ...enrolled.links];
+      if (links.length === 0) throw combineNodeFailures([...connections.failures, ...enrolled.failures]);
+      const decisions = [...observed.decisions, ...(await decideEtcdInstalls(enrolled.links, source))];
       const outcomes = await progress.phase(
         `Install etcd on ${decisions.map(({ node }) => node).join(', ')}`,
         (report) => installEtcdOnNodes(state, links, source, decisions, report),
       );
-      return { decisions, outcomes: [...outcomes, ...unreached(reached), ...unreached(enrolled)] };
+      return {
+        decisions,
+        outcomes: [...outcomes, ...unreachableOutcomes(connections), ...unreachableOutcomes(enrolled)],
+      };
     } finally {
       for (const link of enrolled.links) link.close();
     }
   });
 }
 
-function unreached({ failures }: Reached): InstallOutcome[] {
+function unreachableOutcomes({ failures }: AgentConnections): EtcdInstallOutcome[] {
   return failures.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, kind: 'failed', failure }));
 }

@@ -1,15 +1,20 @@
 /** Inspects all hosts in parallel and installs etcd where needed. */
 
 import { Failure } from '../../base/failure.js';
-import { byPercent, type PhaseReport } from '../../base/progress.js';
-import { nodeFailure } from '../../cluster/link/dial-error.js';
+import { type PhaseReporter, throttleByPercent } from '../../base/progress.js';
+import { toNodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { LocalFile } from '../../cluster/link/send-file.js';
 import { sendFile } from '../../cluster/link/send-file.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { linksNeedingEtcd, requireArchitecture } from './architecture.js';
 import { openEtcdFile } from './etcd-file.js';
-import { decideInstall, type InstallDecision, needsEtcdInstall, type Source } from './plan/plan-install.js';
+import {
+  decideEtcdInstall,
+  type EtcdInstallSource,
+  type InstallDecision,
+  needsEtcdInstall,
+} from './plan/plan-install.js';
 
 /** Timeout for installing from an archive. It allows time to unpack and sync 70 MB on a slow disk. */
 const fileMsMax = 5 * 60_000;
@@ -21,19 +26,22 @@ const packageMsMax = 20 * 60_000;
 /** Interval between upload progress reports, in percentage points. */
 const percentStep = 25;
 
-export type InstallOutcome = { readonly node: string } & (
+export type EtcdInstallOutcome = { readonly node: string } & (
   | { readonly kind: 'installed'; readonly version: string; readonly path: string; readonly changed: boolean }
   | { readonly kind: 'failed'; readonly failure: Failure }
 );
 
 /** Inspects each node and decides what to install. Throws a Failure for the first node that does not respond. */
-export async function decideInstalls(links: readonly NodeLink[], source: Source): Promise<InstallDecision[]> {
+export async function decideEtcdInstalls(
+  links: readonly NodeLink[],
+  source: EtcdInstallSource,
+): Promise<InstallDecision[]> {
   return Promise.all(
     links.map(async (link) => {
       try {
-        return decideInstall(link.nodeAddress.name, source, await link.call('install.look', {}));
+        return decideEtcdInstall(link.nodeAddress.name, source, await link.call('install.look', {}));
       } catch (error) {
-        throw nodeFailure(link.nodeAddress, error);
+        throw toNodeFailure(link.nodeAddress, error);
       }
     }),
   );
@@ -43,25 +51,25 @@ export async function decideInstalls(links: readonly NodeLink[], source: Source)
 export async function installEtcdOnNodes(
   state: StateDir,
   links: readonly NodeLink[],
-  source: Source,
+  source: EtcdInstallSource,
   decisions: readonly InstallDecision[],
-  report: PhaseReport,
-): Promise<InstallOutcome[]> {
-  const wanted = decisions.filter(needsEtcdInstall);
+  report: PhaseReporter,
+): Promise<EtcdInstallOutcome[]> {
+  const toInstall = decisions.filter(needsEtcdInstall);
   if (source.from === 'file')
     await requireArchitecture(state.file('etcd', source.sha256), linksNeedingEtcd(links, decisions));
   const file =
-    source.from === 'file' && wanted.length > 0 ? await openEtcdFile(state, source.sha256) : undefined;
+    source.from === 'file' && toInstall.length > 0 ? await openEtcdFile(state, source.sha256) : undefined;
   const stand = new Map<string, string>();
-  const tell = (node: string, text: string) => {
+  const reportProgress = (node: string, text: string) => {
     stand.set(node, text);
     report.note([...stand].map(([name, at]) => `${name}: ${at}`).join(', '));
   };
   try {
     return await Promise.all(
-      wanted.map(({ node }) => {
+      toInstall.map(({ node }) => {
         const link = links.find(({ nodeAddress }) => nodeAddress.name === node)!;
-        return installOne(link, file, (text) => tell(node, text));
+        return installOne(link, file, (text) => reportProgress(node, text));
       }),
     );
   } finally {
@@ -72,28 +80,29 @@ export async function installEtcdOnNodes(
 async function installOne(
   link: NodeLink,
   file: LocalFile | undefined,
-  tell: (text: string) => void,
-): Promise<InstallOutcome> {
+  reportProgress: (text: string) => void,
+): Promise<EtcdInstallOutcome> {
   const node = link.nodeAddress.name;
   try {
-    const end = file === undefined ? await byPackage(link, tell) : await byFile(link, file, tell);
-    tell(`etcd ${end.version}`);
+    const end =
+      file === undefined ? await byPackage(link, reportProgress) : await byFile(link, file, reportProgress);
+    reportProgress(`etcd ${end.version}`);
     return { node, kind: 'installed', ...end };
   } catch (error) {
-    tell('failed');
-    return { node, kind: 'failed', failure: nodeFailure(link.nodeAddress, error) };
+    reportProgress('failed');
+    return { node, kind: 'failed', failure: toNodeFailure(link.nodeAddress, error) };
   }
 }
 
-function byPackage(link: NodeLink, tell: (text: string) => void) {
-  tell('running the package manager');
+function byPackage(link: NodeLink, reportProgress: (text: string) => void) {
+  reportProgress('running the package manager');
   return link.call('install.package', {}, packageMsMax);
 }
 
-async function byFile(link: NodeLink, file: LocalFile, tell: (text: string) => void) {
-  const arrived = byPercent(percentStep, (percent) => tell(`${percent} %`));
+async function byFile(link: NodeLink, file: LocalFile, reportProgress: (text: string) => void) {
+  const arrived = throttleByPercent(percentStep, (percent) => reportProgress(`${percent} %`));
   await sendFile(link, 'install', file, (received) => arrived(received, file.bytes));
-  tell('unpacking');
+  reportProgress('unpacking');
   return link.call('install.file', { sha256: file.sha256 }, fileMsMax);
 }
 
@@ -105,7 +114,7 @@ export async function stageEtcdOnNodes(
   state: StateDir,
   links: readonly NodeLink[],
   sha256: string,
-  report: PhaseReport,
+  report: PhaseReporter,
 ): Promise<string> {
   return stageEtcdFile(await openEtcdFile(state, sha256), links, report);
 }
@@ -114,7 +123,7 @@ export async function stageEtcdOnNodes(
 export async function stageEtcdFile(
   file: LocalFile,
   links: readonly NodeLink[],
-  report: PhaseReport,
+  report: PhaseReporter,
 ): Promise<string> {
   const { sha256 } = file;
   try {
@@ -122,14 +131,14 @@ export async function stageEtcdFile(
     const versions = await Promise.all(
       links.map(async (link) => {
         const { name } = link.nodeAddress;
-        const arrived = byPercent(percentStep, (percent) => report.note(`${name}: ${percent} %`));
+        const arrived = throttleByPercent(percentStep, (percent) => report.note(`${name}: ${percent} %`));
         try {
           await sendFile(link, 'install', file, (received) => arrived(received, file.bytes), {
             forLater: true,
           });
           return (await link.call('install.file', { sha256, forLater: true }, fileMsMax)).version;
         } catch (error) {
-          throw nodeFailure(link.nodeAddress, error);
+          throw toNodeFailure(link.nodeAddress, error);
         }
       }),
     );
@@ -140,7 +149,7 @@ export async function stageEtcdFile(
 }
 
 /** Returns a single Failure that lists every node on which installation was refused, or undefined if there are none. */
-export function refusalOf(decisions: readonly InstallDecision[]): Failure | undefined {
+export function installRefusalFailure(decisions: readonly InstallDecision[]): Failure | undefined {
   const refused = decisions.flatMap((decision) => (decision.kind === 'refused' ? [decision] : []));
   if (refused.length === 0) return undefined;
   return new Failure({

@@ -4,28 +4,28 @@ import type { CommandContext } from '../../base/context.js';
 import { openCluster } from '../../cluster/record/open-cluster.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
 import { StateDir } from '../../store/state/state-dir.js';
-import { withPointInTime } from '../backup/history/point-in-time.js';
+import { withPointInTimeSnapshot } from '../backup/history/point-in-time.js';
 import { withSnapshotArgument } from '../backup/snapshots/sources/resolve-snapshot.js';
-import { createState } from '../backup/state/transfer-state.js';
+import { createStateFromFiles } from '../backup/state/transfer-state.js';
 import { applyTopology, bootstrapNodes, installAgents } from '../converge/execute-stage.js';
 import { storeEtcdFile } from '../install-etcd/etcd-file.js';
 import type { RestorePlan } from '../recovery/from-snapshot/plan/plan-restore.js';
-import { readRestorable } from '../recovery/from-snapshot/restorable-file.js';
-import { type ObservedRestore, RestoreChange } from '../recovery/from-snapshot/restore-change.js';
-import { resumeChange } from '../recovery/from-snapshot/resume-change.js';
-import type { OperationResult } from '../recovery/from-snapshot/run-operation.js';
-import { lockLines, noLockChanges } from '../recovery/locks/plan/lock-report.js';
+import { readRestorableSnapshot } from '../recovery/from-snapshot/restorable-file.js';
+import { RestoreChange, type RestoreObservation } from '../recovery/from-snapshot/restore-change.js';
+import { resumeRestoreChange } from '../recovery/from-snapshot/resume-change.js';
+import type { ClusterOperationResult } from '../recovery/from-snapshot/run-operation.js';
+import { formatLockReport, noLockChanges } from '../recovery/locks/plan/lock-report.js';
 import { rebuildChange } from '../recovery/lost-hosts/rebuild-change.js';
 import { resultOfChange, runChange } from '../runner/run-change.js';
-import { guarded, type StageGuard } from '../runner/run-stages.js';
-import { createLostFile } from './lost-files.js';
-import { forgetEffect, type RebuildStage, type RecoveryPoint } from './plan/plan-rebuild.js';
-import { bucketRequest, refuseMovedPoint } from './recovery-point.js';
-import { rebuildAliases } from './refuse-other-point.js';
+import { type StageGuard, stageRunOptions } from '../runner/run-stages.js';
+import { recreateLostFile } from './lost-files.js';
+import { describeForgetHostsEffect, type RebuildStage, type RecoveryPoint } from './plan/plan-rebuild.js';
+import { bucketRestoreRequest, refuseChangedRecoveryPoint } from './recovery-point.js';
+import { rebuildAuditAliases } from './refuse-other-point.js';
 import type { RebuildRequest } from './request.js';
 
-export interface Restored {
-  readonly result: OperationResult;
+export interface RebuildRestoreResult {
+  readonly result: ClusterOperationResult;
   /** The warnings that depend on the restored data or on the hosts' etcd, so the rebuild's plan could not show them. */
   readonly warnings: readonly string[];
 }
@@ -36,17 +36,17 @@ export async function executeRebuildStage(
   request: RebuildRequest,
   stage: RebuildStage,
   guard: StageGuard,
-): Promise<Restored | undefined> {
+): Promise<RebuildRestoreResult | undefined> {
   switch (stage.name) {
     case 'import-state':
       guard.onStep();
-      await createState(context.stateDir, stage.backup.files, stage.backup.name);
+      await createStateFromFiles(context.stateDir, stage.backup.files, stage.backup.name);
       return;
     case 'forget-hosts':
       await runChange(
         context,
         rebuildChange(context),
-        guarded(guard, ({ clusterId }) => [forgetEffect(clusterId)]),
+        stageRunOptions(guard, ({ clusterId }) => [describeForgetHostsEffect(clusterId)]),
       );
       return;
     case 'apply':
@@ -56,7 +56,7 @@ export async function executeRebuildStage(
       const state = await StateDir.open(context.stateDir);
       await state.whileLocked('coordinator rebuild', async () => {
         guard.onStep();
-        for (const file of stage.files) await createLostFile(file);
+        for (const file of stage.files) await recreateLostFile(file);
         if (stage.etcdFile !== undefined) await storeEtcdFile(state, stage.etcdFile);
       });
       return;
@@ -68,17 +68,17 @@ export async function executeRebuildStage(
       await bootstrapNodes(context, guard);
       return;
     case 'restore':
-      await refuseMovedPoint(stage.preview, request, stage.point);
+      await refuseChangedRecoveryPoint(stage.preview, request, stage.point);
       return withRecoveredFile(context, request, stage.point, (path) =>
         restore(context, request, path, guard),
       );
     case 'resume-restore': {
-      const change = resumeChange(context, loggedActions.restore, request.timeoutMs);
+      const change = resumeRestoreChange(context, loggedActions.restore, request.timeoutMs);
       const result = resultOfChange(
         await runChange(
           context,
           change,
-          guarded(guard, () => []),
+          stageRunOptions(guard, () => []),
         ),
       );
       return 'operation' in result ? { result, warnings: [] } : undefined;
@@ -93,9 +93,9 @@ async function withRecoveredFile<T>(
   use: (path: string) => Promise<T>,
 ): Promise<T> {
   const cluster = await openCluster(context.stateDir);
-  const query = bucketRequest(request, snapshot);
+  const query = bucketRestoreRequest(request, snapshot);
   return replaysLog
-    ? withPointInTime(context, cluster, query, ({ path }) => use(path))
+    ? withPointInTimeSnapshot(context, cluster, query, ({ path }) => use(path))
     : withSnapshotArgument(context, cluster, query, ({ withFile }) => withFile(use));
 }
 
@@ -104,11 +104,11 @@ async function restore(
   rebuild: RebuildRequest,
   path: string,
   guard: StageGuard,
-): Promise<Restored> {
-  const file = await context.progress.phase('Read the snapshot', () => readRestorable(path));
+): Promise<RebuildRestoreResult> {
+  const file = await context.progress.phase('Read the snapshot', () => readRestorableSnapshot(path));
   const { exact, timeoutMs } = rebuild;
   const request = {
-    ...rebuildAliases(rebuild),
+    ...rebuildAuditAliases(rebuild),
     file,
     exact,
     timeoutMs,
@@ -119,7 +119,7 @@ async function restore(
   const outcome = await runChange(
     context,
     new RestoreChange(context, request),
-    guarded(guard, restoreEffects),
+    stageRunOptions(guard, restoreEffects),
   );
   // The result reports the paused clusters itself.
   const unpaused = outcome.observed.tested.locks.patroni.filter(({ mode }) => mode !== 'pause');
@@ -127,12 +127,12 @@ async function restore(
     result: resultOfChange(outcome),
     warnings: [
       ...outcome.plan.warnings.map((line) => `warning: ${line}`),
-      ...lockLines({ ...noLockChanges, patroni: unpaused }),
+      ...formatLockReport({ ...noLockChanges, patroni: unpaused }),
     ],
   };
 }
 
 /** No rebuild plan has this effect, so the stage stops if another command has restored the cluster in the meantime. */
-function restoreEffects(_plan: RestorePlan, { record }: ObservedRestore): string[] {
+function restoreEffects(_plan: RestorePlan, { record }: RestoreObservation): string[] {
   return record.completedAt === undefined ? [] : ['replace the data of a running cluster'];
 }

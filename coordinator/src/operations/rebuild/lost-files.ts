@@ -3,41 +3,41 @@ import { existsSync } from 'node:fs';
 import { access, constants, mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { linuxFiles } from '@etcd-agent/platform';
-import { runAgain } from '../../base/advice/retry.js';
-import { applyCommand } from '../../base/advice/route.js';
+import { rerunAdvice } from '../../base/advice/retry.js';
+import { suggestedApplyCommand } from '../../base/advice/route.js';
 import { Failure } from '../../base/failure.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
 import { readSmallFile } from '../../cluster/secrets/named-files.js';
 import { readDecryptionKeys } from '../backup/snapshots/sources/decryption-keys.js';
 import { checkEtcdFile, type VerifiedEtcdFile } from '../install-etcd/etcd-file.js';
-import { missingFiles } from '../recovery/lost-hosts/rebuild-change.js';
-import type { LostFacts, ReplacedFile } from './plan/plan-rebuild.js';
+import { missingCoordinatorFiles } from '../recovery/lost-hosts/rebuild-change.js';
+import type { LostClusterFacts, ReplacementFile } from './plan/plan-rebuild.js';
 import type { RebuildRequest } from './request.js';
 
 /** Throws Failure if the cluster cannot start without a missing file. Files for backups and alerts only cause warnings. */
 export async function observeLostFiles(
   cluster: Cluster,
   request: RebuildRequest,
-): Promise<Pick<LostFacts, 'files' | 'etcdFile' | 'warnings'>> {
+): Promise<Pick<LostClusterFacts, 'files' | 'etcdFile' | 'warnings'>> {
   const available = await replacements(cluster, request);
-  const files = new Set<ReplacedFile>();
+  const files = new Set<ReplacementFile>();
   const warnings: string[] = [];
-  for (const { key, path } of missingFiles(cluster)) {
+  for (const { key, path } of missingCoordinatorFiles(cluster)) {
     const what = `${path} (${key}) does not exist on this host`;
     if (key.startsWith('pki.'))
-      throw new Failure({ exit: 'refused', what, next: `install the signer, then ${runAgain}` });
+      throw new Failure({ exit: 'refused', what, next: `install the signer, then ${rerunAdvice}` });
     const replacement = available.find((each) => each.path === path);
     if (replacement !== undefined && (await canCreate(path))) files.add(replacement);
     else
       warnings.push(
-        `warning: ${what}; ${key.startsWith('webhook.') ? 'alerts' : 'backups'} fail until you create it and run ${applyCommand()}`,
+        `warning: ${what}; ${key.startsWith('webhook.') ? 'alerts' : 'backups'} fail until you create it and run ${suggestedApplyCommand()}`,
       );
   }
   return { files: [...files], warnings, etcdFile: await findEtcdFile(cluster, request.file) };
 }
 
 /** Never overwrites a file. */
-export async function createLostFile({ path, text }: ReplacedFile): Promise<void> {
+export async function recreateLostFile({ path, text }: ReplacementFile): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   if (!existsSync(path)) await linuxFiles.writeAtomic(path, text(), { mode: 0o600 });
 }
@@ -45,10 +45,10 @@ export async function createLostFile({ path, text }: ReplacedFile): Promise<void
 async function replacements(
   { topology }: Cluster,
   { recoveryFile, credentialsFile }: RebuildRequest,
-): Promise<ReplacedFile[]> {
+): Promise<ReplacementFile[]> {
   const settings = topology.snapshots?.s3;
   if (settings === undefined) return [];
-  const files: ReplacedFile[] = [];
+  const files: ReplacementFile[] = [];
   if (credentialsFile !== undefined) {
     const credentials = await readSmallFile(credentialsFile, 'S3 credentials file');
     // Agents that had their own, restricted credentials never receive the operator's.
@@ -83,7 +83,7 @@ async function findEtcdFile(
     if (!(error instanceof Failure)) throw error;
     const advice = {
       cause: 'backups do not contain the etcd archive',
-      next: `put the archive with SHA-256 ${install.sha256} at that path, then ${runAgain}`,
+      next: `put the archive with SHA-256 ${install.sha256} at that path, then ${rerunAdvice}`,
     };
     throw new Failure({ ...error.parts, ...advice }, { cause: error });
   });

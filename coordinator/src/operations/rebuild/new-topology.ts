@@ -1,29 +1,29 @@
 /** Reads and validates the topology of the new hosts. */
 import { isDeepStrictEqual } from 'node:util';
-import { type Destination, describeDestination } from '@etcd-agent/offsite/formats';
+import { describeDestination, type S3Destination } from '@etcd-agent/offsite/formats';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { shellWord } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-word.js';
 import { Failure } from '../../base/failure.js';
-import { storedName } from '../../cluster/record/open-cluster.js';
+import { storedCfsslFileName } from '../../cluster/record/open-cluster.js';
 import { destinationDigest } from '../../store/state/backup-key.js';
 import type { StateFiles } from '../../store/state/sealed.js';
-import { keepRetention } from '../../store/topology/changes/edit.js';
+import { preserveRetentionNotation } from '../../store/topology/changes/edit.js';
 import { changesMembers } from '../../store/topology/changes/may-apply.js';
-import { readTopology, type Topology, type TopologyReading } from '../../store/topology/read.js';
+import { type ParsedTopology, readTopology, type Topology } from '../../store/topology/read.js';
 import { planApply } from '../change/apply/plan/plan-apply.js';
-import type { Stored } from '../converge/inspect-hosts.js';
+import type { StoredCluster } from '../converge/inspect-hosts.js';
 import type { PlannedApply } from '../converge/plan/plan-stages.js';
 
 /** `apply` is omitted if the stored topology stays. */
 export function previewTopology(
   file: string | undefined,
   stateFiles: StateFiles,
-  { cluster, record }: Stored,
-): { readonly reading: Omit<TopologyReading, 'sources'>; readonly apply?: PlannedApply } {
+  { cluster, record }: StoredCluster,
+): { readonly reading: Omit<ParsedTopology, 'sources'>; readonly apply?: PlannedApply } {
   const { topology: stored } = cluster;
   if (file === undefined) return { reading: { topology: stored, warnings: [] } };
-  const edited = readTopology(file, (name) => stateFiles[`cfssl/${storedName(name)}`]);
-  const reading = keepRetention(stored, edited);
+  const edited = readTopology(file, (name) => stateFiles[`cfssl/${storedCfsslFileName(name)}`]);
+  const reading = preserveRetentionNotation(stored, edited);
   const { topology: target } = reading;
   if (target.name !== stored.name)
     throw new Failure({
@@ -45,13 +45,13 @@ export function previewTopology(
     throw new Failure({
       exit: 'refused',
       what: `${file} differs from the topology with which the new hosts were configured`,
-      next: `restore the previous ${file}, or first run: ${coordinator()} apply -f ${shellWord(file)}; ${coordinator()} bootstrap --reset`,
+      next: `restore the previous ${file}, or first run: ${coordinator()} apply -f ${shellQuote(file)}; ${coordinator()} bootstrap --reset`,
     });
   return plan.changes.length === 0 ? { reading } : { reading, apply: { request, reading, plan } };
 }
 
 /** A cluster that is rebuilt from a copy of the bucket, as in a drill, must not read from or upload to the original. */
-export function refuseOtherBucket({ snapshots }: Topology, source: Destination | undefined): void {
+export function refuseOtherBucket({ snapshots }: Topology, source: S3Destination | undefined): void {
   const settings = snapshots?.s3;
   if (settings === undefined || source === undefined) return;
   if (destinationDigest(settings) === destinationDigest(source)) return;

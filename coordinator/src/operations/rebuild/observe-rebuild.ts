@@ -3,54 +3,54 @@
  * copy of the state, so a refusal or a dry run leaves nothing on disk.
  */
 
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { withAgents } from '../../cluster/agents/ask-agents.js';
 import { isOnNewHosts } from '../../cluster/record/cluster-record.js';
-import { readLostCluster } from '../../cluster/record/finished-record.js';
+import { readLostClusterRecord } from '../../cluster/record/finished-record.js';
 import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
-import { MemoryState } from '../../store/state/memory-state.js';
+import { MemoryStateDir } from '../../store/state/memory-state.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { inspectHosts } from '../converge/inspect-hosts.js';
-import { readStartedWith } from '../recovery/from-snapshot/record.js';
+import { readOriginalRestoreOptions } from '../recovery/from-snapshot/record.js';
 import {
+  describeForgetHostsSteps,
   forgetHosts,
-  forgetSteps,
-  forgottenCluster,
-  lostRecord,
+  openLostClusterState,
+  requireLostClusterRecord,
   respondingNodes,
 } from '../recovery/lost-hosts/rebuild-change.js';
-import { targetsOf } from '../setup/install-agent/targets.js';
-import { type FoundState, findState, withImportAdvice } from './find-state.js';
+import { resolveInstallTargets } from '../setup/install-agent/targets.js';
+import { type LocatedCoordinatorState, locateCoordinatorState, withStateImportAdvice } from './find-state.js';
 import { observeLostFiles } from './lost-files.js';
 import { previewTopology, refuseOtherBucket } from './new-topology.js';
-import type { LostFacts, RebuildFacts } from './plan/plan-rebuild.js';
+import type { LostClusterFacts, RebuildFacts } from './plan/plan-rebuild.js';
 import { findRecoveryPoint } from './recovery-point.js';
-import { refuseOtherPoint } from './refuse-other-point.js';
+import { refuseOtherRecoveryPoint } from './refuse-other-point.js';
 import type { RebuildRequest } from './request.js';
 
 export async function observeRebuild(
   context: CommandContext,
   request: RebuildRequest,
 ): Promise<RebuildFacts> {
-  const found = await findState(context, request);
+  const found = await locateCoordinatorState(context, request);
   return observeCluster(context, request, found).catch((error: unknown) => {
-    throw found.backup === undefined ? error : withImportAdvice(error, request);
+    throw found.backup === undefined ? error : withStateImportAdvice(error, request);
   });
 }
 
 async function observeCluster(
   context: CommandContext,
   request: RebuildRequest,
-  found: FoundState,
+  found: LocatedCoordinatorState,
 ): Promise<RebuildFacts> {
-  const state = new MemoryState(context.stateDir, found.files);
+  const state = new MemoryStateDir(context.stateDir, found.files);
   const cluster = await readCluster(state);
   const record = await readClusterRecord(state);
-  const forgotten = await readLostCluster(state);
+  const forgotten = await readLostClusterRecord(state);
   if (forgotten !== undefined) {
     await refuseReturnedHosts(context, forgotten);
     return observeLost(context, request, found, cluster, undefined);
@@ -61,13 +61,16 @@ async function observeCluster(
     // The last step of a restore clears the operation in the record first, and then resumes the agents.
     const isFinished =
       record.underWay === undefined && generations.every((each) => each >= record.generation);
-    const started = await readStartedWith(await StateDir.open(context.stateDir), record.bootstrapId);
-    refuseOtherPoint(started, request, isFinished);
+    const started = await readOriginalRestoreOptions(
+      await StateDir.open(context.stateDir),
+      record.bootstrapId,
+    );
+    refuseOtherRecoveryPoint(started, request, isFinished);
     return { kind: isFinished ? 'rebuilt' : 'restoring', cluster: cluster.topology.name };
   }
-  const lost = lostRecord({ cluster, record, lost: undefined, alive });
+  const lost = requireLostClusterRecord({ cluster, record, lost: undefined, alive });
   await forgetHosts(state, lost, lost.readdressing?.topology);
-  const forget = { clusterId: lost.clusterId, steps: forgetSteps(cluster) };
+  const forget = { clusterId: lost.clusterId, steps: describeForgetHostsSteps(cluster) };
   return observeLost(context, request, found, await readCluster(state), forget);
 }
 
@@ -75,16 +78,16 @@ async function observeCluster(
 async function observeLost(
   context: CommandContext,
   request: RebuildRequest,
-  found: FoundState,
+  found: LocatedCoordinatorState,
   stored: Cluster,
-  forget: LostFacts['forget'],
-): Promise<LostFacts> {
+  forget: LostClusterFacts['forget'],
+): Promise<LostClusterFacts> {
   const record = await readClusterRecord(stored.state);
   const { reading, apply } = previewTopology(request.file, found.files, { cluster: stored, record });
   const { topology } = reading;
   refuseOtherBucket(topology, found.destination);
   const cluster = { state: stored.state, topology, nodeAddresses: nodeAddressesOf(topology) };
-  const targets = targetsOf(cluster.nodeAddresses, [], request.hosts);
+  const targets = resolveInstallTargets(cluster.nodeAddresses, [], request.hosts);
   const { files, etcdFile, warnings } = await observeLostFiles(cluster, request);
   const { point, doubts, verify } = await findRecoveryPoint(context, cluster, request);
   const hosts = await inspectHosts(context, { ...request, reading }, targets, { cluster, record });
@@ -101,7 +104,7 @@ async function observeLost(
     hosts,
     point,
     warnings: [
-      ...doubts.map((doubt) => `warning: ${doubt}`),
+      ...doubts.map((warning) => `warning: ${warning}`),
       ...reading.warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
       ...warnings,
     ],
@@ -118,9 +121,9 @@ function probeHosts(
     withAgents(
       cluster,
       cluster.nodeAddresses,
-      async (reached) => ({
-        alive: await respondingNodes(cluster, reached),
-        generations: reached.links.map(({ hello }) => hello.generation),
+      async (connections) => ({
+        alive: await respondingNodes(cluster, connections),
+        generations: connections.links.map(({ hello }) => hello.generation),
       }),
       true,
     ),
@@ -129,13 +132,13 @@ function probeHosts(
 
 /** The previous hosts may have started again since an earlier run forgot them. */
 async function refuseReturnedHosts(context: CommandContext, lost: ClusterRecord): Promise<void> {
-  const previous = await forgottenCluster(context.stateDir, lost);
+  const previous = await openLostClusterState(context.stateDir, lost);
   const alive = previous === undefined ? [] : (await probeHosts(context, previous)).alive;
   if (alive.length > 0)
     throw new Failure({
       exit: 'refused',
       what: `the previous ${alive.length === 1 ? 'host' : 'hosts'} of ${alive.join(', ')} responded`,
       cause: 'a previous host may have newer data than the backup, and applications still trust it',
-      next: `${refusals.undoRebuild().next}\nto rebuild anyway, shut them down permanently and run the same command again`,
+      next: `${refusalAdvice.undoRebuild().next}\nto rebuild anyway, shut them down permanently and run the same command again`,
     });
 }

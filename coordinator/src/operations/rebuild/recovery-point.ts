@@ -1,15 +1,19 @@
 /** Finds the data that a rebuild restores, and checks that it can be decrypted. Needs no agent and no disk space. */
-import { runAgain } from '../../base/advice/retry.js';
+import { rerunAdvice } from '../../base/advice/retry.js';
 import { type CommandContext, silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
-import { findSource, olderBaseAdvice, type Search } from '../backup/history/bucket-source.js';
-import type { UntilRequest } from '../backup/history/failures.js';
-import { joinedSegments, openSearch } from '../backup/history/from-bucket.js';
+import {
+  type BucketSearch,
+  findReplaySource,
+  olderBaseSnapshotAdvice,
+} from '../backup/history/bucket-source.js';
+import type { PointInTimeRequest } from '../backup/history/failures.js';
+import { concatLogSegments, openBucketSearch } from '../backup/history/from-bucket.js';
 import { readDecryptionKeys } from '../backup/snapshots/sources/decryption-keys.js';
-import { locateInBucket } from '../backup/snapshots/sources/locate-in-bucket.js';
-import { checkReadable } from '../backup/snapshots/sources/located-snapshot.js';
-import { selectRemote } from '../backup/snapshots/sources/plan/remote-snapshot.js';
+import { locateSnapshotInBucket } from '../backup/snapshots/sources/locate-in-bucket.js';
+import { checkSnapshotReadable } from '../backup/snapshots/sources/located-snapshot.js';
+import { selectRemoteSnapshot } from '../backup/snapshots/sources/plan/remote-snapshot.js';
 import type { RecoveryPoint } from './plan/plan-rebuild.js';
 import type { RebuildRequest } from './request.js';
 
@@ -26,16 +30,16 @@ export async function findRecoveryPoint(
   cluster: Cluster,
   request: RebuildRequest,
 ): Promise<FoundPoint> {
-  const { snapshot: wanted, recoveryFile, until } = request;
+  const { snapshot: snapshotName, recoveryFile, until } = request;
   const keys = await readDecryptionKeys(recoveryFile, 'the backup');
-  const query = bucketRequest(request, `s3:${wanted}`);
+  const query = bucketRestoreRequest(request, `s3:${snapshotName}`);
   const { search, source } = await context.progress.phase('Find the recovery point', async () => {
-    const search = await openSearch(cluster, query, keys);
-    const replaysLog = until !== undefined || (await hasLog(search, wanted));
-    return { search, source: replaysLog ? await findSource(cluster, search, wanted) : undefined };
+    const search = await openBucketSearch(cluster, query, keys);
+    const replaysLog = until !== undefined || (await hasLog(search, snapshotName));
+    return { search, source: replaysLog ? await findReplaySource(cluster, search, snapshotName) : undefined };
   });
   if (source === undefined) {
-    const located = await locateInBucket(context, cluster, query, wanted, keys);
+    const located = await locateSnapshotInBucket(context, cluster, query, snapshotName, keys);
     const listed = search.snapshots.find(({ name }) => `s3:${name}` === located.name);
     if (listed === undefined) throw stillUploading([`${located.name} is new`]);
     return {
@@ -46,7 +50,7 @@ export async function findRecoveryPoint(
         at: listed.takenAt,
       },
       doubts: [],
-      verify: () => checkReadable(context, located),
+      verify: () => checkSnapshotReadable(context, located),
     };
   }
   const { base, chain } = source;
@@ -62,22 +66,25 @@ export async function findRecoveryPoint(
     },
     doubts: source.warnings ?? [],
     async verify() {
-      const ifDamaged = await olderBaseAdvice(search, base);
-      await checkReadable(context, await locateInBucket(context, cluster, query, base.name, keys, ifDamaged));
-      await checkReadable(context, joinedSegments(source, search.read));
+      const ifDamaged = await olderBaseSnapshotAdvice(search, base);
+      await checkSnapshotReadable(
+        context,
+        await locateSnapshotInBucket(context, cluster, query, base.name, keys, ifDamaged),
+      );
+      await checkSnapshotReadable(context, concatLogSegments(source, search.read));
     },
   };
 }
 
-export function bucketRequest(
+export function bucketRestoreRequest(
   { recoveryFile, credentialsFile, until = { kind: 'end', typed: 'end' } }: RebuildRequest,
   argument: string,
-): UntilRequest & { readonly argument: string } {
+): PointInTimeRequest & { readonly argument: string } {
   return { argument, option: '--from', until, recoveryFile, credentialsFile };
 }
 
 /** Newer data in the bucket reveals previous hosts that are running, even if the coordinator cannot reach them. */
-export async function refuseMovedPoint(
+export async function refuseChangedRecoveryPoint(
   cluster: Cluster,
   request: RebuildRequest,
   planned: RecoveryPoint,
@@ -96,16 +103,16 @@ function stillUploading(where: readonly string[]): Failure {
     what: 'the backup in the bucket has changed since this command started',
     where,
     cause: 'the previous hosts are probably still running, although this host cannot reach them',
-    next: `check the previous hosts; if they are permanently shut down, ${runAgain}`,
+    next: `check the previous hosts; if they are permanently shut down, ${rerunAdvice}`,
   });
 }
 
 /** The bucket decides instead of the topology, because the state may predate a change of `snapshots.continuous`. */
-async function hasLog({ log, snapshots }: Search, wanted: string): Promise<boolean> {
-  const snapshot = selectRemote(snapshots, wanted)?.snapshot;
+async function hasLog({ log, snapshots }: BucketSearch, snapshotName: string): Promise<boolean> {
+  const snapshot = selectRemoteSnapshot(snapshots, snapshotName)?.snapshot;
   if (snapshot === undefined) return false;
   if ((await log.baseOf(snapshot)) !== undefined) return true;
-  if (wanted !== 'latest') return false;
+  if (snapshotName !== 'latest') return false;
   // No log starts at the newest snapshot, but that of an older one may reach beyond it.
   const history = (await log.describe(snapshot))?.history;
   return (await log.ranges(snapshots)).some(

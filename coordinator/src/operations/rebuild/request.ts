@@ -1,5 +1,5 @@
 /** The input of `rebuild --recovery-file`. */
-import type { Moment } from '../../base/moments.js';
+import type { PointInTime } from '../../base/moments.js';
 import type { SshAccess } from '../converge/request.js';
 
 export interface RebuildRequest extends SshAccess {
@@ -12,7 +12,7 @@ export interface RebuildRequest extends SshAccess {
   /** `latest`, or the name of a snapshot in the bucket. */
   readonly snapshot: string;
   /** Defaults to the end of the log, or to the snapshot itself if no log continues it. */
-  readonly until: Moment | undefined;
+  readonly until: PointInTime | undefined;
   readonly exact: boolean;
   readonly timeoutMs: number;
 }

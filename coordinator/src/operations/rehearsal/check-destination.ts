@@ -1,55 +1,56 @@
 /** Tests an S3 destination from every agent, and the state credentials from the coordinator, before either is used. */
 import type { Bucket } from '@etcd-agent/offsite';
-import { isOffsiteError, statePrefix } from '@etcd-agent/offsite/formats';
-import type { DestinationCheck, S3Settings, UploadConfig } from '@etcd-agent/protocol';
+import { isOffsiteError, stateBackupPrefix } from '@etcd-agent/offsite/formats';
+import type { S3DestinationCheck, S3Settings, UploadConfig } from '@etcd-agent/protocol';
 import { Failure } from '../../base/failure.js';
-import { agentLevels, askAgents } from '../../cluster/agents/ask-agents.js';
-import { requireAgents } from '../../cluster/agents/plan/require-agents.js';
+import { agentFeatureLevels, queryAgents } from '../../cluster/agents/ask-agents.js';
+import { requireAgentFeatureLevel } from '../../cluster/agents/plan/require-agents.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
-import { claimPrefix } from '../../cluster/secrets/claim-prefix.js';
-import { readCredentials, readDestination } from '../../cluster/secrets/s3-access.js';
+import { claimBucketPrefix } from '../../cluster/secrets/claim-prefix.js';
+import { readS3Credentials, readS3Destination } from '../../cluster/secrets/s3-access.js';
 import { readBackupKey } from '../../store/state/backup-key.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { Topology } from '../../store/topology/read.js';
-import { judgeDestination } from './plan/judge-destination.js';
+import { evaluateDestinationChecks } from './plan/judge-destination.js';
 
 /** Longer than the agent's own limit for a check. */
 const checkMsMax = 120_000;
 const limits = { idleMs: 10_000, requestMs: 15_000, attempts: 2 } as const;
 
 /** Returns warnings, or throws Failure if uploads would fail. Writes only small probe objects. */
-export async function checkDestination(
+export async function checkBackupDestination(
   state: StateDir,
   { name: cluster, snapshots }: Pick<Topology, 'name' | 'snapshots'>,
   config: UploadConfig,
   links: readonly NodeLink[],
 ): Promise<string[]> {
-  const reached = { links, failures: [] };
-  const levels = await agentLevels(reached);
-  requireAgents(levels, 6, 'snapshots.s3');
-  if (snapshots?.continuous) requireAgents(levels, 10, 'snapshots.continuous');
-  if (config.credentials.accessKeyId === undefined) requireAgents(levels, 11, 'credential_process');
+  const connections = { links, failures: [] };
+  const levels = await agentFeatureLevels(connections);
+  requireAgentFeatureLevel(levels, 6, 'snapshots.s3');
+  if (snapshots?.continuous) requireAgentFeatureLevel(levels, 10, 'snapshots.continuous');
+  if (config.credentials.accessKeyId === undefined)
+    requireAgentFeatureLevel(levels, 11, 'credential_process');
   const request = { config, ...(snapshots?.continuous && { log: true as const }) };
   const backsUpState = (await readBackupKey(state)) !== undefined;
   const [{ answered, silent }, own] = await Promise.all([
-    askAgents(reached, (link) => link.call('s3.check', request, checkMsMax)),
+    queryAgents(connections, (link) => link.call('s3.check', request, checkMsMax)),
     backsUpState ? checkFromCoordinator(cluster, config) : undefined,
   ]);
   if (silent[0] !== undefined) throw silent[0].failure;
-  return judgeDestination(
+  return evaluateDestinationChecks(
     answered.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, check: value })),
     own,
   );
 }
 
 /** Claims the prefix right away instead of at the first upload. The agents try again if this fails. */
-export async function claimDestination(
+export async function claimBackupDestination(
   state: StateDir,
   cluster: string,
   settings: S3Settings,
 ): Promise<void> {
   try {
-    await claimPrefix(state, await coordinatorBucket(settings), cluster);
+    await claimBucketPrefix(state, await coordinatorBucket(settings), cluster);
   } catch (error) {
     if (!isOffsiteError(error) && !(error instanceof Failure)) throw error;
   }
@@ -58,7 +59,7 @@ export async function claimDestination(
 async function checkFromCoordinator(
   cluster: string,
   { settings, owner }: UploadConfig,
-): Promise<DestinationCheck> {
+): Promise<S3DestinationCheck> {
   const { foreignOwnerProblem, probeBucket, readOwnership } = await import('@etcd-agent/offsite');
   const bucket = await coordinatorBucket(settings);
   try {
@@ -66,7 +67,7 @@ async function checkFromCoordinator(
       return { kind: 'failed', problem: foreignOwnerProblem(bucket.destination, cluster) };
     return {
       kind: 'writable',
-      ...(await probeBucket(bucket, cluster, 'coordinator', statePrefix(bucket.destination, cluster))),
+      ...(await probeBucket(bucket, cluster, 'coordinator', stateBackupPrefix(bucket.destination, cluster))),
     };
   } catch (error) {
     if (!isOffsiteError(error)) throw error;
@@ -78,7 +79,7 @@ async function checkFromCoordinator(
 }
 
 async function coordinatorBucket(settings: S3Settings): Promise<Bucket> {
-  const credentials = await readCredentials(settings.stateCredentialsFile ?? settings.credentialsFile);
+  const credentials = await readS3Credentials(settings.stateCredentialsFile ?? settings.credentialsFile);
   const offsite = await import('@etcd-agent/offsite');
-  return new offsite.Bucket(await readDestination(settings), credentials, limits);
+  return new offsite.Bucket(await readS3Destination(settings), credentials, limits);
 }

@@ -4,19 +4,19 @@ import type { ProbeResult, ProbeTarget } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
-import type { NodeReport } from '../../cluster/preflight/findings.js';
+import type { PreflightReport } from '../../cluster/preflight/findings.js';
 import { etcdSettingsOf } from '../../cluster/specs/plan/tuning.js';
 import type { Topology } from '../../store/topology/read.js';
-import { tuningOf } from '../../store/topology/schema/etcd-settings.js';
+import { etcdTuningOf } from '../../store/topology/schema/etcd-settings.js';
 
 /** Maximum number of connectivity probes. A probe is retried because it can time out on an overloaded host. */
 const probesMax = 3;
 
-export interface HostFindings {
+export interface HostConnectivityFindings {
   readonly unbindable: readonly { readonly node: string; readonly problem: string }[];
   readonly unreachable: readonly string[];
   /** The results of each node's probes of the new peer addresses. */
-  readonly sources: readonly Pick<NodeReport, 'nodeAddress' | 'probes'>[];
+  readonly sources: readonly Pick<PreflightReport, 'nodeAddress' | 'probes'>[];
   readonly databases: readonly { readonly node: string; readonly bytes: number }[];
 }
 
@@ -25,21 +25,21 @@ export interface HostFindings {
  * Agents that are too old to support this check are skipped. The peer ports of the nodes in `alsoProbed` are probed
  * only to learn the source addresses.
  */
-export async function checkHosts(
+export async function checkHostConnectivity(
   links: readonly NodeLink[],
   peers: readonly NodeLink[],
   { etcd }: Topology,
   alsoProbed: readonly string[] = [],
-): Promise<HostFindings> {
+): Promise<HostConnectivityFindings> {
   const nonce = randomBytes(16).toString('hex');
   try {
-    const answers = await runOnAllAgents(links, async ({ call, nodeAddress }) => {
+    const responses = await runOnAllAgents(links, async ({ call, nodeAddress }) => {
       const check = await ignoreUnknownMethod(
-        call('rehearsal.checkHost', { settings: etcdSettingsOf(tuningOf({ etcd }), nodeAddress), nonce }),
+        call('rehearsal.checkHost', { settings: etcdSettingsOf(etcdTuningOf({ etcd }), nodeAddress), nonce }),
       );
       return check === undefined ? [] : [{ ...nodeAddress, ...check }];
     });
-    const checks = answers.flat();
+    const checks = responses.flat();
     const targets = checks
       .filter(({ name, awaitsProbe }) => awaitsProbe || alsoProbed.includes(name))
       .map(

@@ -1,8 +1,8 @@
 /** Verifies that the DNS names in a target topology resolve correctly before any member depends on them. */
 import { Failure } from '../../base/failure.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
-import { dnsProblems, type HostLookups } from '../../cluster/preflight/judge-dns.js';
-import { resolveNames } from '../../cluster/preflight/resolve-names.js';
+import { dnsProblems, type HostDnsLookups } from '../../cluster/preflight/judge-dns.js';
+import { resolveNodeHostnames } from '../../cluster/preflight/resolve-names.js';
 import { openCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { dnsNamesOf, type NodeAddress } from '../../store/topology/node-addresses.js';
 
@@ -11,12 +11,15 @@ import { dnsNamesOf, type NodeAddress } from '../../store/topology/node-addresse
  * unusable. Names that a running cluster already uses only have to resolve, so that a later edit of /etc/hosts on one
  * host does not block a restore.
  */
-export async function checkNames(
+export async function checkNameResolution(
   stateDir: string,
   links: readonly NodeLink[],
   joining: readonly NodeAddress[] = [],
-): Promise<readonly HostLookups[]> {
-  const hosts = await resolveNames(links, [...links.map(({ nodeAddress }) => nodeAddress), ...joining]);
+): Promise<readonly HostDnsLookups[]> {
+  const hosts = await resolveNodeHostnames(links, [
+    ...links.map(({ nodeAddress }) => nodeAddress),
+    ...joining,
+  ]);
   const found = dnsProblems(hosts);
   if (found.length === 0) return hosts;
   const { state, nodeAddresses } = await openCluster(stateDir);

@@ -7,7 +7,7 @@ import { silentContext } from '../../base/context.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { parseTopology } from '../../store/topology/read.js';
-import { rehearse } from './rehearse.js';
+import { rehearseTopology } from './rehearse.js';
 
 const host = { problems: [], awaitsProbe: false, databaseBytes: null };
 const current = { 'rehearsal.checkHost': host, 'rehearsal.run': { kind: 'served' } };
@@ -28,7 +28,7 @@ function rehearseOn(agents: readonly Record<string, unknown>[], etcd = '{}'): Pr
     nodeAddress,
     call: async (method: string) => agents[at]![method] ?? Promise.reject(new Fault('unknownMethod', method)),
   })) as unknown as NodeLink[];
-  return rehearse(silentContext(stateDir), { reached: { links, failures: [] }, topology });
+  return rehearseTopology(silentContext(stateDir), { connections: { links, failures: [] }, topology });
 }
 
 const refusal = (where: string) => ({ parts: { exit: 'refused', where: [expect.stringContaining(where)] } });

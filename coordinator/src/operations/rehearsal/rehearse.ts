@@ -3,17 +3,20 @@
  * but etcd can be down.
  */
 import { cipherSuitesOption, effectiveQuota, harmfulSettings, typicalValueBytes } from '@etcd-agent/etcd';
-import { ignoreUnknownMethod, sizeText } from '@etcd-agent/protocol';
+import { formatBytes, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { editTopology, thenApply } from '../../base/advice/refusals.js';
+import { changeThenApplyAdvice, editTopologyAdvice } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure, type Remedy } from '../../base/failure.js';
-import { agentLevels } from '../../cluster/agents/ask-agents.js';
-import { requireAgents, requirePolicyAgents } from '../../cluster/agents/plan/require-agents.js';
-import { combineNodeFailures, type Reached, runOnAllAgents } from '../../cluster/link/connect.js';
+import { agentFeatureLevels } from '../../cluster/agents/ask-agents.js';
+import {
+  requireAgentFeatureLevel,
+  requireAgentPolicySupport,
+} from '../../cluster/agents/plan/require-agents.js';
+import { type AgentConnections, combineNodeFailures, runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
-import type { HostLookups } from '../../cluster/preflight/judge-dns.js';
-import { sourceAddress } from '../../cluster/preflight/judge-network.js';
+import type { HostDnsLookups } from '../../cluster/preflight/judge-dns.js';
+import { checkSourceAddress } from '../../cluster/preflight/judge-network.js';
 import { openCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { etcdSettingsOf } from '../../cluster/specs/plan/tuning.js';
 import { isHttp, isLoopback } from '../../store/topology/addresses.js';
@@ -21,18 +24,18 @@ import { withOldAndNewAddresses } from '../../store/topology/changes/moves.js';
 import { type NodeAddress, nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { usesPlaintext } from '../../store/topology/plaintext.js';
 import type { Topology } from '../../store/topology/read.js';
-import { tuningOf } from '../../store/topology/schema/etcd-settings.js';
-import { checkHosts, type HostFindings } from './check-hosts.js';
-import { checkNames } from './check-names.js';
+import { etcdTuningOf } from '../../store/topology/schema/etcd-settings.js';
+import { checkHostConnectivity, type HostConnectivityFindings } from './check-hosts.js';
+import { checkNameResolution } from './check-names.js';
 
 /**
  * Timeout for the request that tests a configuration on an agent. Longer than the agent's own deadline, so that the
  * agent has time to return a specific error.
  */
-const answerMsMax = 180_000;
+const responseMsMax = 180_000;
 
-export interface Rehearsal {
-  readonly reached: Reached;
+export interface TopologyRehearsalOptions {
+  readonly connections: AgentConnections;
   /** The target topology. */
   readonly topology: Topology;
   /** The nodes on which etcd will be started with the target topology's settings. Defaults to all reachable nodes. */
@@ -52,16 +55,23 @@ export interface Rehearsal {
  * Tests the target topology on the hosts and returns any warnings. Throws Failure if the topology would leave a member
  * unable to serve requests.
  */
-export async function rehearse(
+export async function rehearseTopology(
   { progress, stateDir }: Pick<CommandContext, 'progress' | 'stateDir'>,
-  { reached, topology, nodes, program, replacesData = false, isUnmanaged = false }: Rehearsal,
+  {
+    connections,
+    topology,
+    nodes,
+    program,
+    replacesData = false,
+    isUnmanaged = false,
+  }: TopologyRehearsalOptions,
 ): Promise<string[]> {
-  const missing = reached.failures.filter(({ nodeAddress }) => nodes?.includes(nodeAddress.name));
+  const missing = connections.failures.filter(({ nodeAddress }) => nodes?.includes(nodeAddress.name));
   if (missing.length > 0) throw combineNodeFailures(missing);
   // The agent connections may still refer to the nodes' old addresses, so pair each connection with the address in the
   // target topology.
   const peers = nodeAddressesOf(topology).flatMap((nodeAddress) =>
-    reached.links
+    connections.links
       .filter((link) => link.nodeAddress.name === nodeAddress.name)
       .map((link) => ({ ...link, nodeAddress })),
   );
@@ -69,19 +79,27 @@ export async function rehearse(
   const names = links.map(({ nodeAddress }) => nodeAddress.name);
   if (names.length === 0) return [];
   if (topology.etcd.options?.[cipherSuitesOption] !== undefined)
-    requireAgents(await agentLevels({ links, failures: [] }), 4, 'the cipher-suites option');
+    requireAgentFeatureLevel(
+      await agentFeatureLevels({ links, failures: [] }),
+      4,
+      'the cipher-suites option',
+    );
   if (topology.etcd.options?.ETCD_INITIAL_ELECTION_TICK_ADVANCE !== undefined)
-    requireAgents(await agentLevels({ links, failures: [] }), 8, 'the initial-election-tick-advance option');
+    requireAgentFeatureLevel(
+      await agentFeatureLevels({ links, failures: [] }),
+      8,
+      'the initial-election-tick-advance option',
+    );
   if (topology.etcd.clientCertificates !== undefined)
-    requireAgents(await agentLevels({ links, failures: [] }), 5, 'etcd.clientCertificates');
+    requireAgentFeatureLevel(await agentFeatureLevels({ links, failures: [] }), 5, 'etcd.clientCertificates');
   if (nodeAddressesOf(topology).some(usesPlaintext))
-    requireAgents(await agentLevels({ links: peers, failures: [] }), 5, 'etcd.plaintext');
-  requirePolicyAgents(await agentLevels({ links: peers, failures: [] }), topology);
+    requireAgentFeatureLevel(await agentFeatureLevels({ links: peers, failures: [] }), 5, 'etcd.plaintext');
+  requireAgentPolicySupport(await agentFeatureLevels({ links: peers, failures: [] }), topology);
   const inherited = await refuseHarmfulSettings(stateDir, topology, names);
   return progress.phase(`Test the etcd settings on ${names.join(', ')}`, async () => {
-    const lookups = await checkNames(stateDir, peers);
+    const lookups = await checkNameResolution(stateDir, peers);
     const securing = await securedPeers(stateDir, nodeAddressesOf(topology));
-    const { unbindable, unreachable, sources, databases } = await checkHosts(
+    const { unbindable, unreachable, sources, databases } = await checkHostConnectivity(
       isUnmanaged ? [] : links,
       peers,
       topology,
@@ -92,13 +110,13 @@ export async function rehearse(
       refuse('etcd could not listen on its addresses', problems, cannotListenAdvice(unbindable[0]));
     }
     refuse('a new peer address is unreachable', unreachable, {
-      next: `open the port in the firewalls between the hosts; or ${editTopology('correct the address')}`,
+      next: `open the port in the firewalls between the hosts; or ${editTopologyAdvice('correct the address')}`,
     });
     if (!isUnmanaged) await refuseUncertifiedSources(stateDir, topology, sources, lookups, securing);
     if (!replacesData) refuseOverQuota(databases, topology);
     if (inherited.length > 0)
       return inherited.map((problem) => `warning: the change was not tested in advance because ${problem}`);
-    const results = await runOnAllAgents(links, (link) => runThrowaway(link, topology, program));
+    const results = await runOnAllAgents(links, (link) => runTemporaryEtcd(link, topology, program));
     const problems = results.flatMap((result, at) =>
       result.problems.map((problem) => `${names[at]}: ${problem}`),
     );
@@ -131,41 +149,41 @@ export async function refuseHarmfulSettings(
   return problems;
 }
 
-function refuseOverQuota(databases: HostFindings['databases'], { etcd }: Topology): void {
+function refuseOverQuota(databases: HostConnectivityFindings['databases'], { etcd }: Topology): void {
   const quota = effectiveQuota(etcd);
   refuse(
-    `the database does not fit within ${etcd.quotaBackendBytes ? 'the' : "etcd's default"} quota of ${sizeText(quota)}`,
+    `the database does not fit within ${etcd.quotaBackendBytes ? 'the' : "etcd's default"} quota of ${formatBytes(quota)}`,
     databases
       .filter(({ bytes }) => bytes + typicalValueBytes >= quota)
-      .map(({ node, bytes }) => `${node}: the database size is ${sizeText(bytes)}`),
+      .map(({ node, bytes }) => `${node}: the database size is ${formatBytes(bytes)}`),
     {
       cause: 'etcd would raise a NOSPACE alarm and reject every write',
-      next: `${editTopology('raise etcd.quotaBackendBytes')}; or shrink the database: ${coordinator()} compact, then ${coordinator()} defrag`,
+      next: `${editTopologyAdvice('raise etcd.quotaBackendBytes')}; or shrink the database: ${coordinator()} compact, then ${coordinator()} defrag`,
     },
   );
 }
 
-async function runThrowaway(
+async function runTemporaryEtcd(
   { call, nodeAddress }: NodeLink,
   { etcd }: Topology,
-  program: string | undefined,
+  binary: string | undefined,
 ): Promise<{ readonly problems: readonly string[]; readonly skipped?: string }> {
-  const choice = program === undefined ? {} : { program };
+  const choice = binary === undefined ? {} : { program: binary };
   const result = await ignoreUnknownMethod(
     call(
       'rehearsal.run',
-      { settings: etcdSettingsOf(tuningOf({ etcd }), nodeAddress), ...choice },
-      answerMsMax,
+      { settings: etcdSettingsOf(etcdTuningOf({ etcd }), nodeAddress), ...choice },
+      responseMsMax,
     ),
   );
   if (result?.kind === 'failed') return result;
   if (result?.kind === 'served') return { problems: [] };
   if (result?.kind === 'skipped') return { problems: [], skipped: result.why };
-  const tried = await ignoreUnknownMethod(
+  const tested = await ignoreUnknownMethod(
     call('etcd.tryOptions', { options: etcd.options ?? {}, ...choice }),
   );
   return {
-    problems: tried?.problems ?? [],
+    problems: tested?.problems ?? [],
     skipped: 'the agent is too old to test changes in advance or roll them back automatically',
   };
 }
@@ -175,12 +193,12 @@ function refuse(what: string, where: readonly string[], advice: Remedy): void {
 }
 
 function rehearsalFailedAdvice(): Remedy {
-  return { next: editTopology('correct the etcd settings') };
+  return { next: editTopologyAdvice('correct the etcd settings') };
 }
 
 function cannotListenAdvice({ node }: { readonly node: string }): Remedy {
   return {
-    next: `on ${node}: free the port or assign the address (see ss -ltnp and ip address); or ${editTopology('use another address or port')}`,
+    next: `on ${node}: free the port or assign the address (see ss -ltnp and ip address); or ${editTopologyAdvice('use another address or port')}`,
   };
 }
 
@@ -203,8 +221,8 @@ async function securedPeers(stateDir: string, targets: readonly NodeAddress[]): 
 async function refuseUncertifiedSources(
   stateDir: string,
   { nodes }: Topology,
-  sources: HostFindings['sources'],
-  lookups: readonly HostLookups[],
+  sources: HostConnectivityFindings['sources'],
+  lookups: readonly HostDnsLookups[],
   securing: readonly string[] = [],
 ): Promise<void> {
   const checked = nodes.map(
@@ -216,7 +234,7 @@ async function refuseUncertifiedSources(
     .map(({ nodeAddress: after, probes }) => {
       const before = nodeAddresses.find(({ name }) => name === after.name) ?? after;
       const dns = lookups.find(({ nodeAddress }) => nodeAddress.name === after.name);
-      return sourceAddress({ nodeAddress: withOldAndNewAddresses({ before, after }), probes, dns });
+      return checkSourceAddress({ nodeAddress: withOldAndNewAddresses({ before, after }), probes, dns });
     })
     .filter(({ result }) => result === 'fail');
   if (failed.length > 0)
@@ -224,7 +242,7 @@ async function refuseUncertifiedSources(
       exit: 'refused',
       what: 'the members would reject connections on the peer network',
       where: failed.map(({ node, message }) => `${node}: ${message}`),
-      next: thenApply(
+      next: changeThenApplyAdvice(
         "set the node's peerAddress to the reported source address, or add that address to its ips list",
       ),
     });

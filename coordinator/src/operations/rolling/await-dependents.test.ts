@@ -1,18 +1,21 @@
 import { systemClock } from '@etcd-agent/platform';
-import type { DependentView } from '@etcd-agent/protocol';
+import type { DependentUnitView } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
 import { Failure } from '../../base/failure.js';
-import { awaitDependents } from './await-dependents.js';
+import { awaitDependentUnits } from './await-dependents.js';
 
 /** Resolves to the time that the wait took. */
-async function wait(at: (nowMs: number) => Pick<DependentView, 'state' | 'restart'>, isEarlierStop = false) {
+async function wait(
+  at: (nowMs: number) => Pick<DependentUnitView, 'state' | 'restart'>,
+  isEarlierStop = false,
+) {
   let nowMs = 0;
   const sleep = async (ms: number) => {
     nowMs += ms;
   };
   const query = async () => [{ name: 'db.service', isBound: true, ...at(nowMs) }];
   const clock = { ...systemClock, monotonicMs: () => nowMs, sleep };
-  await awaitDependents({ node: 'n0', query, isEarlierStop, clock });
+  await awaitDependentUnits({ node: 'n0', query, isEarlierStop, clock });
   return nowMs;
 }
 

@@ -3,13 +3,13 @@
  * host before etcd is stopped on the next.
  */
 import type { Clock } from '@etcd-agent/platform';
-import { type DependentView, dependentStartMsMax } from '@etcd-agent/protocol';
+import { type DependentUnitView, dependentStartMsMax } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { system } from '../../base/system.js';
-import { onAgent } from '../../cluster/agents/ask-agents.js';
-import { askDependents, dependentsOn } from '../../cluster/agents/ask-dependents.js';
-import { failedRestart } from '../../cluster/agents/plan/dependents.js';
+import { withAgent } from '../../cluster/agents/ask-agents.js';
+import { dependentUnitsOn, queryDependentUnits } from '../../cluster/agents/ask-dependents.js';
+import { describeFailedUnitRestart } from '../../cluster/agents/plan/dependents.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { openCluster } from '../../cluster/record/open-cluster.js';
 
@@ -18,25 +18,25 @@ const waitMsMax = dependentStartMsMax + 15_000;
 const pollMs = 500;
 
 /** Both functions throw Failure if a unit has failed or is still not running at the deadline. */
-export interface DependentGate {
+export interface DependentUnitGate {
   /** Checks for units that an earlier stop has left down, unless their node is the only one in `nodes`. */
   before(nodes: readonly string[]): Promise<void>;
   after(node: string): Promise<void>;
 }
 
-export async function openDependentGate(
+export async function createDependentUnitGate(
   { stateDir, progress }: Pick<CommandContext, 'stateDir' | 'progress'>,
   links: readonly NodeLink[],
-): Promise<DependentGate> {
-  const dependents = await askDependents(links);
+): Promise<DependentUnitGate> {
+  const dependents = await queryDependentUnits(links);
   const restarted: string[] = [];
 
   async function wait(node: string, isEarlierStop: boolean): Promise<void> {
     // The change may have rebooted the host or moved its agent, so this reconnects.
     const cluster = await openCluster(stateDir);
     const address = cluster.nodeAddresses.find(({ name }) => name === node)!;
-    const query = () => onAgent(cluster, address, dependentsOn);
-    await awaitDependents({ node, query, isEarlierStop, clock: system.clock });
+    const query = () => withAgent(cluster, address, dependentUnitsOn);
+    await awaitDependentUnits({ node, query, isEarlierStop, clock: system.clock });
   }
 
   const title = (node: string): string => `Wait for the units that depend on etcd on ${node}`;
@@ -58,13 +58,13 @@ export async function openDependentGate(
 
 interface Wait {
   readonly node: string;
-  readonly query: () => Promise<readonly DependentView[]>;
+  readonly query: () => Promise<readonly DependentUnitView[]>;
   /** If true, an operator has had the chance to stop a failed unit on purpose. */
   readonly isEarlierStop: boolean;
   readonly clock: Clock;
 }
 
-export async function awaitDependents({ node, query, isEarlierStop, clock }: Wait): Promise<void> {
+export async function awaitDependentUnits({ node, query, isEarlierStop, clock }: Wait): Promise<void> {
   const deadlineMs = clock.monotonicMs() + waitMsMax;
   for (;;) {
     const isLate = clock.monotonicMs() >= deadlineMs;
@@ -78,7 +78,8 @@ export async function awaitDependents({ node, query, isEarlierStop, clock }: Wai
         ({ restart, state }) => restart === 'failed' && !(isEarlierStop && state === 'stopped'),
       );
       const down = isLate ? [...failed, ...pending] : failed;
-      if (down.length > 0) throw new Failure({ exit: 'degraded', ...failedRestart({ node, units: down }) });
+      if (down.length > 0)
+        throw new Failure({ exit: 'degraded', ...describeFailedUnitRestart({ node, units: down }) });
       if (pending.length === 0) return;
     }
     await clock.sleep(pollMs);

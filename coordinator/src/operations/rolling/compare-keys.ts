@@ -1,10 +1,10 @@
 /** Checks that the members have consistent data. Runs after each restart, before the next member is restarted. */
 import { compareRevisions } from '@etcd-agent/etcd';
-import { type Clock, openGrpc } from '@etcd-agent/platform';
+import { type Clock, openGrpcClient } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { Failure } from '../../base/failure.js';
 import { etcdNetwork } from '../../cluster/members/etcd-network.js';
-import { Members } from '../../cluster/members/members.js';
+import { MemberClients } from '../../cluster/members/members.js';
 import { hashDifferences } from '../../cluster/members/plan/hash-differences.js';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
 import type { AdminCredentials } from '../../cluster/members/probe-members.js';
@@ -28,7 +28,7 @@ export async function requireConsistentData(
 ): Promise<void> {
   const healthy = members.filter((member) => member.healthy);
   if (healthy.length < 2 || healthy.some(({ fileBytes = 0 }) => fileBytes > bytesMax)) return;
-  const mismatch = await new Members(healthy, credentials, { clock }).findMismatch(policy);
+  const mismatch = await new MemberClients(healthy, credentials, { clock }).findMismatch(policy);
   if (mismatch !== undefined) throw inconsistentData(hashDifferences(mismatch));
 }
 
@@ -41,7 +41,7 @@ export async function requireEqualRevisions(
     .filter(({ healthy }) => healthy)
     .map(({ node, endpoint }) => ({
       node,
-      client: etcdNetwork.connectReader({ endpoint, ...credentials, deadlineMs: callMsMax }, openGrpc),
+      client: etcdNetwork.connectReader({ endpoint, ...credentials, deadlineMs: callMsMax }, openGrpcClient),
     }));
   try {
     const result = await compareRevisions(sources);

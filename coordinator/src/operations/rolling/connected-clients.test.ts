@@ -1,7 +1,7 @@
 /** Tests how applications connected to a member are detected and reported. */
 import { expect, it } from 'vitest';
 import { nodeAddresses } from '../../testing/situations.js';
-import { applicationsIn, clientNotes, withoutAgents } from './connected-clients.js';
+import { applicationConnections, connectedClientNotes, nonAgentConnections } from './connected-clients.js';
 
 const nodes = nodeAddresses(3);
 const [first, second] = nodes.map(({ address }) => address);
@@ -12,8 +12,8 @@ it('connections from agents and etcd itself are not applications, but others fro
     { address: first!, connections: 2 },
     { address: second!, connections: 1 },
   ];
-  expect(applicationsIn(clients, 'n0', nodes)).toEqual([{ address: '10.9.0.1', connections: 2 }]);
-  expect(applicationsIn([{ address: second!, connections: 5 }], 'n0', nodes)).toEqual([
+  expect(applicationConnections(clients, 'n0', nodes)).toEqual([{ address: '10.9.0.1', connections: 2 }]);
+  expect(applicationConnections([{ address: second!, connections: 5 }], 'n0', nodes)).toEqual([
     { address: second, connections: 4 },
   ]);
 });
@@ -29,16 +29,18 @@ it('an agent with several connections is not listed as an application, but a cli
       ],
       ['n1', { incoming: [], own: own.map(socket) }],
     ]);
-  expect(withoutAgents('n0', [sample([1, 2], [1]), sample([1, 2, 3], [1, 2])])).toEqual([]);
-  expect(withoutAgents('n0', [sample([1, 2, 4], [1, 2]), sample([1, 2, 4], [1])])).toEqual([
+  expect(nonAgentConnections('n0', [sample([1, 2], [1]), sample([1, 2, 3], [1, 2])])).toEqual([]);
+  expect(nonAgentConnections('n0', [sample([1, 2, 4], [1, 2]), sample([1, 2, 4], [1])])).toEqual([
     { address: second, connections: 1 },
   ]);
 });
 
 it('the suggested client endpoints list only the remaining members', () => {
-  expect(clientNotes([{ node: 'n0', address: '10.9.0.1', connections: 1 }], nodes.slice(1))).toEqual([
-    '10.9.0.1 is connected to n0 (1 connection)',
-    'endpoints for kube-apiserver: --etcd-servers=https://10.0.0.11:2379,https://10.0.0.12:2379',
-    'endpoints for Patroni: hosts: 10.0.0.11:2379,10.0.0.12:2379',
-  ]);
+  expect(connectedClientNotes([{ node: 'n0', address: '10.9.0.1', connections: 1 }], nodes.slice(1))).toEqual(
+    [
+      '10.9.0.1 is connected to n0 (1 connection)',
+      'endpoints for kube-apiserver: --etcd-servers=https://10.0.0.11:2379,https://10.0.0.12:2379',
+      'endpoints for Patroni: hosts: 10.0.0.11:2379,10.0.0.12:2379',
+    ],
+  );
 });

@@ -4,20 +4,20 @@
  */
 import type { DnsReport, PlaintextConnections } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { askAgents } from '../../cluster/agents/ask-agents.js';
-import type { Reached } from '../../cluster/link/connect.js';
-import { resolved } from '../../cluster/preflight/judge-dns.js';
-import { resolveNames } from '../../cluster/preflight/resolve-names.js';
-import { hostIn, isLoopback, isWildcard } from '../../store/topology/addresses.js';
+import { queryAgents } from '../../cluster/agents/ask-agents.js';
+import type { AgentConnections } from '../../cluster/link/connect.js';
+import { resolvedAddresses } from '../../cluster/preflight/judge-dns.js';
+import { resolveNodeHostnames } from '../../cluster/preflight/resolve-names.js';
+import { isLoopback, isWildcard, urlHost } from '../../store/topology/addresses.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-export interface MemberClient {
+export interface ConnectedClient {
   readonly node: string;
   readonly address: string;
   readonly connections: number;
 }
 
-type Connected = Omit<MemberClient, 'node'>;
+type Connected = Omit<ConnectedClient, 'node'>;
 /** The sockets that each agent reported, by node name. */
 type Sample = ReadonlyMap<string, PlaintextConnections>;
 
@@ -25,29 +25,30 @@ type Sample = ReadonlyMap<string, PlaintextConnections>;
  * Lists the applications connected to `members`, or to all members. Pass the links to all agents, because each one
  * identifies its own connections. A member whose agent does not respond is skipped.
  */
-export async function clientsOf(
-  links: Reached['links'],
+export async function listConnectedClients(
+  links: AgentConnections['links'],
   nodeAddresses: readonly NodeAddress[],
   members: readonly string[] = nodeAddresses.map(({ name }) => name),
-): Promise<MemberClient[]> {
-  const asked = links.filter(({ nodeAddress }) => members.includes(nodeAddress.name));
-  if (asked.length === 0) return [];
+): Promise<ConnectedClient[]> {
+  const queried = links.filter(({ nodeAddress }) => members.includes(nodeAddress.name));
+  if (queried.length === 0) return [];
   const samples = [await sampleSockets(links), await sampleSockets(links)] as const;
   const unreported = nodeAddresses.filter(({ name }) => !samples[1].has(name));
-  const { answered } = await askAgents({ links: asked, failures: [] }, async (link) => {
+  const { answered } = await queryAgents({ links: queried, failures: [] }, async (link) => {
     const { name } = link.nodeAddress;
-    const dns = unreported.length === 0 ? undefined : (await resolveNames([link], nodeAddresses))[0]?.report;
+    const dns =
+      unreported.length === 0 ? undefined : (await resolveNodeHostnames([link], nodeAddresses))[0]?.report;
     return samples[1].has(name)
-      ? applicationsIn(withoutAgents(name, samples), name, unreported, dns)
-      : applicationsIn((await link.call('etcd.clients', {})).clients, name, nodeAddresses, dns);
+      ? applicationConnections(nonAgentConnections(name, samples), name, unreported, dns)
+      : applicationConnections((await link.call('etcd.clients', {})).clients, name, nodeAddresses, dns);
   });
   return answered.flatMap(({ nodeAddress: { name: node }, value }) =>
     value.map((each) => ({ node, ...each })),
   );
 }
 
-async function sampleSockets(links: Reached['links']): Promise<Sample> {
-  const { answered } = await askAgents({ links, failures: [] }, (link) =>
+async function sampleSockets(links: AgentConnections['links']): Promise<Sample> {
+  const { answered } = await queryAgents({ links, failures: [] }, (link) =>
     ignoreUnknownMethod(link.call('etcd.connections', {})),
   );
   return new Map(answered.flatMap(({ nodeAddress, value }) => (value ? [[nodeAddress.name, value]] : [])));
@@ -57,7 +58,7 @@ async function sampleSockets(links: Reached['links']): Promise<Sample> {
  * Counts the connections to a member that no agent reports as its own. A connection must be in both samples, because
  * an agent can open or close one between its own report and the member's.
  */
-export function withoutAgents(node: string, samples: readonly [Sample, Sample]): Connected[] {
+export function nonAgentConnections(node: string, samples: readonly [Sample, Sample]): Connected[] {
   const text = ({ address, port }: PlaintextConnections['own'][number]) => `${address} ${port}`;
   const ofAgents = new Set(samples.flatMap((each) => [...each.values()].flatMap(({ own }) => own.map(text))));
   const [first, second] = samples.map(
@@ -75,7 +76,7 @@ export function withoutAgents(node: string, samples: readonly [Sample, Sample]):
  * Subtracts the usual connections of nodes whose agents are too old to identify them, or did not respond: one from each
  * agent, and one per scheme from the member itself for its JSON gateway.
  */
-export function applicationsIn(
+export function applicationConnections(
   clients: readonly Connected[],
   node: string,
   nodeAddresses: readonly NodeAddress[],
@@ -85,17 +86,20 @@ export function applicationsIn(
   // The gateway connects to each listener, and reaches a wildcard listener through loopback.
   const gateways = (address: string) =>
     [listenClientURLs, plaintextURLs]
-      .map((urls) => urls.map(hostIn))
+      .map((urls) => urls.map(urlHost))
       .filter((hosts) => hosts.includes(address) || (isLoopback(address) && hosts.some(isWildcard))).length;
   return clients.flatMap(({ address, connections }) => {
-    const agents = nodeAddresses.filter((each) => resolved(each.address, dns).includes(address));
+    const agents = nodeAddresses.filter((each) => resolvedAddresses(each.address, dns).includes(address));
     const left = connections - agents.length - gateways(address);
     return left > 0 ? [{ address, connections: left }] : [];
   });
 }
 
 /** Lists the connected clients and the endpoints they should switch to. `after` is the new membership. */
-export function clientNotes(clients: readonly MemberClient[], after: readonly NodeAddress[]): string[] {
+export function connectedClientNotes(
+  clients: readonly ConnectedClient[],
+  after: readonly NodeAddress[],
+): string[] {
   const hosts = after.map(({ clientURL }) => new URL(clientURL).host);
   return [
     ...clients.map(

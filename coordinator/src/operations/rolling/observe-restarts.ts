@@ -1,16 +1,16 @@
-/** Collects the member and agent state that `checkRestarts` needs. */
+/** Collects the member and agent state that `checkRestartSafety` needs. */
 
-import { fullRatio } from '@etcd-agent/etcd';
+import { quotaFullRatio } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
 import { system } from '../../base/system.js';
-import { agentLevels, askAgents } from '../../cluster/agents/ask-agents.js';
-import type { Reached } from '../../cluster/link/connect.js';
+import { agentFeatureLevels, queryAgents } from '../../cluster/agents/ask-agents.js';
+import type { AgentConnections } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { observeMembers } from '../../cluster/members/observe-members.js';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
-import type { Maintenance } from '../../cluster/record/open-maintenance.js';
-import type { AgentFacts, RestartFacts } from './plan/check-restarts.js';
-import { isSettled } from './plan/check-restarts.js';
+import type { MaintenanceContext } from '../../cluster/record/open-maintenance.js';
+import type { AgentRestartFacts, RestartFacts } from './plan/check-restarts.js';
+import { isObservationConsistent } from './plan/check-restarts.js';
 
 /** Allows several observations, although each takes 5 s while a member is listening but not serving yet. */
 const settleMsMax = 12_000;
@@ -19,15 +19,15 @@ const settleMsMax = 12_000;
  * Observes the members and agents, retrying briefly until their state is consistent. A recent start or election can
  * cause transient inconsistencies that should not fail the command.
  */
-export async function observeRestarts(
-  maintenance: Maintenance,
-  reached: Reached,
+export async function observeForRestart(
+  maintenance: MaintenanceContext,
+  connections: AgentConnections,
   quotaBytes: number,
 ): Promise<RestartFacts> {
-  const observe = () => observeOnce(maintenance, reached, quotaBytes);
+  const observe = () => observeOnce(maintenance, connections, quotaBytes);
   const first = await observe();
-  if (isSettled(first)) return first;
-  return observeUntil(observe, isSettled, {
+  if (isObservationConsistent(first)) return first;
+  return observeUntil(observe, isObservationConsistent, {
     clock: system.clock,
     everyMs: 500,
     untilMs: system.clock.monotonicMs() + settleMsMax,
@@ -35,15 +35,15 @@ export async function observeRestarts(
 }
 
 async function observeOnce(
-  maintenance: Maintenance,
-  reached: Reached,
+  maintenance: MaintenanceContext,
+  connections: AgentConnections,
   quotaBytes: number,
 ): Promise<RestartFacts> {
   const observing = observeForQuota(maintenance, quotaBytes);
   const [state, levels, { answered, silent }] = await Promise.all([
     observing,
-    agentLevels(reached),
-    askAgents(reached, (link) => agentFacts(link, observing)),
+    agentFeatureLevels(connections),
+    queryAgents(connections, (link) => agentFacts(link, observing)),
   ]);
   const agents = new Map(answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
   return { state, levels, silent, agents };
@@ -51,13 +51,13 @@ async function observeOnce(
 
 /** Reads the members' state, fetching only the details needed to check their databases against the given quota. */
 export function observeForQuota(
-  { nodeAddresses, credentials }: Maintenance,
+  { nodeAddresses, credentials }: MaintenanceContext,
   quotaBytes: number,
 ): Promise<ClusterState> {
-  return observeMembers(nodeAddresses, credentials, quotaBytes * fullRatio);
+  return observeMembers(nodeAddresses, credentials, quotaBytes * quotaFullRatio);
 }
 
-async function agentFacts(link: NodeLink, observing: Promise<ClusterState>): Promise<AgentFacts> {
+async function agentFacts(link: NodeLink, observing: Promise<ClusterState>): Promise<AgentRestartFacts> {
   const { service, dataDir, waiting, pendingRestart } = await link.call('node.observe', { etcd: 'leave' });
   const isHealthy = (await observing).members.some(
     ({ node, healthy }) => healthy && node === link.nodeAddress.name,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { MemberState } from '../../cluster/members/plan/member-states.js';
-import { oneMemberAtATime } from './one-member-at-a-time.js';
+import { runRollingChange } from './one-member-at-a-time.js';
 
 test('a rolling change waits for each member to become healthy before it stops the next one', async () => {
   const { finished, stoppedAtMs } = restartFollowers(50_000);
@@ -30,7 +30,7 @@ function restartFollowers(downMs: number) {
       isLeader: node === 'n0',
     };
   };
-  const finished = oneMemberAtATime({
+  const finished = runRollingChange({
     nodes: ['n1', 'n2'],
     verb: 'restart',
     operation: { step: (_name, run) => run() },

@@ -5,27 +5,27 @@
 import { type Clock, observeUntil } from '@etcd-agent/platform';
 import { type NodeLatency, timers } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { Cancellation } from '../../base/cancellation.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterState, MemberState } from '../../cluster/members/plan/member-states.js';
-import type { Operation } from '../../store/audit/operation.js';
-import type { DependentGate } from './await-dependents.js';
-import { blockers, nextMember } from './plan/next-member.js';
+import type { AuditedOperation } from '../../store/audit/operation.js';
+import type { DependentUnitGate } from './await-dependents.js';
+import { disruptionBlockers, nextMember } from './plan/next-member.js';
 import { RestartRejected } from './restart-member.js';
-import { type Connect, transferLeadership } from './transfer-leadership.js';
+import { type MemberConnector, transferLeadership } from './transfer-leadership.js';
 
-const againMs = 500;
+const pollMs = 500;
 
 export interface RollingChange {
   readonly nodes: readonly string[];
-  readonly operation: Pick<Operation, 'step'>;
+  readonly operation: Pick<AuditedOperation, 'step'>;
   readonly observe: () => Promise<ClusterState>;
-  readonly connect: Connect;
+  readonly connect: MemberConnector;
   /** Asks the agents which members are slow. If omitted, any healthy voter can become the leader. */
   readonly latencies?: () => Promise<readonly NodeLatency[]>;
   /** Set if the operation stops etcd. */
-  readonly dependents?: DependentGate;
+  readonly dependents?: DependentUnitGate;
   readonly clock: Clock;
   readonly cancellation: Pick<Cancellation, 'requested'>;
   /** The name of the operation, such as "defragment". */
@@ -39,24 +39,24 @@ export interface RollingChange {
 }
 
 /** Changes each member in turn. Throws Failure at the first problem, leaving the remaining members untouched. */
-export async function oneMemberAtATime(parts: RollingChange): Promise<void> {
-  const { operation, connect, observe, clock, verb, changeMember } = parts;
-  let remaining = [...parts.nodes];
+export async function runRollingChange(options: RollingChange): Promise<void> {
+  const { operation, connect, observe, clock, verb, changeMember } = options;
+  let remaining = [...options.nodes];
   const done: string[] = [];
   const addResume = (error: unknown): never => {
-    throw withResume(error, parts.resume(remaining));
+    throw withResume(error, options.resume(remaining));
   };
   // A restart clears a member's verdict, although its disk or host remains slow.
-  const atStart = (await parts.latencies?.()) ?? [];
-  await parts.dependents?.before(remaining).catch(addResume);
+  const atStart = (await options.latencies?.()) ?? [];
+  await options.dependents?.before(remaining).catch(addResume);
   while (remaining.length > 0) {
-    if (parts.cancellation.requested) throw interruptedBefore(parts, remaining);
+    if (options.cancellation.requested) throw interruptedBefore(options, remaining);
     // The leader goes last.
-    const latest = remaining.length === 1 && done.length > 0 ? await parts.latencies?.() : undefined;
-    const state = await waitUntilUnblocked(parts, remaining, done.length > 0);
-    const turn = nextMember(state, remaining, done, [...(latest ?? []), ...atStart]);
-    if (turn === undefined) return;
-    const { member, transferee } = turn;
+    const latest = remaining.length === 1 && done.length > 0 ? await options.latencies?.() : undefined;
+    const state = await waitUntilUnblocked(options, remaining, done.length > 0);
+    const next = nextMember(state, remaining, done, [...(latest ?? []), ...atStart]);
+    if (next === undefined) return;
+    const { member, transferee } = next;
     if (transferee !== undefined) {
       const name = `transfer leadership from ${member.node} to ${transferee.node}`;
       const isDone = ({ members }: ClusterState) =>
@@ -69,20 +69,20 @@ export async function oneMemberAtATime(parts: RollingChange): Promise<void> {
     await operation.step(`${verb} ${member.node}`, () => changeMember(member, state)).catch(addResume);
     done.push(member.node);
     remaining = remaining.filter((node) => node !== member.node);
-    await parts.dependents?.after(member.node).catch(addResume);
+    await options.dependents?.after(member.node).catch(addResume);
   }
   // Also check cluster health after the last member has been processed.
-  await waitUntilUnblocked(parts, [], true);
+  await waitUntilUnblocked(options, [], true);
 }
 
 function withResume(error: unknown, resume: string): unknown {
   if (!(error instanceof Failure) || error.parts.exit === 'interrupted') return error;
-  const { next, ...parts } = error.parts;
+  const { next, ...options } = error.parts;
   const advice =
-    error instanceof RestartRejected && parts.exit === 'degraded'
+    error instanceof RestartRejected && options.exit === 'degraded'
       ? `fix the problem on the host, or edit the topology file (restore its previous content to roll back), then: ${resume}`
       : `once the cluster is healthy: ${resume}`;
-  return new Failure({ ...parts, next: [...(next === undefined ? [] : [next]), advice].join('\n') });
+  return new Failure({ ...options, next: [...(next === undefined ? [] : [next]), advice].join('\n') });
 }
 
 function interruptedBefore(
@@ -101,27 +101,27 @@ function interruptedBefore(
  * immediately.
  */
 async function waitUntilUnblocked(
-  parts: RollingChange,
+  options: RollingChange,
   remaining: readonly string[],
   mayWait: boolean,
 ): Promise<ClusterState> {
-  const { observe, clock, moreBlockers } = parts;
+  const { observe, clock, moreBlockers } = options;
   const { state, reasons } = await observeUntil(
     async () => {
       const observed = await observe();
-      return { state: observed, reasons: [...blockers(observed), ...moreBlockers(observed)] };
+      return { state: observed, reasons: [...disruptionBlockers(observed), ...moreBlockers(observed)] };
     },
     (observed) => observed.reasons.length === 0,
-    { clock, everyMs: againMs, untilMs: clock.monotonicMs() + (mayWait ? timers.settleMsMax : 0) },
+    { clock, everyMs: pollMs, untilMs: clock.monotonicMs() + (mayWait ? timers.settleMsMax : 0) },
   );
-  if (reasons.length > 0) throw stillBlocked(parts, remaining, mayWait, reasons);
+  if (reasons.length > 0) throw stillBlocked(options, remaining, mayWait, reasons);
   return state;
 }
 
 function stillBlocked(
   { verb, resume }: RollingChange,
   remaining: readonly string[],
-  hasBegun: boolean,
+  hasStarted: boolean,
   where: readonly string[],
 ): Failure {
   const isOver = remaining.length === 0;
@@ -129,10 +129,10 @@ function stillBlocked(
     exit: 'refused',
     what: isOver
       ? 'the operation finished on all members, but the cluster is now unhealthy'
-      : `${hasBegun ? 'aborted: ' : ''}no member can be stopped safely now; members left to ${verb}: ${remaining.join(', ')}`,
+      : `${hasStarted ? 'aborted: ' : ''}no member can be stopped safely now; members left to ${verb}: ${remaining.join(', ')}`,
     where,
     ...(isOver
       ? { next: `${coordinator()} status` }
-      : refusals.onlyWhenHealthy({ command: resume(remaining) })),
+      : refusalAdvice.onlyWhenHealthy({ command: resume(remaining) })),
   });
 }

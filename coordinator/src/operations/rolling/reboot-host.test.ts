@@ -61,7 +61,9 @@ test.each([
     1_200,
   ],
 ] as const)('a host that %s stops the rolling restart', async (_, starts, why, seconds) => {
-  const seen = await boot(starts as unknown as [number, string | undefined][]);
-  expect(seen.failure).toMatchObject({ parts: { exit: 'degraded', where: [expect.stringMatching(why)] } });
-  expect(seen.seconds).toBe(seconds);
+  const observation = await boot(starts as unknown as [number, string | undefined][]);
+  expect(observation.failure).toMatchObject({
+    parts: { exit: 'degraded', where: [expect.stringMatching(why)] },
+  });
+  expect(observation.seconds).toBe(seconds);
 });

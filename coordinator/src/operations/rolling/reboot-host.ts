@@ -1,11 +1,11 @@
 /** Reboots a host, for example after OS updates, and waits until its member is serving again. */
 import { observeUntil } from '@etcd-agent/platform';
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { onAgent, withAgents } from '../../cluster/agents/ask-agents.js';
+import { withAgent, withAgents } from '../../cluster/agents/ask-agents.js';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
-import { type RestartMember, requestMemberRestart, waitUntilServing } from './restart-member.js';
+import { type RestartMemberOptions, requestMemberRestart, waitUntilServing } from './restart-member.js';
 
 /** How long to wait for the host to come back. Physical servers can spend minutes on memory tests before booting. */
 const bootMsMax = 20 * 60_000;
@@ -14,11 +14,11 @@ const bootMsMax = 20 * 60_000;
  * process.
  */
 const downMsMax = 3 * 60_000;
-const againMs = 2_000;
+const pollMs = 2_000;
 
 /** Reboots the member's host, and returns the cluster state once the member is serving again. */
-export async function rebootHost(cluster: Cluster, order: RestartMember): Promise<ClusterState> {
-  const { link, member, observe, clock } = order;
+export async function rebootHost(cluster: Cluster, options: RestartMemberOptions): Promise<ClusterState> {
+  const { link, member, observe, clock } = options;
   const { nodeAddress } = link;
   /**
    * Reads the agent's start time over a new connection. A changed start time indicates that the host has rebooted. The
@@ -28,15 +28,15 @@ export async function rebootHost(cluster: Cluster, order: RestartMember): Promis
     withAgents(cluster, [nodeAddress], async ({ links: [found] }) =>
       found?.call('node.observe', { etcd: 'leave' }),
     )
-      .then((seen) => seen?.agent.startedAt)
+      .then((observation) => observation?.agent.startedAt)
       .catch(() => undefined);
   const before = await agentStart();
-  await requestMemberRestart(order, true);
+  await requestMemberRestart(options, true);
   await waitForHostReboot({ member, observe, clock, agentStart, before });
-  return onAgent(cluster, nodeAddress, (reopened) => waitUntilServing({ ...order, link: reopened }));
+  return withAgent(cluster, nodeAddress, (reopened) => waitUntilServing({ ...options, link: reopened }));
 }
 
-export interface RebootWaitOptions extends Pick<RestartMember, 'member' | 'observe' | 'clock'> {
+export interface RebootWaitOptions extends Pick<RestartMemberOptions, 'member' | 'observe' | 'clock'> {
   /** Returns the agent's start time, or undefined while the agent is unreachable. */
   readonly agentStart: () => Promise<string | undefined>;
   /** The agent's start time before the reboot. */
@@ -54,13 +54,13 @@ export async function waitForHostReboot({
   agentStart,
   before,
 }: RebootWaitOptions): Promise<void> {
-  const beganMs = clock.monotonicMs();
+  const startedMs = clock.monotonicMs();
   const { end, why } = await observeUntil(
     async () => {
       const startedAt = await agentStart();
       if (startedAt === undefined) return { end: undefined, why: 'the agent is not responding' };
       if (startedAt === before) {
-        const end = clock.monotonicMs() - beganMs > downMsMax ? 'stays up' : undefined;
+        const end = clock.monotonicMs() - startedMs > downMsMax ? 'stays up' : undefined;
         return { end, why: 'the host did not shut down; check its journal' };
       }
       const found = (await observe()).members.find(({ node }) => node === member.node);
@@ -69,14 +69,14 @@ export async function waitForHostReboot({
         why: found?.why ?? 'etcd is not responding',
       };
     },
-    (seen) => seen.end !== undefined,
-    { clock, everyMs: againMs, untilMs: beganMs + bootMsMax },
+    (observation) => observation.end !== undefined,
+    { clock, everyMs: pollMs, untilMs: startedMs + bootMsMax },
   );
   if (end === 'is back') return;
   throw new Failure({
     exit: 'degraded',
     what: `${member.node} did not come back healthy after the reboot request`,
     where: [why],
-    ...refusals.memberUnhealthy({ node: member.node }),
+    ...refusalAdvice.memberUnhealthy({ node: member.node }),
   });
 }

@@ -3,13 +3,13 @@
  * with that configuration.
  */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
-import { ignoreUnknownMethod, loadMsPerByte, timeText } from '@etcd-agent/protocol';
-import { refusals } from '../../base/advice/refusals.js';
+import { dbLoadMsPerByte, formatDuration, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { nodeFailure } from '../../cluster/link/dial-error.js';
+import { toNodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { ClusterState, MemberState } from '../../cluster/members/plan/member-states.js';
-import { isPending, pendingText } from '../../cluster/specs/plan/pending.js';
+import { isRestartPending, pendingRestartText } from '../../cluster/specs/plan/pending.js';
 import { operatorName } from '../../store/audit/operator.js';
 
 /** Timeout for a restart request. Covers stopping etcd, verifying the data and starting etcd again. */
@@ -17,8 +17,8 @@ const restartMsMax = 90_000;
 /** How long to wait for a restarted member to become healthy, including the time to replay its WAL. */
 const readyMsMax = 120_000;
 /** How long to tolerate an unreachable agent. This is long enough for an agent restart, but not for a host reboot. */
-const agentSilentMsMax = 20_000;
-const againMs = 50;
+const agentUnreachableMsMax = 20_000;
+const pollMs = 50;
 /**
  * Grace period after an agent reports that etcd is crashing. The report may be stale, or the agent may be about to roll
  * back the change.
@@ -30,10 +30,10 @@ const lockedMsMax = 30_000;
  * How long to retry a failed quorum check. After a member restarts, the check can fail until the agent reconnects to
  * that member.
  */
-const unseenMsMax = 8_000;
-const lockedAgainMs = 250;
+const quorumRetryMsMax = 8_000;
+const lockedRetryMs = 250;
 
-export interface RestartMember {
+export interface RestartMemberOptions {
   readonly link: NodeLink;
   readonly member: MemberState;
   readonly generation: number;
@@ -63,47 +63,48 @@ export class RestartRejected extends Failure {}
  * agent refuses.
  */
 export async function requestMemberRestart(
-  { link, member, generation, clock, stopsService, program, repair }: Omit<RestartMember, 'observe'>,
+  { link, member, generation, clock, stopsService, program, repair }: Omit<RestartMemberOptions, 'observe'>,
   wholeHost = false,
 ): Promise<void> {
-  const order = {
+  const request = {
     ...{ generation, by: operatorName() },
     ...(stopsService ? { stopsService } : {}),
     ...(program === undefined ? {} : { program }),
     ...(repair === true ? { repair } : {}),
     ...(wholeHost ? { host: true as const } : {}),
   };
-  const began = clock.monotonicMs();
+  const startedMs = clock.monotonicMs();
   const { restarted, against } = await observeUntil(
     async () => {
-      const answer = await link.call('etcd.restart', order, restartMsMax).catch((error: unknown) => {
-        throw nodeFailure(link.nodeAddress, error);
+      const response = await link.call('etcd.restart', request, restartMsMax).catch((error: unknown) => {
+        throw toNodeFailure(link.nodeAddress, error);
       });
-      return { ...answer, against: answer.guards.filter(({ ok }) => !ok) };
+      return { ...response, against: response.guards.filter(({ ok }) => !ok) };
     },
     // Retry while another process holds the cluster lock. Even if that process has crashed, the lock is released when
     // the lease expires.
-    (answer) =>
-      answer.restarted ||
-      !answer.against.every(
-        ({ guard }) => guard === 'lock' || (guard === 'quorum' && clock.monotonicMs() - began < unseenMsMax),
+    (response) =>
+      response.restarted ||
+      !response.against.every(
+        ({ guard }) =>
+          guard === 'lock' || (guard === 'quorum' && clock.monotonicMs() - startedMs < quorumRetryMsMax),
       ),
-    { clock, everyMs: lockedAgainMs, untilMs: began + lockedMsMax },
+    { clock, everyMs: lockedRetryMs, untilMs: startedMs + lockedMsMax },
   );
   if (!restarted)
     throw new RestartRejected({
       exit: 'refused',
       what: `the agent on ${member.node} refused to restart etcd`,
       where: against.map(({ guard, reason }) => `${guard}: ${reason}`),
-      ...refusals.memberUnhealthy({ node: member.node }),
+      ...refusalAdvice.memberUnhealthy({ node: member.node }),
     });
 }
 
 /** Restarts etcd on one member, and returns the cluster state once the member is serving again. */
-export async function restartMember(order: RestartMember): Promise<ClusterState> {
-  await requestMemberRestart(order);
-  await order.waitForPort?.();
-  return waitUntilServing(order);
+export async function restartMember(request: RestartMemberOptions): Promise<ClusterState> {
+  await requestMemberRestart(request);
+  await request.waitForPort?.();
+  return waitUntilServing(request);
 }
 
 /** Waits until the member is healthy and its agent has verified the new configuration with a test write. */
@@ -112,39 +113,45 @@ export async function waitUntilServing({
   member: { node, fileBytes = 0 },
   observe,
   clock,
-}: RestartMember): Promise<ClusterState> {
-  const beganMs = clock.monotonicMs();
+}: RestartMemberOptions): Promise<ClusterState> {
+  const startedMs = clock.monotonicMs();
   const failure = (what: string, why: string) =>
     ({
       exit: 'degraded',
       what: `${node} ${what}`,
       where: [why],
-      ...refusals.memberUnhealthy({ node }),
+      ...refusalAdvice.memberUnhealthy({ node }),
     }) as const;
-  let answeredMs = beganMs;
+  let respondedMs = startedMs;
   let crashingSinceMs: number | undefined;
   for (;;) {
     const state = await observe();
     const { healthy = false, why = 'etcd is not responding' } =
       state.members.find((each) => each.node === node) ?? {};
-    const [trial, seen] = await Promise.all([
+    const [trial, observation] = await Promise.all([
       ignoreUnknownMethod(link.call('etcd.trial', {})),
       link.call('node.observe', { etcd: 'leave' }),
     ]).catch(() => []);
     const nowMs = clock.monotonicMs();
-    if (seen !== undefined) answeredMs = nowMs;
+    if (observation !== undefined) respondedMs = nowMs;
     const isLate =
-      nowMs - beganMs > readyMsMax + fileBytes * loadMsPerByte || nowMs - answeredMs > agentSilentMsMax;
+      nowMs - startedMs > readyMsMax + fileBytes * dbLoadMsPerByte ||
+      nowMs - respondedMs > agentUnreachableMsMax;
     if (trial?.state === 'rolledBack')
       throw new RestartRejected(failure('failed after the change and was rolled back', trial.why));
-    if (healthy && seen !== undefined && trial?.state !== 'pending') {
-      const { pendingRestart } = seen;
-      if (pendingRestart === undefined || !isPending(pendingRestart)) return state;
+    if (healthy && observation !== undefined && trial?.state !== 'pending') {
+      const { pendingRestart } = observation;
+      if (pendingRestart === undefined || !isRestartPending(pendingRestart)) return state;
       throw new Failure(
-        failure('was restarted but is not running with the latest settings', pendingText(pendingRestart)),
+        failure(
+          'was restarted but is not running with the latest settings',
+          pendingRestartText(pendingRestart),
+        ),
       );
     }
-    const crash = healthy ? undefined : seen?.waiting.find(({ rule }) => rule === 'etcdCrashes')?.reason;
+    const crash = healthy
+      ? undefined
+      : observation?.waiting.find(({ rule }) => rule === 'etcdCrashes')?.reason;
     if (crash !== undefined) {
       crashingSinceMs ??= nowMs;
       if (nowMs - crashingSinceMs > crashingMsMax)
@@ -153,11 +160,11 @@ export async function waitUntilServing({
     if (isLate)
       throw new Failure(
         failure(
-          `was restarted but is not healthy after ${timeText(nowMs - beganMs)}`,
-          seen === undefined ? 'the agent is not responding' : why || 'etcd is not accepting writes',
+          `was restarted but is not healthy after ${formatDuration(nowMs - startedMs)}`,
+          observation === undefined ? 'the agent is not responding' : why || 'etcd is not accepting writes',
         ),
       );
     // Back off so that polling does not compete for CPU with a member that is loading a large database.
-    await clock.sleep(Math.min(500, Math.max(againMs, (nowMs - beganMs) / 50)));
+    await clock.sleep(Math.min(500, Math.max(pollMs, (nowMs - startedMs) / 50)));
   }
 }

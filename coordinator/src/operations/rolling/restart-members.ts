@@ -7,27 +7,27 @@
 
 import { effectiveQuota, restartDuringAlarmRisk } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
-import { comparedBytesMax, timeText } from '@etcd-agent/protocol';
+import { formatDuration, hashCheckDbBytesMax } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { system } from '../../base/system.js';
-import { agentLevel, agentLevels } from '../../cluster/agents/ask-agents.js';
-import { askLatencies } from '../../cluster/agents/ask-latencies.js';
-import type { Reached } from '../../cluster/link/connect.js';
-import { nodeFailure } from '../../cluster/link/dial-error.js';
+import { agentFeatureLevel, agentFeatureLevels } from '../../cluster/agents/ask-agents.js';
+import { queryLatencies } from '../../cluster/agents/ask-latencies.js';
+import type { AgentConnections } from '../../cluster/link/connect.js';
+import { toNodeFailure } from '../../cluster/link/dial-error.js';
 import { etcdNetwork } from '../../cluster/members/etcd-network.js';
 import type { ClusterState, MemberState } from '../../cluster/members/plan/member-states.js';
 import { findMemberEntry } from '../../cluster/members/plan/member-states.js';
-import type { Maintenance } from '../../cluster/record/open-maintenance.js';
-import { openMaintenance } from '../../cluster/record/open-maintenance.js';
+import type { MaintenanceContext } from '../../cluster/record/open-maintenance.js';
+import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js';
 import { syncRevocations } from '../../cluster/revocation/revocation.js';
-import { isUpgrade } from '../../cluster/specs/plan/pending.js';
-import type { Operation } from '../../store/audit/operation.js';
+import { isMinorVersionChange } from '../../cluster/specs/plan/pending.js';
+import type { AuditedOperation } from '../../store/audit/operation.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
-import { openDependentGate } from './await-dependents.js';
+import { createDependentUnitGate } from './await-dependents.js';
 import { quickHashBytesMax, requireConsistentData, requireEqualRevisions } from './compare-keys.js';
 import {
   beginMemberUpdate,
@@ -36,13 +36,18 @@ import {
   rollBackMemberUpdate,
 } from './member-update.js';
 import { observeForQuota } from './observe-restarts.js';
-import { oneMemberAtATime } from './one-member-at-a-time.js';
+import { runRollingChange } from './one-member-at-a-time.js';
 import { withoutDownNodes } from './plan/next-member.js';
-import { isFromSmallerQuota, refuseQuota } from './plan/quota-rules.js';
+import { isAlarmFromSmallerQuota, refuseInsufficientQuota } from './plan/quota-rules.js';
 import { rebootHost } from './reboot-host.js';
-import { type RestartMember, RestartRejected, restartMember, waitUntilServing } from './restart-member.js';
-import { soak, watchCanary } from './soak.js';
-import { connectWith } from './transfer-leadership.js';
+import {
+  type RestartMemberOptions,
+  RestartRejected,
+  restartMember,
+  waitUntilServing,
+} from './restart-member.js';
+import { monitorSoakPeriod, watchCanary } from './soak.js';
+import { createMemberConnector } from './transfer-leadership.js';
 import { updateMemberPeerURL } from './update-peer-url.js';
 
 export interface Canary {
@@ -50,9 +55,9 @@ export interface Canary {
   readonly soakMs: number;
 }
 
-export interface RestartMembers {
-  readonly maintenance: Maintenance;
-  readonly reached: Reached;
+export interface RollingRestartOptions {
+  readonly maintenance: MaintenanceContext;
+  readonly connections: AgentConnections;
   /**
    * The new topology. Each member receives its new settings and address just before it restarts. The caller must store
    * the topology afterward.
@@ -68,7 +73,7 @@ export interface RestartMembers {
   readonly program?: { readonly sha256: string; readonly former: ReadonlyMap<string, string> } | undefined;
   /** If true, reboot the hosts instead of restarting only etcd. */
   readonly hosts?: boolean | undefined;
-  readonly operation: Pick<Operation, 'step'>;
+  readonly operation: Pick<AuditedOperation, 'step'>;
   readonly resume: (remaining: readonly string[]) => string;
 }
 
@@ -76,9 +81,9 @@ export interface RestartMembers {
  * Performs the rolling restart. Throws Failure at the first error. All agents must already have the configuration from
  * the current cluster record.
  */
-export async function restartMembers(context: CommandContext, order: RestartMembers): Promise<void> {
-  const { nodes, repairs = nodes, canary, operation, resume, maintenance } = order;
-  const rollout = new Rollout(context, order, await openMaintenance(context.stateDir));
+export async function restartMembers(context: CommandContext, options: RollingRestartOptions): Promise<void> {
+  const { nodes, repairs = nodes, canary, operation, resume, maintenance } = options;
+  const rollout = new Rollout(context, options, await openMaintenanceContext(context.stateDir));
   const { observe } = rollout;
   const first = repairs.length === 0 ? undefined : await observe();
   const down = first?.members.filter(({ node, healthy }) => !healthy && repairs.includes(node)) ?? [];
@@ -86,21 +91,21 @@ export async function restartMembers(context: CommandContext, order: RestartMemb
   if (down.length > 0)
     await operation.step(`restart ${repaired.join(', ')}`, () => rollout.restart(down, first!));
 
-  const dependents = await openDependentGate(context, order.reached.links);
+  const dependents = await createDependentUnitGate(context, options.connections.links);
   const healthy = nodes.filter((node) => !repaired.includes(node));
   const rest = healthy.filter((node) => node !== canary?.node);
   const restart = async (members: readonly string[], later: readonly string[]) => {
     if (members.length === 0) return;
-    await oneMemberAtATime({
+    await runRollingChange({
       nodes: members,
       cancellation: context.cancellation,
       operation,
       observe,
-      connect: connectWith(maintenance.credentials),
+      connect: createMemberConnector(maintenance.credentials),
       latencies: () =>
-        askLatencies(
+        queryLatencies(
           maintenance.cluster,
-          order.reached.links.map(({ nodeAddress }) => nodeAddress),
+          options.connections.links.map(({ nodeAddress }) => nodeAddress),
         ),
       clock: system.clock,
       dependents,
@@ -115,11 +120,13 @@ export async function restartMembers(context: CommandContext, order: RestartMemb
       healthy.filter((node) => node === canary.node),
       rest,
     );
-    const link = order.reached.links.find(({ nodeAddress }) => nodeAddress.name === canary.node)!;
+    const link = options.connections.links.find(({ nodeAddress }) => nodeAddress.name === canary.node)!;
     const problems = await watchCanary(link, observe);
-    const title = `Watch the cluster for ${timeText(canary.soakMs)}`;
+    const title = `Watch the cluster for ${formatDuration(canary.soakMs)}`;
     await operation.step(title, () =>
-      context.progress.phase(title, () => soak(canary.soakMs, problems, system.clock, resume(rest))),
+      context.progress.phase(title, () =>
+        monitorSoakPeriod(canary.soakMs, problems, system.clock, resume(rest)),
+      ),
     );
   }
   await restart(rest, []);
@@ -134,42 +141,42 @@ class Rollout {
 
   constructor(
     private readonly context: CommandContext,
-    private readonly order: RestartMembers,
-    private stored: Maintenance,
+    private readonly options: RollingRestartOptions,
+    private stored: MaintenanceContext,
   ) {
-    this.quotaBytes = effectiveQuota((order.topology ?? stored.cluster.topology).etcd);
+    this.quotaBytes = effectiveQuota((options.topology ?? stored.cluster.topology).etcd);
   }
 
   readonly observe = async (): Promise<ClusterState> =>
-    withoutDownNodes(await observeForQuota(this.stored, this.quotaBytes), this.order.bypassed ?? []);
+    withoutDownNodes(await observeForQuota(this.stored, this.quotaBytes), this.options.bypassed ?? []);
 
   restart(members: readonly MemberState[], before: ClusterState): Promise<void> {
     const { cancellation, progress } = this.context;
     const names = members.map(({ node }) => node).join(', ');
     return cancellation.protect(`${names} is being restarted`, () =>
-      progress.phase(`Restart ${this.order.hosts === true ? 'the host of ' : ''}${names}`, async () => {
-        refuseQuota(members, this.quotaBytes, `cannot restart ${names}`);
+      progress.phase(`Restart ${this.options.hosts === true ? 'the host of ' : ''}${names}`, async () => {
+        refuseInsufficientQuota(members, this.quotaBytes, `cannot restart ${names}`);
         this.refuseNewAlarms(before);
         this.noteDivergenceRisk(before);
-        const after = await this.takeTurn(members, before);
+        const after = await this.updateMembers(members, before);
         this.refuseNewAlarms(after);
         this.noteDivergenceRisk(after);
         if (this.mayDiverge) await requireEqualRevisions(after, this.stored.credentials);
         // Compare the KV hashes of large databases only during a version change, when members might interpret the data
         // differently. At other times, rely on the agents' own consistency check.
         const versions = new Set([...before.members, ...after.members].map(({ version }) => version));
-        const bytesMax = versions.size > 1 ? comparedBytesMax : quickHashBytesMax;
+        const bytesMax = versions.size > 1 ? hashCheckDbBytesMax : quickHashBytesMax;
         await requireConsistentData(after, this.stored.credentials, system.clock, bytesMax);
       }),
     );
   }
 
-  private async takeTurn(members: readonly MemberState[], state: ClusterState): Promise<ClusterState> {
-    const { topology, reached } = this.order;
+  private async updateMembers(members: readonly MemberState[], state: ClusterState): Promise<ClusterState> {
+    const { topology, connections } = this.options;
     const before = await readRolloutCheckpoint(this.stored);
     let isRequested = false;
     try {
-      if (topology !== undefined) await beginMemberUpdate(before, members, topology, reached);
+      if (topology !== undefined) await beginMemberUpdate(before, members, topology, connections);
       await this.reload();
       await this.updateEntries(members, state);
       await this.updateRevocations(members.map(({ node }) => node));
@@ -192,8 +199,8 @@ class Rollout {
       if (topology === undefined || !isRejected || !members[0]!.healthy) throw error;
       // Do not roll back if the agent is unreachable. It may already have the new spec, in which case the member would
       // start at the new address while the rolled-back state directory listed only the old one.
-      if (!(await agentLevels(reached)).has(members[0]!.node)) throw error;
-      await rollBackMemberUpdate(before, reached);
+      if (!(await agentFeatureLevels(connections)).has(members[0]!.node)) throw error;
+      await rollBackMemberUpdate(before, connections);
       await this.reload();
       // If this command is being resumed, the stored state still contains the rejected peer URL. Get the last working
       // URL from etcd's member list instead.
@@ -207,30 +214,30 @@ class Rollout {
   }
 
   private async restartOne(member: MemberState): Promise<ClusterState> {
-    const { reached, hosts, program } = this.order;
+    const { connections, hosts, program } = this.options;
     const { cluster, record, nodeAddresses } = this.stored;
-    const link = reached.links.find(({ nodeAddress }) => nodeAddress.name === member.node)!;
-    const order = {
+    const link = connections.links.find(({ nodeAddress }) => nodeAddress.name === member.node)!;
+    const options = {
       link,
       member,
       generation: record.generation,
       observe: this.observe,
       clock: system.clock,
-      stopsService: nodeAddresses.length < 3 || this.order.bypassed !== undefined,
+      stopsService: nodeAddresses.length < 3 || this.options.bypassed !== undefined,
       program: program?.sha256,
       waitForPort: () => waitForPort(nodeAddresses.find(({ name }) => name === member.node)!),
     };
-    if (hosts === true) return rebootHost(cluster, order);
-    const level = await agentLevel(link).catch((error) =>
-      Promise.reject(nodeFailure(link.nodeAddress, error)),
+    if (hosts === true) return rebootHost(cluster, options);
+    const level = await agentFeatureLevel(link).catch((error) =>
+      Promise.reject(toNodeFailure(link.nodeAddress, error)),
     );
-    if (level >= 3) return restartMember({ ...order, repair: !member.healthy });
+    if (level >= 3) return restartMember({ ...options, repair: !member.healthy });
     // Older agents need special handling. They start a stopped member automatically, so for a configuration change,
     // request a restart only if the member is healthy. They also cannot roll back a failed switch to a different etcd
     // binary, so the coordinator does that for them.
-    if (program === undefined) return member.healthy ? restartMember(order) : waitUntilServing(order);
-    return restartMember(order).catch((error: unknown) =>
-      revertProgram(error, { ...order, program: program.former.get(member.node) }),
+    if (program === undefined) return member.healthy ? restartMember(options) : waitUntilServing(options);
+    return restartMember(options).catch((error: unknown) =>
+      revertBinary(error, { ...options, program: program.former.get(member.node) }),
     );
   }
 
@@ -239,7 +246,9 @@ class Rollout {
    * restart with its old lists.
    */
   private async updateRevocations(nodes: readonly string[]): Promise<void> {
-    const links = this.order.reached.links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
+    const links = this.options.connections.links.filter(({ nodeAddress }) =>
+      nodes.includes(nodeAddress.name),
+    );
     for (const { nodeAddress, failure } of await syncRevocations(this.stored.cluster.state, links, nodes))
       this.context.terminal.show(
         `warning: the revocation lists on ${nodeAddress.name} were not updated: ${failure.parts.what}`,
@@ -266,12 +275,12 @@ class Rollout {
     if (!members.some(({ healthy }) => healthy)) return;
     this.knownAlarms ??= alarms.map(({ type }) => type);
     const added = alarms.filter(({ type }) => !this.knownAlarms!.includes(type));
-    const raised = added.find((alarm) => !isFromSmallerQuota(alarm, members, this.quotaBytes));
+    const raised = added.find((alarm) => !isAlarmFromSmallerQuota(alarm, members, this.quotaBytes));
     if (raised !== undefined)
       throw new Failure({
         exit: 'degraded',
         what: `etcd raised the ${raised.type} alarm, so the rolling restart was stopped`,
-        ...refusals.alarmOf(raised),
+        ...refusalAdvice.alarmOf(raised),
       });
     if (added.length === 0 || this.hasWarned) return;
     this.hasWarned = true;
@@ -281,7 +290,7 @@ class Rollout {
   }
 
   private async reload(): Promise<void> {
-    this.stored = await openMaintenance(this.context.stateDir);
+    this.stored = await openMaintenanceContext(this.context.stateDir);
   }
 }
 
@@ -291,16 +300,19 @@ function waitForPort({ address, clientPort }: NodeAddress): Promise<boolean> {
   return observeUntil(() => etcdNetwork.acceptsConnections(address, clientPort, 1_000), Boolean, limits);
 }
 
-async function revertProgram(error: unknown, order: RestartMember): Promise<never> {
+async function revertBinary(error: unknown, options: RestartMemberOptions): Promise<never> {
   if (!(error instanceof Failure) || error.parts.exit === 'refused') throw error;
-  const { members } = await order.observe();
+  const { members } = await options.observe();
   // Do not roll back if all other members run the new minor version. etcd may already have raised the cluster version,
   // in which case the old binary could not rejoin.
-  const others = members.filter(({ node }) => node !== order.member.node);
-  if (others.length > 0 && others.every(({ version }) => isUpgrade({ etcd: version }, order.member.version)))
+  const others = members.filter(({ node }) => node !== options.member.node);
+  if (
+    others.length > 0 &&
+    others.every(({ version }) => isMinorVersionChange({ etcd: version }, options.member.version))
+  )
     throw error;
-  const result = await restartMember(order).then(
-    () => `${order.member.node} was rolled back to its previous etcd version`,
+  const result = await restartMember(options).then(
+    () => `${options.member.node} was rolled back to its previous etcd version`,
     (second: Error) => `the rollback failed: ${second.message}`,
   );
   throw new RestartRejected({ ...error.parts, where: [...(error.parts.where ?? []), result] });

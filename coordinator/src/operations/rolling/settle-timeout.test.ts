@@ -1,7 +1,7 @@
 import { systemClock } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
-import { oneMemberAtATime } from './one-member-at-a-time.js';
+import { runRollingChange } from './one-member-at-a-time.js';
 
 test('if a changed member stays unhealthy, the operation fails after a minute and changes no other member', async () => {
   const nodes = ['n0', 'n1', 'n2'];
@@ -11,7 +11,7 @@ test('if a changed member stays unhealthy, the operation fails after a minute an
     nowMs += ms;
   };
   const memberOf = (node: string) => ({ node, healthy: !changed.includes(node), isLeader: node === 'n2' });
-  const rolling = oneMemberAtATime({
+  const rolling = runRollingChange({
     nodes,
     operation: { step: (_name, work) => work() },
     observe: async () =>

@@ -3,15 +3,15 @@
  * other members.
  */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
-import { blockers } from './plan/next-member.js';
+import { disruptionBlockers } from './plan/next-member.js';
 
-const everyMs = 2_000;
+const pollMs = 2_000;
 /** How long a problem must persist before the canary is considered to have failed. This allows for brief slowdowns. */
-const troubleMsMax = 10_000;
+const problemMsMax = 10_000;
 
 /**
  * Returns a health check for the canary member's soak period. The check detects a crash even if etcd restarts
@@ -23,7 +23,7 @@ export async function watchCanary(
 ): Promise<() => Promise<string[]>> {
   const service = () =>
     link.call('node.observe', { etcd: 'leave' }).then(
-      (seen) => seen.service,
+      (observation) => observation.service,
       () => undefined,
     );
   const first = await service();
@@ -31,14 +31,14 @@ export async function watchCanary(
     const now = await service();
     const hasExited = first !== undefined && now !== undefined && now.pid !== first.pid;
     return [
-      ...blockers(await observe()),
+      ...disruptionBlockers(await observe()),
       ...(hasExited ? [`${link.nodeAddress.name}: etcd has exited`] : []),
     ];
   };
 }
 
 /** Monitors the cluster for `ms` milliseconds, and throws Failure if a problem persists. */
-export async function soak(
+export async function monitorSoakPeriod(
   ms: number,
   problems: () => Promise<readonly string[]>,
   clock: Clock,
@@ -48,16 +48,16 @@ export async function soak(
   for (let leftMs = ms; leftMs > 0; leftMs = endMs - clock.monotonicMs()) {
     const reasons = await observeUntil(problems, (found) => found.length === 0, {
       clock,
-      everyMs,
-      untilMs: clock.monotonicMs() + troubleMsMax,
+      everyMs: pollMs,
+      untilMs: clock.monotonicMs() + problemMsMax,
     });
     if (reasons.length > 0)
       throw new Failure({
         exit: 'degraded',
         what: 'the cluster became unhealthy after the canary member was restarted; the other members were not touched',
         where: reasons,
-        ...refusals.onlyWhenHealthy({ command: resume }),
+        ...refusalAdvice.onlyWhenHealthy({ command: resume }),
       });
-    await clock.sleep(Math.min(everyMs, leftMs));
+    await clock.sleep(Math.min(pollMs, leftMs));
   }
 }

@@ -1,28 +1,28 @@
 /** Transfers leadership to another member and waits for the transfer to take effect. */
 import { type EtcdAdmin, EtcdError, memberId } from '@etcd-agent/etcd';
-import { type Clock, observeUntil, openGrpc } from '@etcd-agent/platform';
-import { refusals } from '../../base/advice/refusals.js';
+import { type Clock, observeUntil, openGrpcClient } from '@etcd-agent/platform';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { etcdNetwork } from '../../cluster/members/etcd-network.js';
 import type { MemberState } from '../../cluster/members/plan/member-states.js';
 import type { AdminCredentials } from '../../cluster/members/probe-members.js';
 
 const callMsMax = 10_000;
-const seenMsMax = 10_000;
-const againMs = 200;
+const confirmMsMax = 10_000;
+const pollMs = 200;
 
 /** Connects to the member at this endpoint. */
-export type Connect = (endpoint: string) => Promise<Pick<EtcdAdmin, 'moveLeader' | 'close'>>;
+export type MemberConnector = (endpoint: string) => Promise<Pick<EtcdAdmin, 'moveLeader' | 'close'>>;
 
-export function connectWith(credentials: AdminCredentials): Connect {
+export function createMemberConnector(credentials: AdminCredentials): MemberConnector {
   return async (endpoint) =>
-    etcdNetwork.connectReader({ endpoint, ...credentials, deadlineMs: callMsMax }, openGrpc);
+    etcdNetwork.connectReader({ endpoint, ...credentials, deadlineMs: callMsMax }, openGrpcClient);
 }
 
 export interface LeadershipTransfer<State> {
   readonly from: Pick<MemberState, 'node' | 'endpoint'>;
   readonly to: Pick<MemberState, 'node' | 'memberId'>;
-  readonly connect: Connect;
+  readonly connect: MemberConnector;
   readonly observe: () => Promise<State>;
   readonly clock: Clock;
   /** Whether the transfer has succeeded. */
@@ -52,8 +52,8 @@ export async function transferLeadership<State>({
   }
   const state = await observeUntil(observe, isDone, {
     clock,
-    everyMs: againMs,
-    untilMs: clock.monotonicMs() + seenMsMax,
+    everyMs: pollMs,
+    untilMs: clock.monotonicMs() + confirmMsMax,
   });
   if (!isDone(state)) throw notTransferred(from.node, to.node, why);
 }
@@ -65,6 +65,6 @@ function notTransferred(from: string, to: string, why: string): Failure {
     ...(why === ''
       ? {}
       : { where: [`${to} did not take over in time; the request to ${from} ended with: ${why}`] }),
-    ...refusals.onlyWhenHealthy(),
+    ...refusalAdvice.onlyWhenHealthy(),
   });
 }

@@ -1,12 +1,12 @@
 /** Updates a peer URL in etcd's member list. */
 import { EtcdError } from '@etcd-agent/etcd';
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import { etcdFailure } from '../../cluster/members/etcd-failure.js';
 import { etcdNetwork } from '../../cluster/members/etcd-network.js';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
 import { findMemberEntry } from '../../cluster/members/plan/member-states.js';
 import type { AdminCredentials } from '../../cluster/members/probe-members.js';
-import { healthyMember } from '../../cluster/record/open-maintenance.js';
+import { pickHealthyMember } from '../../cluster/record/open-maintenance.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
 /**
@@ -23,7 +23,7 @@ export async function updateMemberPeerURL(
   // Skip learners, because in etcd before 3.5.31 and 3.6.12 a member update turns a learner into a voter.
   if (entry.role === 'learner') return;
   const admin = await etcdNetwork.connectEtcd({
-    endpoint: healthyMember(state).endpoint,
+    endpoint: pickHealthyMember(state).endpoint,
     ...credentials,
     deadlineMs: 10_000,
   });
@@ -31,7 +31,7 @@ export async function updateMemberPeerURL(
     await admin.memberUpdate(entry.id, [after.peerURL]);
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    throw etcdFailure(error, `cannot update the peer URL of ${after.name}`, refusals.onlyWhenHealthy());
+    throw etcdFailure(error, `cannot update the peer URL of ${after.name}`, refusalAdvice.onlyWhenHealthy());
   } finally {
     admin.close();
   }

@@ -10,7 +10,7 @@ import { applyChange } from '../change/apply/apply-change.js';
 import { restartChange } from '../change/restart/restart-change.js';
 import { upgradeChange } from '../change/upgrade/upgrade.js';
 import { RestoreChange } from '../recovery/from-snapshot/restore-change.js';
-import { RotationChange } from '../security/ca-rotation/rotation-change.js';
+import { CaRotationChange } from '../security/ca-rotation/rotation-change.js';
 import { defragChange } from '../upkeep/maintenance/defrag.js';
 import { runChange } from './run-change.js';
 
@@ -62,7 +62,7 @@ test('during an adoption, undo is always allowed, restart and defrag once every 
     applyChange(context, request, request, ''),
     upgradeChange(context, request),
     new RestoreChange(context, request),
-    new RotationChange(context, { action: 'rotate' } as never),
+    new CaRotationChange(context, { action: 'rotate' } as never),
   ];
   expect(Object.fromEntries(changes.map(({ action, duringAdoption }) => [action, duringAdoption]))).toEqual({
     'adopt undo': 'allowed',

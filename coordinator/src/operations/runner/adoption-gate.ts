@@ -1,11 +1,11 @@
 /** Refuses the changes that would make `adopt undo` impossible or incomplete. */
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { readClusterRecord } from '../../cluster/record/open-cluster.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import type { DuringAdoption } from './change.js';
+import type { AdoptionPolicy } from './change.js';
 
-export async function refuseDuringAdoption(state: StateDir, policy: DuringAdoption): Promise<void> {
+export async function refuseDuringAdoption(state: StateDir, policy: AdoptionPolicy): Promise<void> {
   if (policy === 'allowed') return;
   // A command that repairs a damaged record must still be able to run.
   const adoption = (await readClusterRecord(state).catch(() => undefined))?.adoption;
@@ -13,6 +13,6 @@ export async function refuseDuringAdoption(state: StateDir, policy: DuringAdopti
   throw new Failure({
     exit: 'refused',
     what: 'this command is not available until the adoption is finished',
-    ...(adoption.stage === 'taken' ? refusals.finishAdoption() : refusals.takeRemaining()),
+    ...(adoption.stage === 'taken' ? refusalAdvice.finishAdoption() : refusalAdvice.takeRemaining()),
   });
 }

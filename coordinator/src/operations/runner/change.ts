@@ -1,8 +1,8 @@
 /** Defines the interface between the change runner and the commands that modify a cluster. */
 
-import type { Reached } from '../../cluster/link/connect.js';
+import type { AgentConnections } from '../../cluster/link/connect.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
-import type { Operation, OperationPlan } from '../../store/audit/operation.js';
+import type { AuditedOperation, OperationPlan } from '../../store/audit/operation.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
 /**
@@ -21,17 +21,17 @@ export interface Change<Observed, Plan, Result> {
    * for a repair, which must never wait.
    */
   readonly excludesMaintenance: boolean;
-  readonly duringAdoption: DuringAdoption;
+  readonly duringAdoption: AdoptionPolicy;
   /**
    * If true, this is an emergency change. It runs without locking the state directory and proceeds even if the audit
    * log cannot be written.
    */
   readonly urgent?: boolean;
-  observe(scope: Scope): Promise<Observed>;
+  observe(scope: ResourceScope): Promise<Observed>;
   /** Validates the request and builds the plan. Must have no side effects. */
   plan(observed: Observed): Plan;
   /** Summarizes the plan for the prompt and the audit log. Must be pure. */
-  outline(plan: Plan, observed: Observed): Outline;
+  outline(plan: Plan, observed: Observed): ChangeOutline;
   /**
    * Tests the plan without modifying any member. If the plan has any steps, this method is called exactly once, even in
    * a dry run. Returns warnings, or undefined if there is nothing to test.
@@ -41,7 +41,7 @@ export interface Change<Observed, Plan, Result> {
    * Executes the plan. All writes must happen inside `operation.step`, so that the runner can tell whether anything has
    * changed.
    */
-  execute(plan: Plan, observed: Observed, operation: Steps): Promise<Result>;
+  execute(plan: Plan, observed: Observed, operation: AuditedSteps): Promise<Result>;
   /** Checks the cluster after the last step. */
   verify?(result: Result, observed: Observed): Promise<void>;
   /** Returns the details for the final audit log entry. The outcome defaults to `ok`. */
@@ -55,18 +55,22 @@ export interface Change<Observed, Plan, Result> {
  * Whether a change may run before `adopt finish`. Choose `refused` if the change would make `adopt undo` impossible or
  * incomplete. Otherwise, choose `onceTaken` if it needs an agent and the coordinator's own credentials on every member.
  */
-export type DuringAdoption = 'allowed' | 'onceTaken' | 'refused';
+export type AdoptionPolicy = 'allowed' | 'onceTaken' | 'refused';
 
-export type Steps = Pick<Operation, 'id' | 'step'>;
+export type AuditedSteps = Pick<AuditedOperation, 'id' | 'step'>;
 
 /** Resources that the runner releases when the command finishes. */
-export interface Scope {
+export interface ResourceScope {
   /** Connects to the agents on these nodes. During renewal, set `mayBeExpired` to accept expired certificates. */
-  agents(cluster: Cluster, nodeAddresses: readonly NodeAddress[], mayBeExpired?: boolean): Promise<Reached>;
+  agents(
+    cluster: Cluster,
+    nodeAddresses: readonly NodeAddress[],
+    mayBeExpired?: boolean,
+  ): Promise<AgentConnections>;
   defer(release: () => void): void;
 }
 
-export interface Outline extends Omit<OperationPlan, 'action' | 'plan'> {
+export interface ChangeOutline extends Omit<OperationPlan, 'action' | 'plan'> {
   /**
    * A one-sentence description of each step, or an empty list if there is nothing to do. The runner recomputes the plan
    * after confirmation and expects the same steps and prompt, so omit volatile values such as sizes and the current
@@ -90,7 +94,7 @@ export interface Confirmation {
 }
 
 /** Options shared by all commands that change a cluster. */
-export interface RunOptions<Observed = never, Plan = never> {
+export interface RunChangeOptions<Observed = never, Plan = never> {
   readonly dryRun?: boolean;
   readonly yes?: boolean;
   /** The value of `--confirm`. */
@@ -106,7 +110,7 @@ export interface RunOptions<Observed = never, Plan = never> {
   };
 }
 
-export type Outcome<Observed, Plan, Result> = {
+export type ChangeOutcome<Observed, Plan, Result> = {
   readonly observed: Observed;
   readonly plan: Plan;
   readonly steps: readonly string[];

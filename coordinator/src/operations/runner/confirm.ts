@@ -1,18 +1,18 @@
 /** Gets confirmation from the operator, through either command-line flags or a prompt. */
-import { sameCommand } from '../../base/advice/coordinator.js';
-import { shellWord } from '../../base/advice/shell-word.js';
+import { rerunCommand } from '../../base/advice/coordinator.js';
+import { shellQuote } from '../../base/advice/shell-word.js';
 import type { Terminal } from '../../base/context.js';
 import type { Remedy } from '../../base/failure.js';
 import { Failure } from '../../base/failure.js';
-import type { Confirmation, RunOptions } from './change.js';
+import type { Confirmation, RunChangeOptions } from './change.js';
 
-type Consent = Pick<RunOptions, 'yes' | 'confirm'>;
+type Consent = Pick<RunChangeOptions, 'yes' | 'confirm'>;
 
 /**
  * Whether the command-line flags confirm the change. Destructive changes require `--confirm NAME` in addition to
  * `--yes`, because operators often pass `--yes` out of habit.
  */
-export function isConfirmed({ name }: Confirmation, { yes = false, confirm }: Consent): boolean {
+export function isConfirmedByFlags({ name }: Confirmation, { yes = false, confirm }: Consent): boolean {
   if (name === undefined) return yes;
   if (confirm !== undefined && confirm !== name) throw wrongName(`--confirm ${confirm}`, name);
   if (!yes || confirm !== undefined) return yes;
@@ -27,15 +27,18 @@ export function isConfirmed({ name }: Confirmation, { yes = false, confirm }: Co
  * Prompts for confirmation and returns false if the operator declines. Throws Failure if there is no terminal or the
  * operator types the wrong cluster name.
  */
-export async function promptFor({ question, name }: Confirmation, { ask }: Terminal): Promise<boolean> {
-  if (ask === undefined)
+export async function promptForConfirmation(
+  { question, name }: Confirmation,
+  { prompt }: Terminal,
+): Promise<boolean> {
+  if (prompt === undefined)
     throw new Failure({
       exit: 'usage',
       what: 'this command requires confirmation, but no terminal is available',
-      ...(name === undefined ? { next: sameCommand('--yes') } : needsNameAdvice({ cluster: name })),
+      ...(name === undefined ? { next: rerunCommand('--yes') } : needsNameAdvice({ cluster: name })),
     });
-  if (name === undefined) return /^y(es)?$/i.test((await ask(`${question} [y/N] `)).trim());
-  const typed = (await ask(`${question}\nType the name of the cluster (${name}) to continue: `)).trim();
+  if (name === undefined) return /^y(es)?$/i.test((await prompt(`${question} [y/N] `)).trim());
+  const typed = (await prompt(`${question}\nType the name of the cluster (${name}) to continue: `)).trim();
   if (typed !== name) throw wrongName(typed === '' ? 'an empty answer' : JSON.stringify(typed), name);
   return true;
 }
@@ -49,5 +52,5 @@ function wrongName(typed: string, name: string): Failure {
 }
 
 function needsNameAdvice({ cluster }: { cluster: string }): Remedy {
-  return { next: sameCommand('--yes', '--confirm', shellWord(cluster)) };
+  return { next: rerunCommand('--yes', '--confirm', shellQuote(cluster)) };
 }

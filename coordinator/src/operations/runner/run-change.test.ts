@@ -6,7 +6,7 @@ import { Failure } from '../../base/failure.js';
 import { readAuditLog, runningCommand } from '../../store/audit/audit-log.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
-import type { Change, RunOptions } from './change.js';
+import type { Change, RunChangeOptions } from './change.js';
 import { runChange } from './run-change.js';
 
 type TestChange = Change<string[], string[], string>;
@@ -46,16 +46,16 @@ const change: TestChange = {
 };
 
 function run(
-  { ask, ...options }: RunOptions<string[], string[]> & Partial<Terminal>,
+  { prompt, ...options }: RunChangeOptions<string[], string[]> & Partial<Terminal>,
   overrides: Partial<TestChange> = {},
 ) {
-  const terminal = { ask, show: (text: string) => void shown.push(text) };
+  const terminal = { prompt, show: (text: string) => void shown.push(text) };
   return runChange({ ...silentContext(state.path), terminal }, { ...change, ...overrides }, options);
 }
 
-const typing = (answer: string, meanwhile?: () => unknown) => ({
-  async ask() {
-    await meanwhile?.();
+const typing = (answer: string, duringPrompt?: () => unknown) => ({
+  async prompt() {
+    await duringPrompt?.();
     return enter('confirm', answer);
   },
 });
@@ -146,8 +146,8 @@ it.each([
     },
   ],
   ['state directory', () => state.write('edited', 'cluster.yaml')],
-])('refuses a change if the %s changes during the confirmation prompt', async (_what, meanwhile) => {
-  await expect(run(typing('y', meanwhile))).rejects.toMatchObject(unchanged('refused'));
+])('refuses a change if the %s changes during the confirmation prompt', async (_what, duringPrompt) => {
+  await expect(run(typing('y', duringPrompt))).rejects.toMatchObject(unchanged('refused'));
   expect(phases).not.toContain('execute');
   expect(await audited()).toMatchObject([{ outcome: 'refused' }]);
 });

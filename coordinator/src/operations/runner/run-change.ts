@@ -4,38 +4,38 @@
  * Changes marked `urgent` do not take the lock.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { sameCommand } from '../../base/advice/coordinator.js';
-import { refusals } from '../../base/advice/refusals.js';
+import { rerunCommand } from '../../base/advice/coordinator.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { withChangeAnnounced, withMaintenanceHeld } from '../../cluster/agents/agent-lease.js';
-import { reachAgents, withAgents } from '../../cluster/agents/ask-agents.js';
-import { askDependents } from '../../cluster/agents/ask-dependents.js';
-import { dependentWarnings } from '../../cluster/agents/plan/dependents.js';
-import type { Reached } from '../../cluster/link/connect.js';
+import { withAlertsSuppressed, withMaintenancePaused } from '../../cluster/agents/agent-lease.js';
+import { connectToAgents, withAgents } from '../../cluster/agents/ask-agents.js';
+import { queryDependentUnits } from '../../cluster/agents/ask-dependents.js';
+import { dependentUnitWarnings } from '../../cluster/agents/plan/dependents.js';
+import type { AgentConnections } from '../../cluster/link/connect.js';
 import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
-import { refuseOlderState } from '../../cluster/specs/publish-specs.js';
+import { refuseStaleState } from '../../cluster/specs/publish-specs.js';
 import { auditFailure } from '../../store/audit/audit.js';
-import { settleInterrupted } from '../../store/audit/audit-log.js';
-import type { Operation } from '../../store/audit/operation.js';
+import { markInterruptedChangeDone } from '../../store/audit/audit-log.js';
+import type { AuditedOperation } from '../../store/audit/operation.js';
 import { beginOperation } from '../../store/audit/operation.js';
 import type { StateLock } from '../../store/state/state-dir.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { refuseDuringAdoption } from './adoption-gate.js';
-import type { Change, Outcome, Outline, RunOptions, Scope } from './change.js';
-import { isConfirmed, promptFor } from './confirm.js';
+import type { Change, ChangeOutcome, ChangeOutline, ResourceScope, RunChangeOptions } from './change.js';
+import { isConfirmedByFlags, promptForConfirmation } from './confirm.js';
 
-export const unchanged = 'nothing was changed';
+export const nothingChangedNotice = 'nothing was changed';
 
 export async function runChange<O, P, R>(
   context: CommandContext,
   change: Change<O, P, R>,
-  options: RunOptions<NoInfer<O>, NoInfer<P>> = {},
-): Promise<Outcome<O, P, R>> {
+  options: RunChangeOptions<NoInfer<O>, NoInfer<P>> = {},
+): Promise<ChangeOutcome<O, P, R>> {
   const run = new Run(context, await StateDir.open(context.stateDir), change, options);
   try {
-    return await run.toEnd();
+    return await run.runToCompletion();
   } catch (error) {
     throw await run.failed(error);
   } finally {
@@ -44,50 +44,53 @@ export async function runChange<O, P, R>(
 }
 
 /** Returns the error to report when the operator declines the prompt and the command has nothing else to print. */
-export function declined(): Failure {
-  return new Failure({ exit: 'failed', what: unchanged, next: sameCommand() });
+export function declinedFailure(): Failure {
+  return new Failure({ exit: 'failed', what: nothingChangedNotice, next: rerunCommand() });
 }
 
 /**
  * Returns the result of a change, or throws a Failure if the operator declined the change. Use this only for changes
  * that always have at least one step and do not support a dry run.
  */
-export function resultOfChange<R>(outcome: Outcome<unknown, unknown, R>): R {
-  if (outcome.kind !== 'done') throw declined();
+export function resultOfChange<R>(outcome: ChangeOutcome<unknown, unknown, R>): R {
+  if (outcome.kind !== 'done') throw declinedFailure();
   return outcome.result;
 }
 
 /** Adds the "nothing was changed" notice to a Failure. Only the runner may call this. */
-export function withNothingChanged(error: unknown): unknown {
+export function withNothingChangedNotice(error: unknown): unknown {
   if (!(error instanceof Failure)) return error;
-  return new Failure({ ...error.parts, what: `${error.parts.what}; ${unchanged}` }, { cause: error });
+  return new Failure(
+    { ...error.parts, what: `${error.parts.what}; ${nothingChangedNotice}` },
+    { cause: error },
+  );
 }
 
-export function numbered(steps: readonly string[]): string {
+export function formatNumberedSteps(steps: readonly string[]): string {
   return steps.map((step, at) => `${String(at + 1).padStart(2)}. ${step}`).join('\n');
 }
 
 interface Planned<O, P> {
   readonly observed: O;
   readonly plan: P;
-  readonly outline: Outline;
+  readonly outline: ChangeOutline;
 }
 
-class Run<O, P, R> implements Scope {
+class Run<O, P, R> implements ResourceScope {
   private readonly releases: (() => void)[] = [];
   private lock: StateLock | undefined;
-  private operation: Operation | undefined;
-  private reached: Reached | undefined;
+  private operation: AuditedOperation | undefined;
+  private connections: AgentConnections | undefined;
   private hasActed = false;
 
   constructor(
     private readonly context: CommandContext,
     private readonly state: StateDir,
     private readonly change: Change<O, P, R>,
-    private readonly options: RunOptions<O, P>,
+    private readonly options: RunChangeOptions<O, P>,
   ) {}
 
-  async toEnd(): Promise<Outcome<O, P, R>> {
+  async runToCompletion(): Promise<ChangeOutcome<O, P, R>> {
     const {
       change,
       options: { dryRun = false },
@@ -102,27 +105,27 @@ class Run<O, P, R> implements Scope {
       plan: first.plan,
       steps,
       warnings,
-      notes: [...warnings, unchanged],
+      notes: [...warnings, nothingChangedNotice],
     };
     if (dryRun) return { kind: 'planned', ...stopped };
     if (refusal !== undefined) await this.auditRefusal(refusal, first.outline);
-    else if (steps.length === 0) await settleInterrupted(this.state, change.action);
+    else if (steps.length === 0) await markInterruptedChangeDone(this.state, change.action);
     if (steps.length === 0) return { kind: 'nothingToDo', ...stopped };
 
     for (const warning of warnings) this.context.terminal.show(warning);
     const consent = await this.confirm(first);
     if (consent === 'declined') {
       await this.auditRefusal('declined', first.outline);
-      return { kind: 'declined', ...stopped, notes: [unchanged] };
+      return { kind: 'declined', ...stopped, notes: [nothingChangedNotice] };
     }
     const isFresh = consent === 'given' && rehearsal === undefined;
-    const current = isFresh ? first : await this.planAgain(first.outline);
+    const current = isFresh ? first : await this.replan(first.outline);
     const execute = () =>
       change.interruptsMembers
-        ? withChangeAnnounced(this.context.stateDir, () => this.execute(current))
+        ? withAlertsSuppressed(this.context.stateDir, () => this.execute(current))
         : this.execute(current);
     const result = await (change.excludesMaintenance
-      ? withMaintenanceHeld(this.context, change, execute)
+      ? withMaintenancePaused(this.context, change, execute)
       : execute());
     return {
       kind: 'done',
@@ -130,7 +133,7 @@ class Run<O, P, R> implements Scope {
       plan: current.plan,
       steps,
       warnings,
-      notes: this.hasActed ? [] : [unchanged],
+      notes: this.hasActed ? [] : [nothingChangedNotice],
       result,
     };
   }
@@ -140,7 +143,7 @@ class Run<O, P, R> implements Scope {
     if (this.operation !== undefined) await this.operation.fail(error);
     else if (this.lock !== undefined || (this.change.urgent === true && this.options.dryRun !== true))
       await auditFailure(this.state, { action: this.change.action }, error);
-    return this.hasActed || this.options.stage !== undefined ? error : withNothingChanged(error);
+    return this.hasActed || this.options.stage !== undefined ? error : withNothingChangedNotice(error);
   }
 
   async close(): Promise<void> {
@@ -152,13 +155,13 @@ class Run<O, P, R> implements Scope {
     cluster: Cluster,
     nodeAddresses: readonly NodeAddress[],
     mayBeExpired = false,
-  ): Promise<Reached> {
-    const reached = await reachAgents(cluster, nodeAddresses, mayBeExpired);
-    for (const link of reached.links) this.defer(() => link.close());
+  ): Promise<AgentConnections> {
+    const connections = await connectToAgents(cluster, nodeAddresses, mayBeExpired);
+    for (const link of connections.links) this.defer(() => link.close());
     const record = this.change.urgent === true ? undefined : await readClusterRecord(this.state);
-    if (record !== undefined) refuseOlderState(record, reached);
-    this.reached = reached;
-    return reached;
+    if (record !== undefined) refuseStaleState(record, connections);
+    this.connections = connections;
+    return connections;
   }
 
   defer(release: () => void): void {
@@ -181,22 +184,22 @@ class Run<O, P, R> implements Scope {
     return { observed, plan, outline: this.change.outline(plan, observed) };
   }
 
-  private async dependentWarnings({ steps, nodes, removed = [] }: Outline): Promise<string[]> {
+  private async dependentWarnings({ steps, nodes, removed = [] }: ChangeOutline): Promise<string[]> {
     const { interruptsMembers, affectsDependents = interruptsMembers } = this.change;
     if (!affectsDependents || steps.length === 0 || this.options.stage !== undefined) return [];
     const isAffected = ({ name }: NodeAddress) => (nodes?.includes(name) ?? true) || removed.includes(name);
-    const ask = ({ links }: Reached) =>
-      askDependents(links.filter(({ nodeAddress }) => isAffected(nodeAddress)));
-    if (this.reached !== undefined) return dependentWarnings(await ask(this.reached), removed);
+    const query = ({ links }: AgentConnections) =>
+      queryDependentUnits(links.filter(({ nodeAddress }) => isAffected(nodeAddress)));
+    if (this.connections !== undefined) return dependentUnitWarnings(await query(this.connections), removed);
     if ((await this.state.names('nodes')).length === 0) return [];
     const cluster = await readCluster(this.state);
-    return dependentWarnings(
-      await withAgents(cluster, cluster.nodeAddresses.filter(isAffected), ask),
+    return dependentUnitWarnings(
+      await withAgents(cluster, cluster.nodeAddresses.filter(isAffected), query),
       removed,
     );
   }
 
-  private async planAgain(agreed: Outline): Promise<Planned<O, P>> {
+  private async replan(agreed: ChangeOutline): Promise<Planned<O, P>> {
     this.releaseObserved();
     const current = await this.plan();
     const { steps, confirmation, refusal } = current.outline;
@@ -205,7 +208,7 @@ class Run<O, P, R> implements Scope {
       exit: 'refused',
       what: 'the cluster has changed since the plan was made',
       where: refusal === undefined ? steps.map((step) => `the plan is now: ${step}`) : [refusal],
-      ...refusals.changedMeanwhile(),
+      ...refusalAdvice.changedConcurrently(),
     });
   }
 
@@ -221,10 +224,10 @@ class Run<O, P, R> implements Scope {
     if (confirmation === undefined || options.stage !== undefined) return 'given';
     // Print the plan for a destructive change even with `--yes`, so that it appears in script logs.
     if (options.yes !== true || confirmation.name !== undefined)
-      terminal.show(options.preview?.(plan, observed) ?? numbered(steps));
-    if (isConfirmed(confirmation, options)) return 'given';
-    const prompt = () => promptFor(confirmation, terminal);
-    return (await (this.lock?.whileAsking(prompt) ?? prompt())) ? 'answered' : 'declined';
+      terminal.show(options.preview?.(plan, observed) ?? formatNumberedSteps(steps));
+    if (isConfirmedByFlags(confirmation, options)) return 'given';
+    const prompt = () => promptForConfirmation(confirmation, terminal);
+    return (await (this.lock?.whilePrompting(prompt) ?? prompt())) ? 'answered' : 'declined';
   }
 
   private async execute({ plan, observed, outline }: Planned<O, P>): Promise<R> {
@@ -254,7 +257,7 @@ class Run<O, P, R> implements Scope {
     return { append: (...entry) => state.append(...entry).catch(warn) };
   }
 
-  private async auditRefusal(why: string, { nodes = [], before = {} }: Outline): Promise<void> {
+  private async auditRefusal(why: string, { nodes = [], before = {} }: ChangeOutline): Promise<void> {
     const operation = await beginOperation(this.auditLog, { action: this.change.action, nodes, before });
     await operation.fail(new Failure({ exit: 'refused', what: why }));
   }

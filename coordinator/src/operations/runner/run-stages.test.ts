@@ -6,13 +6,13 @@ import { runStages } from './run-stages.js';
 async function run(effects: readonly string[], answer = 'y') {
   const questions: string[] = [];
   const acted: string[] = [];
-  const ask = async (question: string) => {
+  const prompt = async (question: string) => {
     questions.push(question);
     return answer;
   };
   const stages = ['first', 'second'].map((name) => ({ name, effects: ['restart a'] }));
   const outcome = await runStages(
-    { ...silentContext('/nonexistent'), terminal: { show() {}, ask } },
+    { ...silentContext('/nonexistent'), terminal: { show() {}, prompt } },
     {
       actions: [],
       plan: async () => ({ stages, confirmation: { question: 'Continue?' } }),

@@ -2,22 +2,22 @@
  * Runs several changes under one plan and one confirmation. Each stage takes the state lock, plans again and writes its
  * own audit record, but stops if its plan exceeds the confirmed one.
  */
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { settleInterrupted } from '../../store/audit/audit-log.js';
+import { markInterruptedChangeDone } from '../../store/audit/audit-log.js';
 import { StateDir } from '../../store/state/state-dir.js';
-import type { Change, Confirmation, RunOptions, Scope } from './change.js';
-import { isConfirmed, promptFor } from './confirm.js';
-import { declined, runChange, unchanged, withNothingChanged } from './run-change.js';
+import type { Change, Confirmation, ResourceScope, RunChangeOptions } from './change.js';
+import { isConfirmedByFlags, promptForConfirmation } from './confirm.js';
+import { declinedFailure, nothingChangedNotice, runChange, withNothingChangedNotice } from './run-change.js';
 
-export interface Stage {
+export interface ChangeStage {
   readonly name: string;
   /** The dangerous actions that the stage is allowed to take, such as `restart etcd1`. */
   readonly effects: readonly string[];
 }
 
-export interface StagedPlan<S extends Stage> {
+export interface StagedPlan<S extends ChangeStage> {
   readonly stages: readonly S[];
   readonly confirmation: Confirmation;
 }
@@ -30,7 +30,7 @@ export interface StageGuard {
   onStep(): void;
 }
 
-export interface StagedChange<S extends Stage, P extends StagedPlan<S>> {
+export interface StagedChange<S extends ChangeStage, P extends StagedPlan<S>> {
   /** The audit log actions that are known to be complete if the plan has no stages. */
   readonly actions: readonly string[];
   /** Observes the cluster, validates the whole request and picks the stages. */
@@ -54,28 +54,29 @@ export type StagedOutcome<P> = {
 );
 
 /** Throws if the plan is refused or declined. If a stage fails, returns the error with the progress made so far. */
-export async function runStages<S extends Stage, P extends StagedPlan<S>>(
+export async function runStages<S extends ChangeStage, P extends StagedPlan<S>>(
   context: CommandContext,
   change: StagedChange<S, P>,
-  options: Pick<RunOptions, 'dryRun' | 'yes' | 'confirm'>,
+  options: Pick<RunChangeOptions, 'dryRun' | 'yes' | 'confirm'>,
 ): Promise<StagedOutcome<P>> {
-  const refused = (error: unknown) => Promise.reject(withNothingChanged(error));
+  const refused = (error: unknown) => Promise.reject(withNothingChangedNotice(error));
   const plan = await change.plan().catch(refused);
   let done = 0;
   let hasActed = false;
-  const progress = () => ({ plan, done, hasActed, notes: hasActed ? [] : [unchanged] });
+  const progress = () => ({ plan, done, hasActed, notes: hasActed ? [] : [nothingChangedNotice] });
   if (options.dryRun === true) return { kind: 'planned', ...progress() };
   if (plan.stages.length === 0) {
     // The previous run may have been interrupted after its last write, but before it completed its audit record.
     const state = await StateDir.open(context.stateDir);
-    for (const action of change.actions) await settleInterrupted(state, action);
+    for (const action of change.actions) await markInterruptedChangeDone(state, action);
     return { kind: 'nothingToDo', ...progress() };
   }
 
   context.terminal.show(change.preview(plan));
   const confirm = async () =>
-    isConfirmed(plan.confirmation, options) || (await promptFor(plan.confirmation, context.terminal));
-  if (!(await confirm().catch(refused))) throw declined();
+    isConfirmedByFlags(plan.confirmation, options) ||
+    (await promptForConfirmation(plan.confirmation, context.terminal));
+  if (!(await confirm().catch(refused))) throw declinedFailure();
   await change.recheck?.(plan).catch(refused);
   for (const stage of plan.stages) {
     try {
@@ -96,10 +97,10 @@ export async function runStages<S extends Stage, P extends StagedPlan<S>>(
 }
 
 /** Options that run a change as a stage. `effects` lists the dangerous actions in its plan. */
-export function guarded<O, P>(
+export function stageRunOptions<O, P>(
   guard: StageGuard,
   effects: (plan: P, observed: O) => readonly string[],
-): RunOptions<O, P> {
+): RunChangeOptions<O, P> {
   return {
     yes: true,
     stage: { approve: (plan, observed) => guard.approve(effects(plan, observed)), onStep: guard.onStep },
@@ -107,12 +108,12 @@ export function guarded<O, P>(
 }
 
 /** Options for a dry run that is part of planning the stages. */
-export const previewOnly = { dryRun: true, stage: { approve() {}, onStep() {} } } as const;
+export const previewRunOptions = { dryRun: true, stage: { approve() {}, onStep() {} } } as const;
 
 /** Calls `observe` with a scope, as a dry run does, without locking the state directory. */
-export async function withScope<T>(
+export async function withResourceScope<T>(
   context: CommandContext,
-  observe: (scope: Scope) => Promise<T>,
+  observe: (scope: ResourceScope) => Promise<T>,
 ): Promise<T> {
   const change: Change<T, void, void> = {
     action: 'plan',
@@ -124,16 +125,16 @@ export async function withScope<T>(
     outline: () => ({ steps: [] }),
     execute: async () => {},
   };
-  return (await runChange(context, change, previewOnly)).observed;
+  return (await runChange(context, change, previewRunOptions)).observed;
 }
 
-function refuseUnconfirmed(stage: Stage, effects: readonly string[]): void {
+function refuseUnconfirmed(stage: ChangeStage, effects: readonly string[]): void {
   const added = effects.filter((effect) => !stage.effects.includes(effect));
   if (added.length === 0) return;
   throw new Failure({
     exit: 'refused',
     what: 'the cluster has changed since the plan was made',
     where: added.map((effect) => `not in the confirmed plan: ${effect}`),
-    ...refusals.changedMeanwhile(),
+    ...refusalAdvice.changedConcurrently(),
   });
 }

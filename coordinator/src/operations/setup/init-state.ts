@@ -1,22 +1,22 @@
 /** Creates a state directory: the CAs, the operator and coordinator certificates, and a copy of the topology. */
-import { sameCommand } from '../../base/advice/coordinator.js';
+import { rerunCommand } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { saveTopology } from '../../cluster/record/cluster-record.js';
-import { audit } from '../../store/audit/audit.js';
+import { appendAuditEntry } from '../../store/audit/audit.js';
 import { createAuthorities } from '../../store/ca/authority.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import type { Topology } from '../../store/topology/read.js';
 import { readTopology } from '../../store/topology/read.js';
 import { checkEtcdFile, storeEtcdFile } from '../install-etcd/etcd-file.js';
 import {
-  chainRejected,
-  currentTrust,
-  ownCaNotes,
-  probeRejection,
+  chainRejectedFailure,
+  currentTrustedRoots,
+  findChainVerificationError,
+  userSuppliedCaProblems,
 } from '../security/certificates/rehearse-locally.js';
 
-export async function initState({ stateDir, progress, cancellation }: CommandContext, file: string) {
+export async function initStateDirectory({ stateDir, progress, cancellation }: CommandContext, file: string) {
   const reading = readTopology(file);
   const { topology } = reading;
   const { install } = topology.etcd;
@@ -28,13 +28,13 @@ export async function initState({ stateDir, progress, cancellation }: CommandCon
       createUsableAuthorities(state, topology),
     );
     if (named !== undefined) await progress.phase(`Store ${named.path}`, () => storeEtcdFile(state, named));
-    await audit(state, { action: 'init', outcome: 'ok', detail: { cluster: topology.name } });
+    await appendAuditEntry(state, { action: 'init', outcome: 'ok', detail: { cluster: topology.name } });
     cancellation.beginLastStep();
     await saveTopology(state, reading);
   } finally {
     await lock.release();
   }
-  const notes = ownCaNotes(topology).map((message) => ({ where: file, path: 'pki', message }));
+  const notes = userSuppliedCaProblems(topology).map((message) => ({ where: file, path: 'pki', message }));
   return { ...reading, warnings: [...reading.warnings, ...notes] };
 }
 
@@ -45,13 +45,16 @@ async function createUsableAuthorities(state: StateDir, topology: Topology): Pro
   const draft = state.draft();
   try {
     await createAuthorities(draft, name, pkiSettings, new Date());
-    const why = await probeRejection({ state: draft, topology }, await currentTrust(draft));
-    if (why !== undefined) throw chainRejected([why, ...ownCaNotes(topology)]);
+    const why = await findChainVerificationError(
+      { state: draft, topology },
+      await currentTrustedRoots(draft),
+    );
+    if (why !== undefined) throw chainRejectedFailure([why, ...userSuppliedCaProblems(topology)]);
   } catch (error) {
     if (!(error instanceof Failure) || error.parts.exit !== 'refused') throw error;
     throw new Failure({
       ...error.parts,
-      next: `configure a usable CA under pki in the topology, then: ${sameCommand()}`,
+      next: `configure a usable CA under pki in the topology, then: ${rerunCommand()}`,
     });
   }
   await draft.commit();

@@ -5,12 +5,12 @@
 import type { Member } from '@etcd-agent/etcd';
 import { describe, expect, it } from 'vitest';
 import type { ClusterView } from '../../cluster/members/probe-members.js';
-import { nodeAddresses, recordOf } from '../../testing/situations.js';
+import { clusterRecordOf, nodeAddresses } from '../../testing/situations.js';
 import { assertMembers } from './assert-members.js';
 
 const three = nodeAddresses(3);
-const record = recordOf(three, true);
-const first = recordOf(three, false);
+const record = clusterRecordOf(three, true);
+const first = clusterRecordOf(three, false);
 
 function view(change: (members: Member[]) => Member[], clusterId = record.clusterId): ClusterView {
   const members = record.members.map(

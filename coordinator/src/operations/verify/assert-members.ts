@@ -15,15 +15,13 @@ type Entry = NonNullable<ClusterView['members']>[number];
  */
 export function assertMembers({ endpoints, members }: ClusterView, record: Expected): void {
   const hasHealed = record.completedAt !== undefined;
-  const wanted = record.members.filter(({ name }) => !record.unwanted.includes(name));
-  const unwantedURLs = record.members
-    .filter((member) => !wanted.includes(member))
+  const desired = record.members.filter(({ name }) => !record.unwanted.includes(name));
+  const removedURLs = record.members
+    .filter((member) => !desired.includes(member))
     .flatMap(({ peerURLs }) => peerURLs);
-  const listed = (members ?? []).filter(
-    ({ peerURLs }) => !peerURLs.some((url) => unwantedURLs.includes(url)),
-  );
+  const listed = (members ?? []).filter(({ peerURLs }) => !peerURLs.some((url) => removedURLs.includes(url)));
   const found = listed.map((entry) => describe(entry, hasHealed) + stateOf(entry)).sort();
-  const expected = wanted
+  const expected = desired
     .map(({ memberId, name, peerURLs }) => describe({ id: memberId, name, peerURLs }, hasHealed))
     .sort();
   const others = endpoints.filter(({ status }) => status?.clusterId !== record.clusterId);
@@ -44,7 +42,10 @@ export function assertMembers({ endpoints, members }: ClusterView, record: Expec
 }
 
 /** Throws Failure if any endpoint reports a cluster ID other than `clusterId`. */
-export function assertCluster({ endpoints }: ClusterView, { clusterId }: Pick<Expected, 'clusterId'>): void {
+export function assertClusterId(
+  { endpoints }: ClusterView,
+  { clusterId }: Pick<Expected, 'clusterId'>,
+): void {
   const others = endpoints.filter(({ status }) => status?.clusterId !== clusterId);
   if (others.length === 0) return;
   throw new Failure({

@@ -5,23 +5,23 @@
  * - ETCD_INITIAL_CLUSTER_STATE has changed to `existing` in every node's etcd.conf.
  */
 
-import { ownKeyPrefix } from '@etcd-agent/etcd';
+import { agentKeyPrefix } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
 import type { NodeObservation } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { refusals } from '../../base/advice/refusals.js';
-import { stageCommand } from '../../base/advice/route.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
+import { suggestedStageCommand } from '../../base/advice/route.js';
 import { Failure } from '../../base/failure.js';
-import type { PhaseReport } from '../../base/progress.js';
+import type { PhaseReporter } from '../../base/progress.js';
 import { system } from '../../base/system.js';
-import { nodeFailure } from '../../cluster/link/dial-error.js';
+import { toNodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { etcdNetwork } from '../../cluster/members/etcd-network.js';
-import { endpointsOf, Members } from '../../cluster/members/members.js';
+import { MemberClients, memberEndpoints } from '../../cluster/members/members.js';
 import type { AdminCredentials, ClusterView } from '../../cluster/members/probe-members.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { assertCluster, assertMembers } from './assert-members.js';
+import { assertClusterId, assertMembers } from './assert-members.js';
 
 /** Timeout for a single request. It is short because a request can stall during an election, and retrying is cheap. */
 const tryMsMax = 2_000;
@@ -33,14 +33,14 @@ const portMs = 25;
  */
 const confMs = 150;
 
-export interface VerifyOptions {
+export interface VerifyClusterOptions {
   readonly nodeAddresses: readonly NodeAddress[];
   readonly links: readonly NodeLink[];
   readonly record: ClusterRecord;
   readonly credentials: AdminCredentials;
   /** How long to wait for the cluster to become healthy. */
   readonly timeoutMs: number;
-  readonly report: PhaseReport;
+  readonly report: PhaseReporter;
   /**
    * If true, check only that the cluster has quorum and the expected cluster ID. The agents repair any unhealthy
    * members later. By default, all expected members must be present and healthy, with no extra members.
@@ -52,7 +52,7 @@ export interface VerifyOptions {
    * If true, tolerate an alarm that blocks writes. Quorum is then verified by listing the alarms rather than with a
    * test write. The caller must handle the alarm.
    */
-  readonly underAlarm?: true;
+  readonly toleratesAlarm?: true;
   /** The resume command to suggest on failure. Defaults to `coordinator bootstrap`. */
   readonly again?: string;
 }
@@ -61,13 +61,13 @@ export interface VerifyOptions {
  * Verifies the cluster and returns its state. Throws Failure if a check fails. The error either describes how the
  * cluster differs from what was expected or lists the unhealthy members with their service status.
  */
-export async function verify(options: VerifyOptions): Promise<ClusterView> {
+export async function verifyCluster(options: VerifyClusterOptions): Promise<ClusterView> {
   const { nodeAddresses, links, record, credentials } = options;
   const untilMs = system.clock.monotonicMs() + options.timeoutMs;
   // Wait for the agents to set the initial cluster state to `existing` in etcd.conf. They do so as soon as a WAL
   // exists, long before a leader is elected, so this wait can overlap with the health checks.
-  const flips = Promise.allSettled(links.map((link) => waitFlipped(link, untilMs)));
-  const members = new Members(endpointsOf(nodeAddresses), credentials, { deadlineMs: tryMsMax });
+  const flips = Promise.allSettled(links.map((link) => waitForExistingState(link, untilMs)));
+  const members = new MemberClients(memberEndpoints(nodeAddresses), credentials, { deadlineMs: tryMsMax });
   try {
     // Create the clients while etcd is still starting.
     await Promise.all(nodeAddresses.map(({ name }) => members.connect(name)));
@@ -77,7 +77,7 @@ export async function verify(options: VerifyOptions): Promise<ClusterView> {
       healthy,
       Math.max(untilMs, system.clock.monotonicMs() + tryMsMax),
     );
-    if (options.anyMembers === true) assertCluster(view, record);
+    if (options.anyMembers === true) assertClusterId(view, record);
     else assertMembers(view, record);
     for (const flip of await flips) if (flip.status === 'rejected') throw flip.reason;
     if (healthy.length === nodeAddresses.length) return view;
@@ -97,7 +97,7 @@ export async function verify(options: VerifyOptions): Promise<ClusterView> {
  * `anyMembers` is set, only one write has to succeed, because that proves that the cluster has quorum.
  */
 async function writableNodes(
-  members: Members,
+  members: MemberClients,
   {
     nodeAddresses,
     links,
@@ -107,8 +107,8 @@ async function writableNodes(
     again,
     anyMembers,
     unhealthyMax = 0,
-    underAlarm,
-  }: VerifyOptions,
+    toleratesAlarm,
+  }: VerifyClusterOptions,
   untilMs: number,
 ): Promise<string[]> {
   const names = nodeAddresses.map(({ name }) => name);
@@ -116,9 +116,9 @@ async function writableNodes(
   const outcomes = await Promise.allSettled(
     nodeAddresses.map(async (nodeAddress) => {
       const { name } = nodeAddress;
-      await waitPort(nodeAddress, untilMs);
-      const key = `${ownKeyPrefix}bootstrap/${record.bootstrapId}/${name}`;
-      await members.waitUntilWritable(name, key, untilMs, underAlarm);
+      await waitForPort(nodeAddress, untilMs);
+      const key = `${agentKeyPrefix}bootstrap/${record.bootstrapId}/${name}`;
+      await members.waitUntilWritable(name, key, untilMs, toleratesAlarm);
       pending.delete(name);
       report.note(
         pending.size === 0 ? 'all members are responding' : `waiting for ${[...pending].join(', ')}`,
@@ -136,16 +136,16 @@ async function writableNodes(
 }
 
 // Poll the port directly to avoid gRPC's reconnect backoff.
-async function waitPort({ address, clientPort, name }: NodeAddress, untilMs: number): Promise<void> {
+async function waitForPort({ address, clientPort, name }: NodeAddress, untilMs: number): Promise<void> {
   const listens = await observeUntil(
     () => etcdNetwork.acceptsConnections(address, clientPort, tryMsMax),
-    (answer) => answer,
+    (response) => response,
     { clock: system.clock, everyMs: portMs, untilMs },
   );
   if (!listens) throw new Error(`etcd on ${name} is not listening on ${address} port ${clientPort}`);
 }
 
-async function waitFlipped(link: NodeLink, untilMs: number): Promise<void> {
+async function waitForExistingState(link: NodeLink, untilMs: number): Promise<void> {
   const hasFlipped = ({ conf }: NodeObservation) =>
     conf.kind === 'present' && conf.initialClusterState === 'existing';
   const observed = await observeUntil(() => link.call('node.observe', { etcd: 'leave' }), hasFlipped, {
@@ -158,7 +158,7 @@ async function waitFlipped(link: NodeLink, untilMs: number): Promise<void> {
     exit: 'failed',
     what: `${link.nodeAddress.name} has not switched the initial cluster state in etcd.conf to "existing"`,
     cause: observed.conf.kind === 'unreadable' ? observed.conf.why : 'the agent found no WAL',
-    ...refusals.agentFails({ node: link.nodeAddress.name }),
+    ...refusalAdvice.agentFails({ node: link.nodeAddress.name }),
   });
 }
 
@@ -166,17 +166,17 @@ async function notHealthy(
   failed: readonly { readonly nodeAddress: NodeAddress; readonly reason: unknown }[],
   nodeAddresses: readonly NodeAddress[],
   links: readonly NodeLink[],
-  { timeoutMs, again = stageCommand('bootstrap') }: { timeoutMs: number; again: string | undefined },
+  { timeoutMs, again = suggestedStageCommand('bootstrap') }: { timeoutMs: number; again: string | undefined },
 ): Promise<Failure> {
   const where = await Promise.all(
     failed.map(async ({ nodeAddress, reason }) => {
       const link = links.find((each) => each.nodeAddress === nodeAddress);
-      const seen = await link?.call('node.observe', {}).then(
+      const observed = await link?.call('node.observe', {}).then(
         ({ service }) =>
           `the agent reports that etcd is ${service.kind}${service.detail === undefined ? '' : `, ${service.detail}`}`,
-        (error: unknown) => nodeFailure(nodeAddress, error).parts.what,
+        (error: unknown) => toNodeFailure(nodeAddress, error).parts.what,
       );
-      return `${nodeAddress.name}: ${(reason as Error).message}${seen === undefined ? '' : `; ${seen}`}`;
+      return `${nodeAddress.name}: ${(reason as Error).message}${observed === undefined ? '' : `; ${observed}`}`;
     }),
   );
   return new Failure({

@@ -3,11 +3,11 @@
  * written by a newer version) are counted and skipped.
  */
 import * as z from 'zod';
-import { storedCommand } from '../../base/advice/coordinator.js';
+import { formatStoredCommand } from '../../base/advice/coordinator.js';
 import { localDisk } from '../../base/local-disk.js';
 import type { AuditSpan } from '../state/audit-files.js';
 import type { StateDir } from '../state/state-dir.js';
-import { audit } from './audit.js';
+import { appendAuditEntry } from './audit.js';
 
 const facts = z.record(z.string(), z.unknown());
 const outcome = z.enum(['ok', 'refused', 'failed']);
@@ -21,7 +21,7 @@ const oneLineSchema = z.object({
   detail: facts.optional(),
 });
 const operation = z.string();
-const beganSchema = z.object({
+const startLineSchema = z.object({
   at: z.string(),
   operation,
   event: z.literal('began'),
@@ -41,7 +41,7 @@ const stepSchema = z.object({
   why: z.string().optional(),
   ms: z.number(),
 });
-const endedSchema = z.object({
+const endLineSchema = z.object({
   at: z.string(),
   operation,
   event: z.literal('ended'),
@@ -49,7 +49,7 @@ const endedSchema = z.object({
   why: z.string().optional(),
   after: facts.optional(),
 });
-const lineSchema = z.union([beganSchema, stepSchema, endedSchema, oneLineSchema]);
+const lineSchema = z.union([startLineSchema, stepSchema, endLineSchema, oneLineSchema]);
 
 /** A finished step. `at` is its completion time. */
 interface AuditStep {
@@ -109,10 +109,10 @@ export async function interruptedChange(state: StateDir): Promise<AuditRecord | 
   const at = text.lastIndexOf('"resume":');
   if (at < 0) return undefined;
   const lines = text.slice(text.lastIndexOf('\n', at) + 1).split('\n');
-  const [began] = parseAuditLog(lines[0]!).records;
-  if (began === undefined) return undefined;
-  const action = `"action":${JSON.stringify(began.action)}`;
-  const related = lines.filter((line) => line.includes(began.id) || line.includes(action));
+  const [started] = parseAuditLog(lines[0]!).records;
+  if (started === undefined) return undefined;
+  const action = `"action":${JSON.stringify(started.action)}`;
+  const related = lines.filter((line) => line.includes(started.id) || line.includes(action));
   const [change, ...later] = parseAuditLog(related.join('\n')).records;
   return change?.outcome === 'unfinished' && !later.some(({ outcome }) => outcome === 'ok')
     ? change
@@ -120,10 +120,10 @@ export async function interruptedChange(state: StateDir): Promise<AuditRecord | 
 }
 
 /** Records that an interrupted command was run again and found nothing left to do. */
-export async function settleInterrupted(state: StateDir, action: string): Promise<void> {
+export async function markInterruptedChangeDone(state: StateDir, action: string): Promise<void> {
   const change = await interruptedChange(state);
   if (change?.action === action)
-    await audit(state, { action, outcome: 'ok', detail: { completes: change.id } });
+    await appendAuditEntry(state, { action, outcome: 'ok', detail: { completes: change.id } });
 }
 
 export function parseAuditLog(text: string): AuditLog {
@@ -158,17 +158,17 @@ function take(records: Map<string, AuditRecord>, number: number, line: z.infer<t
     records.set(String(number), ofOneLine(number, line));
     return;
   }
-  const former = records.get(line.operation);
+  const previous = records.get(line.operation);
   switch (line.event) {
     case 'began':
-      records.set(line.operation, begun(former, line));
+      records.set(line.operation, applyStartLine(previous, line));
       return;
     case 'step':
-      if (former !== undefined)
-        records.set(line.operation, { ...former, steps: [...former.steps, withoutIds(line)] });
+      if (previous !== undefined)
+        records.set(line.operation, { ...previous, steps: [...previous.steps, withoutIds(line)] });
       return;
     case 'ended':
-      if (former !== undefined) records.set(line.operation, ended(former, line));
+      if (previous !== undefined) records.set(line.operation, applyEndLine(previous, line));
   }
 }
 
@@ -194,10 +194,13 @@ function ofOneLine(number: number, line: z.infer<typeof oneLineSchema>): AuditRe
  * Builds the record for a `began` log line. If the line resumes an earlier operation, the original start time, `before`
  * state and steps are kept.
  */
-function begun(former: AuditRecord | undefined, line: z.infer<typeof beganSchema>): AuditRecord {
+function applyStartLine(
+  previous: AuditRecord | undefined,
+  line: z.infer<typeof startLineSchema>,
+): AuditRecord {
   const { at, by, action, nodes = [], plan = [], before, resume } = line;
-  const base = former ?? { beganAt: at, steps: [], runs: 0 };
-  const first = former?.before ?? before;
+  const base = previous ?? { beganAt: at, steps: [], runs: 0 };
+  const first = previous?.before ?? before;
   return {
     id: line.operation,
     action,
@@ -209,13 +212,13 @@ function begun(former: AuditRecord | undefined, line: z.infer<typeof beganSchema
     steps: base.steps,
     runs: base.runs + 1,
     ...(first === undefined ? {} : { before: first }),
-    ...(resume === undefined ? {} : { resume: storedCommand(resume) }),
+    ...(resume === undefined ? {} : { resume: formatStoredCommand(resume) }),
   };
 }
 
-function ended(former: AuditRecord, line: z.infer<typeof endedSchema>): AuditRecord {
+function applyEndLine(previous: AuditRecord, line: z.infer<typeof endLineSchema>): AuditRecord {
   return {
-    ...former,
+    ...previous,
     endedAt: line.at,
     outcome: line.outcome,
     ...(line.why === undefined ? {} : { why: line.why }),

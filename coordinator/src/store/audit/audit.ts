@@ -14,9 +14,9 @@ export interface AuditEntry {
   readonly detail?: Readonly<Record<string, unknown>>;
 }
 
-export async function audit(state: StateDir, entry: AuditEntry): Promise<void> {
+export async function appendAuditEntry(state: StateDir, entry: AuditEntry): Promise<void> {
   await state.append(
-    JSON.stringify({ at: new Date().toISOString(), by: userName(), ...entry }),
+    JSON.stringify({ at: new Date().toISOString(), by: auditUserName(), ...entry }),
     'audit.jsonl',
   );
 }
@@ -30,11 +30,14 @@ export async function auditFailure(
   entry: Pick<AuditEntry, 'action' | 'node' | 'detail'>,
   error: unknown,
 ): Promise<void> {
-  const { outcome, why } = outcomeOf(error);
-  await audit(state, { ...entry, outcome, detail: { ...entry.detail, why } }).catch(() => {});
+  const { outcome, why } = auditOutcomeOf(error);
+  await appendAuditEntry(state, { ...entry, outcome, detail: { ...entry.detail, why } }).catch(() => {});
 }
 
-export function outcomeOf(error: unknown): { readonly outcome: 'refused' | 'failed'; readonly why: string } {
+export function auditOutcomeOf(error: unknown): {
+  readonly outcome: 'refused' | 'failed';
+  readonly why: string;
+} {
   const refused = error instanceof Failure && error.parts.exit === 'refused';
   return {
     outcome: refused ? 'refused' : 'failed',
@@ -43,7 +46,7 @@ export function outcomeOf(error: unknown): { readonly outcome: 'refused' | 'fail
 }
 
 /** Returns the current user name. Under sudo, the result includes the invoking user, for example `ann as root`. */
-export function userName(environment: NodeJS.ProcessEnv = process.env): string {
+export function auditUserName(environment: NodeJS.ProcessEnv = process.env): string {
   const { username } = userInfo();
   return environment.SUDO_USER === undefined ? username : `${environment.SUDO_USER} as ${username}`;
 }

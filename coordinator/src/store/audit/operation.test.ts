@@ -3,9 +3,9 @@ import { expect, it } from 'vitest';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { auditList, auditShow } from '../../cli/commands/inspect/audit.js';
+import { auditListHandler, auditShowHandler } from '../../cli/commands/inspect/audit.js';
 import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
-import { audit } from './audit.js';
+import { appendAuditEntry } from './audit.js';
 import { parseAuditLog, readAuditLog } from './audit-log.js';
 import { beginOperation, runAudited } from './operation.js';
 
@@ -31,7 +31,7 @@ it('a completed operation is recorded with its plan, steps, and before and after
   const record = await newest();
   expect(record).toMatchObject({ ...begin, outcome: 'ok', after: { compacted: '7' }, runs: 1 });
   expect(record.steps).toMatchObject([{ step: 'compact', outcome: 'ok' }]);
-  const shown = await auditShow(context, { id: record.id.slice(0, 8) });
+  const shown = await auditShowHandler(context, { id: record.id.slice(0, 8) });
   expect(shown.table).toMatch(/1\. compact to 7[\s\S]*compact +\d+ ms +ok/);
   expect(shown.notes).toEqual([]);
 });
@@ -56,7 +56,7 @@ it('an interrupted operation is listed with its resume command, and a rerun cont
   const first = await beginOperation(state, begin);
   await first.step('quarantine n0', async () => {});
   expect(await newest()).toMatchObject({ outcome: 'unfinished' });
-  const list = await auditList(context, noFlags);
+  const list = await auditListHandler(context, noFlags);
   expect(list.table).toContain('unfinished');
   expect(list.notes!.join('\n')).toMatch(
     /restore \([0-9a-f]{8}\) has not finished; next: coordinator restore --resume/,
@@ -67,7 +67,7 @@ it('an interrupted operation is listed with its resume command, and a rerun cont
   const record = await newest();
   expect(record).toMatchObject({ outcome: 'ok', runs: 2, before: { revision: '9' } });
   expect(record.steps.map(({ step }) => step)).toEqual(['quarantine n0', 'place n0']);
-  expect((await auditList(context, noFlags)).notes).toEqual([]);
+  expect((await auditListHandler(context, noFlags)).notes).toEqual([]);
 });
 
 it('an interrupted operation is superseded by a later rerun or an undo', async () => {
@@ -79,31 +79,31 @@ it('an interrupted operation is superseded by a later rerun or an undo', async (
     resume: 'coordinator restore --resume',
   });
   await runAudited(state, { action: 'restore', nodes: ['n0'] }, async () => {});
-  const unsettled = await auditList(context, noFlags);
+  const unsettled = await auditListHandler(context, noFlags);
   expect(unsettled.notes).toHaveLength(1);
   const begin = { action: 'restore undo', nodes, before: { undoes: killed.id } };
   await runAudited(state, begin, async () => {});
-  const list = await auditList(context, noFlags);
+  const list = await auditListHandler(context, noFlags);
   expect(list.notes).toEqual([]);
   expect(list.table).toMatch(/restore +n0,n1 .* unfinished, then [0-9a-f]{8}$/m);
   await beginOperation(state, { action: 'defrag', nodes: ['n0'] });
   await runAudited(state, { action: 'defrag', nodes }, async () => {});
-  expect((await auditList(context, noFlags)).notes).toEqual([]);
+  expect((await auditListHandler(context, noFlags)).notes).toEqual([]);
 });
 
 it('a standalone audit entry without steps can be filtered and shown like a full operation', async () => {
   const { state, context } = await setUp();
-  await audit(state, {
+  await appendAuditEntry(state, {
     action: 'member remove',
     node: 'n2',
     outcome: 'failed',
     detail: { why: 'no answer' },
   });
-  const list = await auditList(context, { ...noFlags, action: 'member', node: 'n2' });
+  const list = await auditListHandler(context, { ...noFlags, action: 'member', node: 'n2' });
   expect(list.document).toMatchObject({ operations: [{ action: 'member remove', why: 'no answer' }] });
   const [{ id }] = list.document!.operations as [{ id: string }];
-  expect((await auditShow(context, { id })).table).toContain('failed: no answer');
-  expect((await auditList(context, { ...noFlags, action: 'mem' })).table).toBe('');
+  expect((await auditShowHandler(context, { id })).table).toContain('failed: no answer');
+  expect((await auditListHandler(context, { ...noFlags, action: 'mem' })).table).toBe('');
 });
 
 it('a torn line is reported and skipped, and the next line is read', async () => {
@@ -120,7 +120,7 @@ it('a torn line is reported and skipped, and the next line is read', async () =>
 
 it('an unknown operation ID is a usage error', async () => {
   const { context } = await setUp();
-  await expect(auditShow(context, { id: '99999' })).rejects.toMatchObject({
+  await expect(auditShowHandler(context, { id: '99999' })).rejects.toMatchObject({
     parts: {
       exit: 'usage',
       what: expect.stringContaining('99999'),

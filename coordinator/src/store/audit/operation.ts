@@ -2,10 +2,10 @@
  * Writes a multi-step command's plan, step outcomes and final result to the audit log. Each line is synced to disk
  * before the command continues, so the log shows how far an interrupted command got. See audit-log.ts for the parser.
  */
-import { commandToStore } from '../../base/advice/coordinator.js';
+import { stripStateFlag } from '../../base/advice/coordinator.js';
 import { system } from '../../base/system.js';
 import type { StateDir } from '../state/state-dir.js';
-import { outcomeOf, userName } from './audit.js';
+import { auditOutcomeOf, auditUserName } from './audit.js';
 
 type OperationOutcome = 'ok' | 'refused' | 'failed';
 
@@ -24,7 +24,7 @@ export interface OperationPlan {
   readonly id?: string;
 }
 
-export interface Operation {
+export interface AuditedOperation {
   readonly id: string;
   /** Calls `run` and logs its outcome and duration. Rethrows any error. */
   step<T>(name: string, run: () => Promise<T>): Promise<T>;
@@ -39,12 +39,12 @@ export interface Operation {
 export async function beginOperation(
   state: Pick<StateDir, 'append'>,
   begin: OperationPlan,
-): Promise<Operation> {
+): Promise<AuditedOperation> {
   const { id = system.randomUUID(), resume, ...plan } = begin;
-  const facts = { ...plan, ...(resume === undefined ? {} : { resume: commandToStore(resume) }) };
+  const facts = { ...plan, ...(resume === undefined ? {} : { resume: stripStateFlag(resume) }) };
   const line = (entry: Readonly<Record<string, unknown>>) =>
     state.append(JSON.stringify({ at: new Date().toISOString(), operation: id, ...entry }), 'audit.jsonl');
-  await line({ event: 'began', by: userName(), ...facts });
+  await line({ event: 'began', by: auditUserName(), ...facts });
   return {
     id,
     async step(name, run) {
@@ -55,13 +55,13 @@ export async function beginOperation(
         await line({ event: 'step', step: name, outcome: 'ok', ms: ms() });
         return value;
       } catch (error) {
-        await line({ event: 'step', step: name, ...outcomeOf(error), ms: ms() }).catch(() => {});
+        await line({ event: 'step', step: name, ...auditOutcomeOf(error), ms: ms() }).catch(() => {});
         throw error;
       }
     },
     finish: (outcome, after) => line({ event: 'ended', outcome, ...(after === undefined ? {} : { after }) }),
     fail: (error, after) =>
-      line({ event: 'ended', ...outcomeOf(error), ...(after === undefined ? {} : { after }) }).catch(
+      line({ event: 'ended', ...auditOutcomeOf(error), ...(after === undefined ? {} : { after }) }).catch(
         () => {},
       ),
   };
@@ -73,7 +73,7 @@ type After<T> = (value: T) => Readonly<Record<string, unknown>>;
 export async function runAudited<T>(
   state: StateDir,
   begin: OperationPlan,
-  run: (operation: Operation) => Promise<T>,
+  run: (operation: AuditedOperation) => Promise<T>,
   after: After<T> = () => ({}),
 ): Promise<T> {
   const operation = await beginOperation(state, begin);

@@ -5,16 +5,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
   createAuthority,
-  createRequest,
+  createCsr,
   generateKey,
-  issue,
+  issueCertificate,
   readCertificate,
-  readRequest,
+  readCertificateRequest,
 } from '@etcd-agent/pki';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { importExport } from '../../base/advice/refusals.js';
+import { importStateAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { threeNodes } from '../../testing/topologies.js';
+import { threeNodeTopology } from '../../testing/topologies.js';
 import { StateDir } from '../state/state-dir.js';
 import { nodeAddressesOf } from '../topology/node-addresses.js';
 import { parseTopology } from '../topology/read.js';
@@ -24,10 +24,10 @@ import {
   readAdminCredentials,
   readLinkCredentials,
 } from './authority.js';
-import { issueIdentity, issueMember } from './issue.js';
+import { issueAgentCertificate, issueMemberCertificate } from './issue.js';
 import { readAuthority } from './signing-authority.js';
 
-const { topology } = parseTopology(threeNodes, 'c.yaml', () => '');
+const { topology } = parseTopology(threeNodeTopology, 'c.yaml', () => '');
 const nodeAddress = nodeAddressesOf(topology)[0]!;
 const settings = topology.pkiSettings;
 const p256 = { algo: 'ecdsa', size: 256 } as const;
@@ -156,8 +156,10 @@ describe('a stored CA', () => {
 
   it('is rejected if it is a leaf certificate', async () => {
     const key = await generateKey(p256);
-    const { publicKey } = await readRequest(await createRequest({ key, subject: { CN: 'x', names: [] } }));
-    const leaf = await issue({
+    const { publicKey } = await readCertificateRequest(
+      await createCsr({ key, subject: { CN: 'x', names: [] } }),
+    );
+    const leaf = await issueCertificate({
       authority: await readAuthority(state, 'etcd', now),
       publicKey,
       subject: { CN: 'x', names: [] },
@@ -198,7 +200,7 @@ describe("the coordinator's own certificate", () => {
     expect(parts).toMatchObject({
       cause:
         'the certificate is corrupt, has expired, or was not issued by the agent CA in this state directory',
-      next: `restore the state directory from a backup, or ${importExport}`,
+      next: `restore the state directory from a backup, or ${importStateAdvice}`,
     });
     expect(parts.where).toEqual([state.file('link', 'coordinator.pem')]);
   });
@@ -208,12 +210,12 @@ describe('a CSR that requests names or privileges that its node must not have', 
   // Simulate a compromised agent that requests another node's names, a different role and CA privileges.
   const maliciousRequest = async () => {
     const key = await generateKey(p256);
-    const request = await createRequest({
+    const request = await createCsr({
       key,
       subject: { CN: 'root', names: [{ O: 'system:masters', OU: 'coordinator' }] },
       hosts: ['10.0.0.11', '10.0.0.12', '0.0.0.0', 'evil.example', '*.example'],
     } as never);
-    return { request, publicKey: (await readRequest(request)).publicKey };
+    return { request, publicKey: (await readCertificateRequest(request)).publicKey };
   };
   const namesOf = (pem: string) => {
     const certificate = new X509Certificate(pem);
@@ -227,7 +229,7 @@ describe('a CSR that requests names or privileges that its node must not have', 
 
   it("gets a server certificate with the topology's names and only the CSR's public key", async () => {
     const { request, publicKey } = await maliciousRequest();
-    const issued = await issueMember(
+    const issued = await issueMemberCertificate(
       await readAuthority(state, 'etcd', now),
       settings,
       { node: nodeAddress, purpose: 'etcd', request },
@@ -248,8 +250,8 @@ describe('a CSR that requests names or privileges that its node must not have', 
       (['etcd', 'peer'] as const).map((ca) => readAuthority(state, ca, now)),
     );
     const [server, member] = await Promise.all([
-      issueMember(etcd!, settings, { node: more, purpose: 'etcd', request }, now),
-      issueMember(peer!, settings, { node: more, purpose: 'peer', request }, now),
+      issueMemberCertificate(etcd!, settings, { node: more, purpose: 'etcd', request }, now),
+      issueMemberCertificate(peer!, settings, { node: more, purpose: 'peer', request }, now),
     ]);
     expect(readCertificate(server).ips).toEqual(['10.0.0.10', '10.1.0.5', '127.0.0.1']);
     expect(readCertificate(member).ips).toEqual(['10.0.0.10', '10.1.0.5']);
@@ -257,7 +259,7 @@ describe('a CSR that requests names or privileges that its node must not have', 
 
   it("gets a peer certificate with only the node's address", async () => {
     const { request, publicKey } = await maliciousRequest();
-    const issued = await issueMember(
+    const issued = await issueMemberCertificate(
       await readAuthority(state, 'peer', now),
       settings,
       { node: nodeAddress, purpose: 'peer', request },
@@ -273,7 +275,7 @@ describe('a CSR that requests names or privileges that its node must not have', 
 
   it('gets an identity certificate for its own node, with the agent role', async () => {
     const { publicKey } = await maliciousRequest();
-    const issued = await issueIdentity(
+    const issued = await issueAgentCertificate(
       await readAuthority(state, 'agent', now),
       'c1',
       nodeAddress,
@@ -294,7 +296,7 @@ describe('a CSR that requests names or privileges that its node must not have', 
     der.writeUInt8(der.at(-1)! ^ 1, der.length - 1);
     const broken = `-----BEGIN CERTIFICATE REQUEST-----\n${der.toString('base64')}\n-----END CERTIFICATE REQUEST-----\n`;
     await expect(
-      issueMember(
+      issueMemberCertificate(
         await readAuthority(state, 'peer', now),
         settings,
         { node: nodeAddress, purpose: 'peer', request: broken },

@@ -3,20 +3,25 @@ import type { Login } from '@etcd-agent/etcd';
 import {
   type Authority,
   createAuthority,
-  createRequest,
+  createCsr,
   generateKey,
-  readRequest,
+  readCertificateRequest,
   verifyChain,
 } from '@etcd-agent/pki';
 import { linuxFiles } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { importExport, refusals } from '../../base/advice/refusals.js';
-import { shellWord } from '../../base/advice/shell-word.js';
+import { importStateAdvice, refusalAdvice } from '../../base/advice/refusals.js';
+import { shellQuote } from '../../base/advice/shell-word.js';
 import { Failure } from '../../base/failure.js';
 import type { StateDir } from '../state/state-dir.js';
 import type { PkiSettings } from '../topology/schema/pki-settings.js';
 import { loginFile, readLogin } from './etcd-login-file.js';
-import { agentCaExpiry, issueCoordinator, issueOperator, operatorSubject } from './issue.js';
+import {
+  agentCaExpiry,
+  issueCoordinatorCertificate,
+  issueOperatorCertificate,
+  operatorSubject,
+} from './issue.js';
 import { readOwnCa } from './own-ca.js';
 import type { AuthorityName } from './plan/renewal.js';
 import { authorityKeyFiles, readAuthority, saveAuthority } from './signing-authority.js';
@@ -25,7 +30,7 @@ import { authorityKeyFiles, readAuthority, saveAuthority } from './signing-autho
  * The key type for TLS between the coordinator and agents. It is always P-256, regardless of the type configured for
  * etcd, because no external tool uses these connections.
  */
-export const linkKey = { algo: 'ecdsa', size: 256 } as const;
+export const linkKeyRequest = { algo: 'ecdsa', size: 256 } as const;
 
 export interface LinkCredentials {
   readonly certificate: string;
@@ -55,12 +60,12 @@ export async function createAuthorities(
     initialAuthority(state, 'peer', settings, now),
     createAuthority({
       subject: { CN: shortened(`${cluster} agents`), names: [] },
-      key: linkKey,
+      key: linkKeyRequest,
       expiry: agentCaExpiry,
       now,
     }),
     generateKey(leaf.key),
-    generateKey(linkKey),
+    generateKey(linkKeyRequest),
   ]);
   for (const [name, each] of Object.entries({ etcd, peer, agent }) as [AuthorityName, Authority][])
     await saveAuthority(state, name, each);
@@ -69,12 +74,21 @@ export async function createAuthorities(
     readAuthority(state, 'agent', now),
   ]);
   await state.write(adminKey, 'admin', 'etcd-client-key.pem');
-  const operator = { name: 'operator', request: await operatorRequest(adminKey, settings) };
+  const operator = { name: 'operator', request: await createOperatorCsr(adminKey, settings) };
   // With an external signer, the operator certificate is not issued until bootstrap. In the meantime, store a
   // placeholder certificate that etcd does not trust.
   const signing = ofEtcd.signer === undefined ? ofEtcd : ofAgents;
-  await state.write(await issueOperator(signing, settings, operator, now), 'admin', 'etcd-client.pem');
-  const certificate = await issueCoordinator(ofAgents, cluster, await publicKeyOf(coordinatorKey), now);
+  await state.write(
+    await issueOperatorCertificate(signing, settings, operator, now),
+    'admin',
+    'etcd-client.pem',
+  );
+  const certificate = await issueCoordinatorCertificate(
+    ofAgents,
+    cluster,
+    await publicKeyOf(coordinatorKey),
+    now,
+  );
   await state.write(coordinatorKey, 'link', 'coordinator-key.pem');
   await state.write(certificate, 'link', 'coordinator.pem');
 }
@@ -116,7 +130,7 @@ export async function readLinkCredentials(state: StateDir, now: Date): Promise<L
         : {
             cause:
               'the certificate is corrupt, has expired, or was not issued by the agent CA in this state directory',
-            next: `restore the state directory from a backup, or ${importExport}`,
+            next: `restore the state directory from a backup, or ${importStateAdvice}`,
           }),
     });
   }
@@ -142,7 +156,7 @@ export async function keyPermissionWarnings(state: StateDir): Promise<string[]> 
   return open.length === 0
     ? []
     : [
-        `warning: this cluster's private keys are accessible to other users on this host; run: chmod 600 ${open.map(shellWord).join(' ')}`,
+        `warning: this cluster's private keys are accessible to other users on this host; run: chmod 600 ${open.map(shellQuote).join(' ')}`,
       ];
 }
 
@@ -161,20 +175,21 @@ export async function readAdminCredentials(
       exit: 'identity',
       what: "the operator's etcd certificate is missing",
       where: [state.file('ca', 'etcd-root-ca.pem'), state.file('admin')],
-      ...refusals.stateFileUnusable(),
+      ...refusalAdvice.stateFileUnusable(),
     });
   }
   return { ca, cert, key, ...(login && { login }) };
 }
 
-export function operatorRequest(key: string, { leaf }: PkiSettings): Promise<string> {
-  return createRequest({ key, subject: operatorSubject(leaf) });
+export function createOperatorCsr(key: string, { leaf }: PkiSettings): Promise<string> {
+  return createCsr({ key, subject: operatorSubject(leaf) });
 }
 
 // Derives the public key from a private key. This creates a temporary CSR, because the pki package has no direct way to
 // extract the public key.
 export async function publicKeyOf(key: string): Promise<string> {
-  return (await readRequest(await createRequest({ key, subject: { CN: 'self', names: [] } }))).publicKey;
+  return (await readCertificateRequest(await createCsr({ key, subject: { CN: 'self', names: [] } })))
+    .publicKey;
 }
 
 /** Truncates to the 64-character CN limit without splitting a code point. */

@@ -1,6 +1,6 @@
 /** The etcd user and password that the coordinator and the agents use unless certificates identify clients. */
 import { type Login, parseLogin } from '@etcd-agent/etcd';
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { StateDir } from '../state/state-dir.js';
 
@@ -15,6 +15,6 @@ export async function readLogin(state: StateDir): Promise<Login | undefined> {
     exit: 'identity',
     what: 'the stored etcd login is not in the format name:password',
     where: [state.file(...loginFile)],
-    ...refusals.stateFileUnusable(),
+    ...refusalAdvice.stateFileUnusable(),
   });
 }

@@ -1,5 +1,11 @@
 /** Issues certificates. The coordinator chooses the subject and SANs, and takes only the public key from the CSR. */
-import { hostProblems, type IssueInput, issue, readRequest, type Subject } from '@etcd-agent/pki';
+import {
+  hostProblems,
+  type IssueCertificateInput,
+  issueCertificate,
+  readCertificateRequest,
+  type Subject,
+} from '@etcd-agent/pki';
 import { identityUri } from '@etcd-agent/protocol';
 import { isLoopback } from '../topology/addresses.js';
 import type { NodeAddress } from '../topology/node-addresses.js';
@@ -10,17 +16,17 @@ import { type ExternalSigningRequest, signExternally } from './signer/sign-exter
 import type { SigningAuthority } from './signing-authority.js';
 
 /** The simulator replaces these properties, because work in the thread pool finishes at unpredictable times. */
-export const localSigner = { readRequest, issue };
+export const localSigner = { readRequest: readCertificateRequest, issue: issueCertificate };
 
 const linkUsages = ['signing', 'key encipherment', 'server auth', 'client auth'] as const;
 
 /** The lifetime of the coordinator's and agents' identity certificates. */
-export const linkExpiry = '87600h';
+export const linkCertificateExpiry = '87600h';
 /** The lifetime of the agent CA: twice that of the certificates it issues. */
 export const agentCaExpiry = '175200h';
 
 /** Issues the certificate that identifies an agent to the coordinator and to other agents. */
-export function issueIdentity(
+export function issueAgentCertificate(
   authority: SigningAuthority,
   cluster: string,
   { name, address }: NodeAddress,
@@ -33,7 +39,7 @@ export function issueIdentity(
 }
 
 /** Issues the certificate that identifies the coordinator to the agents. */
-export function issueCoordinator(
+export function issueCoordinatorCertificate(
   authority: SigningAuthority,
   cluster: string,
   publicKey: string,
@@ -45,7 +51,7 @@ export function issueCoordinator(
 }
 
 /** Issues a certificate that can read the agents' metrics. */
-export function issueMonitorIdentity(
+export function issueMonitorCertificate(
   authority: SigningAuthority,
   cluster: string,
   name: string,
@@ -64,7 +70,9 @@ export function issueMonitorIdentity(
   });
 }
 
-interface Issue extends Omit<IssueInput, 'publicKey'>, Pick<ExternalSigningRequest, 'omittedHosts'> {
+interface Issue
+  extends Omit<IssueCertificateInput, 'publicKey'>,
+    Pick<ExternalSigningRequest, 'omittedHosts'> {
   readonly authority: SigningAuthority;
   /** A label that identifies the CSR to operators and external signers. The built-in CA ignores it. */
   readonly name: string;
@@ -83,19 +91,24 @@ async function issueLink({
   CN,
   authority,
   ...given
-}: Omit<IssueInput, 'subject' | 'expiry'> & {
+}: Omit<IssueCertificateInput, 'subject' | 'expiry'> & {
   readonly CN: string;
   readonly authority: SigningAuthority;
 }): Promise<string> {
-  const made = await issue({ ...given, authority, subject: { CN, names: [] }, expiry: linkExpiry });
-  return made + authority.chain;
+  const issued = await issueCertificate({
+    ...given,
+    authority,
+    subject: { CN, names: [] },
+    expiry: linkCertificateExpiry,
+  });
+  return issued + authority.chain;
 }
 
 /**
  * Issues an etcd client certificate for an operator or agent. The CN is `root`, so the certificate keeps admin access
  * once authentication is enabled.
  */
-export function issueOperator(
+export function issueOperatorCertificate(
   authority: SigningAuthority,
   { leaf }: PkiSettings,
   { name, request }: Pick<Issue, 'name' | 'request'>,
@@ -124,7 +137,7 @@ export interface ClientIssueRequest {
 }
 
 /** Issues an etcd client certificate for an application. */
-export function issueClient(
+export function issueClientCertificate(
   authority: SigningAuthority,
   { leaf }: PkiSettings,
   { name, hasCN, request, expiry = leaf.expiry }: ClientIssueRequest,
@@ -167,7 +180,7 @@ export function memberCertificateNames(
 }
 
 /** Issues a member's server or peer certificate. */
-export function issueMember(
+export function issueMemberCertificate(
   authority: SigningAuthority,
   settings: PkiSettings,
   { node, purpose, request }: { node: NodeAddress; purpose: 'etcd' | 'peer'; request: string },

@@ -15,12 +15,12 @@ import {
 } from '@etcd-agent/pki';
 import { nameSchema, pemSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
-import { shellWord } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-word.js';
 import type { StateDir } from '../state/state-dir.js';
 import type { NodeAddress } from '../topology/node-addresses.js';
-import { linkKey, publicKeyOf } from './authority.js';
-import { issueMonitorIdentity } from './issue.js';
-import { type CertificateRow, clientNode, rowOf } from './ledger/certificate-row.js';
+import { linkKeyRequest, publicKeyOf } from './authority.js';
+import { issueMonitorCertificate } from './issue.js';
+import { type CertificateRow, certificateRowOf, clientRowLabel } from './ledger/certificate-row.js';
 import { readLedger } from './ledger/ledger.js';
 import { agentServerName } from './plan/server-name.js';
 import { readAuthority } from './signing-authority.js';
@@ -41,7 +41,7 @@ const recordSchema = z.strictObject({
   ),
 });
 
-export interface MonitorHolder {
+export interface MonitorCertificateHolder {
   readonly name: string;
   /** The directory to which the certificate was exported. */
   readonly directory?: string | undefined;
@@ -57,14 +57,17 @@ export interface MonitorCredentials {
 }
 
 /** Issues a certificate for a new key, and records it so that it can be revoked. The caller must hold the state lock. */
-export async function issueMonitor(
+export async function issueMonitorCredentials(
   state: StateDir,
   cluster: string,
-  { name, directory }: MonitorHolder,
+  { name, directory }: MonitorCertificateHolder,
   now: Date,
 ): Promise<MonitorCredentials> {
-  const [authority, key] = await Promise.all([readAuthority(state, 'agent', now), generateKey(linkKey)]);
-  const certificate = await issueMonitorIdentity(authority, cluster, name, await publicKeyOf(key), now);
+  const [authority, key] = await Promise.all([
+    readAuthority(state, 'agent', now),
+    generateKey(linkKeyRequest),
+  ]);
+  const certificate = await issueMonitorCertificate(authority, cluster, name, await publicKeyOf(key), now);
   const certificates = [
     ...(await readRecord(state)),
     { name, certificate, issuedAt: now.toISOString(), directory },
@@ -80,8 +83,10 @@ export async function monitorAuthority(state: StateDir): Promise<string> {
 }
 
 /** Returns true if this state directory issued `pem` with the current agent CA, and it is neither revoked nor due. */
-export async function isMonitorUsable(state: StateDir, pem: string, now: Date): Promise<boolean> {
-  const found = (await readMonitors(state, now)).find(({ certificate }) => isSame(certificate, pem));
+export async function isMonitorCertificateUsable(state: StateDir, pem: string, now: Date): Promise<boolean> {
+  const found = (await readMonitorCertificates(state, now)).find(({ certificate }) =>
+    isSame(certificate, pem),
+  );
   return (
     found?.isAccepted === true &&
     !found.isOnPreviousCa &&
@@ -90,7 +95,7 @@ export async function isMonitorUsable(state: StateDir, pem: string, now: Date): 
 }
 
 /** Lists all monitor certificates. `label` is the name that `certs list` shows and `certs revoke` accepts. */
-export async function readMonitors(state: StateDir, now: Date) {
+export async function readMonitorCertificates(state: StateDir, now: Date) {
   const all = await readRecord(state);
   if (all.length === 0) return [];
   const { revoked } = await readLedger(state);
@@ -115,29 +120,32 @@ export async function readMonitors(state: StateDir, now: Date) {
 }
 
 /** Returns the certificates to check for expiry. A replaced certificate is included while the agents accept it. */
-export async function monitorRows(state: StateDir, now: Date): Promise<CertificateRow[]> {
-  return (await readMonitors(state, now)).flatMap((each): CertificateRow[] => {
+export async function monitorCertificateRows(state: StateDir, now: Date): Promise<CertificateRow[]> {
+  return (await readMonitorCertificates(state, now)).flatMap((each): CertificateRow[] => {
     if (each.isRevoked) return [];
-    const row = { ...rowOf(clientNode, each.label, each.certificate), exportedBy: exportCommand(each) };
+    const row = {
+      ...certificateRowOf(clientRowLabel, each.label, each.certificate),
+      exportedBy: monitorExportCommand(each),
+    };
     if (!each.isReplaced) return [each.isTrusted ? row : { ...row, isUntrusted: true }];
     return each.isAccepted ? [{ ...row, name: `${each.label} (replaced)`, replacedSerial: each.serial }] : [];
   });
 }
 
 /** Returns the latest certificate of each holder, unless it has been revoked. */
-export async function currentMonitors(state: StateDir) {
-  return (await readMonitors(state, new Date())).filter(
+export async function currentMonitorCertificates(state: StateDir) {
+  return (await readMonitorCertificates(state, new Date())).filter(
     ({ isRevoked, isReplaced }) => !isRevoked && !isReplaced,
   );
 }
 
-export async function hasMonitors(state: StateDir): Promise<boolean> {
+export async function hasMonitorCertificates(state: StateDir): Promise<boolean> {
   return (await readRecord(state)).length > 0;
 }
 
 /** Returns the subcommand that gives a holder a new certificate. */
-export function exportCommand({ name, directory = 'DIR' }: MonitorHolder): string {
-  return `monitoring export ${shellWord(directory)}${name === defaultMonitorName ? '' : ` --name ${name}`}`;
+export function monitorExportCommand({ name, directory = 'DIR' }: MonitorCertificateHolder): string {
+  return `monitoring export ${shellQuote(directory)}${name === defaultMonitorName ? '' : ` --name ${name}`}`;
 }
 
 /** Returns the nodes that Prometheus cannot verify, because an earlier release issued their agent certificates. */

@@ -8,21 +8,21 @@ import {
   type Authority,
   authorityProblems,
   certificateName,
+  chainToRoot,
   decodeKeyFile,
   keyMatches,
   PkiError,
-  pathToRoot,
   readCertificate,
   splitCertificates,
 } from '@etcd-agent/pki';
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { ownCasRecordSchema } from '../state/records.js';
 import type { StateDir, StateDraft } from '../state/state-dir.js';
 import type { OwnCa, OwnCas } from '../topology/schema/pki-settings.js';
 import type { AuthorityName } from './plan/renewal.js';
 import { readRotation } from './rotation-record.js';
-import { keyId, readAuthority, saveAuthority } from './signing-authority.js';
+import { caKeyId, readAuthority, saveAuthority } from './signing-authority.js';
 
 const record = ['ca', 'own.json'] as const;
 
@@ -37,7 +37,7 @@ export async function readOwnCa(state: StateDir, { certificates, key }: OwnCa): 
       exit: 'refused',
       what: 'the CA in the topology is unusable',
       where: problems.map(({ problem, remedy }) => `${problem}; ${remedy}`),
-      ...refusals.unusableCa(),
+      ...refusalAdvice.unusableCa(),
     });
   await markOwnCa(state, certificates);
   if (!('file' in key)) return { certificate: certificates, key: JSON.stringify(key) };
@@ -47,12 +47,12 @@ export async function readOwnCa(state: StateDir, { certificates, key }: OwnCa): 
 /** Records that the coordinator did not generate this CA, and therefore must not renew it. */
 export async function markOwnCa(state: StateDir, certificate: string): Promise<void> {
   const publicKeys = await ownKeys(state);
-  const own = keyId(certificate);
+  const own = caKeyId(certificate);
   if (!publicKeys.includes(own)) await state.writeJson({ publicKeys: [...publicKeys, own] }, ...record);
 }
 
 export async function isOwnCa(state: StateDir, certificate: string): Promise<boolean> {
-  return (await ownKeys(state)).includes(keyId(certificate));
+  return (await ownKeys(state)).includes(caKeyId(certificate));
 }
 
 /**
@@ -60,7 +60,7 @@ export async function isOwnCa(state: StateDir, certificate: string): Promise<boo
  * provided that the full chain is presented.
  */
 export function haveSameRoot(one: string, other: string): boolean {
-  return keyId(pathToRoot(one).at(-1)!) === keyId(pathToRoot(other).at(-1)!);
+  return caKeyId(chainToRoot(one).at(-1)!) === caKeyId(chainToRoot(other).at(-1)!);
 }
 
 /**
@@ -75,17 +75,17 @@ export async function syncOwnCas(state: StateDraft, all: OwnCas = {}): Promise<A
     if (own === undefined) continue;
     const now = new Date();
     const { certificate: present, known, signer } = await readAuthority(state, name, now, true);
-    const wanted = JSON.stringify('file' in own.key ? undefined : own.key);
+    const desired = JSON.stringify('file' in own.key ? undefined : own.key);
     const isSameCa = known.startsWith(own.certificates);
-    const isSame = isSameCa && JSON.stringify(signer) === wanted;
+    const isSame = isSameCa && JSON.stringify(signer) === desired;
     if (isSame || !haveSameRoot(known, own.certificates)) continue;
     // During a rotation, postpone switching to a different CA certificate unless the current one has expired. Switching
     // would drop the cross-certificate that applications may still need.
     const isWaiting = !isSameCa && readCertificate(present).notAfter > now;
     if (isWaiting && (await readRotation(state)) !== undefined) continue;
     const { certificate, key } = await readOwnCa(state, own);
-    const former = new Set([...pathToRoot(known), ...splitCertificates(certificate)]);
-    const others = splitCertificates(known).filter((each) => !former.has(each));
+    const previous = new Set([...chainToRoot(known), ...splitCertificates(certificate)]);
+    const others = splitCertificates(known).filter((each) => !previous.has(each));
     const next = [certificate, ...others].join('');
     await saveAuthority(state, name, { key, certificate: next }, isSameCa ? undefined : '');
     changed.push(name);

@@ -4,24 +4,24 @@
  */
 import {
   type Authority,
+  chainToRoot,
   isIssuedBy,
   isPrivateKey,
   keyMatches,
   PkiError,
-  pathToRoot,
   readCertificate,
   splitCertificates,
 } from '@etcd-agent/pki';
 import * as z from 'zod';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { refusals } from '../../base/advice/refusals.js';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { Remedy } from '../../base/failure.js';
 import { Failure } from '../../base/failure.js';
 import type { StateDir } from '../state/state-dir.js';
 import type { Signer } from '../topology/schema/pki-settings.js';
 import { readAdoptedPki } from './adopted.js';
 import type { AuthorityName } from './plan/renewal.js';
-import { stageOf } from './plan/rotation-stages.js';
+import { rotationStageOf } from './plan/rotation-stages.js';
 import { readRotation } from './rotation-record.js';
 
 interface AuthorityFiles {
@@ -82,7 +82,7 @@ export async function readAuthority(
   const [known, stored, chain = ''] = await Promise.all(
     [certificateFile, keyFile, chainFile].map((file) => state.text('ca', file)),
   );
-  const broken = (what: string, cause: string, { next } = refusals.stateFileUnusable()) =>
+  const broken = (what: string, cause: string, { next } = refusalAdvice.stateFileUnusable()) =>
     new Failure({
       exit: 'identity',
       what: `the ${name} CA cannot be used: ${what}`,
@@ -117,27 +117,27 @@ export async function readAuthority(
       throw broken(
         `it expired at ${read.notAfter.toISOString()}`,
         "the CA has expired, or this host's clock is wrong",
-        caOutOfTimeAdvice(),
+        caValidityAdvice(),
       );
     if (read.notBefore > now)
       throw broken(
         `it is not valid until ${read.notBefore.toISOString()}`,
         "this host's clock is wrong",
-        caOutOfTimeAdvice(),
+        caValidityAdvice(),
       );
-    const path = pathToRoot(known);
+    const path = chainToRoot(known);
     const rotation = await readRotation(state);
-    const isAlone = rotation !== undefined && stageOf(rotation) === 'dropping';
+    const isDroppingPreviousCa = rotation !== undefined && rotationStageOf(rotation) === 'dropping';
     // Use the stored cross-certificate only if it certifies a key in the current chain; otherwise it is left over from
     // a retired key. Check the whole chain, not just the root, because version 2 of the state format cross-signed the
     // signing CA.
-    const cross = chain !== '' && path.map(keyId).includes(keyId(chain)) ? chain : '';
+    const cross = chain !== '' && path.map(caKeyId).includes(caKeyId(chain)) ? chain : '';
     // An adopted cluster may trust intermediate CAs directly, so its applications may not send them.
     const adopted = name === 'agent' ? [] : ((await readAdoptedPki(state))?.previous[name] ?? []);
     const roots = certificates.filter((each) => isIssuedBy(each, each));
     return {
       ...{ certificate, key: key ?? '', known },
-      trusted: isAlone ? path.at(-1)! : [...new Set([...roots, ...adopted])].join(''),
+      trusted: isDroppingPreviousCa ? path.at(-1)! : [...new Set([...roots, ...adopted])].join(''),
       // Include the intermediate CA certificates, because clients have only the root certificate.
       chain: path.slice(0, -1).join('') + cross,
       ...(signer === undefined ? {} : { signer }),
@@ -190,31 +190,34 @@ export async function saveAuthority(
 }
 
 /** Returns only the CA and its issuers, in the format that `saveAuthority` expects. */
-export function storedForm({ known, key, signer }: SigningAuthority): Authority {
+export function toStoredAuthority({ known, key, signer }: SigningAuthority): Authority {
   return {
-    certificate: pathToRoot(known).join(''),
+    certificate: chainToRoot(known).join(''),
     key: signer === undefined ? key : JSON.stringify(signer),
   };
 }
 
 /** Returns the hash of a certificate's public key, which identifies a CA even after its certificate is renewed. */
-export function keyId(certificate: string): string {
+export function caKeyId(certificate: string): string {
   return readCertificate(certificate).publicKeySha256;
 }
 
-export function rootOf(bundle: string): string {
-  return pathToRoot(bundle).at(-1)!;
+export function rootCertificateOf(bundle: string): string {
+  return chainToRoot(bundle).at(-1)!;
 }
 
 /**
  * Returns the leaf certificate from `issued`, followed by this CA's current chain. Returns undefined if the leaf was
  * issued by a different CA.
  */
-export function rebundled(issued: string, { certificate, chain }: SigningAuthority): string | undefined {
+export function withCurrentChain(
+  issued: string,
+  { certificate, chain }: SigningAuthority,
+): string | undefined {
   return isIssuedBy(issued, certificate) ? splitCertificates(issued)[0]! + chain : undefined;
 }
 
-function caOutOfTimeAdvice(): Remedy {
+function caValidityAdvice(): Remedy {
   return {
     next: `${coordinator()} certs renew   # if date -u shows the correct time; otherwise set the clock`,
   };

@@ -1,7 +1,7 @@
 /** Detects files left behind by an interrupted `init`. */
 
 import { linuxFiles } from '@etcd-agent/platform';
-import { applyCommand } from '../../base/advice/route.js';
+import { suggestedApplyCommand } from '../../base/advice/route.js';
 import { Failure } from '../../base/failure.js';
 
 const unfinishedName =
@@ -11,11 +11,11 @@ const unfinishedName =
  * Matches directory entries that `init` can ignore: the coordinator's lock files, its temporary files, and anything an
  * earlier `init` moved aside. Other dotfiles do not match.
  */
-const besideName =
+const auxiliaryName =
   /^(lock\.\d+|\.lock\.[0-9a-f]+\.lock-tmp|\.(cluster\.yaml|[\w.-]+\.jsonl?)\.\d+\.[0-9a-f]+\.etcd-agent-tmp|unfinished-.*)$/;
 
 /** Lists the files left by an interrupted `init`. Throws Failure if the directory contains anything else. */
-export async function leftoversIn(path: string): Promise<readonly string[]> {
+export async function leftoverStateFiles(path: string): Promise<readonly string[]> {
   const status = await linuxFiles.stat(path);
   if (status.kind === 'missing') return [];
   const names = status.kind === 'directory' ? await linuxFiles.list(path) : [];
@@ -24,10 +24,10 @@ export async function leftoversIn(path: string): Promise<readonly string[]> {
       exit: 'refused',
       what: `${path} already contains cluster state`,
       cause: 'the directory holds the CA keys of an existing cluster, which are never overwritten',
-      next: `${applyCommand()}   # applies an edited topology; for another cluster, use --state DIR`,
+      next: `${suggestedApplyCommand()}   # applies an edited topology; for another cluster, use --state DIR`,
     });
   }
-  const foreign = names.some((name) => !unfinishedName.test(name) && !besideName.test(name));
+  const foreign = names.some((name) => !unfinishedName.test(name) && !auxiliaryName.test(name));
   if (status.kind !== 'directory' || foreign) {
     throw new Failure({
       exit: 'refused',

@@ -3,7 +3,7 @@ import { auditFile } from './audit-files.js';
 import type { StateFiles } from './sealed.js';
 import { StateDir } from './state-dir.js';
 
-export class MemoryState extends StateDir {
+export class MemoryStateDir extends StateDir {
   private readonly files: Map<string, string>;
 
   /** `path` appears in messages, and need not exist. */

@@ -5,7 +5,7 @@ import type { StateDir } from './state-dir.js';
 
 const file = 'migration.json';
 
-const migrationSchema = z.strictObject({
+const migrationRecordSchema = z.strictObject({
   /** The ID of the restore that performs the migration. */
   operation: z.string(),
   sourceClusterId: z.string(),
@@ -18,18 +18,18 @@ const migrationSchema = z.strictObject({
   }),
 });
 
-export type Migration = z.infer<typeof migrationSchema>;
+export type MigrationRecord = z.infer<typeof migrationRecordSchema>;
 
 /** Returns the unfinished migration. Ignores one whose restore never began, was undone or was followed by another. */
 export async function unfinishedMigration(
   state: StateDir,
   { bootstrapId }: ClusterRecord,
-): Promise<Migration | undefined> {
-  const migration = await state.json(migrationSchema, file);
+): Promise<MigrationRecord | undefined> {
+  const migration = await state.json(migrationRecordSchema, file);
   return migration?.operation === bootstrapId ? migration : undefined;
 }
 
-export function saveMigration(state: StateDir, migration: Migration): Promise<void> {
+export function saveMigration(state: StateDir, migration: MigrationRecord): Promise<void> {
   return state.writeJson(migration, file);
 }
 

@@ -3,6 +3,7 @@
  * validated on every read.
  */
 import {
+  etcdTuningSchema,
   hexIdSchema,
   instantSchema,
   joinTokenSchema,
@@ -14,7 +15,6 @@ import {
   revocationsSchema,
   serialSchema,
   sha256Schema,
-  tuningSchema,
   uint64Schema,
 } from '@etcd-agent/protocol';
 import * as z from 'zod';
@@ -40,13 +40,13 @@ export type NodeRecord = z.infer<typeof nodeRecordSchema>;
  * Specifies which etcd binary each node uses: either a file, identified by its checksum, or the distribution package.
  * `version` is the oldest version across the nodes.
  */
-export const etcdProgramsSchema = z.strictObject({
+export const etcdBinariesSchema = z.strictObject({
   version: z.string(),
   nodes: z.array(
     z.strictObject({ node: nameSchema, program: z.union([sha256Schema, z.literal('package')]) }),
   ),
 });
-export type EtcdPrograms = z.infer<typeof etcdProgramsSchema>;
+export type EtcdBinaries = z.infer<typeof etcdBinariesSchema>;
 
 /**
  * The cluster record, which is saved before any node receives its member spec. It holds the member and cluster IDs,
@@ -79,7 +79,7 @@ export const clusterRecordSchema = z.strictObject({
    * The nodes that an unfinished `apply` has already updated, with their new settings. These settings override the
    * stored topology.
    */
-  rollout: z.array(z.strictObject({ node: nameSchema, settings: tuningSchema })).optional(),
+  rollout: z.array(z.strictObject({ node: nameSchema, settings: etcdTuningSchema })).optional(),
   /**
    * Whether agents recognize each other by public key as well as by certificate. Set the first time an agent
    * certificate is renewed.
@@ -90,7 +90,7 @@ export const clusterRecordSchema = z.strictObject({
   /** An unfinished restore or restore rollback. It blocks all other changes. */
   underWay: operationSchema.optional(),
   /** The etcd binaries that the nodes will run once the operation in `underWay` finishes. */
-  switchTo: etcdProgramsSchema.optional(),
+  switchTo: etcdBinariesSchema.optional(),
   /** Set when the operation in `underWay` is rebuilding the cluster at new addresses and has not yet taken its snapshot. */
   readdressing: z
     .strictObject({
@@ -168,7 +168,7 @@ export type RotationRecord = z.infer<typeof rotationRecordSchema>;
 export const ownCasRecordSchema = z.strictObject({ publicKeys: z.array(sha256Schema) });
 
 /** Application certificates, oldest first. */
-export const issuedRecordSchema = z.strictObject({
+export const issuedCertificatesRecordSchema = z.strictObject({
   certificates: z.array(
     z.strictObject({
       name: nameSchema,
@@ -183,7 +183,7 @@ export const issuedRecordSchema = z.strictObject({
     }),
   ),
 });
-export type IssuedRecord = z.infer<typeof issuedRecordSchema>;
+export type IssuedCertificatesRecord = z.infer<typeof issuedCertificatesRecordSchema>;
 
 export const ledgerRecordSchema = z.strictObject({
   certificates: z.array(

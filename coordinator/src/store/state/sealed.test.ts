@@ -1,7 +1,7 @@
 /** Tests that an encrypted state export is either recovered intact or rejected. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { Failure } from '../../base/failure.js';
-import { type StateFiles, seal, unseal } from './sealed.js';
+import { decryptStateFiles, encryptStateFiles, type StateFiles } from './sealed.js';
 
 const files: StateFiles = {
   'cluster.yaml': 'name: c1\n',
@@ -20,20 +20,20 @@ async function failure(act: Promise<unknown>): Promise<Failure> {
 }
 
 describe('an encrypted state export', () => {
-  let sealed = '';
+  let encrypted = '';
   // Most tests share one export, because each key derivation takes about half a second.
   beforeAll(async () => {
-    sealed = await seal(files, 'c1', passphrase);
+    encrypted = await encryptStateFiles(files, 'c1', passphrase);
   });
 
   it('round-trips and contains no plaintext', async () => {
-    expect(sealed).not.toMatch(/PRIVATE KEY|cluster\.yaml|secret/);
-    expect(sealed).not.toContain(Buffer.from('PRIVATE KEY').toString('base64').slice(0, 12));
-    expect(await unseal(sealed, passphrase, 'f')).toEqual(files);
+    expect(encrypted).not.toMatch(/PRIVATE KEY|cluster\.yaml|secret/);
+    expect(encrypted).not.toContain(Buffer.from('PRIVATE KEY').toString('base64').slice(0, 12));
+    expect(await decryptStateFiles(encrypted, passphrase, 'f')).toEqual(files);
   });
 
   it('has a different salt, IV and ciphertext each time', async () => {
-    const other = await seal(files, 'c1', passphrase);
+    const other = await encryptStateFiles(files, 'c1', passphrase);
     const view = (text: string) => {
       const { kdf, cipher, content } = JSON.parse(text) as {
         kdf: { salt: string };
@@ -42,11 +42,11 @@ describe('an encrypted state export', () => {
       };
       return [kdf.salt, cipher.iv, content];
     };
-    for (const [index, part] of view(sealed).entries()) expect(part).not.toBe(view(other)[index]);
+    for (const [index, part] of view(encrypted).entries()) expect(part).not.toBe(view(other)[index]);
   });
 
   it('cannot be decrypted with a wrong passphrase', async () => {
-    const { exitCode, parts } = await failure(unseal(sealed, `${passphrase} `, 'f'));
+    const { exitCode, parts } = await failure(decryptStateFiles(encrypted, `${passphrase} `, 'f'));
     expect(exitCode).toBe(7);
     expect(parts).toMatchObject({
       what: 'f cannot be decrypted',
@@ -56,8 +56,8 @@ describe('an encrypted state export', () => {
   });
 
   it('accepts the passphrase in another Unicode normalization form', async () => {
-    const composed = await seal(files, 'c1', 'gr\u00f6\u00dfte m\u00fche');
-    expect(await unseal(composed, 'gro\u0308\u00dfte mu\u0308he', 'f')).toEqual(files);
+    const composed = await encryptStateFiles(files, 'c1', 'gr\u00f6\u00dfte m\u00fche');
+    expect(await decryptStateFiles(composed, 'gro\u0308\u00dfte mu\u0308he', 'f')).toEqual(files);
   });
 
   it.each([
@@ -69,15 +69,15 @@ describe('an encrypted state export', () => {
     ['an altered cluster name', 'cluster', () => 'c2'],
     ['an altered date', 'exportedAt', () => '2020-01-01T00:00:00.000Z'],
   ])('with %s cannot be decrypted', async (_what, field, change) => {
-    const found = new RegExp(`"${field}": "([^"]*)"`).exec(sealed)![1]!;
-    const altered = sealed.replace(found, change(found));
-    expect(altered).not.toBe(sealed);
-    expect((await failure(unseal(altered, passphrase, 'f'))).exitCode).toBe(7);
+    const found = new RegExp(`"${field}": "([^"]*)"`).exec(encrypted)![1]!;
+    const altered = encrypted.replace(found, change(found));
+    expect(altered).not.toBe(encrypted);
+    expect((await failure(decryptStateFiles(altered, passphrase, 'f'))).exitCode).toBe(7);
   });
 
   it('is distinguished from a file that is not an export, which is a usage error', async () => {
-    for (const text of ['', '{}', 'PK\u0003\u0004', sealed.slice(0, 200)]) {
-      const { exitCode, parts } = await failure(unseal(text, passphrase, 'f'));
+    for (const text of ['', '{}', 'PK\u0003\u0004', encrypted.slice(0, 200)]) {
+      const { exitCode, parts } = await failure(decryptStateFiles(text, passphrase, 'f'));
       expect(exitCode).toBe(2);
       expect(parts).toMatchObject({
         what: expect.stringMatching(/^f /),
@@ -88,15 +88,15 @@ describe('an encrypted state export', () => {
   });
 
   it('is rejected if its key derivation cost is too low to resist guessing', async () => {
-    const weak = sealed.replace('"N": 131072', '"N": 2');
-    expect(weak).not.toBe(sealed);
-    expect((await failure(unseal(weak, passphrase, 'f'))).exitCode).toBe(2);
+    const weak = encrypted.replace('"N": 131072', '"N": 2');
+    expect(weak).not.toBe(encrypted);
+    expect((await failure(decryptStateFiles(weak, passphrase, 'f'))).exitCode).toBe(2);
   });
 
   it.each(['../x', '/etc/passwd', 'a/b/c', 'ca/../../x', '.ssh/id'])(
     'cannot contain the path %s',
     async (path) => {
-      await expect(seal({ [path]: 'x' }, 'c1', passphrase)).rejects.toThrow();
+      await expect(encryptStateFiles({ [path]: 'x' }, 'c1', passphrase)).rejects.toThrow();
     },
   );
 });

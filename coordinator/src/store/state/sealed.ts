@@ -17,7 +17,7 @@ const scryptBytesMax = 256 * 1024 ** 2;
 export const passphraseCharsMin = 12;
 
 const base64 = z.string().regex(/^[A-Za-z0-9+/=]+$/);
-const sealedSchema = z.strictObject({
+const encryptedStateSchema = z.strictObject({
   apiVersion: z.literal(apiVersion),
   kind: z.literal('SealedState'),
   cluster: z.string(),
@@ -41,7 +41,7 @@ const contentSchema = z.record(pathSchema, z.string());
 /** File contents, keyed by path relative to the state directory. */
 export type StateFiles = Readonly<Record<string, string>>;
 
-export async function seal(
+export async function encryptStateFiles(
   files: StateFiles,
   cluster: string,
   passphrase: string,
@@ -55,7 +55,7 @@ export async function seal(
     cipher.update(JSON.stringify(contentSchema.parse(files)), 'utf8'),
     cipher.final(),
   ]);
-  const document: z.infer<typeof sealedSchema> = {
+  const document: z.infer<typeof encryptedStateSchema> = {
     apiVersion,
     kind: 'SealedState',
     cluster,
@@ -71,13 +71,13 @@ export async function seal(
  * Decrypts a state export. Throws a Failure with exit status `usage` if the file is not an export. A wrong passphrase
  * or a modified file causes a Failure with exit status `identity`, and so does an export time other than `expectedAt`.
  */
-export async function unseal(
+export async function decryptStateFiles(
   text: string,
   passphrase: string,
   label: string,
   expectedAt?: string,
 ): Promise<StateFiles> {
-  const parsed = sealedSchema.safeParse(parseJson(text));
+  const parsed = encryptedStateSchema.safeParse(parseJson(text));
   if (!parsed.success) {
     throw new Failure({
       exit: 'usage',

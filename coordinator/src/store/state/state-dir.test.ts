@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { importExport, refusals } from '../../base/advice/refusals.js';
+import { importStateAdvice, refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { StateDir, stateDirPath } from './state-dir.js';
 
@@ -141,7 +141,7 @@ describe('a state directory', () => {
       expect(parts.what).toContain(`${dir}/bootstrap.json`);
       expect(parts).toMatchObject({
         cause: 'the file was corrupted or modified outside the coordinator',
-        next: `restore it from a backup, or ${importExport}`,
+        next: `restore it from a backup, or ${importStateAdvice}`,
       });
     }
   });
@@ -156,18 +156,18 @@ describe('a state directory', () => {
   });
 
   describe('during a confirmation prompt', () => {
-    const asked = async (meanwhile: (state: StateDir) => unknown) => {
+    const prompted = async (duringPrompt: (state: StateDir) => unknown) => {
       const { state, lock } = await StateDir.create(await scratch(), 'coordinator restore');
       await state.makeDirectory('nodes');
-      const answer = lock.whileAsking(async () => {
-        await meanwhile(state);
+      const answer = lock.whilePrompting(async () => {
+        await duringPrompt(state);
         return 'yes';
       });
       return { state, lock, answer };
     };
 
     it('is unlocked, and is locked again after the answer', async () => {
-      const { state, lock, answer } = await asked(async (shared) => {
+      const { state, lock, answer } = await prompted(async (shared) => {
         const other = await shared.lock('coordinator snapshot save');
         await shared.writeJson([], 'snapshots.json');
         await other.release();
@@ -180,10 +180,10 @@ describe('a state directory', () => {
 
     it('rejects the confirmation if another command has changed the directory in the meantime', async () => {
       for (const parts of [['bootstrap.json'], ['cluster.yaml'], ['nodes', 'etcd3.json']]) {
-        const { state, lock, answer } = await asked((shared) => shared.write('{}', ...parts));
+        const { state, lock, answer } = await prompted((shared) => shared.write('{}', ...parts));
         expect((await failure(answer)).parts).toMatchObject({
           exit: 'refused',
-          ...refusals.changedMeanwhile(),
+          ...refusalAdvice.changedConcurrently(),
         });
         await lock.release();
         await (await state.lock('coordinator token')).release();
@@ -191,7 +191,7 @@ describe('a state directory', () => {
     });
 
     it('rejects the confirmation if another command still holds the lock, and leaves that lock intact', async () => {
-      const { state, lock, answer } = await asked((shared) => shared.lock('coordinator defrag'));
+      const { state, lock, answer } = await prompted((shared) => shared.lock('coordinator defrag'));
       expect((await failure(answer)).parts.what).toContain('coordinator defrag');
       await lock.release();
       expect((await failure(state.lock('coordinator token'))).exitCode).toBe(6);

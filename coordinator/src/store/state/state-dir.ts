@@ -7,21 +7,21 @@ import { join, resolve } from 'node:path';
 import { FileError, type FileLock, LockedError } from '@etcd-agent/platform';
 import * as z from 'zod';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { ifNoExport, importExport, refusals } from '../../base/advice/refusals.js';
+import { importStateAdvice, noStateExportAdvice, refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { localDisk } from '../../base/local-disk.js';
 import { type AuditSpan, auditFile, readAuditFiles, rotateAuditFiles } from './audit-files.js';
-import { leftoversIn } from './leftovers.js';
+import { leftoverStateFiles } from './leftovers.js';
 import { readStateFile } from './read-state-file.js';
 
 const lostStateSteps = [
-  `if you have lost the state directory of a running cluster, do not create a new one; ${importExport}`,
+  `if you have lost the state directory of a running cluster, do not create a new one; ${importStateAdvice}`,
   'if you have state backups in S3: coordinator --state NEWDIR state import s3:latest --recovery-file FILE --credentials-file FILE',
-  ifNoExport,
+  noStateExportAdvice,
 ];
 
 /** The directory holds no state: either `init` has not run yet, or the state was lost. */
-export class MissingState extends Failure {
+export class MissingStateFailure extends Failure {
   /** The next steps for a caller that knows that the cluster exists. */
   readonly stepsIfLost: readonly string[] = lostStateSteps;
 
@@ -57,13 +57,13 @@ export interface StateLock extends FileLock {
    * Releases the state lock while prompting the operator, then reacquires it. Throws a Failure if another command now
    * holds the lock or has changed the state. In either case, the confirmed plan may be stale.
    */
-  whileAsking<T>(ask: () => Promise<T>): Promise<T>;
+  whilePrompting<T>(prompt: () => Promise<T>): Promise<T>;
 }
 
 const lockedPaths = new Set<string>();
 
 /** Whether this process has locked the directory. Commands lock it before they change anything but its logs. */
-export function hasLocked(path: string): boolean {
+export function hasLockedStateDir(path: string): boolean {
   return lockedPaths.has(path);
 }
 
@@ -107,7 +107,7 @@ export class StateDir {
       });
     }
     if (status.kind !== 'file') {
-      throw new MissingState(path);
+      throw new MissingStateFailure(path);
     }
     return state;
   }
@@ -120,13 +120,13 @@ export class StateDir {
    * coordinator, or contains unrelated files.
    */
   static async create(path: string, purpose: string): Promise<{ state: StateDir; lock: StateLock }> {
-    await leftoversIn(path);
+    await leftoverStateFiles(path);
     await localDisk.files.makeDirectory(path, { mode: 0o700 });
     const state = new StateDir(path);
     const lock = await state.lock(purpose);
     try {
       // Check again, because another process may have initialized the directory before we acquired the lock.
-      const left = await leftoversIn(path);
+      const left = await leftoverStateFiles(path);
       if (left.length > 0) {
         const aside = `unfinished-${new Date().toISOString().replace(/[:.]/g, '')}`;
         await state.makeDirectory(aside);
@@ -157,10 +157,10 @@ export class StateDir {
       lock.release().catch((error: unknown) => {
         if (!(error instanceof FileError)) throw error;
       });
-    const whileAsking = async <T>(ask: () => Promise<T>) => {
+    const whilePrompting = async <T>(prompt: () => Promise<T>) => {
       const before = await this.decidedFrom();
       await release();
-      const answer = await ask();
+      const answer = await prompt();
       // The operator declined, so the lock is no longer needed.
       if (answer === false) return answer;
       lock = await this.acquire(purpose);
@@ -168,10 +168,10 @@ export class StateDir {
       throw new Failure({
         exit: 'refused',
         what: `another command has changed ${this.path} while this command was waiting for confirmation`,
-        ...refusals.changedMeanwhile(),
+        ...refusalAdvice.changedConcurrently(),
       });
     };
-    return { release, whileAsking };
+    return { release, whilePrompting };
   }
 
   async whileLocked<T>(purpose: string, change: (lock: StateLock) => Promise<T>): Promise<T> {
@@ -255,7 +255,7 @@ export class StateDir {
         exit: 'failed',
         what: `${this.file(...parts)} is damaged`,
         cause: 'the file was corrupted or modified outside the coordinator',
-        next: `restore it from a backup, or ${importExport}`,
+        next: `restore it from a backup, or ${importStateAdvice}`,
       },
       { cause: parsed.error },
     );
@@ -301,7 +301,7 @@ export class StateDraft extends StateDir {
         throw new Failure({
           exit: 'refused',
           what: `another command has changed ${this.file(path)}`,
-          ...refusals.changedMeanwhile(),
+          ...refusalAdvice.changedConcurrently(),
         });
     if (edits.length > 0) {
       await this.base.writeJson(

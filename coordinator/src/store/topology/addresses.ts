@@ -29,11 +29,11 @@ export function isHttp(url: string): boolean {
 }
 
 /** Returns the port of a URL of the form `scheme://host:port`. Unlike `URL.port`, it also returns 80 and 443. */
-export function portIn(url: string): number {
+export function urlPort(url: string): number {
   return Number(url.split(':').at(-1));
 }
 
 /** Returns a URL's host, without the brackets around an IPv6 address. */
-export function hostIn(url: string): string {
+export function urlHost(url: string): string {
   return new URL(url).hostname.replace(/^\[|\]$/g, '');
 }

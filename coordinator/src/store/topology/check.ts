@@ -1,17 +1,17 @@
 /** Cross-field topology checks that the schema cannot express. This module has no side effects. */
-import type { Path } from '@etcd-agent/strict-yaml';
+import type { YamlPath } from '@etcd-agent/strict-yaml';
 import { canonicalAddress, isLoopback } from './addresses.js';
 import { plaintextProblems } from './plaintext.js';
 import type { TopologyFile } from './schema/schema.js';
 
-export interface Finding {
+export interface TopologyFinding {
   readonly severity: 'error' | 'warning';
-  readonly path: Path;
+  readonly path: YamlPath;
   readonly message: string;
 }
 
 /** Returns all errors, followed by all warnings. */
-export function checkTopology(topology: TopologyFile): Finding[] {
+export function checkTopology(topology: TopologyFile): TopologyFinding[] {
   const findings = [
     ...duplicateNames(topology),
     ...duplicateListeners(topology),
@@ -27,7 +27,7 @@ export function checkTopology(topology: TopologyFile): Finding[] {
   return findings.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
 }
 
-function duplicateNames({ nodes }: TopologyFile): Finding[] {
+function duplicateNames({ nodes }: TopologyFile): TopologyFinding[] {
   return nodes.flatMap((node, index) => {
     const first = nodes.findIndex((other) => other.name === node.name);
     if (first === index) return [];
@@ -37,12 +37,12 @@ function duplicateNames({ nodes }: TopologyFile): Finding[] {
 
 // Reports port and data directory conflicts. Nodes may share an address, as in a local playground cluster, provided
 // that they use different ports and data directories.
-function duplicateListeners(topology: TopologyFile): Finding[] {
+function duplicateListeners(topology: TopologyFile): TopologyFinding[] {
   const seen = new Map<string, { readonly index: number; readonly key: string }>();
-  const findings: Finding[] = [];
+  const findings: TopologyFinding[] = [];
   const dataDirs = new Map<string, string>();
   topology.nodes.forEach((node, index) => {
-    const doors = {
+    const listeners = {
       agentPort: node.agentPort ?? topology.agent.port,
       clientPort: node.clientPort ?? topology.etcd.clientPort,
       peerPort: node.peerPort ?? topology.etcd.peerPort,
@@ -53,27 +53,27 @@ function duplicateListeners(topology: TopologyFile): Finding[] {
       .slice(0, index)
       .find((other) => canonicalAddress(other.address) === host);
     let clashes = 0;
-    for (const [key, port] of Object.entries(doors)) {
+    for (const [key, port] of Object.entries(listeners)) {
       const isSeparate = key === 'peerPort' && node.peerAddress !== undefined;
-      const door = `${isSeparate ? canonicalAddress(node.peerAddress!) : host} port ${port}`;
-      const owner = seen.get(door);
+      const listener = `${isSeparate ? canonicalAddress(node.peerAddress!) : host} port ${port}`;
+      const owner = seen.get(listener);
       if (owner !== undefined) {
         clashes += 1;
         // If a node's default port conflicts with another node, do not report it here. Such conflicts are reported
         // below as a single "duplicate address" error.
         if (
           owner.index === index ||
-          node[key as keyof typeof doors] !== undefined ||
+          node[key as keyof typeof listeners] !== undefined ||
           sameAddress === undefined
         ) {
-          const whose = topology.nodes[owner.index]!.name;
+          const ownerName = topology.nodes[owner.index]!.name;
           const cause = isSeparate ? 'peerAddress' : key;
           findings.push(
-            error(['nodes', index, cause], `${door} is already in use as ${whose}'s ${owner.key}`),
+            error(['nodes', index, cause], `${listener} is already in use as ${ownerName}'s ${owner.key}`),
           );
         }
       } else {
-        seen.set(door, { index, key });
+        seen.set(listener, { index, key });
       }
     }
     if (sameAddress !== undefined && clashes > 0) {
@@ -95,7 +95,7 @@ function duplicateListeners(topology: TopologyFile): Finding[] {
   return findings;
 }
 
-function mixedLoopback({ nodes }: TopologyFile): Finding[] {
+function mixedLoopback({ nodes }: TopologyFile): TopologyFinding[] {
   const all = nodes.flatMap((node, index) =>
     (['address', 'peerAddress'] as const).flatMap((key) =>
       node[key] === undefined ? [] : [{ path: ['nodes', index, key], address: node[key] }],
@@ -108,7 +108,7 @@ function mixedLoopback({ nodes }: TopologyFile): Finding[] {
   );
 }
 
-function partialPeerNetwork({ nodes }: TopologyFile): Finding[] {
+function partialPeerNetwork({ nodes }: TopologyFile): TopologyFinding[] {
   const without = nodes.filter(({ peerAddress }) => peerAddress === undefined).map(({ name }) => name);
   if (without.length === 0 || without.length === nodes.length) return [];
   const message = `has no peerAddress for ${without.join(', ')}, so some traffic between members uses the client network`;
@@ -116,14 +116,14 @@ function partialPeerNetwork({ nodes }: TopologyFile): Finding[] {
 }
 
 // etcd refuses to start unless the election timeout is at least five times the heartbeat interval.
-function timing({ etcd }: TopologyFile): Finding[] {
+function timing({ etcd }: TopologyFile): TopologyFinding[] {
   if (etcd.electionTimeout >= 5 * etcd.heartbeatInterval) return [];
   const message = `${etcd.electionTimeout} ms is less than five heartbeat intervals of ${etcd.heartbeatInterval} ms: etcd would not start`;
   return [error(['etcd', 'electionTimeout'], message)];
 }
 
-function pkiSources({ pki }: TopologyFile): Finding[] {
-  const findings: Finding[] = [];
+function pkiSources({ pki }: TopologyFile): TopologyFinding[] {
+  const findings: TopologyFinding[] = [];
   if ((pki.csr ?? pki.caCsr) !== undefined && (pki.key ?? pki.names) !== undefined) {
     const key = pki.key !== undefined ? 'key' : 'names';
     findings.push(error(['pki', key], 'is also set by the referenced cfssl files: use one or the other'));
@@ -136,7 +136,7 @@ function pkiSources({ pki }: TopologyFile): Finding[] {
   return findings;
 }
 
-function certifiedLoopback({ pki, etcd, nodes }: TopologyFile): Finding[] {
+function certifiedLoopback({ pki, etcd, nodes }: TopologyFile): TopologyFinding[] {
   const isOmitted = pki.defaultHosts?.includes('127.0.0.1') === false;
   const listens = nodes.some((node) => (node.listenClient ?? etcd.listenClient)?.includes('127.0.0.1'));
   const message =
@@ -144,7 +144,7 @@ function certifiedLoopback({ pki, etcd, nodes }: TopologyFile): Finding[] {
   return isOmitted && listens ? [warning(['pki', 'defaultHosts'], message)] : [];
 }
 
-function voterCount({ nodes }: TopologyFile): Finding[] {
+function voterCount({ nodes }: TopologyFile): TopologyFinding[] {
   const n = nodes.length;
   if (n === 1)
     return [warning(['nodes'], 'has only one node: the cluster is unavailable whenever that host is down')];
@@ -154,16 +154,16 @@ function voterCount({ nodes }: TopologyFile): Finding[] {
   return [warning(['nodes'], message)];
 }
 
-function error(path: Path, message: string): Finding {
+function error(path: YamlPath, message: string): TopologyFinding {
   return { severity: 'error', path, message };
 }
 
-function warning(path: Path, message: string): Finding {
+function warning(path: YamlPath, message: string): TopologyFinding {
   return { severity: 'warning', path, message };
 }
 
 /** Finds `walDir` settings that overlap another directory on the same host. */
-export function walDirConflicts({ nodes, etcd }: TopologyFile): { path: Path; message: string }[] {
+export function walDirConflicts({ nodes, etcd }: TopologyFile): { path: YamlPath; message: string }[] {
   const resolved = nodes.map((node) => ({
     name: node.name,
     host: canonicalAddress(node.address),

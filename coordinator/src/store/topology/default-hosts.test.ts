@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { differences } from './changes/differences.js';
-import { changesMembers, notApplicable } from './changes/may-apply.js';
+import { diffTopologies } from './changes/differences.js';
+import { changesMembers, unsupportedChanges } from './changes/may-apply.js';
 import { parseTopology } from './read.js';
 
 const read = (more: string) =>
@@ -9,9 +9,9 @@ const read = (more: string) =>
 it.each(['made', 'running'] as const)(
   'pki.defaultHosts can be changed without affecting the members, before and after bootstrap (stage: %s)',
   (stage) => {
-    const changes = differences(read('').topology, read('pki: { defaultHosts: [] }').topology);
+    const changes = diffTopologies(read('').topology, read('pki: { defaultHosts: [] }').topology);
     expect(changes).toEqual([{ path: 'pki.defaultHosts', before: null, after: [] }]);
-    expect([notApplicable(changes, stage), changesMembers(changes)]).toEqual([[], false]);
+    expect([unsupportedChanges(changes, stage), changesMembers(changes)]).toEqual([[], false]);
   },
 );
 

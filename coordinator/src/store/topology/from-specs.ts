@@ -5,10 +5,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { isMap } from 'yaml';
-import { canonicalAddress, hostIn, isHttp, portIn } from './addresses.js';
+import { canonicalAddress, isHttp, urlHost, urlPort } from './addresses.js';
 import { nodeAddressesOf } from './node-addresses.js';
-import { plaintextOf } from './plaintext.js';
-import { tuningOf } from './schema/etcd-settings.js';
+import { plaintextSettingsOf } from './plaintext.js';
+import { etcdTuningOf } from './schema/etcd-settings.js';
 import { healingPolicy, healingSettings } from './schema/healing-settings.js';
 import type { TopologyFile } from './schema/schema.js';
 import { snapshotPolicy, snapshotSettings } from './schema/snapshot-settings.js';
@@ -82,7 +82,7 @@ export function deviatingSettings(topology: TopologyFile, newest: MemberSpec, sp
 function baseSettings(stored: TopologyFile, newest: MemberSpec, specs: readonly MemberSpec[]) {
   const all = currentSettings(newest, specs).map(({ settings }) => settings);
   const count = (settings: Values) => all.filter((each) => isDeepStrictEqual(each, settings)).length;
-  const [commonest = tuningOf(newest)] = [...all].sort((a, b) => count(b) - count(a));
+  const [commonest = etcdTuningOf(newest)] = [...all].sort((a, b) => count(b) - count(a));
   return all.find((settings) => hasSettings(stored, settings)) ?? commonest;
 }
 
@@ -91,19 +91,19 @@ function baseSettings(stored: TopologyFile, newest: MemberSpec, specs: readonly 
  * WAL in the data directory.
  */
 function defaultWalDir(stored: TopologyFile, newest: MemberSpec, specs: readonly MemberSpec[]) {
-  const wanted = specs.filter(({ node }) => !newest.unwanted.includes(node));
-  return wanted.some(({ etcd }) => etcd.walDir === undefined) ? undefined : stored.etcd.walDir;
+  const desired = specs.filter(({ node }) => !newest.unwanted.includes(node));
+  return desired.some(({ etcd }) => etcd.walDir === undefined) ? undefined : stored.etcd.walDir;
 }
 
 function hasSettings(topology: TopologyFile, settings: Values): boolean {
   // An explicit `clientCertificates: identify` is parsed as undefined, which a spec omits.
-  return isDeepStrictEqual(JSON.parse(JSON.stringify(tuningOf(topology))), settings);
+  return isDeepStrictEqual(JSON.parse(JSON.stringify(etcdTuningOf(topology))), settings);
 }
 
 function currentSettings(newest: MemberSpec, specs: readonly MemberSpec[]) {
   return specs
     .filter(({ node }) => !newest.unwanted.includes(node))
-    .map((spec) => ({ node: spec.node, settings: tuningOf(spec) }));
+    .map((spec) => ({ node: spec.node, settings: etcdTuningOf(spec) }));
 }
 
 /**
@@ -115,7 +115,7 @@ function nodesOf(topology: TopologyFile, newest: MemberSpec, specs: readonly Mem
     const { name, address } = agent;
     const node = { ...topology.nodes.find((each) => each.name === name), name, address };
     const peerURL = newest.initialCluster.find((member) => member.name === name)!.peerURLs[0]!;
-    const peerAddress = hostIn(peerURL);
+    const peerAddress = urlHost(peerURL);
     if (peerAddress !== canonicalAddress(node.peerAddress ?? address)) node.peerAddress = peerAddress;
     // A node's data directory and listeners appear only in its own spec.
     const own = specs.find((spec) => spec.node === name)?.etcd;
@@ -127,7 +127,7 @@ function nodesOf(topology: TopologyFile, newest: MemberSpec, specs: readonly Mem
     const plaintext =
       own === undefined
         ? { ...(node.plaintext ?? topology.etcd.plaintext), peers: isHttp(peerURL) }
-        : (plaintextOf({ ...own, peerURL }, { address, clientPort }) ?? false);
+        : (plaintextSettingsOf({ ...own, peerURL }, { address, clientPort }) ?? false);
     if (!isDeepStrictEqual(urlsOf(plaintext), urlsOf(node.plaintext))) node.plaintext = plaintext;
     const resolved = nodeAddressesOf({ ...topology, nodes: [node] })[0]!;
     const actual = { ...portsOf(agent, newest), dataDir: own?.dataDir ?? resolved.dataDir };
@@ -159,11 +159,11 @@ function nodesOf(topology: TopologyFile, newest: MemberSpec, specs: readonly Mem
 
 function portsOf({ name, port, clientURLs }: MemberSpec['agents'][number], { initialCluster }: MemberSpec) {
   const { peerURLs } = initialCluster.find((member) => member.name === name)!;
-  return { agentPort: port, clientPort: portIn(clientURLs[0]!), peerPort: portIn(peerURLs[0]!) };
+  return { agentPort: port, clientPort: urlPort(clientURLs[0]!), peerPort: urlPort(peerURLs[0]!) };
 }
 
 function extraHosts(listenURLs: readonly string[], advertised: readonly string[]): string[] {
-  return listenURLs.filter((url) => !isHttp(url) && !advertised.includes(url)).map(hostIn);
+  return listenURLs.filter((url) => !isHttp(url) && !advertised.includes(url)).map(urlHost);
 }
 
 function shared(values: readonly number[]): number | undefined {

@@ -3,7 +3,7 @@ import { bootstrapMemberId, clusterIdOf } from '@etcd-agent/etcd';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { validTopology } from '../../testing/topologies.js';
-import { expectedIds, nodeAddressesOf } from './node-addresses.js';
+import { expectedEtcdIds, nodeAddressesOf } from './node-addresses.js';
 import { topologySchema } from './schema/schema.js';
 
 const nodeAddresses = (written: unknown) => nodeAddressesOf(topologySchema.parse(written));
@@ -146,7 +146,7 @@ describe('the expected member and cluster IDs', () => {
         { name: 'b', address: '10.0.0.2' },
       ],
     });
-    const { members, clusterId } = expectedIds(found, 'token-1');
+    const { members, clusterId } = expectedEtcdIds(found, 'token-1');
     const ids = ['https://10.0.0.1:2380', 'https://10.0.0.2:2380'].map((url) =>
       bootstrapMemberId([url], 'token-1'),
     );
@@ -158,8 +158,8 @@ describe('the expected member and cluster IDs', () => {
     fc.assert(
       fc.property(validTopology, (written) => {
         const found = nodeAddresses(written);
-        const forward = expectedIds(found, 'token-1');
-        const reversed = expectedIds([...found].reverse(), 'token-1');
+        const forward = expectedEtcdIds(found, 'token-1');
+        const reversed = expectedEtcdIds([...found].reverse(), 'token-1');
         expect(reversed.clusterId).toBe(forward.clusterId);
         expect([...reversed.members].reverse()).toEqual(forward.members);
       }),
@@ -170,8 +170,8 @@ describe('the expected member and cluster IDs', () => {
     fc.assert(
       fc.property(validTopology, (written) => {
         const found = nodeAddresses(written);
-        const one = expectedIds(found, 'token-1');
-        const other = expectedIds(found, 'token-2');
+        const one = expectedEtcdIds(found, 'token-1');
+        const other = expectedEtcdIds(found, 'token-2');
         expect(one.clusterId).not.toBe(other.clusterId);
         const ids = new Set([...one.members, ...other.members].map(({ memberId }) => memberId));
         expect(ids.size).toBe(2 * found.length);

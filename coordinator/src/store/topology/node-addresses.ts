@@ -2,7 +2,7 @@
 import { isIPv6 } from 'node:net';
 import { bootstrapMemberId, clusterIdOf } from '@etcd-agent/etcd';
 import { bindAddress, canonicalAddress, isDnsName, isLoopback, isWildcard } from './addresses.js';
-import type { Plaintext, TopologyFile } from './schema/schema.js';
+import type { PlaintextSettings, TopologyFile } from './schema/schema.js';
 
 export interface NodeAddress {
   readonly name: string;
@@ -59,7 +59,12 @@ export function nodeAddressesOf(topology: Pick<TopologyFile, 'nodes' | 'agent' |
   });
 }
 
-function clientURLsOf(address: string, httpsPort: number, listens: readonly string[], plaintext: Plaintext) {
+function clientURLsOf(
+  address: string,
+  httpsPort: number,
+  listens: readonly string[],
+  plaintext: PlaintextSettings,
+) {
   const { listenClient = [], clientPort: httpPort = httpsPort, advertise = ['https'] } = plaintext;
   const http = listenClient.map((each) => (each === 'address' ? bindAddress(address) : each));
   const onSamePort = httpPort === httpsPort ? http : [];
@@ -106,7 +111,7 @@ function inUrl(address: string): string {
 }
 
 /** Computes the member and cluster IDs that etcd will derive from the peer URLs and the initial cluster token. */
-export function expectedIds(nodeAddresses: readonly NodeAddress[], token: string) {
+export function expectedEtcdIds(nodeAddresses: readonly NodeAddress[], token: string) {
   const members = nodeAddresses.map(({ name, peerURL }) => ({
     name,
     peerURLs: [peerURL],

@@ -1,10 +1,10 @@
 import { etcdSettingsSchema } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import { etcdSettingsOf } from '../../cluster/specs/plan/tuning.js';
-import { movesEtcd, movesOf, withNodeAddress } from './changes/moves.js';
+import { addressMovesOf, moveAffectsEtcd, withNodeAddress } from './changes/moves.js';
 import { nodeAddressesOf } from './node-addresses.js';
 import { parseTopology } from './read.js';
-import { tuningOf } from './schema/etcd-settings.js';
+import { etcdTuningOf } from './schema/etcd-settings.js';
 
 const textOf = (etcd: string, address = '10.0.0.1') =>
   `name: c\nnodes: [{ name: a, address: ${address} }, { name: b, address: 10.0.0.2 }]\netcd: { ${etcd} }\n`;
@@ -12,7 +12,7 @@ const parse = (text: string) => parseTopology(text, 'c.yaml', () => '').topology
 
 function urlsOf(text: string): string[] {
   const topology = parse(text);
-  const settings = etcdSettingsOf(tuningOf(topology), nodeAddressesOf(topology)[0]!);
+  const settings = etcdSettingsOf(etcdTuningOf(topology), nodeAddressesOf(topology)[0]!);
   etcdSettingsSchema.parse({ ...settings, version: '3.5.30' });
   return [settings.listenClientURLs, settings.advertiseClientURLs, settings.listenPeerURLs].map(String);
 }
@@ -65,7 +65,10 @@ it('turning off http is written to the stored topology one node at a time', () =
   const text = textOf('plaintext: { listenClient: [address], peers: true }');
   const before = parse(text);
   const after = parse(textOf(''));
-  expect(movesOf(nodeAddressesOf(before), nodeAddressesOf(after)).map(movesEtcd)).toEqual([true, true]);
+  expect(addressMovesOf(nodeAddressesOf(before), nodeAddressesOf(after)).map(moveAffectsEtcd)).toEqual([
+    true,
+    true,
+  ]);
   expect(nodeAddressesOf(parse(withNodeAddress(text, before, after, 'a')))).toEqual([
     nodeAddressesOf(after)[0],
     nodeAddressesOf(before)[1],

@@ -1,15 +1,15 @@
 /** Converts between a member's http URLs and the topology key `plaintext`, and validates that key. */
-import type { Path } from '@etcd-agent/strict-yaml';
-import { canonicalAddress, hostIn, isDnsName, isHttp, isWildcard, portIn } from './addresses.js';
+import type { YamlPath } from '@etcd-agent/strict-yaml';
+import { canonicalAddress, isDnsName, isHttp, isWildcard, urlHost, urlPort } from './addresses.js';
 import { type NodeAddress, nodeAddressesOf } from './node-addresses.js';
-import type { Plaintext, TopologyFile } from './schema/schema.js';
+import type { PlaintextSettings, TopologyFile } from './schema/schema.js';
 
 export function usesPlaintext({ plaintextURLs, peerURL }: NodeAddress): boolean {
   return plaintextURLs !== undefined || isHttp(peerURL);
 }
 
 /** Whether the node serves http and https from one socket. */
-export function sharesPort({ plaintextURLs = [], listenClientURLs }: NodeAddress): boolean {
+export function servesHttpOnTlsPort({ plaintextURLs = [], listenClientURLs }: NodeAddress): boolean {
   return plaintextURLs.some((url) => listenClientURLs.includes(url.replace('http:', 'https:')));
 }
 
@@ -24,22 +24,22 @@ export interface MemberURLs {
  * Returns the `plaintext` key that describes a member's http URLs, or undefined if it has none. All http listeners must
  * use the same port. `clientPort` is the node's https port.
  */
-export function plaintextOf(
+export function plaintextSettingsOf(
   { listenClientURLs, advertiseClientURLs, peerURL }: MemberURLs,
   { address, clientPort }: Pick<NodeAddress, 'address' | 'clientPort'>,
-): Plaintext | undefined {
+): PlaintextSettings | undefined {
   const listeners = listenClientURLs.filter(isHttp);
   const peers = isHttp(peerURL) ? { peers: true } : undefined;
   if (listeners.length === 0) return peers;
-  const port = portIn(listeners[0]!);
-  const isAddress = (url: string) => hostIn(url) === canonicalAddress(address);
+  const port = urlPort(listeners[0]!);
+  const isAddress = (url: string) => urlHost(url) === canonicalAddress(address);
   const hosts = listeners.map((url) => {
-    const host = hostIn(url).replace(/^localhost$/, '127.0.0.1');
+    const host = urlHost(url).replace(/^localhost$/, '127.0.0.1');
     return isAddress(url) || isDnsName(host) ? 'address' : host;
   });
   const advertise = advertiseClientURLs.map((url) => {
     if (!isHttp(url)) return 'https';
-    return isAddress(url) && portIn(url) === port ? 'http' : url;
+    return isAddress(url) && urlPort(url) === port ? 'http' : url;
   });
   return {
     listenClient: [...new Set(hosts)],
@@ -50,7 +50,7 @@ export function plaintextOf(
 }
 
 /** Returns the errors in the `plaintext` keys. */
-export function plaintextProblems(topology: TopologyFile): { path: Path; message: string }[] {
+export function plaintextProblems(topology: TopologyFile): { path: YamlPath; message: string }[] {
   const nodes = nodeAddressesOf(topology);
   return nodes.flatMap((node, index) => {
     const message = problemOf(node, nodes);
@@ -62,22 +62,22 @@ export function plaintextProblems(topology: TopologyFile): { path: Path; message
 function problemOf(node: NodeAddress, nodes: readonly NodeAddress[]): string | undefined {
   const { name, address, plaintextURLs = [], listenClientURLs, advertiseClientURLs = [] } = node;
   if (plaintextURLs.length === 0) return undefined;
-  const port = portIn(plaintextURLs[0]!);
-  const hosts = plaintextURLs.map(hostIn);
+  const port = urlPort(plaintextURLs[0]!);
+  const hosts = plaintextURLs.map(urlHost);
   const owner = nodes
     .filter((other) => canonicalAddress(other.address) === canonicalAddress(address))
     .find((other) => {
       const own = [other.agentPort, other.peerPort];
-      const clients = [other.clientURL, ...(other.plaintextURLs ?? [])].map(portIn);
+      const clients = [other.clientURL, ...(other.plaintextURLs ?? [])].map(urlPort);
       return (other === node ? own : [...own, ...clients]).includes(port);
     });
   if (owner !== undefined) return `port ${port} of ${name} is already in use by ${owner.name}`;
-  const wildcard = listenClientURLs.find((url) => isWildcard(hostIn(url)) && portIn(url) === port);
-  if (wildcard !== undefined && !hosts.includes(hostIn(wildcard)))
+  const wildcard = listenClientURLs.find((url) => isWildcard(urlHost(url)) && urlPort(url) === port);
+  if (wildcard !== undefined && !hosts.includes(urlHost(wildcard)))
     return `${name} cannot listen on both ${wildcard} and ${plaintextURLs[0]}: use different ports, or list the node's IP addresses in listenClient`;
   const isServed = hosts.some(isWildcard) || hosts.includes(canonicalAddress(address)) || isDnsName(address);
   const unserved = advertiseClientURLs.find(
-    (url) => isHttp(url) && hostIn(url) === canonicalAddress(address) && !isServed,
+    (url) => isHttp(url) && urlHost(url) === canonicalAddress(address) && !isServed,
   );
   return (
     unserved && `${name} would advertise ${unserved}, but plaintext.listenClient does not include address`

@@ -1,8 +1,8 @@
 /** Tests that topology errors report the file, line, key and offending value. */
 import { describe, expect, it } from 'vitest';
 import { Failure } from '../../base/failure.js';
-import { showFailure } from '../../cli/output/show-failure.js';
-import { threeNodes } from '../../testing/topologies.js';
+import { formatFailure } from '../../cli/output/show-failure.js';
+import { threeNodeTopology } from '../../testing/topologies.js';
 import { parseTopology, readTopology } from './read.js';
 import { topologyTemplate } from './template.js';
 
@@ -32,7 +32,7 @@ const nodes = (...lines: string[]) => `name: c1\nnodes:\n${lines.map((line) => `
 
 describe('a topology', () => {
   it.each([
-    ['an unknown key at the top', `colour: red\n${threeNodes}`, 'c.yaml:1: colour is not a known key'],
+    ['an unknown key at the top', `colour: red\n${threeNodeTopology}`, 'c.yaml:1: colour is not a known key'],
     [
       'an unknown key of a node',
       nodes('{ name: a, address: 10.0.0.1, adress: 10.0.0.2 }'),
@@ -40,15 +40,15 @@ describe('a topology', () => {
     ],
     [
       'an invalid duration',
-      `${threeNodes}etcd: { heartbeatInterval: fast }\n`,
+      `${threeNodeTopology}etcd: { heartbeatInterval: fast }\n`,
       'c.yaml:7: etcd.heartbeatInterval "fast" is not a valid duration, such as 250ms',
     ],
     [
       'a list instead of a string',
-      `${threeNodes.replace('name: c1', 'name: [5]')}`,
+      `${threeNodeTopology.replace('name: c1', 'name: [5]')}`,
       'c.yaml:1: name must be a string',
     ],
-    ['a list instead of a mapping', `${threeNodes}etcd: [1]\n`, 'c.yaml:7: etcd must be a mapping'],
+    ['a list instead of a mapping', `${threeNodeTopology}etcd: [1]\n`, 'c.yaml:7: etcd must be a mapping'],
     [
       'a port out of range',
       nodes('{ name: a, address: 10.0.0.1, clientPort: 70000 }'),
@@ -71,7 +71,7 @@ describe('a topology', () => {
     ],
     [
       'an invisible character in a subject',
-      `${threeNodes.split('pki:')[0]}pki: { names: [{ C: DE, O: Grö\u200bße }] }\n`,
+      `${threeNodeTopology.split('pki:')[0]}pki: { names: [{ C: DE, O: Grö\u200bße }] }\n`,
       'c.yaml:6: pki.names[0].O "Grö\\u200bße" contains the invisible character U+200B; delete the value and retype it',
     ],
     ['no nodes in the list', 'name: c1\nnodes: []\n', 'c.yaml:2: nodes must list at least one node'],
@@ -103,7 +103,7 @@ describe('a topology', () => {
     ],
     [
       'an election timeout that etcd would refuse',
-      `${threeNodes}etcd: { heartbeatInterval: 500, electionTimeout: 1000 }\n`,
+      `${threeNodeTopology}etcd: { heartbeatInterval: 500, electionTimeout: 1000 }\n`,
       'c.yaml:7: etcd.electionTimeout 1000 ms is less than five heartbeat intervals of 500 ms: etcd would not start',
     ],
   ])('with %s is rejected, with the line number and the problem', (_what, text, line) => {
@@ -170,18 +170,20 @@ describe('a topology', () => {
 
   it('accepts a compaction retention without a unit, as etcd does', () => {
     const etcd = (retention: string) =>
-      parse(`${threeNodes}etcd: { autoCompactionMode: revision, autoCompactionRetention: ${retention} }\n`);
+      parse(
+        `${threeNodeTopology}etcd: { autoCompactionMode: revision, autoCompactionRetention: ${retention} }\n`,
+      );
     for (const retention of ['1000', '"1000"'])
       expect(etcd(retention).topology.etcd.autoCompactionRetention).toBe('1000');
     expect(() => etcd('fast')).toThrow();
   });
 
   it('with three nodes has no warnings', () => {
-    expect(parse(threeNodes).warnings).toEqual([]);
+    expect(parse(threeNodeTopology).warnings).toEqual([]);
   });
 
   it('that cannot be read is a usage error that suggests the template command', () => {
-    const { text, exitCode } = showFailure(caught(() => readTopology('/nowhere/c.yaml')));
+    const { text, exitCode } = formatFailure(caught(() => readTopology('/nowhere/c.yaml')));
     expect(exitCode).toBe(2);
     expect(text).toBe(
       'error: cannot read /nowhere/c.yaml: no such file\n' +
@@ -205,7 +207,7 @@ describe('a topology', () => {
 });
 
 describe('cfssl files in a topology', () => {
-  const named = (pki: string) => `${threeNodes.split('pki:')[0]}pki: ${pki}\n`;
+  const named = (pki: string) => `${threeNodeTopology.split('pki:')[0]}pki: ${pki}\n`;
   const csr = JSON.stringify({
     CN: 'etcd',
     hosts: ['10.0.0.10', 'elsewhere.example'],

@@ -3,15 +3,21 @@ import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { cipherSuiteProblems } from '@etcd-agent/etcd';
 import {
+  chainToRoot,
   decodeCertificateFile,
   PkiError,
-  pathToRoot,
-  readConfigJson,
+  readCfsslConfigJson,
   readCsrJson,
   splitCertificates,
 } from '@etcd-agent/pki';
-import { decodeText, dotted, type Path, type Problem, readStrictYaml } from '@etcd-agent/strict-yaml';
-import { refusals } from '../../base/advice/refusals.js';
+import {
+  decodeText,
+  formatYamlPath,
+  readStrictYaml,
+  type YamlPath,
+  type YamlProblem,
+} from '@etcd-agent/strict-yaml';
+import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { localDisk } from '../../base/local-disk.js';
 import { checkTopology } from './check.js';
@@ -24,9 +30,9 @@ export interface Topology extends TopologyFile {
   readonly pkiSettings: PkiSettings;
 }
 
-export interface TopologyReading {
+export interface ParsedTopology {
   readonly topology: Topology;
-  readonly warnings: readonly Problem[];
+  readonly warnings: readonly YamlProblem[];
   /** The topology in its standard spelling and its cfssl files, keyed by name, for saving in the state directory. */
   readonly sources: ReadonlyMap<string, string>;
 }
@@ -38,7 +44,7 @@ export interface TopologyReading {
 export function readTopology(
   file: string,
   storedCopy?: (name: string) => string | undefined,
-): TopologyReading {
+): ParsedTopology {
   return parseTopology(readText(file), file, (name, kind) => {
     const path = resolve(dirname(file), name);
     const copy = existsSync(path) ? undefined : storedCopy?.(name);
@@ -51,7 +57,7 @@ export function readTopology(
 type ReadNamed = (name: string, kind: 'text' | 'certificates') => string;
 
 /** Like `readTopology`, but parses a YAML string. `readNamed` is called to load each file that the YAML references. */
-export function parseTopology(text: string, label: string, readNamed: ReadNamed): TopologyReading {
+export function parseTopology(text: string, label: string, readNamed: ReadNamed): ParsedTopology {
   const reading = readStrictYaml(text, topologySchema, label, {
     concealed: [['snapshots', 's3'], ['webhook']],
     spellings: topologySpellings,
@@ -60,14 +66,14 @@ export function parseTopology(text: string, label: string, readNamed: ReadNamed)
   const { value, locate } = reading;
   const findings = checkTopology(value).map((finding) => ({
     severity: finding.severity,
-    problem: { where: locate(finding.path), path: dotted(finding.path), message: finding.message },
+    problem: { where: locate(finding.path), path: formatYamlPath(finding.path), message: finding.message },
   }));
   const errors = findings.filter(({ severity }) => severity === 'error').map(({ problem }) => problem);
   const sources = new Map([['cluster.yaml', reading.text]]);
   const named = readCfsslFiles(value, readNamed, locate, errors, sources);
   const settings = pkiSettings(value.pki, named);
   for (const { path, message } of settings.problems)
-    errors.push({ where: locate(path), path: dotted(path), message });
+    errors.push({ where: locate(path), path: formatYamlPath(path), message });
   for (const message of cipherSuiteProblems(value.etcd.options, settings.settings.leaf.key.algo))
     errors.push({ where: locate(['etcd', 'options']), path: 'etcd.options.cipher-suites', message });
   if (errors.length > 0) throw topologyFailure(label, errors);
@@ -80,8 +86,8 @@ export function parseTopology(text: string, label: string, readNamed: ReadNamed)
 function readCfsslFiles(
   { pki }: TopologyFile,
   readNamed: ReadNamed,
-  locate: (path: Path) => string,
-  errors: Problem[],
+  locate: (path: YamlPath) => string,
+  errors: YamlProblem[],
   sources: Map<string, string>,
 ): CfsslFiles {
   const read = <T>(
@@ -103,7 +109,7 @@ function readCfsslFiles(
   };
   const caCsr = read('caCsr', readCsrJson);
   const csr = read('csr', readCsrJson);
-  const config = read('config', readConfigJson);
+  const config = read('config', readCfsslConfigJson);
   const own: { etcd?: OwnCa; peer?: OwnCa } = {};
   for (const name of ['etcd', 'peer'] as const) {
     const given = pki[`${name}Ca`];
@@ -119,7 +125,7 @@ function readCfsslFiles(
 }
 
 function ownChain(text: string): string {
-  const path = pathToRoot(text);
+  const path = chainToRoot(text);
   if (splitCertificates(text).length > path.length)
     throw new PkiError(
       'badCertificate',
@@ -159,12 +165,12 @@ function readBytes(path: string): Buffer {
   }
 }
 
-function topologyFailure(label: string, problems: readonly Problem[]): Failure {
+function topologyFailure(label: string, problems: readonly YamlProblem[]): Failure {
   const count = problems.length === 1 ? 'a problem' : `${problems.length} problems`;
   return new Failure({
     exit: 'usage',
     what: `${label} has ${count}`,
     where: problems.map(({ where, path, message }) => `${where}: ${path === '' ? '' : `${path} `}${message}`),
-    ...refusals.topologyWrong({ file: label }),
+    ...refusalAdvice.topologyWrong({ file: label }),
   });
 }

@@ -4,8 +4,8 @@ import { readStrictYaml } from '@etcd-agent/strict-yaml';
 import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import type { Failure } from '../../base/failure.js';
-import { threeNodes } from '../../testing/topologies.js';
-import { withNodesOf, withoutNodesOf, withQuota } from './changes/edit.js';
+import { threeNodeTopology } from '../../testing/topologies.js';
+import { addNodesToYaml, removeNodesFromYaml, withQuota } from './changes/edit.js';
 import { withNodeAddress } from './changes/moves.js';
 import { parseTopology } from './read.js';
 import { topologyJsonSchema, topologySchema } from './schema/schema.js';
@@ -210,14 +210,14 @@ test.each([
 const topologyOf = (text: string) => parseTopology(text, 'c.yaml', () => '');
 
 test('a section whose entries are all commented out has its defaults', () => {
-  const text = `${threeNodes}agent:\n  # port: 1\netcd:\n  options:\n`;
-  expect(topologyOf(text).topology).toEqual(topologyOf(threeNodes).topology);
+  const text = `${threeNodeTopology}agent:\n  # port: 1\netcd:\n  options:\n`;
+  expect(topologyOf(text).topology).toEqual(topologyOf(threeNodeTopology).topology);
 });
 
 test('errors report the right line numbers in a topology whose keys and values were normalized', () => {
   const problems = (text: string) => {
     try {
-      return topologyOf(threeNodes + text);
+      return topologyOf(threeNodeTopology + text);
     } catch (error) {
       return (error as Failure).parts.where;
     }
@@ -231,15 +231,15 @@ test('errors report the right line numbers in a topology whose keys and values w
 test.each(['\r', '\r\n'])(
   'a stored topology with %j line endings and nonstandard spellings is edited like its normalized form',
   (end) => {
-    const clean = `# Production\n${threeNodes}etcd:\n  clientPort: 2379 # for clients\n`;
+    const clean = `# Production\n${threeNodeTopology}etcd:\n  clientPort: 2379 # for clients\n`;
     const typed = clean.replace('nodes:', 'Nodes:').replace('2379', '"2379"').replaceAll('\n', end);
     const { topology, sources } = topologyOf(typed);
     const [node] = topology.nodes.map(({ name }) => name) as [string];
     const edits = (text: string) => [
       topologyDocument(text).toJS(),
       withQuota(topology, text, 2 ** 30).text,
-      withoutNodesOf(topology, [node], text),
-      withNodesOf(topology, [node], text),
+      removeNodesFromYaml(topology, [node], text),
+      addNodesToYaml(topology, [node], text),
       withNodeAddress(text, topology, topology, node),
     ];
     expect(edits(typed)).toEqual(edits(clean));

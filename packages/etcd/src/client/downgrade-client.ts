@@ -4,7 +4,7 @@
  * protobuf messages itself.
  */
 import { encodeMessage } from '../protobuf.js';
-import { type EtcdConnection, type OpenChannel, openRpc } from './rpc.js';
+import { type EtcdConnection, openRpc, type RpcChannelFactory } from './rpc.js';
 
 export interface DowngradeClient {
   /** Returns this member's storage version and the cluster's downgrade target, as minor versions such as `3.6`. */
@@ -23,7 +23,7 @@ export interface DowngradeClient {
 const actions = { validate: 0n, enable: 1n, cancel: 2n } as const;
 
 /** Creates a downgrade client and connects immediately. Throws the same errors as `connectEtcd`. */
-export function connectDowngrade(connection: EtcdConnection, open: OpenChannel): DowngradeClient {
+export function connectDowngradeClient(connection: EtcdConnection, open: RpcChannelFactory): DowngradeClient {
   const rpc = openRpc(connection, open);
   const send = async (action: keyof typeof actions, minor = '') => {
     await rpc.call('Maintenance/Downgrade', encodeMessage(actions[action], minor));
@@ -47,8 +47,8 @@ export function connectDowngrade(connection: EtcdConnection, open: OpenChannel):
 }
 
 /** Cancels any downgrade in progress and returns whether there was one. The member must run etcd 3.6 or later. */
-export async function cancelDowngrade(connection: EtcdConnection, open: OpenChannel): Promise<boolean> {
-  const member = connectDowngrade(connection, open);
+export async function cancelDowngrade(connection: EtcdConnection, open: RpcChannelFactory): Promise<boolean> {
+  const member = connectDowngradeClient(connection, open);
   try {
     if ((await member.state()).target === undefined) return false;
     await member.cancel();

@@ -8,17 +8,17 @@ import { featuresOf, parseEtcdVersion } from '../versions/versions.js';
 import { type EtcdAdmin, EtcdError, type LockOutcome, type Member } from './admin.js';
 import { probeAuth } from './auth-client.js';
 import { etcd3Transport, withEtcd3 } from './etcd3-client.js';
-import { type EtcdReader, memberCalls } from './member-reader.js';
-import { type EtcdConnection, type OpenChannel, openRpc, type Rpc } from './rpc.js';
+import { createMemberClient, type EtcdReader } from './member-reader.js';
+import { type EtcdConnection, openRpc, type Rpc, type RpcChannelFactory } from './rpc.js';
 
 /**
  * Creates a client with one connection to one member. Throws RangeError if the endpoint is not https or the deadline is
  * not positive. Throws an EtcdError of kind `tls` if the PEM data is invalid.
  * @param open replaces the transport of the etcd3 library, which is then loaded by the first call that needs it
  */
-export async function connectEtcd(connection: EtcdConnection, open?: OpenChannel): Promise<EtcdAdmin> {
+export async function connectEtcd(connection: EtcdConnection, open?: RpcChannelFactory): Promise<EtcdAdmin> {
   const rpc = openRpc(connection, open ?? (await etcd3Transport()));
-  const member = memberCalls(rpc);
+  const member = createMemberClient(rpc);
   return {
     ...member,
     isAuthEnabled: () => probeAuth(rpc),

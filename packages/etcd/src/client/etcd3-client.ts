@@ -7,7 +7,7 @@
  */
 import type { AuthClient, ClusterClient, ICallable, IOptions, KVClient, LeaseClient } from 'etcd3';
 import { asEtcdError } from './etcd3-errors.js';
-import type { OpenChannel, Rpc } from './rpc.js';
+import type { Rpc, RpcChannelFactory } from './rpc.js';
 
 interface Etcd3Services {
   readonly kv: KVClient;
@@ -41,9 +41,9 @@ export function withEtcd3<T>(rpc: Rpc, use: (etcd: Etcd3Services) => Promise<T>)
 
 /**
  * Loads the library and returns its transport. A channel connects on its first call and reconnects as needed.
- * @param answerBytesMax larger responses fail with `tooLarge`. The default is 4 MiB.
+ * @param responseBytesMax larger responses fail with `tooLarge`. The default is 4 MiB.
  */
-export async function etcd3Transport(answerBytesMax = 4 * 1024 ** 2): Promise<OpenChannel> {
+export async function etcd3Transport(responseBytesMax = 4 * 1024 ** 2): Promise<RpcChannelFactory> {
   const { etcd3, poolOf } = await library();
   return ({ endpoint, ca, cert, key }) => {
     const pool = poolOf({
@@ -53,7 +53,7 @@ export async function etcd3Transport(answerBytesMax = 4 * 1024 ** 2): Promise<Op
         certChain: Buffer.from(cert),
         privateKey: Buffer.from(key),
       },
-      grpcOptions: { ...channelOptions, 'grpc.max_receive_message_length': answerBytesMax },
+      grpcOptions: { ...channelOptions, 'grpc.max_receive_message_length': responseBytesMax },
     });
     return {
       async call(path, request, deadlineMs, headers = {}) {

@@ -70,7 +70,7 @@ function kindOf(text: string): EtcdErrorKind {
     case grpcCode.resourceExhausted:
       return /larger than max/.test(text) ? 'tooLarge' : 'other';
     case grpcCode.unavailable:
-      return tlsTrouble.test(text) ? 'tls' : 'unreachable';
+      return tlsErrorPattern.test(text) ? 'tls' : 'unreachable';
     case grpcCode.cancelled:
       return 'unreachable';
     default:
@@ -124,5 +124,5 @@ const serverReplies: readonly (readonly [RegExp, EtcdErrorKind])[] = [
 const neverConnected = /Deadline exceeded after(?!.*remote_addr=)/;
 
 /** Matches the TLS errors that Node.js raises when either side rejects the other's certificate or protocol. */
-const tlsTrouble =
+const tlsErrorPattern =
   /certificate|altnames|self[- ]signed|unable to (verify|get)|alert|SSL routines|wrong version number|EPROTO|CERT_|ERR_TLS/i;

@@ -9,12 +9,12 @@ import type {
   LeaseReader,
   StoredKey,
 } from '../keys/key-client.js';
-import { leasedKey } from '../keys/key-client.js';
+import { leaseMapKey } from '../keys/key-client.js';
 import type { KeyRange } from '../keys/key-range.js';
 import { featuresOf, parseEtcdVersion } from '../versions/versions.js';
 import { EtcdError } from './admin.js';
 import { bufferOf, etcd3Transport, withEtcd3 } from './etcd3-client.js';
-import { memberCalls } from './member-reader.js';
+import { createMemberClient } from './member-reader.js';
 import { type EtcdConnection, openRpc, type Rpc } from './rpc.js';
 
 const leasesAtOnce = 32;
@@ -24,12 +24,12 @@ interface KeyConnection extends EtcdConnection {
    * Maximum response size, in bytes. Larger responses are rejected with a `tooLarge` error before they are read into
    * memory.
    */
-  readonly answerBytesMax: number;
+  readonly responseBytesMax: number;
 }
 
 /** Creates a {@link KeyClient}. Connection behavior and errors are the same as for `connectEtcd`. */
-export async function connectKeys(connection: KeyConnection): Promise<KeyClient & LeaseReader> {
-  return new Etcd3Keys(openRpc(connection, await etcd3Transport(connection.answerBytesMax)));
+export async function connectKeyClient(connection: KeyConnection): Promise<KeyClient & LeaseReader> {
+  return new Etcd3Keys(openRpc(connection, await etcd3Transport(connection.responseBytesMax)));
 }
 
 class Etcd3Keys implements KeyClient, LeaseReader {
@@ -52,7 +52,7 @@ class Etcd3Keys implements KeyClient, LeaseReader {
       // limit. Results are sorted by key anyway.
       const reply = await kv.range({ ...bounds(range), limit, revision, keys_only: true });
       return {
-        keys: reply.kvs.map(factsOf),
+        keys: reply.kvs.map(metadataOf),
         count: Number(reply.count),
         revision: reply.header.revision,
       };
@@ -67,7 +67,7 @@ class Etcd3Keys implements KeyClient, LeaseReader {
     return withEtcd3(this.rpc, async ({ kv }) => {
       const reply = await kv.range({ ...bounds(range), limit, revision });
       return {
-        keys: reply.kvs.map((each) => Object.assign(factsOf(each), { value: each.value })),
+        keys: reply.kvs.map((each) => Object.assign(metadataOf(each), { value: each.value })),
         count: Number(reply.count),
         revision: reply.header.revision,
       };
@@ -76,9 +76,10 @@ class Etcd3Keys implements KeyClient, LeaseReader {
 
   async leases(): Promise<ReadonlyMap<string, string>> {
     const found = new Map<string, string>();
-    const version = parseEtcdVersion((await memberCalls(this.rpc).status()).version);
+    const version = parseEtcdVersion((await createMemberClient(this.rpc).status()).version);
     if (version === undefined || featuresOf(version).keysOnlyTellLease) return found;
-    for await (const { id, keys } of this.listLeases()) for (const key of keys) found.set(leasedKey(key), id);
+    for await (const { id, keys } of this.listLeases())
+      for (const key of keys) found.set(leaseMapKey(key), id);
     return found;
   }
 
@@ -98,7 +99,7 @@ class Etcd3Keys implements KeyClient, LeaseReader {
       const reply = await kv.range({ key: Buffer.from(key) });
       const [found] = reply.kvs;
       if (found === undefined) return undefined;
-      return { ...factsOf(found), value: found.value, revision: reply.header.revision };
+      return { ...metadataOf(found), value: found.value, revision: reply.header.revision };
     });
   }
 
@@ -149,7 +150,7 @@ function bounds({ from, end }: KeyRange): { key: Buffer; range_end: Buffer } {
   return { key: Buffer.from(from), range_end: end === 'toLast' ? Buffer.of(0) : Buffer.from(end) };
 }
 
-function factsOf(kv: IKeyValue): KeyMetadata {
+function metadataOf(kv: IKeyValue): KeyMetadata {
   return {
     key: kv.key,
     createRevision: kv.create_revision,

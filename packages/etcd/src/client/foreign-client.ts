@@ -6,14 +6,17 @@
 import { type EtcdUser, listUsers, probeAuth } from './auth-client.js';
 import { withEtcd3 } from './etcd3-client.js';
 import { type Login, operatorSession } from './login-session.js';
-import { listMembers, type MemberCalls, memberCalls } from './member-reader.js';
+import { createMemberClient, type EtcdMemberClient, listMembers } from './member-reader.js';
 import { type RangePage, type RangeQuery, readRange } from './read-range.js';
-import { type Channel, Rpc } from './rpc.js';
-import { type OpenStream, type SnapshotClient, snapshotCalls } from './snapshot-client.js';
+import { Rpc, type RpcChannel } from './rpc.js';
+import { createSnapshotClient, type RpcStreamFactory, type SnapshotClient } from './snapshot-client.js';
 
 /** Failed calls throw EtcdError. */
-export interface ForeignClient
-  extends Pick<MemberCalls, 'endpoint' | 'status' | 'alarms' | 'hashKV' | 'preload' | 'moveLeader' | 'close'>,
+export interface ForeignEtcdClient
+  extends Pick<
+      EtcdMemberClient,
+      'endpoint' | 'status' | 'alarms' | 'hashKV' | 'preload' | 'moveLeader' | 'close'
+    >,
     Pick<SnapshotClient, 'snapshot'> {
   /** Returns the member's local view of the membership, and its own IDs. Works without quorum. */
   memberList(): ReturnType<typeof listMembers>;
@@ -28,16 +31,16 @@ export interface ForeignClient
   deleteUser(name: string): Promise<void>;
 }
 
-export function connectForeign(
+export function connectForeignEtcd(
   { endpoint, deadlineMs, login }: { endpoint: string; deadlineMs: number; login?: Login | undefined },
-  channel: Channel,
-  openStream: OpenStream,
-): ForeignClient {
+  channel: RpcChannel,
+  openStream: RpcStreamFactory,
+): ForeignEtcdClient {
   const session = login && operatorSession(endpoint, () => rpc.authenticate(login));
   const rpc: Rpc = new Rpc(endpoint, channel, deadlineMs, session);
   return {
-    ...memberCalls(rpc),
-    ...snapshotCalls(rpc, openStream),
+    ...createMemberClient(rpc),
+    ...createSnapshotClient(rpc, openStream),
     memberList: () => listMembers(rpc, false),
     range: (query) => readRange(rpc, query),
     isAuthEnabled: () => probeAuth(rpc),

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { KeyHash } from './admin.js';
 import { EtcdError } from './admin.js';
-import { hashAt } from './hash-at.js';
+import { hashAtRevision } from './hash-at.js';
 
 const live: KeyHash = { hash: 7, revision: '90', compactRevision: '90' };
 
@@ -19,12 +19,12 @@ describe('the KV hash at the latest revision, if that revision was compacted', (
     const admin = idleMember(() => {
       throw new EtcdError('compacted', 'https://a:2379', 'mvcc: required revision has been compacted');
     });
-    expect(await hashAt(admin, '90')).toEqual(live);
+    expect(await hashAtRevision(admin, '90')).toEqual(live);
   });
 
   it('is the current hash, not the one that the member cached during compaction', async () => {
     expect(
-      await hashAt(
+      await hashAtRevision(
         idleMember(() => ({ ...live, hash: 8, compactRevision: '40' })),
         '90',
       ),
@@ -38,7 +38,7 @@ it('the hash is for the requested revision despite a concurrent write', async ()
     preload: async () => {},
     hashKV: async (revision: string) => ({ ...live, revision: revision === '0' ? '91' : revision }),
   };
-  expect((await hashAt(admin, '90')).revision).toBe('90');
+  expect((await hashAtRevision(admin, '90')).revision).toBe('90');
 });
 
 describe('hashing a large database', () => {
@@ -58,13 +58,13 @@ describe('hashing a large database', () => {
 
   it('preloads the file into the page cache and then makes a single HashKV call', async () => {
     const { admin, calls } = member(async () => {});
-    await hashAt(admin, '90');
+    await hashAtRevision(admin, '90');
     expect(calls).toEqual(['preload', 'hashKV 90']);
   });
 
   it('fails without calling HashKV if preloading the file times out', async () => {
     const { admin, calls } = member(() => Promise.reject(new EtcdError('deadline', '', 'timed out')));
-    await expect(hashAt(admin, '90')).rejects.toMatchObject({ kind: 'deadline' });
+    await expect(hashAtRevision(admin, '90')).rejects.toMatchObject({ kind: 'deadline' });
     expect(calls).toEqual([]);
   });
 });

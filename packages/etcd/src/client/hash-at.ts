@@ -17,7 +17,7 @@ const preloadBytesMin = 4 * 1024 ** 2;
  * While HashKV runs, the member neither applies writes nor renews leases. It reads the file page by page without
  * readahead, which takes 30 s instead of 0.6 s for 800 MB that are not in the page cache. The file is therefore preloaded.
  */
-export async function hashAt(
+export async function hashAtRevision(
   admin: Pick<EtcdAdmin, 'status' | 'hashKV' | 'preload'>,
   revision: string,
 ): Promise<KeyHash> {

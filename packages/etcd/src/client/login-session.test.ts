@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { forgetTokens, LoginSession, loginText, operatorSession, parseLogin } from './login-session.js';
+import { clearAuthTokens, formatLogin, LoginSession, operatorSession, parseLogin } from './login-session.js';
 
 const reply = (text: string) => new Error(`3 INVALID_ARGUMENT: etcdserver: ${text}`);
 
@@ -37,7 +37,7 @@ test('concurrent calls and later clients share one login until the token becomes
   expect(await session().call(read)).toBe('token1');
   etcd.valid.clear();
   expect(await first.call(read)).toBe('token2');
-  forgetTokens();
+  clearAuthTokens();
   expect(await first.call(read)).toBe('token3');
 });
 
@@ -88,7 +88,7 @@ test("an operator's password is sent only after a denial, and its rejection is r
 
 test('a user name and password round-trip through their file format, but their JSON form omits the password', () => {
   const text = 'user:0123456789abcdef\n';
-  expect(loginText(parseLogin(text)!)).toBe(text);
+  expect(formatLogin(parseLogin(text)!)).toBe(text);
   expect(JSON.stringify(parseLogin(text))).toBe('{"name":"user"}');
   expect(['', 'user', 'user:\n', undefined].map(parseLogin)).toEqual(Array(4).fill(undefined));
 });

@@ -18,7 +18,7 @@ export function parseLogin(text: string | undefined): Login | undefined {
   return name === undefined ? undefined : { name, password: () => password! };
 }
 
-export function loginText({ name, password }: Login): string {
+export function formatLogin({ name, password }: Login): string {
   return `${name}:${password()}\n`;
 }
 
@@ -37,7 +37,7 @@ const grants = new Map<string, Map<string, Grant>>();
  * Discards all tokens. Call this after a restore: a token contains a raft index, and a member that has not reached that
  * index blocks the request instead of rejecting the token.
  */
-export function forgetTokens(): void {
+export function clearAuthTokens(): void {
   for (const byEndpoint of grants.values())
     for (const grant of byEndpoint.values()) grant.token = grant.rejectedAtMs = undefined;
 }

@@ -5,13 +5,13 @@
  */
 
 import { type ClusterId, clusterIdFromUint64, type MemberId, memberIdFromUint64, uint64Of } from '../ids.js';
-import { encodeMessage, type Message } from '../protobuf.js';
+import { encodeMessage, type ProtobufMessage } from '../protobuf.js';
 import type { EtcdAdmin, EtcdError, Member, MemberStatus } from './admin.js';
-import { type EtcdConnection, type OpenChannel, openRpc, type Rpc } from './rpc.js';
+import { type EtcdConnection, openRpc, type Rpc, type RpcChannelFactory } from './rpc.js';
 
 export type EtcdReader = Pick<EtcdAdmin, 'endpoint' | 'status' | 'memberList' | 'linearizableRead' | 'close'>;
 
-export interface MemberCalls
+export interface EtcdMemberClient
   extends EtcdReader,
     Pick<EtcdAdmin, 'alarms' | 'disarm' | 'hashKV' | 'preload' | 'moveLeader' | 'compact' | 'defragment'> {
   /**
@@ -22,11 +22,11 @@ export interface MemberCalls
 }
 
 /** Creates a client that never loads the etcd3 library. Throws the same errors as `connectEtcd`. */
-export function connectReader(connection: EtcdConnection, open: OpenChannel): MemberCalls {
-  return memberCalls(openRpc(connection, open));
+export function connectMemberClient(connection: EtcdConnection, open: RpcChannelFactory): EtcdMemberClient {
+  return createMemberClient(openRpc(connection, open));
 }
 
-export function memberCalls(rpc: Rpc): MemberCalls {
+export function createMemberClient(rpc: Rpc): EtcdMemberClient {
   const send = async (...call: Parameters<Rpc['call']>) => void (await rpc.call(...call));
   return {
     endpoint: rpc.endpoint,
@@ -46,7 +46,7 @@ export function memberCalls(rpc: Rpc): MemberCalls {
       return {
         hash: reply.number(2),
         // The header reports the member's latest revision, which was hashed only if the caller requested "0".
-        revision: revision === '0' ? headerIn(reply).revision : revision,
+        revision: revision === '0' ? decodeResponseHeader(reply).revision : revision,
         compactRevision: String(BigInt.asIntN(64, reply.uint64(3))),
       };
     },
@@ -97,12 +97,12 @@ export async function listMembers(
   // member up to date.
   if (linearizable) await linearizableRead(rpc);
   const reply = await rpc.call('Cluster/MemberList', encodeMessage(linearizable ? 1n : undefined));
-  const { clusterId, memberId } = headerIn(reply);
+  const { clusterId, memberId } = decodeResponseHeader(reply);
   return { clusterId, memberId, members: reply.messages(2).map(memberIn) };
 }
 
-function statusIn(reply: Message): MemberStatus {
-  const { clusterId, memberId, revision } = headerIn(reply);
+function statusIn(reply: ProtobufMessage): MemberStatus {
+  const { clusterId, memberId, revision } = decodeResponseHeader(reply);
   return {
     version: reply.text(2),
     memberId,
@@ -120,7 +120,9 @@ function statusIn(reply: Message): MemberStatus {
 }
 
 /** Decodes the header that every response starts with. */
-export function headerIn(reply: Message): Pick<MemberStatus, 'clusterId' | 'memberId' | 'revision'> {
+export function decodeResponseHeader(
+  reply: ProtobufMessage,
+): Pick<MemberStatus, 'clusterId' | 'memberId' | 'revision'> {
   const header = reply.message(1);
   return {
     clusterId: clusterIdFromUint64(header.uint64(1)),
@@ -129,7 +131,7 @@ export function headerIn(reply: Message): Pick<MemberStatus, 'clusterId' | 'memb
   };
 }
 
-function memberIn(member: Message): Member {
+function memberIn(member: ProtobufMessage): Member {
   const name = member.text(2);
   return {
     id: memberIdFromUint64(member.uint64(1)),

@@ -5,7 +5,7 @@
 import type { KeyValue } from '../keys/key-client.js';
 import type { KeyRange } from '../keys/key-range.js';
 import { encodeMessage } from '../protobuf.js';
-import { headerIn } from './member-reader.js';
+import { decodeResponseHeader } from './member-reader.js';
 import type { Rpc } from './rpc.js';
 
 export interface RangeQuery extends KeyRange {
@@ -40,7 +40,12 @@ export async function readRange(rpc: Rpc, query: RangeQuery): Promise<RangePage>
     value: kv.bytes(5),
     lease: kv.uint64(6).toString(16),
   }));
-  return { keys, more: reply.flag(3), count: reply.number(4), revision: headerIn(reply).revision };
+  return {
+    keys,
+    more: reply.flag(3),
+    count: reply.number(4),
+    revision: decodeResponseHeader(reply).revision,
+  };
 }
 
 function rangeRequest(query: RangeQuery): Uint8Array {

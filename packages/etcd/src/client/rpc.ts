@@ -3,7 +3,7 @@
  * errors to {@link EtcdError}. It never retries a call and never fails over to another endpoint.
  */
 
-import { encodeMessage, Message } from '../protobuf.js';
+import { encodeMessage, ProtobufMessage } from '../protobuf.js';
 import { EtcdError } from './admin.js';
 import { asEtcdError } from './etcd3-errors.js';
 import { type Authorizer, type Login, LoginSession } from './login-session.js';
@@ -23,22 +23,22 @@ export interface EtcdConnection {
   readonly deadlineMs: number;
 }
 
-export type Metadata = Readonly<Record<string, string>>;
+export type RpcMetadata = Readonly<Record<string, string>>;
 
 /** A transport for unary gRPC calls. A failed call throws an Error whose message starts with the gRPC status. */
-export interface Channel {
-  call(path: string, request: Uint8Array, deadlineMs: number, metadata?: Metadata): Promise<Uint8Array>;
+export interface RpcChannel {
+  call(path: string, request: Uint8Array, deadlineMs: number, metadata?: RpcMetadata): Promise<Uint8Array>;
   close(): void;
 }
 
 /** Throws if the PEM data is invalid. */
-export type OpenChannel = (server: Omit<EtcdConnection, 'deadlineMs'>) => Channel;
+export type RpcChannelFactory = (server: Omit<EtcdConnection, 'deadlineMs'>) => RpcChannel;
 
 /**
  * Connects to a managed member. Throws RangeError if the endpoint is not https or the deadline is not positive. Throws
  * an EtcdError of kind `tls` if the PEM data is invalid.
  */
-export function openRpc(connection: EtcdConnection, open: OpenChannel): Rpc {
+export function openRpc(connection: EtcdConnection, open: RpcChannelFactory): Rpc {
   assertConnection(connection);
   const { endpoint, deadlineMs, login } = connection;
   const openAnonymous = (at: string) => openRpc({ ...connection, endpoint: at, login: undefined }, open);
@@ -59,15 +59,17 @@ export function openRpc(connection: EtcdConnection, open: OpenChannel): Rpc {
 export class Rpc {
   constructor(
     readonly endpoint: string,
-    private readonly channel: Channel,
+    private readonly channel: RpcChannel,
     private readonly deadlineMs: number,
     private readonly authorizer?: Authorizer,
   ) {}
 
   /** Calls a method such as `Maintenance/Status` and decodes the response. */
-  call(method: string, request = encodeMessage(), deadlineMs = this.deadlineMs): Promise<Message> {
+  call(method: string, request = encodeMessage(), deadlineMs = this.deadlineMs): Promise<ProtobufMessage> {
     return this.authorized(async (metadata) => {
-      return new Message(await this.channel.call(pathOf(method), request, deadlineMs, metadata));
+      return new ProtobufMessage(
+        await this.channel.call(grpcMethodPath(method), request, deadlineMs, metadata),
+      );
     });
   }
 
@@ -77,7 +79,7 @@ export class Rpc {
   }
 
   /** Runs `send` with the auth token, and once more if etcd requires a new token. */
-  authorized<T>(send: (metadata: Metadata) => Promise<T>): Promise<T> {
+  authorized<T>(send: (metadata: RpcMetadata) => Promise<T>): Promise<T> {
     const withToken = (token?: string) => send(token === undefined ? {} : { token });
     return asEtcdError(this.endpoint, () => this.authorizer?.call(withToken) ?? withToken());
   }
@@ -86,8 +88,8 @@ export class Rpc {
   authenticate({ name, password }: Login): Promise<string> {
     return asEtcdError(this.endpoint, async () => {
       const request = encodeMessage(name, password());
-      return new Message(
-        await this.channel.call(pathOf('Auth/Authenticate'), request, this.deadlineMs, {}),
+      return new ProtobufMessage(
+        await this.channel.call(grpcMethodPath('Auth/Authenticate'), request, this.deadlineMs, {}),
       ).text(2);
     });
   }
@@ -98,11 +100,11 @@ export class Rpc {
   }
 }
 
-export function pathOf(method: string): string {
+export function grpcMethodPath(method: string): string {
   return `/etcdserverpb.${method}`;
 }
 
-function openChannel(connection: EtcdConnection, open: OpenChannel): Channel {
+function openChannel(connection: EtcdConnection, open: RpcChannelFactory): RpcChannel {
   try {
     return open(connection);
   } catch (cause) {

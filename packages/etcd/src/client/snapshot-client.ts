@@ -3,12 +3,12 @@
  * CPU as etcdctl and sends no auth token.
  */
 
-import { encodeMessage, Message } from '../protobuf.js';
+import { encodeMessage, ProtobufMessage } from '../protobuf.js';
 import { EtcdError } from './admin.js';
 import { etcd3Transport } from './etcd3-client.js';
 import { toEtcdError } from './etcd3-errors.js';
 import { readRange } from './read-range.js';
-import { type EtcdConnection, type Metadata, openRpc, pathOf, type Rpc } from './rpc.js';
+import { type EtcdConnection, grpcMethodPath, openRpc, type Rpc, type RpcMetadata } from './rpc.js';
 
 export interface SnapshotChunk {
   readonly pieces: readonly Uint8Array[];
@@ -20,8 +20,8 @@ export interface SnapshotChunk {
  * Opens a server-streaming gRPC call and yields messages in batches as they arrive. On failure, throws an Error whose
  * message starts with the gRPC status. The caller supplies the implementation, because it requires network I/O.
  */
-export type OpenStream<Server = unknown> = (
-  call: Server & { readonly path: string; readonly request: Uint8Array; readonly metadata: Metadata },
+export type RpcStreamFactory<Server = unknown> = (
+  call: Server & { readonly path: string; readonly request: Uint8Array; readonly metadata: RpcMetadata },
   signal: AbortSignal,
 ) => AsyncIterable<readonly Uint8Array[]>;
 
@@ -46,23 +46,30 @@ export interface SnapshotClient {
  * Creates a {@link SnapshotClient}. Connection behavior and errors are the same as for `connectEtcd`, except that the
  * deadline does not apply to the snapshot stream.
  */
-export async function connectSnapshots(
+export async function connectSnapshotClient(
   connection: EtcdConnection,
-  openStream: OpenStream<Pick<EtcdConnection, 'endpoint' | 'ca' | 'cert' | 'key'>>,
+  openStream: RpcStreamFactory<Pick<EtcdConnection, 'endpoint' | 'ca' | 'cert' | 'key'>>,
 ): Promise<SnapshotClient> {
   const { endpoint, ca, cert, key } = connection;
   const rpc = openRpc(connection, await etcd3Transport());
-  return snapshotCalls(rpc, (call, signal) => openStream({ endpoint, ca, cert, key, ...call }, signal));
+  return createSnapshotClient(rpc, (call, signal) =>
+    openStream({ endpoint, ca, cert, key, ...call }, signal),
+  );
 }
 
-export function snapshotCalls(rpc: Rpc, openStream: OpenStream): SnapshotClient {
+export function createSnapshotClient(rpc: Rpc, openStream: RpcStreamFactory): SnapshotClient {
   return {
     endpoint: rpc.endpoint,
     async *snapshot(stallMs, signal) {
       // etcd checks the token before it sends the first chunk.
       const { chunks, first } = await rpc.authorized(async (metadata) => {
-        const call = { path: pathOf('Maintenance/Snapshot'), request: encodeMessage(), metadata };
-        const chunks = chunksOf(rpc.endpoint, (ends) => openStream(call, ends), stallMs, signal);
+        const call = { path: grpcMethodPath('Maintenance/Snapshot'), request: encodeMessage(), metadata };
+        const chunks = chunksOf(
+          rpc.endpoint,
+          (streamSignal) => openStream(call, streamSignal),
+          stallMs,
+          signal,
+        );
         return { chunks, first: await chunks.next() };
       });
       try {
@@ -82,18 +89,18 @@ export function snapshotCalls(rpc: Rpc, openStream: OpenStream): SnapshotClient 
 
 async function* chunksOf(
   endpoint: string,
-  openStream: (signal: AbortSignal) => ReturnType<OpenStream>,
+  openStream: (signal: AbortSignal) => ReturnType<RpcStreamFactory>,
   stallMs: number,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<SnapshotChunk> {
   const stalled = new AbortController();
   const watch = () => setTimeout(() => stalled.abort(), stallMs);
   let watching = watch();
-  const ends = signal === undefined ? stalled.signal : AbortSignal.any([stalled.signal, signal]);
+  const streamSignal = signal === undefined ? stalled.signal : AbortSignal.any([stalled.signal, signal]);
   try {
-    for await (const messages of openStream(ends)) {
+    for await (const messages of openStream(streamSignal)) {
       clearTimeout(watching);
-      const replies = messages.map((message) => new Message(message));
+      const replies = messages.map((message) => new ProtobufMessage(message));
       // The idle timer is stopped during the `yield`, so a slow consumer cannot cause a timeout.
       yield {
         pieces: replies.map((reply) => reply.bytes(3)),

@@ -18,7 +18,7 @@ const tls13 = ciphers.map((cipher) => `TLS_${cipher}`);
 const prohibited = /^TLS_(?:RSA_WITH_\w+|ECDHE_(?:RSA|ECDSA)_WITH_\w*(?:CBC|RC4)\w*)$/;
 
 /** Returns the suites that a member with this key type can negotiate. Without the option, these are all permitted suites. */
-export function usableSuites(options: Options, key: KeyAlgorithm): string[] {
+export function usableCipherSuites(options: Options, key: KeyAlgorithm): string[] {
   const listed = listedSuites(options);
   return suitesFor(key).filter((suite) => listed?.includes(suite) ?? true);
 }
@@ -43,7 +43,7 @@ export function cipherSuiteProblems(options: Options, key: KeyAlgorithm): string
     return [
       `lists only TLS 1.3 suites, which are not configurable: add ${required}, or set tls-min-version: TLS1.3 instead`,
     ];
-  if (usableSuites(options, key).length === 0)
+  if (usableCipherSuites(options, key).length === 0)
     return [`has no suite for the cluster's ${key.toUpperCase()} keys (pki.key): add ${required}`];
   // Go's HTTP/2 server accepts this cipher with either key type.
   if (!listed.some((name) => permitted.includes(name) && name.endsWith(ciphers[0]!)))

@@ -7,10 +7,10 @@
 import type { EtcdVersion } from '../versions/versions.js';
 import { featuresOf, isAtLeast } from '../versions/versions.js';
 import type { EtcdConfSettings, InitialMember } from './conf-settings.js';
-import { checkSettings, EtcdConfError } from './conf-settings.js';
+import { checkEtcdConfSettings, EtcdConfError } from './conf-settings.js';
 import { tunables } from './conf-tuning.js';
 import { quoteEnvValue } from './env-file.js';
-import { optionsFor } from './renamed-options.js';
+import { optionsForVersion } from './renamed-options.js';
 
 /** A variable and its value, before quoting. */
 type Variable = readonly [name: `ETCD_${string}`, value: string];
@@ -45,8 +45,8 @@ export const requiredConfVariables: readonly string[] = [
  * represented in the file, throws an {@link EtcdConfError} that lists every problem.
  */
 export function renderEtcdConf(settings: EtcdConfSettings, version: EtcdVersion): string {
-  const problems = checkSettings(settings);
-  const options = optionsFor(settings.options ?? {}, version);
+  const problems = checkEtcdConfSettings(settings);
+  const options = optionsForVersion(settings.options ?? {}, version);
   const sections: [string, Variable[]][] = [
     ['Member', memberVariables(settings, version)],
     ['Clustering', clusteringVariables(settings)],
@@ -68,8 +68,10 @@ export function renderInitialCluster(members: readonly InitialMember[]): string 
 }
 
 function memberVariables(settings: EtcdConfSettings, version: EtcdVersion): Variable[] {
-  const tuning = (wanted: (typeof tunables)[number]['kind']) =>
-    tunables.flatMap(({ key, variable, kind }) => (kind === wanted ? optional(variable, settings[key]) : []));
+  const tuning = (selectedKind: (typeof tunables)[number]['kind']) =>
+    tunables.flatMap(({ key, variable, kind }) =>
+      kind === selectedKind ? optional(variable, settings[key]) : [],
+    );
   const variables: Variable[] = [['ETCD_DATA_DIR', settings.dataDir]];
   if (settings.walDir !== undefined) variables.push(['ETCD_WAL_DIR', settings.walDir]);
   variables.push(

@@ -3,7 +3,7 @@
  * front, because etcd simply exits if one is invalid. Keep topology and host logic out of this module.
  */
 import { type ConfTuning, tunables } from './conf-tuning.js';
-import { optionPattern, whyReserved } from './options.js';
+import { optionPattern, reservedOptionReason } from './options.js';
 
 /** All settings that etcd-agent manages for a member. Field names follow etcd's option names. */
 export interface EtcdConfSettings extends ConfTuning {
@@ -65,7 +65,7 @@ export const electionTimeoutMsMax = 50_000;
 export const heartbeatsPerElectionMin = 5;
 
 /** Returns every reason why etcd or etcd-agent would reject these settings, or an empty list if the settings are valid. */
-export function checkSettings(settings: EtcdConfSettings): string[] {
+export function checkEtcdConfSettings(settings: EtcdConfSettings): string[] {
   return [
     ...checkName('name', settings.name),
     ...checkName('initialClusterToken', settings.initialClusterToken),
@@ -79,9 +79,9 @@ export function checkSettings(settings: EtcdConfSettings): string[] {
     ...checkURLs('advertiseClientURLs', settings.advertiseClientURLs, 'advertise'),
     ...checkInitialCluster(settings),
     ...checkNumbers(settings),
-    ...checkCompaction(settings),
+    ...checkCompactionSettings(settings),
     ...Object.entries(settings.options ?? {}).flatMap(([name, value]) => {
-      const why = optionPattern.test(name) ? whyReserved(name, value) : 'is not an etcd variable';
+      const why = optionPattern.test(name) ? reservedOptionReason(name, value) : 'is not an etcd variable';
       return why === undefined ? [] : [`options: ${name} ${why}`];
     }),
   ];
@@ -176,7 +176,7 @@ function checkNumbers(settings: EtcdConfSettings): string[] {
   return problems;
 }
 
-export function checkCompaction({
+export function checkCompactionSettings({
   autoCompactionMode,
   autoCompactionRetention,
 }: {

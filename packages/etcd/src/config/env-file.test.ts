@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseEnvFile, quoteEnvValue, replaceValues } from './env-file.js';
+import { parseEnvFile, quoteEnvValue, replaceEnvValues } from './env-file.js';
 
 const valuesOf = (text: string) => Object.fromEntries(parseEnvFile(text).values);
 
@@ -102,13 +102,13 @@ describe('environment files', () => {
 
   it('replacing a value leaves all other bytes unchanged', () => {
     const text = '# mine\r\n\tODD =  1 \\\n  2\nSTATE = "new"  \n;note\nUNKNOWN=\'x\'\nlast';
-    expect(replaceValues(text, { STATE: 'existing' })).toBe(text.replace('"new"', '"existing"'));
+    expect(replaceEnvValues(text, { STATE: 'existing' })).toBe(text.replace('"new"', '"existing"'));
   });
 
   it.each(['STATE=new   \n', 'STATE= new\t\nB=1', 'STATE=new', "STATE='n'ew # x  \r\n", 'STATE=new\\\n  \n'])(
     'replacing the value in %j keeps the surrounding whitespace',
     (text) => {
-      const edited = replaceValues(text, { STATE: 'existing' });
+      const edited = replaceEnvValues(text, { STATE: 'existing' });
       expect(edited).toBe(text.replace(/(?<==\s*)[^\s=].*?(?=\s*$)/ms, '"existing"'));
     },
   );
@@ -125,7 +125,7 @@ describe('environment files', () => {
         (head, middle, tail, newline) => {
           const all = [...head, middle, ...tail];
           const text = all.map(({ before }) => before).join(newline);
-          expect(replaceValues(text, { STATE: 'existing' })).toBe(
+          expect(replaceEnvValues(text, { STATE: 'existing' })).toBe(
             all.map(({ after }) => after).join(newline),
           );
         },
@@ -135,6 +135,6 @@ describe('environment files', () => {
   });
 
   it('replacing an unassigned variable fails, even if a comment mentions it', () => {
-    expect(() => replaceValues('#STATE=new\nA=1\n', { STATE: 'existing' })).toThrow(/missing.*STATE/);
+    expect(() => replaceEnvValues('#STATE=new\nA=1\n', { STATE: 'existing' })).toThrow(/missing.*STATE/);
   });
 });

@@ -50,17 +50,17 @@ export function parseEnvFile(text: string): EnvFile {
  * more than once, every assignment is updated. Throws RangeError if a variable is never assigned or a value cannot be
  * written (see {@link quoteEnvValue}).
  */
-export function replaceValues(text: string, values: Readonly<Record<string, string>>): string {
-  const wanted = new Map(Object.entries(values));
+export function replaceEnvValues(text: string, values: Readonly<Record<string, string>>): string {
+  const replacements = new Map(Object.entries(values));
   const assignments = parseEnvFile(text).lines.filter((line) => line.kind === 'assignment');
   const present = new Set(assignments.map(({ key }) => key));
-  const missing = [...wanted.keys()].filter((key) => !present.has(key));
+  const missing = [...replacements.keys()].filter((key) => !present.has(key));
   if (missing.length > 0) throw new RangeError(`variables missing from the file: ${missing.join(', ')}`);
 
   let result = '';
   let kept = 0;
   for (const { key, start, end } of assignments) {
-    const value = wanted.get(key);
+    const value = replacements.get(key);
     if (value === undefined) continue;
     result += text.slice(kept, start) + quoteEnvValue(value);
     kept = end;

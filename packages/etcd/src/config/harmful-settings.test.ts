@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { effectiveQuota } from '../versions/space-rules.js';
 import { harmfulSettings } from './harmful-settings.js';
-import { whyReserved } from './options.js';
+import { reservedOptionReason } from './options.js';
 
 test.each([
   ['ETCD_FEATURE_GATES', 'AllAlpha=true', 'InitialCorruptCheck=false,AllAlpha=true'],
@@ -20,7 +20,7 @@ test.each([
   'the harmful option %s=%s is refused when configuring members, but a stored topology with it still loads; %s is allowed',
   (name, harmful, safe) => {
     expect(harmfulSettings({ options: { [name]: harmful } })).toEqual([expect.stringContaining(name)]);
-    expect(whyReserved(name, harmful)).toBeUndefined();
+    expect(reservedOptionReason(name, harmful)).toBeUndefined();
     expect(harmfulSettings({ options: { [name]: safe } })).toEqual([]);
   },
 );

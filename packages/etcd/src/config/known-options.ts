@@ -2,7 +2,7 @@
  * The options that `etcd --help` lists in any version from 3.3 to 3.7. The values of other ETCD_* variables are never
  * reported, because deployment scripts keep passwords and cloud credentials in the same files.
  */
-import { variableOf } from './options.js';
+import { envVariableOf } from './options.js';
 
 const flags = `
   advertise-client-urls auth-token auth-token-ttl auto-compaction-mode auto-compaction-retention auto-tls
@@ -41,4 +41,4 @@ const flags = `
   warning-unary-request-duration watch-progress-notify-interval
 `;
 
-export const knownOptions: ReadonlySet<string> = new Set(flags.trim().split(/\s+/).map(variableOf));
+export const knownOptions: ReadonlySet<string> = new Set(flags.trim().split(/\s+/).map(envVariableOf));

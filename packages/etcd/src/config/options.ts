@@ -43,14 +43,14 @@ export const reservedVariables: readonly string[] = [
 ];
 
 /** Converts `max-txn-ops` or `--max-txn-ops` to `ETCD_MAX_TXN_OPS`. Returns a variable name unchanged. */
-export function variableOf(name: string): string {
+export function envVariableOf(name: string): string {
   return optionPattern.test(name)
     ? name
     : `ETCD_${name.replace(/^--/, '').toUpperCase().replaceAll('-', '_')}`;
 }
 
 /** Returns the reason why this variable cannot be set as an option, or undefined if it is allowed. */
-export function whyReserved(variable: string, value = ''): string | undefined {
+export function reservedOptionReason(variable: string, value = ''): string | undefined {
   // The InitialCorruptCheck feature gate is equivalent to the reserved option EXPERIMENTAL_INITIAL_CORRUPT_CHECK, so
   // reject it for the same reason.
   const name = /\bInitialCorruptCheck=true/.test(value)
@@ -62,7 +62,7 @@ export function whyReserved(variable: string, value = ''): string | undefined {
 }
 
 /** Converts a variable to a flag, e.g. `ETCD_MAX_TXN_OPS=100` to `--max-txn-ops=100`. */
-export function flagOf(variable: string, value: string): string {
+export function formatEtcdFlag(variable: string, value: string): string {
   return `--${flagNameOf(variable)}=${value}`;
 }
 

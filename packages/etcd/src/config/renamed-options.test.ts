@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { parseEtcdVersion } from '../versions/versions.js';
-import { optionsFor } from './renamed-options.js';
+import { optionsForVersion } from './renamed-options.js';
 
 const hashCheck = { ETCD_EXPERIMENTAL_COMPACT_HASH_CHECK_ENABLED: 'true' };
 const batchLimit = { ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT: '500' };
@@ -17,7 +17,7 @@ it.each([
 ])(
   'for etcd %s, the experimental options %j are translated to their new names %j',
   (version, options, renamed) => {
-    expect(optionsFor(options, parseEtcdVersion(version)!)).toEqual(renamed);
+    expect(optionsForVersion(options, parseEtcdVersion(version)!)).toEqual(renamed);
   },
 );
 
@@ -27,5 +27,5 @@ it.each([
   ['3.7.4', { ETCD_EXPERIMENTAL_FORCE_NEW_CLUSTER: 'true' }],
   ['3.7.4', { ETCD_EXPERIMENTAL_ENABLE_LEASE_CHECKPOINT: 'true,AllAlpha=true' }],
 ])('for etcd %s, the experimental options %j are passed on without being renamed', (version, options) => {
-  expect(optionsFor(options, parseEtcdVersion(version)!)).toEqual(options);
+  expect(optionsForVersion(options, parseEtcdVersion(version)!)).toEqual(options);
 });

@@ -43,7 +43,7 @@ const renames = new Map<string, Rename>([
  * Translates option names to those that `version` accepts. If an option is set under both its old and new names, the
  * new name takes precedence.
  */
-export function optionsFor(options: Options, version: EtcdVersion): Options {
+export function optionsForVersion(options: Options, version: EtcdVersion): Options {
   const result = { ...options };
   for (const [name, { since, gate }] of renames) {
     const value = options[prefix + name];

@@ -33,7 +33,7 @@ ExecStart=/usr/bin/etcd $DAEMON_ARGS
 Restart=on-abnormal
 `;
 
-const ours = `
+const managedUnit = `
 # /etc/systemd/system/etcd.service.d/10-etcd-agent.conf
 [Service]
 ExecStart=
@@ -79,7 +79,7 @@ describe("a distribution's etcd unit", () => {
   });
 
   it('has no conflicts once a drop-in overrides ExecStart', () => {
-    const unit = parseUnit(centos7 + ours);
+    const unit = parseUnit(centos7 + managedUnit);
     expect(unit.execStart).toEqual(['/usr/bin/etcd']);
     expect(unit.environmentFiles).toEqual([{ path: '/etc/etcd/etcd.conf', optional: false }]);
     expect(classifyUnit(unit, conf)).toEqual({ style: 'environment', flags: [], conflicts: [] });

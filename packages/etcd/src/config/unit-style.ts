@@ -6,7 +6,7 @@
  * These functions are pure. Other modules read the unit from systemd and override ExecStart with a drop-in.
  */
 import { parseEnvFile } from './env-file.js';
-import { commandWords } from './unit-words.js';
+import { splitUnitCommand } from './unit-words.js';
 
 /** The unit settings that affect etcd's configuration. */
 export interface EtcdUnit {
@@ -59,7 +59,7 @@ function variableOf(flag: string): string {
 
 /** Extracts the flags passed to etcd, whether it is started directly, through `env` or through `sh -c`. */
 function flagsOf(command: string, environment: ReadonlyMap<string, string>): string[] {
-  const words = commandWords(command, environment);
+  const words = splitUnitCommand(command, environment);
   const etcd = words.findIndex((word) => /(^|\/)etcd$/.test(word));
   if (etcd < 0) return [];
   const flags = words
@@ -84,7 +84,7 @@ export function parseUnit(text: string): EtcdUnit {
         break;
       case 'Environment':
         if (value === '') for (const key of Object.keys(environment)) delete environment[key];
-        for (const word of commandWords(value, new Map())) {
+        for (const word of splitUnitCommand(value, new Map())) {
           const at = word.indexOf('=');
           if (at > 0) environment[word.slice(0, at)] = word.slice(at + 1);
         }

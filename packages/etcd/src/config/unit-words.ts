@@ -5,7 +5,7 @@
  */
 
 /** Splits a command line from a unit file or from `systemctl show`. Undefined variables expand to nothing. */
-export function commandWords(command: string, environment: ReadonlyMap<string, string>): string[] {
+export function splitUnitCommand(command: string, environment: ReadonlyMap<string, string>): string[] {
   const shown = /argv\[\]=(.*?) ; /.exec(command)?.[1];
   const words = split(shown ?? command).flatMap((word) => expand(word, environment));
   const script = words.findIndex((word, at) => word === '-c' && isShell(words[at - 1]));

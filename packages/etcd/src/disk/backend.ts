@@ -6,7 +6,7 @@
  */
 import type { Alarm, Member } from '../client/admin.js';
 import { type MemberId, memberId, memberIdFromUint64 } from '../ids.js';
-import { FieldReader, Malformed } from '../protobuf.js';
+import { MalformedDataError, ProtobufFieldReader } from '../protobuf.js';
 import { type BoltBucket, BoltError, BoltFile, lastTransaction, type ReadAt } from './bolt.js';
 
 /** Summary of an etcd database file. All numbers are uint64 values stored as decimal strings. */
@@ -50,7 +50,8 @@ export async function readBackend(readAt: ReadAt): Promise<Backend> {
     return backend;
   } catch (error) {
     // Treat an invalid member ID or a malformed protobuf message as database corruption.
-    if (error instanceof RangeError || error instanceof Malformed) throw new BoltError(error.message);
+    if (error instanceof RangeError || error instanceof MalformedDataError)
+      throw new BoltError(error.message);
     throw error;
   }
 }
@@ -77,7 +78,7 @@ async function readParts(readAt: ReadAt): Promise<Backend> {
 }
 
 /** Whether the database records the removal of a member. */
-export async function isRemovedIn(readAt: ReadAt, id: MemberId): Promise<boolean> {
+export async function isMemberRemoved(readAt: ReadAt, id: MemberId): Promise<boolean> {
   const file = await BoltFile.open(readAt);
   const removed = await file.bucket('members_removed');
   // etcd does not pad IDs with zeros.
@@ -108,14 +109,14 @@ async function clusterVersionIn(file: BoltFile): Promise<string | undefined> {
 async function alarmsIn(file: BoltFile): Promise<Alarm[]> {
   const alarms: Alarm[] = [];
   for await (const { key } of entriesOf(file, 'alarm', alarmsMax)) {
-    let whose = 0n;
+    let alarmMember = 0n;
     let type = 0n;
-    for (const fields = new FieldReader(key); fields.next(); ) {
-      if (fields.field === 1) whose = BigInt(fields.uint64());
+    for (const fields = new ProtobufFieldReader(key); fields.next(); ) {
+      if (fields.field === 1) alarmMember = BigInt(fields.uint64());
       else if (fields.field === 2) type = BigInt(fields.uint64());
     }
     const name = type === 1n ? 'NOSPACE' : type === 2n ? 'CORRUPT' : `alarm ${type}`;
-    alarms.push({ memberId: memberIdFromUint64(whose), type: name });
+    alarms.push({ memberId: memberIdFromUint64(alarmMember), type: name });
   }
   return alarms;
 }

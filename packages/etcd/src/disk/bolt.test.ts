@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { boltFile, type Content, type WriterOptions } from '../testing/bolt-writer.js';
+import { type BoltContent, type BoltWriterOptions, boltFile } from '../testing/bolt-writer.js';
 import { type BoltBucket, BoltError, BoltFile, decodeBucket, type ReadAt } from './bolt.js';
 
 const key = fc.string({
@@ -12,10 +12,10 @@ const keys = fc.uniqueArray(fc.tuple(key, fc.uint8Array({ maxLength: 700 })), {
   selector: ([name]) => name,
   maxLength: 60,
 });
-const content: fc.Arbitrary<Content> = fc
+const content: fc.Arbitrary<BoltContent> = fc
   .uniqueArray(fc.tuple(key, keys), { selector: ([name]) => name, maxLength: 6 })
   .map((buckets) => new Map(buckets.map(([name, all]) => [name, new Map(all)])));
-const options: fc.Arbitrary<WriterOptions> = fc.record({
+const options: fc.Arbitrary<BoltWriterOptions> = fc.record({
   pageBytes: fc.constantFrom(1024, 4096, 65536),
   perPage: fc.integer({ min: 1, max: 9 }),
   inlineMax: fc.integer({ min: 0, max: 3 }),
@@ -125,7 +125,7 @@ async function everything(file: BoltFile): Promise<Map<string, Map<string, strin
   return read;
 }
 
-function asText(written: Content): Map<string, Map<string, string>> {
+function asText(written: BoltContent): Map<string, Map<string, string>> {
   return new Map(
     [...written].map(([name, of]) => [
       name,

@@ -44,9 +44,9 @@ interface Meta {
 }
 
 export const pageHeadBytes = 16;
-export const elementBytes = 16;
+export const pageElementBytes = 16;
 const bucketHeadBytes = 16;
-export const metaBytes = 64;
+export const boltMetaBytes = 64;
 const magic = 0xed0cdaed;
 const formatVersion = 2;
 export const pageFlags = { branch: 1, leaf: 2, meta: 4 } as const;
@@ -231,7 +231,7 @@ export async function lastTransaction(readAt: ReadAt): Promise<string> {
 }
 
 /** Reads every page. Throws {@link BoltError} if one is invalid. */
-export async function checkPages(readAt: ReadAt): Promise<void> {
+export async function checkBoltPages(readAt: ReadAt): Promise<void> {
   await (await BoltFile.open(readAt)).check(() => false);
 }
 
@@ -279,7 +279,7 @@ class Page {
     this.isLeaf = kind === pageFlags.leaf;
     // Every page must have at least one entry, except the root leaf of an empty bucket.
     if (this.count === 0 && !(isRoot && this.isLeaf)) throw new BoltError(`${name} is empty`);
-    if (pageHeadBytes + this.count * elementBytes > bytes.length)
+    if (pageHeadBytes + this.count * pageElementBytes > bytes.length)
       throw new BoltError(`${name} has an invalid entry count of ${this.count}`);
   }
 
@@ -299,11 +299,11 @@ class Page {
   }
 
   isBucket(at: number): boolean {
-    return (this.view.getUint32(pageHeadBytes + at * elementBytes, true) & 1) === 1;
+    return (this.view.getUint32(pageHeadBytes + at * pageElementBytes, true) & 1) === 1;
   }
 
   entry(at: number): BoltEntry {
-    const element = pageHeadBytes + at * elementBytes;
+    const element = pageHeadBytes + at * pageElementBytes;
     const from = element + this.view.getUint32(element + 4, true);
     const key = this.view.getUint32(element + 8, true);
     const value = this.view.getUint32(element + 12, true);
@@ -317,12 +317,12 @@ class Page {
 
   /** Returns the child page ID of a branch element. */
   child(at: number): number {
-    return number(this.view, pageHeadBytes + at * elementBytes + 8);
+    return number(this.view, pageHeadBytes + at * pageElementBytes + 8);
   }
 
   /** Returns the position of that ID in the file. */
   childOffset(at: number): number {
-    return this.offset + pageHeadBytes + at * elementBytes + 8;
+    return this.offset + pageHeadBytes + at * pageElementBytes + 8;
   }
 
   /** Returns the index of the last element whose key is at most `key`, or -1 if there is none. */
@@ -338,7 +338,7 @@ class Page {
   }
 
   private keyAt(at: number): Uint8Array {
-    const element = pageHeadBytes + at * elementBytes;
+    const element = pageHeadBytes + at * pageElementBytes;
     if (this.isLeaf) return this.entry(at).key;
     return this.part(element + this.view.getUint32(element, true), this.view.getUint32(element + 4, true));
   }
@@ -355,11 +355,11 @@ class Page {
  * and is recorded in the first meta page. If the first is invalid, every supported page size is tried.
  */
 async function readMeta(readAt: ReadAt): Promise<Meta> {
-  const first = metaIn(await readAt(0, pageHeadBytes + metaBytes), 0);
+  const first = metaIn(await readAt(0, pageHeadBytes + boltMetaBytes), 0);
   const sizes = first === undefined ? pageSizes : [first.pageBytes];
   let newest = first;
   for (const size of sizes) {
-    const other = metaIn(await readAt(size, pageHeadBytes + metaBytes), size);
+    const other = metaIn(await readAt(size, pageHeadBytes + boltMetaBytes), size);
     if (other === undefined || other.pageBytes !== size) continue;
     if (newest === undefined || other.transaction > newest.transaction) newest = other;
   }
@@ -377,12 +377,12 @@ export async function allocatedBytes(readAt: ReadAt): Promise<number> {
 const pageSizes = [1, 2, 4, 8, 16, 32, 64].map((kib) => kib * 1024);
 
 function metaIn(bytes: Uint8Array, offset: number): Meta | undefined {
-  if (bytes.length < pageHeadBytes + metaBytes) return undefined;
+  if (bytes.length < pageHeadBytes + boltMetaBytes) return undefined;
   const view = viewOf(bytes.subarray(pageHeadBytes));
   if (view.getUint32(0, true) !== magic || view.getUint32(4, true) !== formatVersion) return undefined;
   if (
-    view.getBigUint64(metaBytes - 8, true) !==
-    fnv1a(bytes.subarray(pageHeadBytes, pageHeadBytes + metaBytes - 8))
+    view.getBigUint64(boltMetaBytes - 8, true) !==
+    fnv1a(bytes.subarray(pageHeadBytes, pageHeadBytes + boltMetaBytes - 8))
   )
     return undefined;
   const pageBytes = view.getUint32(8, true);

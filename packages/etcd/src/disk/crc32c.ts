@@ -31,15 +31,15 @@ export function crc32c(bytes: Uint8Array, seed: number): number {
 const tables = makeTables();
 
 function makeTables(): Int32Array {
-  const made = new Int32Array(8 * 256);
+  const result = new Int32Array(8 * 256);
   for (let byte = 0; byte < 256; byte++) {
     let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
-    made[byte] = crc;
+    result[byte] = crc;
   }
-  for (let at = 256; at < made.length; at++) {
-    const shorter = made[at - 256]!;
-    made[at] = (shorter >>> 8) ^ made[shorter & 0xff]!;
+  for (let at = 256; at < result.length; at++) {
+    const shorter = result[at - 256]!;
+    result[at] = (shorter >>> 8) ^ result[shorter & 0xff]!;
   }
-  return made;
+  return result;
 }

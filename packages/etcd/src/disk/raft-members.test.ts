@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { memberId } from '../ids.js';
-import { Malformed } from '../protobuf.js';
-import { membersAfter, noMembers, readSnapMembers } from './raft-members.js';
-import { segmentsFrom } from './wal.js';
+import { MalformedDataError } from '../protobuf.js';
+import { applyConfChanges, emptyRaftMembers, readSnapMembers } from './raft-members.js';
+import { walSegmentsFrom } from './wal.js';
 import { WalTailReader } from './wal-tail.js';
 
 /** Files captured from a real etcd member, and the member list it reported just before it stopped. */
@@ -33,9 +33,9 @@ function unpacked(text: string): Uint8Array {
 it.each(disks)('etcd $name: the member list is reconstructed from the data directory', (disk) => {
   const reader = new WalTailReader();
   reader.feed(unpacked(disk.wal));
-  const before = disk.snap === null ? noMembers : readSnapMembers(unpacked(disk.snap));
+  const before = disk.snap === null ? emptyRaftMembers : readSnapMembers(unpacked(disk.snap));
   const members = disk.rows.map(({ id, peerURLs }) => ({ id: memberId(id), peerURLs }));
-  const { roles } = membersAfter(before, reader.confChanges, disk.commit, {
+  const { roles } = applyConfChanges(before, reader.confChanges, disk.commit, {
     consistentIndex: disk.consistentIndex,
     members,
   });
@@ -54,16 +54,16 @@ it('without the raft log, the backend database lists wrong roles or stale member
 it('a corrupt .snap file is rejected', () => {
   const bytes = new Uint8Array(unpacked(disks.find(({ snap }) => snap !== null)!.snap!));
   bytes[100]! ^= 1;
-  expect(() => readSnapMembers(bytes)).toThrow(Malformed);
+  expect(() => readSnapMembers(bytes)).toThrow(MalformedDataError);
 });
 
 it('selects the WAL segments that contain the entries after an index', () => {
   const names = [0, 100, 200].map(
     (first, at) => `${String(at).padStart(16, '0')}-${first.toString(16).padStart(16, '0')}.wal`,
   );
-  expect(segmentsFrom(names, '0')).toEqual(names);
-  expect(segmentsFrom(names, '98')).toEqual(names);
-  expect(segmentsFrom(names, '99')).toEqual(names.slice(1));
-  expect(segmentsFrom(names, '300')).toEqual(names.slice(2));
-  expect(segmentsFrom(names.slice(1), '5')).toEqual([]);
+  expect(walSegmentsFrom(names, '0')).toEqual(names);
+  expect(walSegmentsFrom(names, '98')).toEqual(names);
+  expect(walSegmentsFrom(names, '99')).toEqual(names.slice(1));
+  expect(walSegmentsFrom(names, '300')).toEqual(names.slice(2));
+  expect(walSegmentsFrom(names.slice(1), '5')).toEqual([]);
 });

@@ -10,7 +10,7 @@
  */
 
 import { type MemberId, memberIdFromUint64 } from '../ids.js';
-import { FieldReader, Malformed } from '../protobuf.js';
+import { MalformedDataError, ProtobufFieldReader } from '../protobuf.js';
 import { crc32c } from './crc32c.js';
 import type { ConfChangeEntry } from './wal-tail.js';
 
@@ -35,42 +35,42 @@ interface ConfChange {
  * The member records in the database, used to detect membership changes that etcd rejected at apply time. The raft log
  * does not record such rejections.
  */
-export interface AppliedRows {
+export interface AppliedMemberRecords {
   /** Index of the last raft entry that has been applied to these member records. */
   readonly consistentIndex: string;
   readonly members: readonly { readonly id: MemberId; readonly peerURLs: readonly string[] }[];
 }
 
 /** The empty membership, used as the starting point when replaying a log from the cluster's bootstrap. */
-export const noMembers: RaftMembers = { index: '0', roles: new Map() };
+export const emptyRaftMembers: RaftMembers = { index: '0', roles: new Map() };
 
-/** Reads the membership and the v2 store from a complete `.snap` file. Throws {@link Malformed} if it is damaged. */
+/** Reads the membership and the v2 store from a complete `.snap` file. Throws {@link MalformedDataError} if it is damaged. */
 export function readSnapMembers(bytes: Uint8Array): RaftMembers & { readonly store: Uint8Array } {
   const [sum, snapshot] = numberAndBytes(bytes);
   if (snapshot === undefined || BigInt(crc32c(snapshot, 0)) !== BigInt(sum))
-    throw new Malformed('checksum mismatch');
+    throw new MalformedDataError('checksum mismatch');
   const roles = new Map<MemberId, RaftRole>();
   const metadata = bytesOf(snapshot, 2);
-  for (const fields = new FieldReader(bytesOf(metadata, 1)); fields.next(); ) {
-    if (!fields.isNumber) throw new Malformed('a member ID is not a number');
+  for (const fields = new ProtobufFieldReader(bytesOf(metadata, 1)); fields.next(); ) {
+    if (!fields.isNumber) throw new MalformedDataError('a member ID is not a number');
     if (fields.field === 1 || fields.field === 2)
       roles.set(memberIdFromUint64(BigInt(fields.uint64())), fields.field === 1 ? 'voter' : 'learner');
   }
   let index = '0';
-  for (const fields = new FieldReader(metadata); fields.next(); )
+  for (const fields = new ProtobufFieldReader(metadata); fields.next(); )
     if (fields.field === 2) index = String(fields.uint64());
   return { index, roles, store: bytesOf(snapshot, 1) };
 }
 
 /**
- * Decodes a membership change. Returns undefined if the change only updates addresses. Throws {@link Malformed} if the
+ * Decodes a membership change. Returns undefined if the change only updates addresses. Throws {@link MalformedDataError} if the
  * entry is invalid.
  */
 function readConfChange({ index, data }: ConfChangeEntry): ConfChange | undefined {
   let type: number | bigint = 0;
   let id: number | bigint = 0;
   let context: Uint8Array = new Uint8Array();
-  for (const fields = new FieldReader(bytesOf(data, 4)); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(bytesOf(data, 4)); fields.next(); ) {
     if (fields.field === 2) type = fields.uint64();
     else if (fields.field === 3) id = fields.uint64();
     else if (fields.field === 4) context = fields.bytes();
@@ -81,14 +81,14 @@ function readConfChange({ index, data }: ConfChangeEntry): ConfChange | undefine
 }
 
 /**
- * Applies the membership changes in `entries` up to and including index `commit`. Throws {@link Malformed} if an entry
+ * Applies the membership changes in `entries` up to and including index `commit`. Throws {@link MalformedDataError} if an entry
  * cannot be decoded.
  */
-export function membersAfter(
+export function applyConfChanges(
   before: RaftMembers,
   entries: readonly ConfChangeEntry[],
   commit: string,
-  rows: AppliedRows,
+  rows: AppliedMemberRecords,
 ): RaftMembers {
   const roles = new Map(before.roles);
   for (const entry of entries) {
@@ -112,7 +112,7 @@ export function membersAfter(
 function wasRefused(
   { index, id, peerURLs }: ConfChange,
   roles: ReadonlyMap<MemberId, RaftRole>,
-  { consistentIndex, members }: AppliedRows,
+  { consistentIndex, members }: AppliedMemberRecords,
 ): boolean {
   if (members.some((row) => row.id === id)) return false;
   if (BigInt(index) <= BigInt(consistentIndex)) return true;
@@ -132,14 +132,14 @@ function contextOf(context: Uint8Array): { isPromote: boolean; peerURLs: string[
       peerURLs: Array.isArray(peerURLs) ? peerURLs.filter((each) => typeof each === 'string') : [],
     };
   } catch {
-    throw new Malformed('a membership change is not valid JSON');
+    throw new MalformedDataError('a membership change is not valid JSON');
   }
 }
 
 function numberAndBytes(message: Uint8Array): [number | bigint, Uint8Array | undefined] {
   let number: number | bigint = 0;
   let bytes: Uint8Array | undefined;
-  for (const fields = new FieldReader(message); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(message); fields.next(); ) {
     if (fields.field === 1) number = fields.uint64();
     else if (fields.field === 2) bytes = fields.bytes();
   }
@@ -147,7 +147,7 @@ function numberAndBytes(message: Uint8Array): [number | bigint, Uint8Array | und
 }
 
 function bytesOf(message: Uint8Array, field: number): Uint8Array {
-  for (const fields = new FieldReader(message); fields.next(); )
+  for (const fields = new ProtobufFieldReader(message); fields.next(); )
     if (fields.field === field) return fields.bytes();
-  throw new Malformed(`field ${field} is missing`);
+  throw new MalformedDataError(`field ${field} is missing`);
 }

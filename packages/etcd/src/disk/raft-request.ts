@@ -1,5 +1,5 @@
 /** Classifies a raft entry, and extracts its user and its writes. Auth requests are never decoded. */
-import { FieldReader, Malformed, Message } from '../protobuf.js';
+import { MalformedDataError, ProtobufFieldReader, ProtobufMessage } from '../protobuf.js';
 import type { RaftEntry } from './wal-entries.js';
 
 export type RequestedWrite =
@@ -44,7 +44,7 @@ type Branches = 'likelyBranch' | 'bothBranches';
 /** Whether an entry can change keys, leases, alarms, users or roles. A replay needs exactly these entries. */
 export function changesData({ type, data }: RaftEntry): boolean {
   if (type !== 0 || bytesAt(data, request.header) === undefined) return false;
-  for (const fields = new FieldReader(data); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(data); fields.next(); ) {
     const { field } = fields;
     if (field === request.alarm || field === request.delete) return !hasNoEffect(field, fields.bytes());
     if ((field >= request.put && field <= request.leaseCheckpoint) || authChanges.includes(field))
@@ -57,10 +57,10 @@ export function changesData({ type, data }: RaftEntry): boolean {
 function hasNoEffect(field: typeof request.alarm | typeof request.delete, body: Uint8Array): boolean {
   try {
     // The alarm action 0 only lists the alarms.
-    if (field === request.alarm) return !new Message(body).flag(1);
+    if (field === request.alarm) return !new ProtobufMessage(body).flag(1);
     return isEmptyRange(bytesAt(body, 1) ?? noBytes, bytesAt(body, 2) ?? noBytes);
   } catch (error) {
-    if (error instanceof Malformed) return false;
+    if (error instanceof MalformedDataError) return false;
     throw error;
   }
 }
@@ -79,7 +79,7 @@ export function readRaftRequest(
   const header = type === 0 ? bytesAt(data, request.header) : undefined;
   if (header === undefined) return undefined;
   const writes: RequestedWrite[] = [];
-  for (const fields = new FieldReader(data); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(data); fields.next(); ) {
     if (fields.field === request.leaseGrant) writes.push({ kind: 'leaseGrants' });
     else if (fields.field === request.leaseRevoke) writes.push({ kind: 'leaseRevocations' });
     else addWrites(writes, fields, request, 0, branches);
@@ -89,7 +89,7 @@ export function readRaftRequest(
 
 function addWrites(
   writes: RequestedWrite[],
-  fields: FieldReader,
+  fields: ProtobufFieldReader,
   numbers: typeof request | typeof operation,
   depth: number,
   branches: Branches,
@@ -121,15 +121,15 @@ function addBranch(
   depth: number,
   branches: Branches,
 ): void {
-  for (const fields = new FieldReader(txn); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(txn); fields.next(); ) {
     if (fields.field !== branch) continue;
-    for (const inner = new FieldReader(fields.bytes()); inner.next(); )
+    for (const inner = new ProtobufFieldReader(fields.bytes()); inner.next(); )
       addWrites(writes, inner, operation, depth, branches);
   }
 }
 
 function bytesAt(message: Uint8Array, field: number): Uint8Array | undefined {
-  for (const fields = new FieldReader(message); fields.next(); )
+  for (const fields = new ProtobufFieldReader(message); fields.next(); )
     if (fields.field === field) return fields.bytes();
   return undefined;
 }

@@ -3,32 +3,32 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { makeCertificates, type TestCertificates } from '../real-etcd/certificates.js';
-import { newMembers, RealMember, waitForHealthyMember } from '../real-etcd/cluster.js';
-import { etcdBinary, freePorts, presentVersions } from '../real-etcd/processes.js';
+import { createTestCertificates, type TestCertificates } from '../real-etcd/certificates.js';
+import { newMembers, RealEtcdMember, waitForHealthyMember } from '../real-etcd/cluster.js';
+import { etcdBinary, freePorts, installedEtcdVersions } from '../real-etcd/processes.js';
 import { readBackend } from './backend.js';
-import { BoltError, BoltFile, checkPages, decodeBucket, type ReadAt } from './bolt.js';
+import { BoltError, BoltFile, checkBoltPages, decodeBucket, type ReadAt } from './bolt.js';
 import { crc32c } from './crc32c.js';
 
 const root = mkdtempSync(join(tmpdir(), 'real-etcd-backend-'));
 let certificates: TestCertificates;
 beforeAll(() => {
-  certificates = makeCertificates(root);
+  certificates = createTestCertificates(root);
 });
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
+describe.each(installedEtcdVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', '3.7.5'))(
   'the database of real etcd %s',
   (version) => {
     let bytes: Buffer;
     let path = '';
-    let reported: Awaited<ReturnType<RealMember['admin']['status']>>;
-    let member: RealMember;
+    let reported: Awaited<ReturnType<RealEtcdMember['admin']['status']>>;
+    let member: RealEtcdMember;
 
     beforeAll(async () => {
       const dir = mkdtempSync(join(root, `${version}-`));
       const [settings] = newMembers(await freePorts(2), dir, certificates);
-      member = await RealMember.start(version, settings!, certificates);
+      member = await RealEtcdMember.start(version, settings!, certificates);
       await waitForHealthyMember(member.admin);
       for (let at = 0; at < 150; at++) await member.admin.put(`key/${at % 100}`, 'x'.repeat(at * 7));
       // Add a value larger than a page, and make the latest revision a deletion.
@@ -82,7 +82,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.18', 
         const damaged = Buffer.from(bytes);
         for (let at = 0; at < 200; at++)
           damaged[8192 + ((round * 7919 + at * 104_729) % 60_000)] = (round * 31 + at) & 255;
-        for (const read of [readBackend, checksumBackend, checkPages]) {
+        for (const read of [readBackend, checksumBackend, checkBoltPages]) {
           try {
             await read(readAtOf(damaged));
           } catch (error) {

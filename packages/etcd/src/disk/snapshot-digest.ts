@@ -9,13 +9,13 @@ const checksumBytes = 32;
 const blockBytes = 512;
 
 /** The result of verifying a snapshot's checksum. `none` means that, judging by its size, the file has no checksum. */
-export type SnapshotChecksum = 'right' | 'wrong' | 'none';
+export type SnapshotChecksumStatus = 'right' | 'wrong' | 'none';
 
-export interface SnapshotSum {
+export interface SnapshotDigestResult {
   readonly bytes: number;
   /** Lowercase hex digest of the whole file, including the trailing checksum. Used as the snapshot's identifier. */
   readonly sha256: string;
-  readonly seal: SnapshotChecksum;
+  readonly seal: SnapshotChecksumStatus;
 }
 
 export class SnapshotDigest {
@@ -39,14 +39,14 @@ export class SnapshotDigest {
   }
 
   /** Returns the size, digest and checksum status of the snapshot. Call it once, after the last update. */
-  sum(): SnapshotSum {
+  sum(): SnapshotDigestResult {
     const whole = this.body.copy().update(this.tail);
-    return { bytes: this.total, sha256: whole.digest('hex'), seal: this.seal() };
+    return { bytes: this.total, sha256: whole.digest('hex'), seal: this.checksumStatus() };
   }
 
-  private seal(): SnapshotChecksum {
+  private checksumStatus(): SnapshotChecksumStatus {
     if (this.total > 0 && this.total % blockBytes === 0) return 'none';
-    const hasRoom = this.total > checksumBytes && this.total % blockBytes === checksumBytes;
-    return hasRoom && this.body.digest().equals(this.tail) ? 'right' : 'wrong';
+    const hasChecksum = this.total > checksumBytes && this.total % blockBytes === checksumBytes;
+    return hasChecksum && this.body.digest().equals(this.tail) ? 'right' : 'wrong';
   }
 }

@@ -6,8 +6,8 @@
 
 import type { StoredKey } from '../keys/key-client.js';
 import type { KeyRange } from '../keys/key-range.js';
-import { latin1 } from '../keys/key-text.js';
-import { FieldReader, Malformed } from '../protobuf.js';
+import { decodeLatin1 } from '../keys/key-text.js';
+import { MalformedDataError, ProtobufFieldReader } from '../protobuf.js';
 import { type BoltBucket, BoltError, BoltFile, type ReadAt } from './bolt.js';
 
 /** Enough for about 150,000 keys of typical length in one scan. */
@@ -45,8 +45,8 @@ export async function* snapshotKeys(
   const file = await BoltFile.open(readAt);
   const bucket = await file.bucket('key');
   if (bucket === undefined) throw new BoltError('the file is not an etcd database');
-  const end = range.end === 'toLast' ? undefined : latin1(range.end);
-  for (let from = latin1(range.from); ; ) {
+  const end = range.end === 'toLast' ? undefined : decodeLatin1(range.end);
+  for (let from = decodeLatin1(range.from); ; ) {
     const scanned = await scan(file, bucket, { from, end }, indexBytesMax, range);
     for (const key of [...scanned.index.keys()].sort()) {
       const { offset, length } = scanned.index.get(key)!;
@@ -71,7 +71,7 @@ async function scan(
   await file.forEach(bucket, ({ key: revision, value, valueOffset }) => {
     if (until !== undefined && Buffer.from(revision).readBigUInt64BE() > BigInt(until)) return;
     const stored = decode(value);
-    const key = latin1(stored.key);
+    const key = decodeLatin1(stored.key);
     if (key < from || (end !== undefined && key >= end)) return;
     const sizeBefore = index.size;
     if (revision.length === tombstoneBytes || select?.(key, stored.lease) === false) index.delete(key);
@@ -99,13 +99,13 @@ function decode(message: Uint8Array): StoredKey {
     lease: '0',
   };
   try {
-    for (const fields = new FieldReader(message); fields.next(); ) {
+    for (const fields = new ProtobufFieldReader(message); fields.next(); ) {
       if (fields.field === 1) stored.key = fields.bytes();
       else if (fields.field === 5) stored.value = fields.bytes();
       else if (fields.field === 6) stored.lease = fields.uint64().toString(16);
     }
   } catch (error) {
-    throw error instanceof Malformed ? new BoltError(error.message) : error;
+    throw error instanceof MalformedDataError ? new BoltError(error.message) : error;
   }
   return stored;
 }

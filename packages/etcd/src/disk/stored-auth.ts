@@ -1,6 +1,6 @@
 /** Reads the authentication settings from a database or snapshot file. */
 import type { AuthSettings, EtcdUser } from '../client/auth-client.js';
-import { FieldReader, Malformed } from '../protobuf.js';
+import { MalformedDataError, ProtobufFieldReader } from '../protobuf.js';
 import { BoltError, BoltFile, type ReadAt } from './bolt.js';
 
 /** Reads the user list and authentication status from a database file. Throws {@link BoltError} if the file is corrupt. */
@@ -19,10 +19,10 @@ export async function readStoredAuth(readAt: ReadAt): Promise<AuthSettings> {
 function rolesIn(user: Uint8Array): string[] {
   const roles: string[] = [];
   try {
-    for (const fields = new FieldReader(user); fields.next(); )
+    for (const fields = new ProtobufFieldReader(user); fields.next(); )
       if (fields.field === 3) roles.push(Buffer.from(fields.bytes()).toString());
   } catch (error) {
-    throw error instanceof Malformed ? new BoltError(error.message) : error;
+    throw error instanceof MalformedDataError ? new BoltError(error.message) : error;
   }
   return roles;
 }

@@ -3,7 +3,7 @@
  * the v2 store of a `.snap` file, and v2 requests written to the WAL after that snapshot. A v2 request in the WAL
  * prevents startup even if the key that it wrote has since been deleted.
  */
-import { FieldReader } from '../protobuf.js';
+import { ProtobufFieldReader } from '../protobuf.js';
 
 /** Counts the user keys in a `.snap` file's v2 store. */
 export function countV2Keys(store: Uint8Array): number {
@@ -44,7 +44,7 @@ export function isV2Request(proposal: Uint8Array): boolean {
   let at = 1;
   while (proposal[at]! >= 0x80) at++;
   if (proposal[at + 1] !== methodField) return false;
-  for (const fields = new FieldReader(proposal); fields.next(); )
+  for (const fields = new ProtobufFieldReader(proposal); fields.next(); )
     if (fields.field === 3 && !fields.isNumber) return !ownPath.test(Buffer.from(fields.bytes()).toString());
   return true;
 }

@@ -3,7 +3,7 @@ import { encodeMessage } from '../protobuf.js';
 import { crc32c } from './crc32c.js';
 import { readRaftRequest } from './raft-request.js';
 import { WalEntryReader } from './wal-entries.js';
-import { encodeWalFrame, recordType } from './wal-record.js';
+import { encodeWalFrame, walRecordType } from './wal-record.js';
 
 /** A WAL in memory, with a reader that follows it. */
 class Wal {
@@ -22,24 +22,24 @@ class Wal {
   );
 
   constructor() {
-    this.record(recordType.crc, new Uint8Array());
+    this.record(walRecordType.crc, new Uint8Array());
   }
 
   entry(index: number, text: string, term = 2n): this {
-    return this.record(recordType.entry, encodeMessage(0n, term, BigInt(index), text));
+    return this.record(walRecordType.entry, encodeMessage(0n, term, BigInt(index), text));
   }
 
   commit(index: number, term = 2n): this {
-    return this.record(recordType.state, encodeMessage(term, 1n, BigInt(index)));
+    return this.record(walRecordType.state, encodeMessage(term, 1n, BigInt(index)));
   }
 
   snapshot(index: number, term = 2n): this {
-    return this.record(recordType.snapshot, encodeMessage(BigInt(index), term));
+    return this.record(walRecordType.snapshot, encodeMessage(BigInt(index), term));
   }
 
   rollOver(): this {
     this.segments.push(Buffer.alloc(0));
-    return this.record(recordType.crc, new Uint8Array());
+    return this.record(walRecordType.crc, new Uint8Array());
   }
 
   async read(): Promise<string[]> {

@@ -2,9 +2,9 @@
  * Follows the WAL of a running member and returns its committed raft entries in log order. The caller supplies the file
  * access. raft-request.ts decodes the entries.
  */
-import { FieldReader, Malformed, Message } from '../protobuf.js';
+import { MalformedDataError, ProtobufFieldReader, ProtobufMessage } from '../protobuf.js';
 import { crc32c } from './crc32c.js';
-import { frameHeadBytes, readFrameHead, readRecord, recordType, type WalRecord } from './wal-record.js';
+import { frameHeadBytes, readFrameHead, readWalRecord, type WalRecord, walRecordType } from './wal-record.js';
 
 export interface RaftEntry {
   readonly index: number;
@@ -57,22 +57,23 @@ export class WalEntryReader {
 
   /**
    * Yields batches of newly committed entries until it reaches the end of the WAL. Call it again to continue. Indexes
-   * have a gap if the member received a snapshot. Throws {@link Malformed} if a completed segment is damaged.
+   * have a gap if the member received a snapshot. Throws {@link MalformedDataError} if a completed segment is damaged.
    */
   async *read(): AsyncGenerator<readonly RaftEntry[]> {
-    for (let wanted = chunkBytes; ; ) {
-      const chunk = await this.files.read(this.segment, this.offset, wanted);
+    for (let readBytes = chunkBytes; ; ) {
+      const chunk = await this.files.read(this.segment, this.offset, readBytes);
       const committed: RaftEntry[] = [];
       const stop = this.readFrames(chunk, committed);
       if (committed.length > 0) yield committed;
-      if (typeof stop === 'number' && chunk.length === wanted) {
-        wanted = Math.max(chunkBytes, stop);
+      if (typeof stop === 'number' && chunk.length === readBytes) {
+        readBytes = Math.max(chunkBytes, stop);
       } else if (this.successor === undefined) {
         // If there is a successor, read this segment once more, because it may have grown in the meantime.
         this.successor = (await this.files.segments()).find((name) => name > this.segment);
         if (this.successor === undefined) return;
       } else {
-        if (stop === 'invalid') throw new Malformed(`${this.segment} is damaged at byte ${this.offset}`);
+        if (stop === 'invalid')
+          throw new MalformedDataError(`${this.segment} is damaged at byte ${this.offset}`);
         this.segment = this.successor;
         this.successor = undefined;
         this.offset = 0;
@@ -101,24 +102,24 @@ export class WalEntryReader {
   /** Returns undefined if the record is damaged, or if etcd is still writing it. */
   private verify(bytes: Uint8Array): WalRecord | undefined {
     try {
-      const record = readRecord(bytes);
+      const record = readWalRecord(bytes);
       const crc =
-        record.type === recordType.crc ? (this.crc ?? record.crc) : crc32c(record.data, this.crc ?? 0);
+        record.type === walRecordType.crc ? (this.crc ?? record.crc) : crc32c(record.data, this.crc ?? 0);
       return crc === record.crc ? record : undefined;
     } catch (error) {
-      if (error instanceof Malformed) return undefined;
+      if (error instanceof MalformedDataError) return undefined;
       throw error;
     }
   }
 
   /** The checksum does not cover a record's type, so each record must also have the shape of its type. */
   private take({ type, data }: WalRecord, committed: RaftEntry[]): void {
-    const isMetadata = type === recordType.metadata && this.previousType === recordType.crc;
-    if (type === recordType.entry) this.takeEntry(readEntry(data), committed);
-    else if (type === recordType.state) this.takeState(data, committed);
-    else if (type === recordType.snapshot) this.takeSnapshot(data);
-    else if (type !== recordType.crc && !isMetadata)
-      throw new Malformed(`${this.segment} has an unexpected record at byte ${this.offset}`);
+    const isMetadata = type === walRecordType.metadata && this.previousType === walRecordType.crc;
+    if (type === walRecordType.entry) this.takeEntry(readEntry(data), committed);
+    else if (type === walRecordType.state) this.takeState(data, committed);
+    else if (type === walRecordType.snapshot) this.takeSnapshot(data);
+    else if (type !== walRecordType.crc && !isMetadata)
+      throw new MalformedDataError(`${this.segment} has an unexpected record at byte ${this.offset}`);
     this.previousType = type;
   }
 
@@ -132,7 +133,8 @@ export class WalEntryReader {
     this.pending.push(entry);
     this.pendingBytes += entry.data.length;
     this.lastIndex = entry.index;
-    if (this.pendingBytes > uncommittedBytesMax) throw new Malformed('too many entries are uncommitted');
+    if (this.pendingBytes > uncommittedBytesMax)
+      throw new MalformedDataError('too many entries are uncommitted');
   }
 
   /**
@@ -142,7 +144,7 @@ export class WalEntryReader {
   private takeState(state: Uint8Array, committed: RaftEntry[]): void {
     const term = numberAt(state, 1);
     const commit = numberAt(state, 3);
-    if (term === 0) throw new Malformed('a raft state has no term');
+    if (term === 0) throw new MalformedDataError('a raft state has no term');
     // Each segment begins by repeating the state.
     if (term === this.term && commit === this.commit) return;
     this.release(committed);
@@ -154,9 +156,9 @@ export class WalEntryReader {
 
   /** As in raft, a snapshot replaces a log that does not contain its last entry. */
   private takeSnapshot(snapshot: Uint8Array): void {
-    const fields = new Message(snapshot);
+    const fields = new ProtobufMessage(snapshot);
     const index = fields.number(1);
-    if (fields.flag(3)) throw new Malformed('a snapshot record has the fields of another record');
+    if (fields.flag(3)) throw new MalformedDataError('a snapshot record has the fields of another record');
     if (index >= (this.pending[0]?.index ?? 0) && this.pendingAt(index)?.term !== fields.number(2))
       this.discardPending();
   }
@@ -185,20 +187,20 @@ const noBytes: Uint8Array = new Uint8Array();
 
 function readEntry(message: Uint8Array): RaftEntry {
   const entry = { type: 0, term: 0, index: 0, data: noBytes };
-  for (const fields = new FieldReader(message); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(message); fields.next(); ) {
     if (fields.field === 1) entry.type = Number(fields.uint64());
     else if (fields.field === 2) entry.term = Number(fields.uint64());
     else if (fields.field === 3) entry.index = Number(fields.uint64());
     else if (fields.field === 4) entry.data = fields.bytes();
   }
-  if (entry.index === 0) throw new Malformed('a raft entry has no index');
+  if (entry.index === 0) throw new MalformedDataError('a raft entry has no index');
   if (entry.term === 0 || !Number.isSafeInteger(entry.term))
-    throw new Malformed('a raft entry has no valid term');
+    throw new MalformedDataError('a raft entry has no valid term');
   return entry;
 }
 
 function numberAt(message: Uint8Array, field: number): number {
-  for (const fields = new FieldReader(message); fields.next(); )
+  for (const fields = new ProtobufFieldReader(message); fields.next(); )
     if (fields.field === field) return Number(fields.uint64());
   return 0;
 }

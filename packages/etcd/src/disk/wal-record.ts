@@ -9,10 +9,10 @@
  *
  * This module does no I/O and does not track file offsets.
  */
-import { encodeMessage, FieldReader, Malformed } from '../protobuf.js';
+import { encodeMessage, MalformedDataError, ProtobufFieldReader } from '../protobuf.js';
 
 /** The types of records that etcd writes. */
-export const recordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const;
+export const walRecordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const;
 
 /** Size of the length field that precedes each record. */
 export const frameHeadBytes = 8;
@@ -56,20 +56,20 @@ export interface WalRecord {
 }
 
 /**
- * Decodes a record. `bytes` must exclude the length field and padding. Throws {@link Malformed} if the record is
+ * Decodes a record. `bytes` must exclude the length field and padding. Throws {@link MalformedDataError} if the record is
  * invalid.
  */
-export function readRecord(bytes: Uint8Array): WalRecord {
+export function readWalRecord(bytes: Uint8Array): WalRecord {
   let type: number | bigint | undefined;
   let crc: number | bigint | undefined;
   let data: Uint8Array = noBytes;
-  for (const fields = new FieldReader(bytes); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(bytes); fields.next(); ) {
     if (fields.field === 1) type = fields.uint64();
     else if (fields.field === 2) crc = fields.uint64();
     else if (fields.field === 3) data = fields.bytes();
   }
   if (typeof type !== 'number' || typeof crc !== 'number' || crc > 0xffff_ffff) {
-    throw new Malformed('not an etcd WAL record');
+    throw new MalformedDataError('not an etcd WAL record');
   }
   return { type, crc, data };
 }

@@ -1,7 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32c } from './crc32c.js';
-import { comparePositions, isBehind, type WalPosition, type WalTail, WalTailReader } from './wal-tail.js';
+import {
+  compareRaftPositions,
+  isWalBehind,
+  type WalPosition,
+  type WalTail,
+  WalTailReader,
+} from './wal-tail.js';
 
 /** Builds WAL segments in etcd's format with contents chosen by the test. */
 class SegmentWriter {
@@ -299,19 +305,19 @@ describe('a damaged WAL', () => {
 describe('raft log positions', () => {
   it('are compared numerically by term, then by index', () => {
     const at = (term: string, index: string) => ({ term, index });
-    expect(comparePositions(at('2', '9'), at('2', '10'))).toBeLessThan(0);
-    expect(comparePositions(at('10', '1'), at('9', '100'))).toBeGreaterThan(0);
-    expect(comparePositions(at('3', '18446744073709551615'), at('3', '18446744073709551615'))).toBe(0);
-    expect(comparePositions(at('3', '18446744073709551615'), at('3', '18446744073709551614'))).toBe(1);
+    expect(compareRaftPositions(at('2', '9'), at('2', '10'))).toBeLessThan(0);
+    expect(compareRaftPositions(at('10', '1'), at('9', '100'))).toBeGreaterThan(0);
+    expect(compareRaftPositions(at('3', '18446744073709551615'), at('3', '18446744073709551615'))).toBe(0);
+    expect(compareRaftPositions(at('3', '18446744073709551615'), at('3', '18446744073709551614'))).toBe(1);
   });
 
   it("a WAL is behind its member's last observed position if the term or index is lower", () => {
     const wal = { term: '5', commit: '90', lastTerm: '4', lastIndex: '100' };
-    expect(isBehind(wal, { term: '5', index: '100' })).toBe(false);
-    expect(isBehind(wal, { term: '4', index: '99' })).toBe(false);
-    expect(isBehind(wal, { term: '6', index: '1' })).toBe(true);
-    expect(isBehind(wal, { term: '5', index: '101' })).toBe(true);
-    expect(isBehind(wal, { term: '4', index: '101' })).toBe(true);
+    expect(isWalBehind(wal, { term: '5', index: '100' })).toBe(false);
+    expect(isWalBehind(wal, { term: '4', index: '99' })).toBe(false);
+    expect(isWalBehind(wal, { term: '6', index: '1' })).toBe(true);
+    expect(isWalBehind(wal, { term: '5', index: '101' })).toBe(true);
+    expect(isWalBehind(wal, { term: '4', index: '101' })).toBe(true);
   });
 });
 

@@ -8,11 +8,11 @@
  * unwritten sector is `torn`, and etcd drops it at startup. Any other damage is `corrupt`, and etcd refuses to start.
  */
 
-import { encodeMessage, FieldReader, Malformed } from '../protobuf.js';
+import { encodeMessage, MalformedDataError, ProtobufFieldReader } from '../protobuf.js';
 import { crc32c } from './crc32c.js';
 import { isV2Request } from './v2-traces.js';
 import type { WalRecord } from './wal-record.js';
-import { encodeWalFrame, frameHeadBytes, readFrameHead, readRecord, recordType } from './wal-record.js';
+import { encodeWalFrame, frameHeadBytes, readFrameHead, readWalRecord, walRecordType } from './wal-record.js';
 
 /** A position in the raft log. Each field is a uint64 encoded as a decimal string. */
 export interface RaftPosition {
@@ -55,7 +55,7 @@ export class WalTailReader {
   /** The buffered chunks of an incomplete frame, their total size, and the size needed before parsing can continue. */
   private pending: Uint8Array[] = [];
   private pendingBytes = 0;
-  private wantedBytes = frameHeadBytes;
+  private neededBytes = frameHeadBytes;
   /** Offset of the first buffered byte within the segment. */
   private offset = 0;
   /** Set when the rest of this segment is unwritten or unreadable. */
@@ -71,7 +71,7 @@ export class WalTailReader {
     if (this.stopped !== 'no') return;
     this.pending.push(chunk);
     this.pendingBytes += chunk.length;
-    if (this.pendingBytes < this.wantedBytes) {
+    if (this.pendingBytes < this.neededBytes) {
       this.pending[this.pending.length - 1] = new Uint8Array(chunk);
       return;
     }
@@ -80,7 +80,7 @@ export class WalTailReader {
     this.pending = used < bytes.length ? [new Uint8Array(bytes.subarray(used))] : [];
     this.pendingBytes = bytes.length - used;
     this.offset += used;
-    this.lookBehindTheEnd();
+    this.scanPastEnd();
   }
 
   /** Advances to the next segment. Call this between segments, but not after the last one. */
@@ -97,7 +97,7 @@ export class WalTailReader {
     this.stopped = 'no';
     this.pending = [];
     this.pendingBytes = 0;
-    this.wantedBytes = frameHeadBytes;
+    this.neededBytes = frameHeadBytes;
     this.offset = 0;
   }
 
@@ -132,7 +132,10 @@ export class WalTailReader {
     const tail = this.end();
     if (tail.kind !== 'position' || this.crc === undefined) return undefined;
     const state = encodeMessage(BigInt(tail.term), 0n, BigInt(tail.lastIndex));
-    return { offset: this.offset, bytes: encodeWalFrame(recordType.state, state, crc32c(state, this.crc)) };
+    return {
+      offset: this.offset,
+      bytes: encodeWalFrame(walRecordType.state, state, crc32c(state, this.crc)),
+    };
   }
 
   private brokenEnd(): { readonly torn: boolean; readonly why: string } | undefined {
@@ -160,41 +163,42 @@ export class WalTailReader {
         };
         return at;
       }
-      this.wantedBytes = frameHeadBytes + length + padding;
-      if (bytes.length - at < this.wantedBytes) return at;
-      const frame = bytes.subarray(at + frameHeadBytes, at + this.wantedBytes);
+      this.neededBytes = frameHeadBytes + length + padding;
+      if (bytes.length - at < this.neededBytes) return at;
+      const frame = bytes.subarray(at + frameHeadBytes, at + this.neededBytes);
       const why = this.problemOf(frame, length);
       if (why !== undefined) {
         const torn = hasUnwrittenSector(frame, this.offset + at + frameHeadBytes);
         this.stopped = { torn, why: `invalid record at byte ${this.offset + at}: ${why}` };
         return at;
       }
-      at += this.wantedBytes;
-      this.wantedBytes = frameHeadBytes;
+      at += this.neededBytes;
+      this.neededBytes = frameHeadBytes;
     }
     return at;
   }
 
   /** Processes one record. Returns an error message if the record is invalid. */
   private problemOf(frame: Uint8Array, length: number): string | undefined {
-    return malformation(() => this.take(readRecord(frame.subarray(0, length))));
+    return malformation(() => this.take(readWalRecord(frame.subarray(0, length))));
   }
 
   private take({ type, crc, data }: WalRecord): void {
-    if (type === recordType.crc) {
-      if (this.crc !== undefined && crc !== this.crc) throw new Malformed('the checksum chain is broken');
+    if (type === walRecordType.crc) {
+      if (this.crc !== undefined && crc !== this.crc)
+        throw new MalformedDataError('the checksum chain is broken');
       this.crc = crc;
       return;
     }
-    if (this.crc === undefined) throw new Malformed('the first WAL record is not a checksum record');
+    if (this.crc === undefined) throw new MalformedDataError('the first WAL record is not a checksum record');
     const sum = crc32c(data, this.crc);
-    if (sum !== crc) throw new Malformed('checksum mismatch');
+    if (sum !== crc) throw new MalformedDataError('checksum mismatch');
     this.crc = sum;
     this.log.take(type, data);
   }
 
   /** Once the end of the log has been reached, checks that any remaining buffered bytes are zeros. */
-  private lookBehindTheEnd(): void {
+  private scanPastEnd(): void {
     if (this.stopped !== 'unwritten') return;
     const rest = this.pending;
     this.pending = [];
@@ -225,7 +229,7 @@ class LogEnd {
   readonly v2Requests: Uint64[] = [];
 
   take(type: number, data: Uint8Array): void {
-    if (type === recordType.entry) {
+    if (type === walRecordType.entry) {
       // Writing an entry replaces all entries at or above its index, so the last entry written is the end of the log.
       const { kind, term, index, proposal } = readEntry(data);
       this.entry = { term, index };
@@ -233,19 +237,20 @@ class LogEnd {
       while ((this.v2Requests.at(-1) ?? -1) >= index) this.v2Requests.pop();
       if (kind === confChangeEntry) this.confChanges.push({ index, data: new Uint8Array(data) });
       else if (isV2Request(proposal)) this.v2Requests.push(index);
-    } else if (type === recordType.state) {
+    } else if (type === walRecordType.state) {
       const [term, , commit] = firstThree(data);
       this.term = term;
       this.commit = commit;
-    } else if (type === recordType.snapshot) {
+    } else if (type === walRecordType.snapshot) {
       const [index, term] = firstThree(data);
       this.snapshot = { term, index };
-    } else if (type === recordType.metadata) {
+    } else if (type === walRecordType.metadata) {
       // Every segment repeats the metadata, so check that it matches the first copy.
       this.metadata ??= Buffer.from(data);
-      if (!this.metadata.equals(data)) throw new Malformed('the metadata differs between WAL segments');
+      if (!this.metadata.equals(data))
+        throw new MalformedDataError('the metadata differs between WAL segments');
     } else {
-      throw new Malformed(`unknown record type ${type}`);
+      throw new MalformedDataError(`unknown record type ${type}`);
     }
   }
 
@@ -263,7 +268,7 @@ class LogEnd {
 /** Reads fields 1 to 3 of a protobuf message as numbers. Missing and non-numeric fields default to zero. */
 function firstThree(message: Uint8Array): [Uint64, Uint64, Uint64] {
   const numbers: [Uint64, Uint64, Uint64] = [0, 0, 0];
-  for (const fields = new FieldReader(message); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(message); fields.next(); ) {
     if (fields.field <= 3 && fields.isNumber) numbers[fields.field - 1] = fields.uint64();
   }
   return numbers;
@@ -273,7 +278,7 @@ const nothing: Uint8Array = new Uint8Array();
 
 function readEntry(message: Uint8Array) {
   const entry = { kind: 0 as Uint64, term: 0 as Uint64, index: 0 as Uint64, proposal: nothing };
-  for (const fields = new FieldReader(message); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(message); fields.next(); ) {
     if (fields.field === 1) entry.kind = fields.uint64();
     else if (fields.field === 2) entry.term = fields.uint64();
     else if (fields.field === 3) entry.index = fields.uint64();
@@ -282,13 +287,13 @@ function readEntry(message: Uint8Array) {
   return entry;
 }
 
-/** Calls `read`, catches any {@link Malformed} error and returns its message. */
+/** Calls `read`, catches any {@link MalformedDataError} error and returns its message. */
 function malformation(read: () => void): string | undefined {
   try {
     read();
     return undefined;
   } catch (error) {
-    if (!(error instanceof Malformed)) throw error;
+    if (!(error instanceof MalformedDataError)) throw error;
     return error.message;
   }
 }
@@ -325,16 +330,16 @@ function isZero(bytes: Uint8Array): boolean {
 }
 
 /** Compares by term, then by index, as raft does. Negative if `a` is older than `b`, zero if equal, positive if newer. */
-export function comparePositions(a: RaftPosition, b: RaftPosition): number {
+export function compareRaftPositions(a: RaftPosition, b: RaftPosition): number {
   const terms = BigInt(a.term) - BigInt(b.term);
   const indexes = BigInt(a.index) - BigInt(b.index);
   return Number(terms === 0n ? (indexes > 0n ? 1n : indexes < 0n ? -1n : 0n) : terms > 0n ? 1n : -1n);
 }
 
 /**
- * Whether the WAL's term or last index is lower than in `seen`, a position that the member reported earlier. This can
+ * Whether the WAL's term or last index is lower than in `observed`, a position that the member reported earlier. This can
  * happen only if the disk was rolled back.
  */
-export function isBehind(wal: WalPosition, seen: RaftPosition): boolean {
-  return BigInt(wal.term) < BigInt(seen.term) || BigInt(wal.lastIndex) < BigInt(seen.index);
+export function isWalBehind(wal: WalPosition, observed: RaftPosition): boolean {
+  return BigInt(wal.term) < BigInt(observed.term) || BigInt(wal.lastIndex) < BigInt(observed.index);
 }

@@ -7,10 +7,10 @@
 
 import type { ClusterId, MemberId } from '../ids.js';
 import { clusterIdFromUint64, memberIdFromUint64 } from '../ids.js';
-import { FieldReader, Malformed } from '../protobuf.js';
+import { MalformedDataError, ProtobufFieldReader } from '../protobuf.js';
 import { crc32c } from './crc32c.js';
 import type { WalRecord } from './wal-record.js';
-import { frameHeadBytes, readFrameHead, readRecord, recordType } from './wal-record.js';
+import { frameHeadBytes, readFrameHead, readWalRecord, walRecordType } from './wal-record.js';
 
 /** The result of parsing a WAL segment header. */
 export type WalMetadata =
@@ -31,7 +31,7 @@ export function isWalSegment(fileName: string): boolean {
  * Returns the segments needed to read every entry after `index`, or an empty list if the WAL does not go back that far.
  * `segments` lists the file names in ascending order. Each name ends with the index of the segment's first entry.
  */
-export function segmentsFrom(segments: readonly string[], index: string): readonly string[] {
+export function walSegmentsFrom(segments: readonly string[], index: string): readonly string[] {
   const first = segments.findLastIndex((name) => BigInt(`0x${name.slice(17, 33)}`) <= BigInt(index) + 1n);
   return first < 0 ? [] : segments.slice(first);
 }
@@ -42,32 +42,33 @@ export function readWalMetadata(head: Uint8Array): WalMetadata {
   try {
     return readHead(head);
   } catch (error) {
-    if (!(error instanceof Malformed)) throw error;
+    if (!(error instanceof MalformedDataError)) throw error;
     return { kind: 'corrupt', why: error.message };
   }
 }
 
 function readHead(head: Uint8Array): WalMetadata {
   const first = recordAt(head, 0);
-  if (first.type !== recordType.crc)
-    throw new Malformed(`the first record has type ${first.type}, expected a checksum`);
+  if (first.type !== walRecordType.crc)
+    throw new MalformedDataError(`the first record has type ${first.type}, expected a checksum`);
   const second = recordAt(head, first.next);
-  if (second.type !== recordType.metadata) {
-    throw new Malformed(`the second record has type ${second.type}, expected metadata`);
+  if (second.type !== walRecordType.metadata) {
+    throw new MalformedDataError(`the second record has type ${second.type}, expected metadata`);
   }
-  if (crc32c(second.data, first.crc) !== second.crc) throw new Malformed('metadata checksum mismatch');
+  if (crc32c(second.data, first.crc) !== second.crc)
+    throw new MalformedDataError('metadata checksum mismatch');
   return idsOf(second.data);
 }
 
 function idsOf(metadata: Uint8Array): WalMetadata {
   let node: number | bigint | undefined;
   let cluster: number | bigint | undefined;
-  for (const fields = new FieldReader(metadata); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(metadata); fields.next(); ) {
     if (fields.field === 1) node = fields.uint64();
     else if (fields.field === 2) cluster = fields.uint64();
   }
   if (node === undefined || cluster === undefined) {
-    throw new Malformed('the metadata lacks the member ID or cluster ID');
+    throw new MalformedDataError('the metadata lacks the member ID or cluster ID');
   }
   return {
     kind: 'ok',
@@ -78,10 +79,12 @@ function idsOf(metadata: Uint8Array): WalMetadata {
 
 /** Returns the record whose frame starts at `at`, and the offset of the next frame. */
 function recordAt(head: Uint8Array, at: number): WalRecord & { readonly next: number } {
-  if (at + frameHeadBytes > head.length) throw new Malformed(`truncated at byte ${at}`);
+  if (at + frameHeadBytes > head.length) throw new MalformedDataError(`truncated at byte ${at}`);
   const frame = readFrameHead(head, at);
-  if (frame === 'unwritten') throw new Malformed(`found zeros at byte ${at} instead of the metadata`);
+  if (frame === 'unwritten')
+    throw new MalformedDataError(`found zeros at byte ${at} instead of the metadata`);
   const end = at + frameHeadBytes + frame.length;
-  if (end + frame.padding > head.length) throw new Malformed(`the record at byte ${at} is truncated`);
-  return { ...readRecord(head.subarray(at + frameHeadBytes, end)), next: end + frame.padding };
+  if (end + frame.padding > head.length)
+    throw new MalformedDataError(`the record at byte ${at} is truncated`);
+  return { ...readWalRecord(head.subarray(at + frameHeadBytes, end)), next: end + frame.padding };
 }

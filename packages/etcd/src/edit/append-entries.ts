@@ -6,15 +6,15 @@ import {
   type BoltEntry,
   BoltError,
   BoltFile,
-  elementBytes,
+  boltMetaBytes,
   fnv1a,
-  metaBytes,
+  pageElementBytes,
   pageFlags,
   pageHeadBytes,
   type ReadAt,
 } from '../disk/bolt.js';
 
-export type NewEntry = Pick<BoltEntry, 'key' | 'value'>;
+export type NewBoltEntry = Pick<BoltEntry, 'key' | 'value'>;
 
 interface Patch {
   readonly offset: number;
@@ -22,7 +22,7 @@ interface Patch {
 }
 
 /** A file that has the content of another one, except for the patches. */
-export interface Overlay {
+export interface BoltOverlay {
   readonly bytes: number;
   readonly patches: readonly Patch[];
 }
@@ -33,22 +33,22 @@ const entriesMax = 0xfffe;
 const noFreeList = 2n ** 64n - 1n;
 
 /** The keys of `entries` must be in ascending order, and above every key in the bucket. */
-export async function appendEntries(
+export async function appendBoltEntries(
   readAt: ReadAt,
   bucket: string,
-  entries: readonly NewEntry[],
-): Promise<Overlay> {
+  entries: readonly NewBoltEntry[],
+): Promise<BoltOverlay> {
   const file = await BoltFile.open(readAt);
   const { pageBytes, end, offset: metaOffset } = file.meta;
   const last = await file.lastLeaf(bucket);
-  const leaf = encodeLeaf([...last.entries, ...entries], end, pageBytes);
+  const leaf = encodeLeafPage([...last.entries, ...entries], end, pageBytes);
   const pointer = Buffer.alloc(8);
   pointer.writeBigUInt64LE(BigInt(end));
 
-  const meta = Buffer.from(await readAt(metaOffset + pageHeadBytes, metaBytes));
+  const meta = Buffer.from(await readAt(metaOffset + pageHeadBytes, boltMetaBytes));
   meta.writeBigUInt64LE(noFreeList, 32);
   meta.writeBigUInt64LE(BigInt(end + leaf.length / pageBytes), 40);
-  meta.writeBigUInt64LE(fnv1a(meta.subarray(0, metaBytes - 8)), metaBytes - 8);
+  meta.writeBigUInt64LE(fnv1a(meta.subarray(0, boltMetaBytes - 8)), boltMetaBytes - 8);
   return {
     bytes: end * pageBytes + leaf.length,
     patches: [
@@ -63,7 +63,7 @@ export async function appendEntries(
 /** Reads the original file as if the overlay had been written to it. */
 export function withOverlay(
   readAt: ReadAt,
-  { bytes, patches }: Overlay,
+  { bytes, patches }: BoltOverlay,
 ): (offset: number, length: number) => Promise<Buffer> {
   return async (offset, length) => {
     const result = Buffer.alloc(Math.max(Math.min(length, bytes - offset), 0));
@@ -78,9 +78,9 @@ export function withOverlay(
 }
 
 /** The leaf may span several pages. bbolt splits it when it next writes to it. */
-export function encodeLeaf(entries: readonly NewEntry[], id: number, pageBytes: number): Buffer {
+export function encodeLeafPage(entries: readonly NewBoltEntry[], id: number, pageBytes: number): Buffer {
   if (entries.length > entriesMax) throw new BoltError(`cannot add ${entries.length} entries to one page`);
-  let dataOffset = pageHeadBytes + entries.length * elementBytes;
+  let dataOffset = pageHeadBytes + entries.length * pageElementBytes;
   const usedBytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, dataOffset);
   const pages = Math.ceil(usedBytes / pageBytes);
   const leaf = Buffer.alloc(pages * pageBytes);
@@ -89,7 +89,7 @@ export function encodeLeaf(entries: readonly NewEntry[], id: number, pageBytes: 
   leaf.writeUInt16LE(entries.length, 10);
   leaf.writeUInt32LE(pages - 1, 12);
   for (const [index, { key, value }] of entries.entries()) {
-    const element = pageHeadBytes + index * elementBytes;
+    const element = pageHeadBytes + index * pageElementBytes;
     leaf.writeUInt32LE(dataOffset - element, element + 4);
     leaf.writeUInt32LE(key.length, element + 8);
     leaf.writeUInt32LE(value.length, element + 12);

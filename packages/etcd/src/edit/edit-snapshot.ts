@@ -6,14 +6,14 @@ import { createHash } from 'node:crypto';
 import { readBackend } from '../disk/backend.js';
 import { BoltFile, type ReadAt } from '../disk/bolt.js';
 import { readCompaction } from '../history/compaction.js';
-import { encodeMessage, Message } from '../protobuf.js';
-import { appendEntries, type NewEntry, type Overlay, withOverlay } from './append-entries.js';
+import { encodeMessage, ProtobufMessage } from '../protobuf.js';
+import { appendBoltEntries, type BoltOverlay, type NewBoltEntry, withOverlay } from './append-entries.js';
 
 export type KeyEdit =
   | { readonly kind: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly kind: 'delete'; readonly key: Uint8Array };
 
-export interface EditedSnapshot extends Overlay {
+export interface EditedSnapshot extends BoltOverlay {
   readonly sha256: string;
 }
 
@@ -28,7 +28,7 @@ export async function editSnapshot(readAt: ReadAt, edits: readonly KeyEdit[]): P
   const entries = edits
     .filter(({ kind, key }) => kind === 'put' || stored.has(hex(key)))
     .map((edit, index) => encodeEdit(edit, stored.get(hex(edit.key)), revision, index));
-  return withChecksum(readAt, await appendEntries(readAt, 'key', entries));
+  return withChecksum(readAt, await appendBoltEntries(readAt, 'key', entries));
 }
 
 /** An unfinished compaction may already have removed the newest record. */
@@ -39,11 +39,14 @@ async function currentRevision(readAt: ReadAt): Promise<bigint> {
 }
 
 /** Returns the latest `mvccpb.KeyValue` of each edited key that exists. */
-async function storedRecords(file: BoltFile, edits: readonly KeyEdit[]): Promise<Map<string, Message>> {
+async function storedRecords(
+  file: BoltFile,
+  edits: readonly KeyEdit[],
+): Promise<Map<string, ProtobufMessage>> {
   const keys = new Set(edits.map(({ key }) => hex(key)));
-  const records = new Map<string, Message>();
+  const records = new Map<string, ProtobufMessage>();
   for await (const entry of file.entries((await file.bucket('key'))!)) {
-    const record = new Message(entry.value);
+    const record = new ProtobufMessage(entry.value);
     const key = hex(record.bytes(1));
     if (!keys.has(key)) continue;
     if (entry.key.length === revisionBytes) records.set(key, record);
@@ -52,7 +55,12 @@ async function storedRecords(file: BoltFile, edits: readonly KeyEdit[]): Promise
   return records;
 }
 
-function encodeEdit(edit: KeyEdit, previous: Message | undefined, revision: bigint, index: number): NewEntry {
+function encodeEdit(
+  edit: KeyEdit,
+  previous: ProtobufMessage | undefined,
+  revision: bigint,
+  index: number,
+): NewBoltEntry {
   const key = Buffer.alloc(revisionBytes, '_');
   key.writeBigUInt64BE(revision, 0);
   key.writeBigUInt64BE(BigInt(index), 9);
@@ -63,7 +71,7 @@ function encodeEdit(edit: KeyEdit, previous: Message | undefined, revision: bigi
   return { key, value: encodeMessage(edit.key, createRevision, revision, version, edit.value) };
 }
 
-async function withChecksum(readAt: ReadAt, database: Overlay): Promise<EditedSnapshot> {
+async function withChecksum(readAt: ReadAt, database: BoltOverlay): Promise<EditedSnapshot> {
   const read = withOverlay(readAt, database);
   const hash = createHash('sha256');
   for (let offset = 0; offset < database.bytes; offset += chunkBytes)

@@ -5,15 +5,15 @@
 import { readBackend } from '../disk/backend.js';
 import {
   BoltFile,
-  elementBytes,
+  boltMetaBytes,
   fnv1a,
-  metaBytes,
+  pageElementBytes,
   pageFlags,
   pageHeadBytes,
   type ReadAt,
 } from '../disk/bolt.js';
-import { FieldReader } from '../protobuf.js';
-import { encodeLeaf, type NewEntry } from './append-entries.js';
+import { ProtobufFieldReader } from '../protobuf.js';
+import { encodeLeafPage, type NewBoltEntry } from './append-entries.js';
 
 type WriteAt = (offset: number, bytes: Uint8Array) => void;
 
@@ -28,7 +28,7 @@ export async function extractKeys(
   const source = await BoltFile.open(readAt);
   const { pageBytes, offset: metaOffset } = source.meta;
   const pages = new PageWriter(pageBytes, writeAt);
-  const buckets: NewEntry[] = [];
+  const buckets: NewBoltEntry[] = [];
   const addBucket = (name: string): void => {
     const header = Buffer.alloc(16);
     header.writeBigUInt64LE(BigInt(pages.finishBucket()));
@@ -52,15 +52,15 @@ export async function extractKeys(
 
   const root = pages.writeRoot(buckets);
   const page = Buffer.from(await readAt(metaOffset, pageBytes));
-  const meta = page.subarray(pageHeadBytes, pageHeadBytes + metaBytes);
+  const meta = page.subarray(pageHeadBytes, pageHeadBytes + boltMetaBytes);
   meta.writeBigUInt64LE(BigInt(root), 16);
   meta.writeBigUInt64LE(BigInt(pages.end), 40);
-  meta.writeBigUInt64LE(fnv1a(meta.subarray(0, -8)), metaBytes - 8);
+  meta.writeBigUInt64LE(fnv1a(meta.subarray(0, -8)), boltMetaBytes - 8);
   for (const offset of [0, pageBytes]) writeAt(offset, page);
 }
 
 function keyOf(keyValue: Uint8Array): Uint8Array {
-  for (const fields = new FieldReader(keyValue); fields.next(); )
+  for (const fields = new ProtobufFieldReader(keyValue); fields.next(); )
     if (fields.field === 1) return fields.bytes();
   return new Uint8Array();
 }
@@ -69,7 +69,7 @@ function keyOf(keyValue: Uint8Array): Uint8Array {
 class PageWriter {
   /** The two meta pages come first. */
   end = 2;
-  private entries: NewEntry[] = [];
+  private entries: NewBoltEntry[] = [];
   private bytes = 0;
   private leaves: { readonly key: Uint8Array; readonly id: number }[] = [];
 
@@ -78,11 +78,11 @@ class PageWriter {
     private readonly writeAt: WriteAt,
   ) {}
 
-  add({ key, value }: NewEntry): void {
+  add({ key, value }: NewBoltEntry): void {
     if (this.bytes >= leafBytesMax) this.writeLeaf();
     // Copying releases the source's page.
     this.entries.push({ key: new Uint8Array(key), value: new Uint8Array(value) });
-    this.bytes += elementBytes + key.length + value.length;
+    this.bytes += pageElementBytes + key.length + value.length;
   }
 
   finishBucket(): number {
@@ -90,30 +90,30 @@ class PageWriter {
     const leaves = this.leaves.splice(0);
     if (leaves.length === 1) return leaves[0]!.id;
     // A branch element has the key's position and length, like a leaf element without its flags, and then the child.
-    const page = encodeLeaf(
+    const page = encodeLeafPage(
       leaves.map(({ key }) => ({ key, value: new Uint8Array() })),
       this.end,
       this.pageBytes,
     );
     page.writeUInt16LE(pageFlags.branch, 8);
     for (const [index, { id }] of leaves.entries()) {
-      const element = pageHeadBytes + index * elementBytes;
+      const element = pageHeadBytes + index * pageElementBytes;
       page.copyWithin(element, element + 4, element + 12);
       page.writeBigUInt64LE(BigInt(id), element + 8);
     }
     return this.write(page);
   }
 
-  writeRoot(buckets: readonly NewEntry[]): number {
-    const page = encodeLeaf(buckets, this.end, this.pageBytes);
-    for (const index of buckets.keys()) page.writeUInt32LE(1, pageHeadBytes + index * elementBytes);
+  writeRoot(buckets: readonly NewBoltEntry[]): number {
+    const page = encodeLeafPage(buckets, this.end, this.pageBytes);
+    for (const index of buckets.keys()) page.writeUInt32LE(1, pageHeadBytes + index * pageElementBytes);
     return this.write(page);
   }
 
   private writeLeaf(): void {
     const entries = this.entries.splice(0);
     this.bytes = 0;
-    const id = this.write(encodeLeaf(entries, this.end, this.pageBytes));
+    const id = this.write(encodeLeafPage(entries, this.end, this.pageBytes));
     this.leaves.push({ key: entries[0]?.key ?? new Uint8Array(), id });
   }
 

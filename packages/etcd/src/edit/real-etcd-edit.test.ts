@@ -4,19 +4,19 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { makeCertificates } from '../real-etcd/certificates.js';
+import { createTestCertificates } from '../real-etcd/certificates.js';
 import { clusterToken, startCluster, waitForHealthyMember } from '../real-etcd/cluster.js';
-import { etcdBinary, rotatingVersions } from '../real-etcd/processes.js';
+import { etcdBinary, sampledEtcdVersions } from '../real-etcd/processes.js';
 import { withOverlay } from './append-entries.js';
 import { editSnapshot } from './edit-snapshot.js';
 
 const root = mkdtempSync(join(tmpdir(), 'real-etcd-edit-'));
-const certificates = makeCertificates(root);
+const certificates = createTestCertificates(root);
 for (const [name, text] of Object.entries(certificates.client))
   writeFileSync(join(root, `ctl-${name}`), text);
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-it.each(rotatingVersions('3.3.25', '3.4.23', '3.5.30', '3.6.18', '3.7.5'))(
+it.each(sampledEtcdVersions('3.3.25', '3.4.23', '3.5.30', '3.6.18', '3.7.5'))(
   'an edited snapshot has the same history as the equivalent transaction on etcd %s',
   async (version) => {
     const dir = mkdtempSync(join(root, version));
@@ -33,8 +33,8 @@ it.each(rotatingVersions('3.3.25', '3.4.23', '3.5.30', '3.6.18', '3.7.5'))(
       ETCDCTL_DIAL_TIMEOUT: '30s',
       ETCDCTL_COMMAND_TIMEOUT: '30s',
     };
-    const run = (program: string, args: string[], input = '') =>
-      execFileSync(program, args, { env, input, stdio: 'pipe' });
+    const run = (binary: string, args: string[], input = '') =>
+      execFileSync(binary, args, { env, input, stdio: 'pipe' });
     const path = join(dir, 'snapshot.db');
     const large = 'v'.repeat(10_000);
 
@@ -74,7 +74,7 @@ it.each(rotatingVersions('3.3.25', '3.4.23', '3.5.30', '3.6.18', '3.7.5'))(
         `--initial-advertise-peer-urls=${peerURL}`,
         `--initial-cluster-token=${clusterToken}`,
       ]);
-      member.startAgain();
+      member.restart();
       await waitForHealthyMember(admin);
       await admin.put('updated', 'later');
       expect(await admin.hashKV('0'), `round ${round}`).toEqual(expected);

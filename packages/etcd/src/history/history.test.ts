@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { changesData } from '../disk/raft-request.js';
 import { encodeMessage } from '../protobuf.js';
-import { decodeSamples, encodeSamples, resolveTime } from './samples.js';
+import { decodeRevisionSamples, encodeRevisionSamples, resolveTimeToRevision } from './samples.js';
 import { decodeSegment, encodeSegment } from './segment.js';
-import { logExtent, parseSegmentName, segmentName, unbrokenAfter } from './segment-names.js';
+import { contiguousSegmentsAfter, logExtent, parseSegmentName, segmentName } from './segment-names.js';
 
 const sample = (seconds: number, revision: number) => ({
   atMs: seconds * 1_000,
@@ -27,16 +27,20 @@ describe('resolving a time', () => {
     ],
     ['long after the last sample is unknown', 206, { kind: 'unknown', after: null }],
   ])('%s', (_, seconds, expected) => {
-    expect(resolveTime(samples, seconds * 1_000)).toMatchObject(expected);
+    expect(resolveTimeToRevision(samples, seconds * 1_000)).toMatchObject(expected);
   });
 
   it('that occurred twice is ambiguous', () => {
-    expect(resolveTime([...samples, sample(50, 10), sample(70, 10)], 60_000)).toEqual({ kind: 'ambiguous' });
+    expect(resolveTimeToRevision([...samples, sample(50, 10), sample(70, 10)], 60_000)).toEqual({
+      kind: 'ambiguous',
+    });
   });
 
   it('ignores a sample that a power cut has torn', () => {
     expect(
-      decodeSamples(`${encodeSamples([sample(1, 22)]).slice(0, -3)}\0\0${encodeSamples(samples)}`),
+      decodeRevisionSamples(
+        `${encodeRevisionSamples([sample(1, 22)]).slice(0, -3)}\0\0${encodeRevisionSamples(samples)}`,
+      ),
     ).toEqual(samples);
   });
 });
@@ -80,7 +84,7 @@ it('the log continues across overlapping segments, and stops at a gap', () => {
     [8, 15],
     [16, 20],
   ].map(([after, last]) => ({ after: after!, last: last!, revision: last!, atMs: 0 }));
-  expect(unbrokenAfter(segments, 6).map(({ last }) => last)).toEqual([10, 15]);
+  expect(contiguousSegmentsAfter(segments, 6).map(({ last }) => last)).toEqual([10, 15]);
   expect(logExtent(segments, 6, { revision: 6, at: '' })).toMatchObject({
     until: { revision: 15 },
     afterGap: 20,

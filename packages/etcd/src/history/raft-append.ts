@@ -10,7 +10,7 @@ const replayMinors = ['3.4', '3.5', '3.6', '3.7'];
 export const replayMemberName = '_replay';
 
 /** Returns the reason why this version cannot replay the log, if there is one. */
-export function replayObjection(version: EtcdVersion): string | undefined {
+export function replayBlocker(version: EtcdVersion): string | undefined {
   if (replayMinors.includes(minorOf(version))) return undefined;
   return `point-in-time recovery supports etcd ${replayMinors[0]} to ${replayMinors.at(-1)}, not ${version.text}`;
 }
@@ -21,7 +21,7 @@ export interface AppendedEntry {
   readonly data: Uint8Array;
 }
 
-export interface Append {
+export interface RaftAppend {
   readonly from: MemberId;
   readonly to: MemberId;
   readonly term: number;
@@ -36,7 +36,7 @@ const removeNode = 1n;
 const overheadBytes = 48;
 
 /** Encodes a `MsgApp` that also commits its entries. `encodeMessage` is too slow for millions of entries. */
-export function encodeAppend({ from, to, term, previous, entries }: Append): Uint8Array {
+export function encodeRaftAppend({ from, to, term, previous, entries }: RaftAppend): Uint8Array {
   const numbers = [`0x${to}`, `0x${from}`, term, previous.term, previous.index].map(BigInt);
   const head = encodeMessage(msgApp, ...numbers, undefined, BigInt(previous.index + entries.length));
   const message = Buffer.allocUnsafe(
@@ -55,7 +55,7 @@ export function encodeAppend({ from, to, term, previous, entries }: Append): Uin
   return message.subarray(0, at);
 }
 
-export function removalEntry(member: MemberId): AppendedEntry {
+export function memberRemovalEntry(member: MemberId): AppendedEntry {
   return { type: 1, data: encodeMessage(1n, removeNode, BigInt(`0x${member}`)) };
 }
 

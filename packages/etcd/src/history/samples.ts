@@ -20,17 +20,17 @@ export type TimeResolution =
     };
 
 /** A time resolves to the state at most this much earlier. */
-export const earlyMsMax = 5_000;
+export const sampleAgeMsMax = 5_000;
 
 /**
  * Finds the state at a time, and never a later one.
  * @param samples from one host, in the order in which they were recorded
  */
-export function resolveTime(samples: readonly RevisionSample[], atMs: number): TimeResolution {
+export function resolveTimeToRevision(samples: readonly RevisionSample[], atMs: number): TimeResolution {
   const [sample, ...others] = samples.filter((each, at) => {
     const next = samples[at + 1];
     if (atMs < each.atMs || (next !== undefined && atMs >= next.atMs)) return false;
-    return next?.revision === each.revision || atMs - each.atMs <= earlyMsMax;
+    return next?.revision === each.revision || atMs - each.atMs <= sampleAgeMsMax;
   });
   if (others.some(({ revision }) => revision !== sample?.revision)) return { kind: 'ambiguous' };
   if (sample !== undefined) {
@@ -42,7 +42,7 @@ export function resolveTime(samples: readonly RevisionSample[], atMs: number): T
 }
 
 /** Returns the samples between which a revision was written, unless they are too far apart to date it. */
-export function samplesAround(
+export function revisionSamplesAround(
   samples: readonly RevisionSample[],
   revision: number,
 ): readonly [before: RevisionSample, after: RevisionSample] | undefined {
@@ -55,20 +55,20 @@ export function samplesAround(
   }
   const before = samples[low - 1];
   const after = samples[low];
-  return before && after && Math.abs(after.atMs - before.atMs) <= 3 * earlyMsMax
+  return before && after && Math.abs(after.atMs - before.atMs) <= 3 * sampleAgeMsMax
     ? [before, after]
     : undefined;
 }
 
 /** The delimiters on both sides keep a record that a power cut has torn from corrupting the next one. */
-export function encodeSamples(samples: readonly RevisionSample[]): string {
+export function encodeRevisionSamples(samples: readonly RevisionSample[]): string {
   return samples
     .map((each) => `[${each.atMs} ${each.revision} ${each.minIndex} ${each.maxIndex}]\n`)
     .join('');
 }
 
 /** Skips incomplete records. */
-export function decodeSamples(text: string): RevisionSample[] {
+export function decodeRevisionSamples(text: string): RevisionSample[] {
   return Array.from(text.matchAll(/\[(\d{1,15}) (\d{1,15}) (\d{1,15}) (\d{1,15})\]/g), (found) => ({
     atMs: Number(found[1]),
     revision: Number(found[2]),

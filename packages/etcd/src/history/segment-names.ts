@@ -33,11 +33,11 @@ export function parseSegmentName(file: string, extension: string): SegmentName |
  * Returns the segments that continue the log after `index`, up to the first gap. They may overlap.
  * @param segments sorted by their last index
  */
-export function unbrokenAfter<T extends IndexRange>(segments: readonly T[], index: number): T[] {
+export function contiguousSegmentsAfter<T extends IndexRange>(segments: readonly T[], index: number): T[] {
   const chain: T[] = [];
   for (const segment of segments) {
-    const reached = chain.at(-1)?.last ?? index;
-    if (segment.after <= reached && segment.last > reached) chain.push(segment);
+    const lastIndex = chain.at(-1)?.last ?? index;
+    if (segment.after <= lastIndex && segment.last > lastIndex) chain.push(segment);
   }
   return chain;
 }
@@ -69,13 +69,13 @@ export function logExtent(
   index: number,
   snapshot: Moment,
 ): { readonly until: Moment; readonly afterGap: number | null } {
-  const reached = unbrokenAfter(segments, index).at(-1);
+  const lastIndex = contiguousSegmentsAfter(segments, index).at(-1);
   const newest = segments.at(-1);
   return {
     until:
-      reached && reached.revision >= snapshot.revision
-        ? { revision: reached.revision, at: new Date(reached.atMs).toISOString() }
+      lastIndex && lastIndex.revision >= snapshot.revision
+        ? { revision: lastIndex.revision, at: new Date(lastIndex.atMs).toISOString() }
         : snapshot,
-    afterGap: newest && newest.last > (reached?.last ?? index) ? newest.revision : null,
+    afterGap: newest && newest.last > (lastIndex?.last ?? index) ? newest.revision : null,
   };
 }

@@ -5,8 +5,8 @@
  */
 import { createHash } from 'node:crypto';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
-import { Malformed } from '../protobuf.js';
-import { decodeSamples, encodeSamples, type RevisionSample } from './samples.js';
+import { MalformedDataError } from '../protobuf.js';
+import { decodeRevisionSamples, encodeRevisionSamples, type RevisionSample } from './samples.js';
 import type { IndexRange } from './segment-names.js';
 
 export interface LogEntry {
@@ -15,7 +15,7 @@ export interface LogEntry {
   readonly data: Uint8Array;
 }
 
-export interface Segment extends IndexRange {
+export interface LogSegment extends IndexRange {
   readonly history: string;
   readonly samples: readonly RevisionSample[];
   /** The entries in the range that can change the data. */
@@ -30,8 +30,10 @@ const headBytes = 10;
 /** zlib's default of 16 KiB would take hundreds of calls per segment. */
 const chunkSize = 256 * 1024;
 
-export function encodeSegment({ history, after, last, samples, entries }: Segment): Buffer {
-  const header = Buffer.from(JSON.stringify({ history, after, last, samples: encodeSamples(samples) }));
+export function encodeSegment({ history, after, last, samples, entries }: LogSegment): Buffer {
+  const header = Buffer.from(
+    JSON.stringify({ history, after, last, samples: encodeRevisionSamples(samples) }),
+  );
   const records = [{ index: format, data: header }, ...entries];
   const plain = Buffer.allocUnsafe(records.reduce((sum, { data }) => sum + headBytes + data.length, 0));
   let at = 0;
@@ -45,21 +47,21 @@ export function encodeSegment({ history, after, last, samples, entries }: Segmen
 }
 
 /**
- * Throws {@link Malformed} unless the bytes are intact and match `expected`.
+ * Throws {@link MalformedDataError} unless the bytes are intact and match `expected`.
  * @param name names the segment in errors
  */
 export function decodeSegment(
   bytes: Uint8Array,
   name: string,
-  expected: Pick<Segment, 'history'> & Partial<IndexRange>,
-): Segment {
-  if (!isSegmentIntact(bytes)) throw new Malformed(`${name} is truncated or altered`);
+  expected: Pick<LogSegment, 'history'> & Partial<IndexRange>,
+): LogSegment {
+  if (!isSegmentIntact(bytes)) throw new MalformedDataError(`${name} is truncated or altered`);
   const segment = parse(bytes.subarray(checksumBytes));
   if (segment === undefined || !isOrdered(segment))
-    throw new Malformed(`${name} is not a log segment that this release can read`);
+    throw new MalformedDataError(`${name} is not a log segment that this release can read`);
   const { history, after = segment.after, last = segment.last } = expected;
   if (segment.history !== history || segment.after !== after || segment.last !== last)
-    throw new Malformed(`${name} contains other entries than its name says`);
+    throw new MalformedDataError(`${name} contains other entries than its name says`);
   return segment;
 }
 
@@ -71,12 +73,12 @@ export function isSegmentIntact(bytes: Uint8Array): boolean {
 }
 
 /** A replay would silently skip an entry that is out of order. */
-function isOrdered({ after, last, entries }: Segment): boolean {
+function isOrdered({ after, last, entries }: LogSegment): boolean {
   if (!Number.isSafeInteger(after) || !Number.isSafeInteger(last) || after > last) return false;
   return entries.every(({ index }, at) => index > (entries[at - 1]?.index ?? after) && index <= last);
 }
 
-function parse(body: Uint8Array): Segment | undefined {
+function parse(body: Uint8Array): LogSegment | undefined {
   try {
     const plain = brotliDecompressSync(body, { chunkSize, maxOutputLength: segmentBytesMax });
     const entries: LogEntry[] = [];
@@ -89,7 +91,7 @@ function parse(body: Uint8Array): Segment | undefined {
     const header = entries.shift();
     if (header?.index !== format) return undefined;
     const { history, after, last, samples } = JSON.parse(header.data.toString());
-    return { history, after, last, samples: decodeSamples(samples), entries };
+    return { history, after, last, samples: decodeRevisionSamples(samples), entries };
   } catch {
     // The parser's message could quote a value.
     return undefined;

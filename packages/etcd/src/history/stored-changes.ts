@@ -3,7 +3,7 @@
  * make the member load its whole history into memory, repeatedly.
  */
 import { BoltError, BoltFile, lastTransaction, type ReadAt } from '../disk/bolt.js';
-import { Message } from '../protobuf.js';
+import { ProtobufMessage } from '../protobuf.js';
 
 export interface StoredChange {
   readonly revision: number;
@@ -84,7 +84,7 @@ export async function compactedRevision(readAt: ReadAt): Promise<number> {
 }
 
 function decodeChange(key: Uint8Array, value: Uint8Array): StoredChange {
-  const stored = new Message(value);
+  const stored = new ProtobufMessage(value);
   return {
     revision: revisionIn(key),
     createRevision: stored.number(2),

@@ -22,7 +22,7 @@ export interface KeyClient {
   /** Like {@link page}, but includes the values. */
   pageWithValues(range: KeyRange, limit: number, revision: string): Promise<KeyPage<KeyMetadata & StoredKey>>;
   /**
-   * Returns the lease ID of every leased key, indexed by {@link leasedKey}. Makes one request per lease. This is a
+   * Returns the lease ID of every leased key, indexed by {@link leaseMapKey}. Makes one request per lease. This is a
    * workaround for etcd 3.7, which omits lease IDs from key listings. Returns an empty map on versions whose listings
    * include the IDs.
    */
@@ -87,6 +87,6 @@ export interface KeyValue extends KeyMetadata {
 }
 
 /** Encodes a key for the {@link KeyClient.leases} map, since a Map compares byte arrays by identity. */
-export function leasedKey(key: Uint8Array): string {
+export function leaseMapKey(key: Uint8Array): string {
   return Buffer.from(key).toString('latin1');
 }

@@ -62,12 +62,12 @@ it('application key ranges cover each requested key once and exclude /etcd-agent
     boundaryKey,
   );
   fc.assert(
-    fc.property(fc.array(some, { maxLength: 4 }), fc.oneof(some, key), (prefixes, wanted) => {
-      fc.pre(wanted.length > 0);
+    fc.property(fc.array(some, { maxLength: 4 }), fc.oneof(some, key), (prefixes, candidate) => {
+      fc.pre(candidate.length > 0);
       const ranges = prefixes.map(prefixRange);
-      const found = applicationKeyRanges(ranges).filter((range) => isInRange(wanted, range)).length;
-      const isRequested = prefixes.some((prefix) => startsWith(wanted, prefix));
-      expect(found).toBe(isRequested && !startsWith(wanted, own) ? 1 : 0);
+      const found = applicationKeyRanges(ranges).filter((range) => isInRange(candidate, range)).length;
+      const isRequested = prefixes.some((prefix) => startsWith(candidate, prefix));
+      expect(found).toBe(isRequested && !startsWith(candidate, own) ? 1 : 0);
     }),
     { numRuns: 2_000 },
   );

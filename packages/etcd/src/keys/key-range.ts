@@ -10,7 +10,7 @@ export interface KeyRange {
 }
 
 /** The prefix of all keys that etcd-agent writes. These keys are temporary. */
-export const ownKeyPrefix = '/etcd-agent/';
+export const agentKeyPrefix = '/etcd-agent/';
 
 /** The range of all keys that start with `prefix`. An empty prefix matches every key. */
 export function prefixRange(prefix: Uint8Array): KeyRange {
@@ -40,7 +40,7 @@ export function isInRange(key: Uint8Array, { from, end }: KeyRange): boolean {
 
 /** Sorts the ranges, merges overlapping or adjacent ones, and excludes etcd-agent's own keys. */
 export function applicationKeyRanges(ranges: readonly KeyRange[]): KeyRange[] {
-  const own = prefixRange(Buffer.from(ownKeyPrefix));
+  const own = prefixRange(Buffer.from(agentKeyPrefix));
   return merged(ranges).flatMap((range) => without(range, own));
 }
 

@@ -6,14 +6,14 @@
 /** Control and format characters (such as bidi marks and joiners), line separators, and unassigned code points. */
 const unreadable = /[\p{C}\p{Zl}\p{Zp}]/u;
 
-export function keyText(key: Uint8Array): string {
-  const text = utf8(key);
+export function formatKey(key: Uint8Array): string {
+  const text = decodeUtf8(key);
   if (text === undefined) return [...key].map(byteText).join('');
   return [...text].map((letter) => (unreadable.test(letter) ? bytesText(letter) : escaped(letter))).join('');
 }
 
 /** Decodes `bytes` as UTF-8. Returns undefined if the encoding is invalid. */
-export function utf8(bytes: Uint8Array): string | undefined {
+export function decodeUtf8(bytes: Uint8Array): string | undefined {
   try {
     return decoder.decode(bytes);
   } catch {
@@ -22,7 +22,7 @@ export function utf8(bytes: Uint8Array): string | undefined {
 }
 
 /** Returns a string that compares bytewise, for use as a map key. */
-export function latin1({ buffer, byteOffset, length }: Uint8Array): string {
+export function decodeLatin1({ buffer, byteOffset, length }: Uint8Array): string {
   return Buffer.from(buffer, byteOffset, length).toString('latin1');
 }
 

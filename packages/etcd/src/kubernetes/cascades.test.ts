@@ -1,23 +1,23 @@
 import { expect, test } from 'vitest';
-import { encrypted, stored } from '../testing/kubernetes-objects.js';
-import { Cascades } from './cascades.js';
-import { parsePath } from './layout.js';
-import { Removals } from './removals.js';
+import { encryptedObject, storedObject } from '../testing/kubernetes-objects.js';
+import { DeletionCascades } from './cascades.js';
+import { parseObjectPath } from './layout.js';
+import { ObjectRemovals } from './removals.js';
 
 /** A step without a value is a delete. Revisions count from 1. */
 type Step = [path: string, value?: Buffer];
 const crd = 'apiextensions.k8s.io/customresourcedefinitions/dbs.a.io';
-const marked = stored('Target/t', { isMarked: true });
-const intact = stored('Target/t');
-const owned = stored('Role/r', { owners: ['Db/db'] });
-const pause = Array.from({ length: 4 }, (): Step => ['minions/a', encrypted]);
+const marked = storedObject('Target/t', { isMarked: true });
+const intact = storedObject('Target/t');
+const owned = storedObject('Role/r', { owners: ['Db/db'] });
+const pause = Array.from({ length: 4 }, (): Step => ['minions/a', encryptedObject]);
 
 /** Reads one file for each compacted revision, newest first. */
 function analyze(steps: Step[], compactions = [0]) {
   const records = steps.map(([key, value], at) => {
     const deletedAt = steps.findLastIndex(([other, each], index) => index < at && other === key && !each);
     return {
-      path: parsePath(`/registry/${key}`, '/registry/')!,
+      path: parseObjectPath(`/registry/${key}`, '/registry/')!,
       key: Buffer.from(key),
       value: value ?? Buffer.of(),
       operation: value ? ('update' as const) : ('delete' as const),
@@ -26,7 +26,7 @@ function analyze(steps: Step[], compactions = [0]) {
       hasLease: false,
     };
   });
-  const removals = new Removals();
+  const removals = new ObjectRemovals();
   for (const [file, compacted] of compactions.entries())
     for (const record of records.slice(0, compactions[file - 1]).reverse()) {
       const isSuperseded = records
@@ -34,7 +34,7 @@ function analyze(steps: Step[], compactions = [0]) {
         .some(({ key }) => key.equals(record.key));
       if (!isSuperseded) removals.add(record.path, record, record.revision <= compacted);
     }
-  const cascades = new Cascades(removals, (older, newer) => newer - older > 3);
+  const cascades = new DeletionCascades(removals, (older, newer) => newer - older > 3);
   return {
     found: removals.ofTargets.filter(({ isMarked }) => isMarked).map((origin) => cascades.describe(origin)),
     absorbed: records
@@ -45,12 +45,12 @@ function analyze(steps: Step[], compactions = [0]) {
 
 const accident: Step[] = [
   [crd, intact],
-  ['a.io/dbs/x/db', stored('Db/db')],
+  ['a.io/dbs/x/db', storedObject('Db/db')],
   ['roles/x/r', owned],
-  ['roles/x/unrelated', stored('Role/unrelated')],
-  ['secrets/x/own', encrypted],
-  ['secrets/x/later', encrypted],
-  ['secrets/y/elsewhere', encrypted],
+  ['roles/x/unrelated', storedObject('Role/unrelated')],
+  ['secrets/x/own', encryptedObject],
+  ['secrets/x/later', encryptedObject],
+  ['secrets/y/elsewhere', encryptedObject],
   [crd, marked],
   [crd, marked],
   ['a.io/dbs/x/db'],
@@ -113,8 +113,8 @@ test('a cascade names the deletes immediately before it, and the previous deleti
     ...pause,
     ['roles/x/b'],
   ];
-  const life: Step[] = [['namespaces/x', intact], ...roles, ['namespaces/x', marked], ['namespaces/x']];
-  expect(analyze([...life, ...life]).found[0]).toMatchObject({
+  const lifecycle: Step[] = [['namespaces/x', intact], ...roles, ['namespaces/x', marked], ['namespaces/x']];
+  expect(analyze([...lifecycle, ...lifecycle]).found[0]).toMatchObject({
     revision: 21,
     preceding: { objects: 1, revision: 20 },
     previousRevision: 10,

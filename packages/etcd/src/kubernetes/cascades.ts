@@ -1,10 +1,17 @@
 /** Groups removals into cascades: a Namespace or CRD, its contents, and what the garbage collector deleted after them. */
 import { indexBy } from './index-by.js';
-import { containersOf, directoryOf, type ObjectPath, type Target, targetAt, targetKey } from './layout.js';
-import type { Removal, Removals } from './removals.js';
+import {
+  type CascadeTarget,
+  cascadeTargetAt,
+  cascadeTargetKey,
+  keyDirectoryOf,
+  namespaceAndCrdOf,
+  type ObjectPath,
+} from './layout.js';
+import type { ObjectRemoval, ObjectRemovals } from './removals.js';
 
-export interface Cascade {
-  readonly target: Target;
+export interface DeletionCascade {
+  readonly target: CascadeTarget;
   readonly revision: number;
   readonly lastRevision: number;
   /** False if the deletion began before the history that was read. */
@@ -21,28 +28,28 @@ export interface Cascade {
 }
 
 /** Whether so much time passed between two revisions that their changes are unrelated. */
-export type IsApart = (older: number, newer: number) => boolean;
+export type RevisionGapPredicate = (older: number, newer: number) => boolean;
 
 /** The changes of a key, or of a container's contents, that belong to the cascade of `origin`. */
 interface Span {
   readonly key: string;
   readonly from: number;
   readonly until: number;
-  readonly origin: Removal;
+  readonly origin: ObjectRemoval;
 }
 
-export class Cascades {
-  private readonly byContainer: Map<string, Removal[]>;
-  private readonly byOwner: Map<string, Removal[]>;
-  private readonly members = new Map<Removal, Set<Removal>>();
+export class DeletionCascades {
+  private readonly byContainer: Map<string, ObjectRemoval[]>;
+  private readonly byOwner: Map<string, ObjectRemoval[]>;
+  private readonly members = new Map<ObjectRemoval, Set<ObjectRemoval>>();
   private readonly spans: Map<string, Span[]>;
 
   constructor(
-    private readonly removals: Removals,
-    private readonly isApart: IsApart,
+    private readonly removals: ObjectRemovals,
+    private readonly isApart: RevisionGapPredicate,
   ) {
     const { ofTargets, ofOthers } = removals;
-    this.byContainer = indexBy(ofOthers, ({ path }) => containersOf(path).map(targetKey));
+    this.byContainer = indexBy(ofOthers, ({ path }) => namespaceAndCrdOf(path).map(cascadeTargetKey));
     this.byOwner = indexBy(ofOthers, ({ owners }) => owners);
     const spans: Span[] = [];
     for (const origin of ofTargets.filter(({ isMarked }) => isMarked)) {
@@ -60,24 +67,24 @@ export class Cascades {
       for (const { path, revision, lastRevision } of [...members].slice(1 + contents.length))
         spans.push({ key: path.key, from: revision, until: lastRevision, origin });
       // These have no span, because they may have been deleted on purpose.
-      if (targetAt(origin.path)!.kind === 'crd') this.addPresumedDependents(origin, members);
+      if (cascadeTargetAt(origin.path)!.kind === 'crd') this.addPresumedDependents(origin, members);
     }
     this.spans = indexBy(spans, ({ key }) => [key]);
   }
 
   /** Returns the removal of the Namespace or CRD that caused a change. */
-  originOf(path: ObjectPath, revision: number): Removal | undefined {
-    return [path.key, path.resourcePrefix, ...containersOf(path).map(targetKey)]
+  originOf(path: ObjectPath, revision: number): ObjectRemoval | undefined {
+    return [path.key, path.resourcePrefix, ...namespaceAndCrdOf(path).map(cascadeTargetKey)]
       .flatMap((key) => this.spans.get(key) ?? [])
       .find(({ from, until }) => from <= revision && revision <= until)?.origin;
   }
 
-  describe(origin: Removal): Cascade {
+  describe(origin: ObjectRemoval): DeletionCascade {
     const members = [...this.members.get(origin)!];
     const contents = new Set(this.byContainer.get(origin.path.key));
-    const directories = new Set(members.map(({ path }) => directoryOf(path.key)));
+    const directories = new Set(members.map(({ path }) => keyDirectoryOf(path.key)));
     return {
-      target: targetAt(origin.path)!,
+      target: cascadeTargetAt(origin.path)!,
       revision: origin.revision,
       lastRevision: lastRevisionOf(members),
       isComplete: origin.isComplete,
@@ -94,7 +101,7 @@ export class Cascades {
     };
   }
 
-  private preceding(origin: Removal): Cascade['preceding'] {
+  private preceding(origin: ObjectRemoval): DeletionCascade['preceding'] {
     const found = { objects: 0, revision: origin.revision };
     for (const { revision, lastRevision, owners } of this.byContainer.get(origin.path.key) ?? []) {
       if (revision >= origin.revision || owners.length > 0) continue;
@@ -106,7 +113,7 @@ export class Cascades {
   }
 
   /** A restore brings the UIDs back, so a dependent that was created or restored later is not a member. */
-  private addDependents(origin: Removal, members: Set<Removal>): void {
+  private addDependents(origin: ObjectRemoval, members: Set<ObjectRemoval>): void {
     const uids = new Set<string>();
     for (const { uid = '' } of members) {
       uids.add(uid);
@@ -115,7 +122,7 @@ export class Cascades {
     }
   }
 
-  private addPresumedDependents(origin: Removal, members: Set<Removal>): void {
+  private addPresumedDependents(origin: ObjectRemoval, members: Set<ObjectRemoval>): void {
     const namespaces = new Set([...members].slice(1).map(({ path }) => path.namespace));
     let last = lastRevisionOf([...members]);
     for (const each of this.removals.ofOthers.toReversed()) {
@@ -128,11 +135,11 @@ export class Cascades {
   }
 }
 
-function mayFollow({ path, revision, createRevision }: Removal, origin: Removal): boolean {
+function mayFollow({ path, revision, createRevision }: ObjectRemoval, origin: ObjectRemoval): boolean {
   const isInTime = revision > origin.revision && (origin.isDeleted || revision <= origin.endRevision);
   return isInTime && createRevision <= origin.endRevision && path.root === origin.path.root;
 }
 
-function lastRevisionOf(removals: readonly Removal[]): number {
+function lastRevisionOf(removals: readonly ObjectRemoval[]): number {
   return removals.reduce((last, { lastRevision }) => Math.max(last, lastRevision), 0);
 }

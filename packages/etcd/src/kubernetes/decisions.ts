@@ -1,8 +1,8 @@
 /** Decides for each selected object whether it is restored. */
 import { indexBy } from './index-by.js';
-import { containersOf, resources, type Target, targetKey } from './layout.js';
+import { type CascadeTarget, cascadeTargetKey, namespaceAndCrdOf, resourceNames } from './layout.js';
 import type { LiveObject, LiveState } from './live-state.js';
-import { isTerminating, type KubernetesObject, kindText, type Owner } from './objects.js';
+import { formatObjectKind, isTerminating, type KubernetesObject, type OwnerReference } from './objects.js';
 import type { SourceObject } from './selection.js';
 
 /** `reason` is the same for many objects, and `detail` is about this one. Either may quote unescaped text. */
@@ -10,30 +10,30 @@ interface Verdict {
   readonly action: 'restore' | 'keep' | 'skip';
   readonly reason: string;
   readonly detail?: string;
-  readonly prerequisite?: Target;
+  readonly prerequisite?: CascadeTarget;
   readonly isRecreated?: boolean;
 }
 
-export interface Decision extends Verdict {
+export interface RestoreDecision extends Verdict {
   readonly object: SourceObject;
   readonly live: LiveObject | undefined;
   /** Whether the object is restored although one of its owners is missing or opaque. */
   readonly hasUncertainOwner?: boolean;
 }
 
-interface Facts {
-  readonly target: Target;
+interface DecisionInputs {
+  readonly target: CascadeTarget;
   readonly source: ReadonlyMap<string, SourceObject>;
   readonly live: LiveState['objects'];
   readonly servicesByAddress: ReadonlyMap<string, readonly LiveObject[]>;
 }
 
-export function decide(
-  target: Target,
+export function decideRestoreActions(
+  target: CascadeTarget,
   selected: readonly SourceObject[],
   live: LiveState['objects'],
-): Decision[] {
-  const facts: Facts = {
+): RestoreDecision[] {
+  const facts: DecisionInputs = {
     target,
     source: new Map(selected.map((object) => [object.key, object])),
     live,
@@ -49,7 +49,7 @@ export function isRestored(verdict: Pick<Verdict, 'action'>): boolean {
   return verdict.action === 'restore';
 }
 
-function verdictOn(object: SourceObject, facts: Facts): Verdict {
+function verdictOn(object: SourceObject, facts: DecisionInputs): Verdict {
   const { key, content, resource, relation } = object;
   if (object.hasLease || resource === 'events') return skip('temporary');
   if (isGenerated(object, facts)) return skip('its controller creates it again');
@@ -65,7 +65,7 @@ function verdictOn(object: SourceObject, facts: Facts): Verdict {
     return { action: 'keep', reason: content ? 'exists' : 'exists; its UID is unreadable' };
   if (isTerminating(object)) return skip('already terminating at that revision');
   if (relation === 'unknown') return skip('its owner is unreadable', key);
-  if (resource === resources.volume) return skip('a restored volume could be reclaimed');
+  if (resource === resourceNames.volume) return skip('a restored volume could be reclaimed');
   const blocker = missingContainer(object, facts) ?? takenAddress(object, facts);
   if (blocker !== undefined) return blocker;
   if (relation === 'presumed') return { action: 'restore', reason: 'deleted at the same time' };
@@ -79,21 +79,21 @@ function skip(reason: string, detail?: string): Verdict {
 /** The endpoints of a Service without a selector are written by hand. */
 function isGenerated(
   { root, resource, namespace, name, content }: SourceObject,
-  { source, live }: Facts,
+  { source, live }: DecisionInputs,
 ): boolean {
   if (resource === 'pods' || resource === 'endpointslices') return Boolean(content?.owners.length);
   if (resource !== 'services/endpoints') return false;
-  const key = `${root}${resources.service}/${namespace}/${name}`;
+  const key = `${root}${resourceNames.service}/${namespace}/${name}`;
   return (source.get(key) ?? live.get(key))?.content?.service?.hasSelector === true;
 }
 
 /** One object in a version that its CRD lacks would fail every list of that resource. */
-function missingContainer(object: SourceObject, { target, live }: Facts): Verdict | undefined {
-  for (const container of containersOf(object)) {
-    const found = live.get(targetKey(container));
+function missingContainer(object: SourceObject, { target, live }: DecisionInputs): Verdict | undefined {
+  for (const container of namespaceAndCrdOf(object)) {
+    const found = live.get(cascadeTargetKey(container));
     const { kind, name } = container;
     if (found === undefined || isTerminating(found)) {
-      if (targetKey(container) !== targetKey(target))
+      if (cascadeTargetKey(container) !== cascadeTargetKey(target))
         return { ...skip(`${kind} ${name} is missing`), prerequisite: container };
       continue;
     }
@@ -108,7 +108,10 @@ function missingContainer(object: SourceObject, { target, live }: Facts): Verdic
 }
 
 /** The API server repairs a missing allocation, but only warns of a duplicate. */
-function takenAddress({ key, content }: SourceObject, { servicesByAddress }: Facts): Verdict | undefined {
+function takenAddress(
+  { key, content }: SourceObject,
+  { servicesByAddress }: DecisionInputs,
+): Verdict | undefined {
   for (const address of content?.service?.addresses ?? []) {
     const other = servicesByAddress.get(address)?.find((each) => each.key !== key);
     if (other !== undefined)
@@ -118,7 +121,10 @@ function takenAddress({ key, content }: SourceObject, { servicesByAddress }: Fac
 }
 
 /** The garbage collector would delete an object without an owner again, and run its finalizers. */
-function withoutOrphans(decisions: readonly Decision[], live: LiveState['objects']): Decision[] {
+function withoutOrphans(
+  decisions: readonly RestoreDecision[],
+  live: LiveState['objects'],
+): RestoreDecision[] {
   const present: KubernetesObject[] = [
     ...decisions.filter(isRestored).map(({ object }) => object),
     ...[...live.values()].filter((each) => !isTerminating(each)),
@@ -126,9 +132,10 @@ function withoutOrphans(decisions: readonly Decision[], live: LiveState['objects
   const uids = new Set(present.map(({ content }) => content?.uid));
   const opaque = indexBy(present, ({ content, name }) => (content ? [] : [name]));
   // A resource is the plural of its kind, which can change the last letter.
-  const mayBeOpaque = ({ kind, name }: Owner): boolean =>
-    opaque.get(name)?.some((each) => kindText(each).includes(kind.toLowerCase().slice(0, -1))) === true;
-  const next = decisions.map((decision): Decision => {
+  const mayBeOpaque = ({ kind, name }: OwnerReference): boolean =>
+    opaque.get(name)?.some((each) => formatObjectKind(each).includes(kind.toLowerCase().slice(0, -1))) ===
+    true;
+  const next = decisions.map((decision): RestoreDecision => {
     const owners = decision.object.content?.owners ?? [];
     const missing = owners.filter(({ uid }) => !uids.has(uid));
     if (!isRestored(decision) || missing.length === 0) return decision;

@@ -1,24 +1,24 @@
 /** Reads a few fields of a stored object, in protobuf or JSON, without a schema. Values are never encoded again. */
-import { latin1 } from '../keys/key-text.js';
-import { Message } from '../protobuf.js';
+import { decodeLatin1 } from '../keys/key-text.js';
+import { ProtobufMessage } from '../protobuf.js';
 
 /** Each method takes a field's JSON name and its protobuf number. A missing field is empty or zero. */
-export interface Fields {
+export interface ObjectFields {
   number(name: string, field: number): number;
   text(name: string, field: number): string;
   texts(name: string, field: number): string[];
-  child(name: string, field: number): Fields;
-  children(name: string, field: number): Fields[];
+  child(name: string, field: number): ObjectFields;
+  children(name: string, field: number): ObjectFields[];
   timeMs(name: string, field: number): number;
 }
 
-/** Returns undefined for another encoding. Damaged input throws Malformed or SyntaxError, here or in `Fields`. */
-export function openEnvelope(
+/** Returns undefined for another encoding. Damaged input throws Malformed or SyntaxError, here or in `ObjectFields`. */
+export function decodeObjectEnvelope(
   value: Uint8Array,
-): { readonly type: Fields; readonly object: Fields } | undefined {
-  const magic = latin1(value.subarray(0, 4));
+): { readonly type: ObjectFields; readonly object: ObjectFields } | undefined {
+  const magic = decodeLatin1(value.subarray(0, 4));
   if (magic === 'k8s\0') {
-    const unknown = new Message(value.subarray(4));
+    const unknown = new ProtobufMessage(value.subarray(4));
     return { type: protobufFields(unknown.message(1)), object: protobufFields(unknown.message(2)) };
   }
   if (!magic.startsWith('{')) return undefined;
@@ -26,7 +26,7 @@ export function openEnvelope(
   return { type: object, object };
 }
 
-function protobufFields(message: Message): Fields {
+function protobufFields(message: ProtobufMessage): ObjectFields {
   return {
     number: (_, field) => message.number(field),
     text: (_, field) => message.text(field),
@@ -37,7 +37,7 @@ function protobufFields(message: Message): Fields {
   };
 }
 
-function jsonFields(object: unknown): Fields {
+function jsonFields(object: unknown): ObjectFields {
   const values = (name: string): unknown[] =>
     [(object as Record<string, unknown> | null)?.[name] ?? []].flat();
   const texts = (name: string): string[] => values(name).filter((each) => typeof each === 'string');

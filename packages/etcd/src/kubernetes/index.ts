@@ -1,22 +1,22 @@
 /** What etcd-agent knows about the way Kubernetes stores and deletes objects. */
-export type { Cascade } from './cascades.js';
-export { type Decision, isRestored } from './decisions.js';
+export type { DeletionCascade } from './cascades.js';
+export { isRestored, type RestoreDecision } from './decisions.js';
 export { indexBy } from './index-by.js';
 export {
-  defaultPrefixes,
-  defaultRoots,
-  directoryOf,
+  type CascadeTarget,
+  cascadeTargetKey,
+  defaultRegistryPrefixes,
+  defaultRegistryRoots,
   invalidNameReason,
-  isEvent,
-  overlaps,
-  prefixesOf,
-  presets,
-  type Target,
-  targetKey,
+  isEventKey,
+  keyDirectoryOf,
+  overlapsPrefixes,
+  registryPrefixesOf,
+  resetPrefixPresets,
 } from './layout.js';
-export { findRoots, type LiveReader, readControllerLease, readLiveState } from './live-state.js';
+export { findRegistryRoots, type LiveKeyReader, readControllerLease, readLiveState } from './live-state.js';
 export { LogFilter } from './log-filter.js';
-export { isTerminating, markedMsOf } from './objects.js';
+export { deletionTimestampMsOf, isTerminating } from './objects.js';
 export {
   type PlannedObject,
   planRestore,

@@ -1,16 +1,16 @@
 /** Where Kubernetes stores its objects: `ROOT/[GROUP/]RESOURCE/[NAMESPACE/]NAME`. Keys in this folder are latin1 strings. */
 
 /** The prefixes to delete in order to reset a cluster. */
-export const presets = {
+export const resetPrefixPresets = {
   openshift: ['/openshift.io', '/kubernetes.io'],
   kubernetes: ['/registry/'],
 } as const;
 
 /** A root is the API server's `--etcd-prefix`, with a trailing slash. */
-export const defaultRoots: readonly string[] = ['/registry/', '/kubernetes.io/'];
-export const defaultPrefixes: readonly string[] = defaultRoots.flatMap(prefixesOf);
+export const defaultRegistryRoots: readonly string[] = ['/registry/', '/kubernetes.io/'];
+export const defaultRegistryPrefixes: readonly string[] = defaultRegistryRoots.flatMap(registryPrefixesOf);
 
-export const resources = {
+export const resourceNames = {
   namespace: 'namespaces',
   crd: 'apiextensions.k8s.io/customresourcedefinitions',
   service: 'services/specs',
@@ -19,7 +19,7 @@ export const resources = {
 } as const;
 
 /** An object whose deletion takes its contents with it. */
-export interface Target {
+export interface CascadeTarget {
   readonly root: string;
   readonly kind: 'namespace' | 'crd';
   readonly name: string;
@@ -37,67 +37,70 @@ export interface ObjectPath {
   readonly name: string;
 }
 
-export function prefixesOf(root: string): string[] {
+export function registryPrefixesOf(root: string): string[] {
   return root === '/kubernetes.io/' ? [root, '/openshift.io/'] : [root];
 }
 
-export function overlaps(prefix: string, prefixes: readonly string[] = defaultPrefixes): boolean {
+export function overlapsPrefixes(
+  prefix: string,
+  prefixes: readonly string[] = defaultRegistryPrefixes,
+): boolean {
   return prefixes.some((each) => each.startsWith(prefix) || prefix.startsWith(each));
 }
 
 /** Recognizes a default root in any key, and a custom one in the keys that every cluster has. */
-export function rootOf(key: string): string | undefined {
+export function registryRootOf(key: string): string | undefined {
   return (
     /^(\/.*?\/)(masterleases\/[\d.:a-f]+$|leases\/kube-(system|node-lease)\/|apiextensions\.k8s\.io\/)/.exec(
       key,
-    )?.[1] ?? defaultRoots.find((root) => key.startsWith(root))
+    )?.[1] ?? defaultRegistryRoots.find((root) => key.startsWith(root))
   );
 }
 
 /** A group always has a dot. Services and OpenShift's OAuth resources also take two segments. */
 const pathPattern = /^((?:(?:[^/.]+\.[^/]+|services|oauth)\/)?[^/]+)\/(?:([^/]+)\/)?([^/]+)$/;
 
-export function parsePath(key: string, root: string): ObjectPath | undefined {
-  const prefix = prefixesOf(root).find((each) => key.startsWith(each));
+export function parseObjectPath(key: string, root: string): ObjectPath | undefined {
+  const prefix = registryPrefixesOf(root).find((each) => key.startsWith(each));
   const match = prefix && pathPattern.exec(key.slice(prefix.length));
   if (!match) return undefined;
   const [, resource = '', namespace = '', name = ''] = match;
   return { key, root, resourcePrefix: `${prefix}${resource}/`, resource, namespace, name };
 }
 
-export function targetKey({ root, kind, name }: Target): string {
-  return `${root}${resources[kind]}/${name}`;
+export function cascadeTargetKey({ root, kind, name }: CascadeTarget): string {
+  return `${root}${resourceNames[kind]}/${name}`;
 }
 
-export function targetAt({ root, resource, name }: ObjectPath): Target | undefined {
-  if (resource === resources.namespace) return { root, kind: 'namespace', name };
-  return resource === resources.crd ? { root, kind: 'crd', name } : undefined;
+export function cascadeTargetAt({ root, resource, name }: ObjectPath): CascadeTarget | undefined {
+  if (resource === resourceNames.namespace) return { root, kind: 'namespace', name };
+  return resource === resourceNames.crd ? { root, kind: 'crd', name } : undefined;
 }
 
 /** Returns the Namespace and the CRD without which the object cannot exist. */
-export function containersOf({ root, resource, namespace }: ObjectPath): Target[] {
+export function namespaceAndCrdOf({ root, resource, namespace }: ObjectPath): CascadeTarget[] {
   const [group = '', plural] = resource.split('/');
-  const containers: Target[] = namespace === '' ? [] : [{ root, kind: 'namespace', name: namespace }];
+  const containers: CascadeTarget[] = namespace === '' ? [] : [{ root, kind: 'namespace', name: namespace }];
   if (group.includes('.') && !/^api(extensions|registration)\.k8s\.io$/.test(group))
     containers.push({ root, kind: 'crd', name: `${plural}.${group}` });
   return containers;
 }
 
-export function directoryOf(key: string): string {
+export function keyDirectoryOf(key: string): string {
   return key.slice(0, key.lastIndexOf('/') + 1);
 }
 
-export function isEvent(key: string): boolean {
-  return defaultRoots.some((root) => key.startsWith(`${root}events/`));
+export function isEventKey(key: string): boolean {
+  return defaultRegistryRoots.some((root) => key.startsWith(`${root}events/`));
 }
 
 /** Whether a healthy cluster makes this change all the time. */
-export function isRoutine({ resource }: ObjectPath, operation: string): boolean {
+export function isRoutineChange({ resource }: ObjectPath, operation: string): boolean {
   if (resource === 'events' || resource === 'masterleases') return true;
   return operation === 'update' && (resource === 'leases' || resource === 'ranges');
 }
 
-export function invalidNameReason({ kind, name }: Omit<Target, 'root'>): string | undefined {
+export function invalidNameReason({ kind, name }: Omit<CascadeTarget, 'root'>): string | undefined {
   if (kind === 'namespace')
     return /^[a-z\d][a-z\d-]{0,62}$/.test(name)
       ? undefined

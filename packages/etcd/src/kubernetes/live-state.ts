@@ -1,16 +1,22 @@
 /** Reads the parts of the running cluster that a restore depends on. */
-import { latin1 } from '../keys/key-text.js';
+import { decodeLatin1 } from '../keys/key-text.js';
 import {
-  containersOf,
-  defaultRoots,
-  directoryOf,
-  parsePath,
-  prefixesOf,
-  resources,
-  targetAt,
-  targetKey,
+  cascadeTargetAt,
+  cascadeTargetKey,
+  defaultRegistryRoots,
+  keyDirectoryOf,
+  namespaceAndCrdOf,
+  parseObjectPath,
+  registryPrefixesOf,
+  resourceNames,
 } from './layout.js';
-import { encryptionKeyOf, identity, type KubernetesObject, readContent, readObject } from './objects.js';
+import {
+  encryptionKeyOf,
+  identityEncryptionProvider,
+  type KubernetesObject,
+  readObject,
+  readObjectContent,
+} from './objects.js';
 
 interface Entry {
   readonly key: Uint8Array;
@@ -18,7 +24,7 @@ interface Entry {
   readonly modRevision: string;
 }
 
-export interface LiveReader {
+export interface LiveKeyReader {
   read(key: string): Promise<Entry | undefined>;
   entries(prefix: string): AsyncIterable<Entry>;
   keys(prefix: string): AsyncIterable<string>;
@@ -38,9 +44,9 @@ export interface LiveState {
 const landmark = 'namespaces/kube-system';
 
 /** Searches under the prefix only if neither it nor a default is a root. */
-export async function findRoots(reader: LiveReader, prefix: string): Promise<string[]> {
+export async function findRegistryRoots(reader: LiveKeyReader, prefix: string): Promise<string[]> {
   const roots: string[] = [];
-  for (const root of prefix === '' ? defaultRoots : [prefix.replace(/\/?$/, '/')])
+  for (const root of prefix === '' ? defaultRegistryRoots : [prefix.replace(/\/?$/, '/')])
     if (await reader.read(root + landmark)) roots.push(root);
   if (roots.length > 0) return roots;
   for await (const key of reader.keys(prefix))
@@ -50,33 +56,35 @@ export async function findRoots(reader: LiveReader, prefix: string): Promise<str
 
 /** Returns undefined if the controller manager runs without leader election. */
 export async function readControllerLease(
-  reader: LiveReader,
+  reader: LiveKeyReader,
   root: string,
 ): Promise<{ readonly modRevision: string; readonly durationMs: number } | undefined> {
   const entry = await reader.read(`${root}leases/kube-system/kube-controller-manager`);
   if (entry === undefined) return undefined;
-  const seconds = readContent(entry.value, 'leases')?.lease?.seconds ?? 0;
+  const seconds = readObjectContent(entry.value, 'leases')?.lease?.seconds ?? 0;
   return { modRevision: entry.modRevision, durationMs: 1_000 * Math.min(Math.max(seconds, 15), 180) };
 }
 
 export async function readLiveState(
-  reader: LiveReader,
+  reader: LiveKeyReader,
   root: string,
   selected: readonly KubernetesObject[],
 ): Promise<LiveState> {
   const objects = new Map<string, LiveObject>();
   const add = (entry: Entry | undefined): void => {
-    const path = entry && parsePath(latin1(entry.key), root);
+    const path = entry && parseObjectPath(decodeLatin1(entry.key), root);
     if (path) objects.set(path.key, { ...readObject(path, entry.value), modRevision: entry.modRevision });
   };
   const prefixes = new Set<string>();
   const keys = new Set<string>();
   for (const object of selected) {
-    if (targetAt(object) !== undefined) keys.add(object.key);
+    if (cascadeTargetAt(object) !== undefined) keys.add(object.key);
     else
-      prefixes.add(object.resource === resources.service ? object.resourcePrefix : directoryOf(object.key));
-    if (object.resource === resources.claim) prefixes.add(`${root}${resources.volume}/`);
-    for (const container of containersOf(object)) keys.add(targetKey(container));
+      prefixes.add(
+        object.resource === resourceNames.service ? object.resourcePrefix : keyDirectoryOf(object.key),
+      );
+    if (object.resource === resourceNames.claim) prefixes.add(`${root}${resourceNames.volume}/`);
+    for (const container of namespaceAndCrdOf(object)) keys.add(cascadeTargetKey(container));
   }
   for await (const key of possibleOwnerKeys(reader, root, selected)) keys.add(key);
   for (const prefix of prefixes) for await (const entry of reader.entries(prefix)) add(entry);
@@ -86,7 +94,7 @@ export async function readLiveState(
 
 /** An owner reference has a kind and not a resource, so owners outside the selection are searched by name. */
 async function* possibleOwnerKeys(
-  reader: LiveReader,
+  reader: LiveKeyReader,
   root: string,
   selected: readonly KubernetesObject[],
 ): AsyncGenerator<string> {
@@ -96,15 +104,15 @@ async function* possibleOwnerKeys(
     for (const { uid, name } of content?.owners ?? [])
       if (!uids.has(uid) && resource !== 'pods') names.add(`${namespace}/${name}`).add(`/${name}`);
   if (names.size === 0) return;
-  for (const prefix of prefixesOf(root))
+  for (const prefix of registryPrefixesOf(root))
     for await (const key of reader.keys(prefix)) {
-      const path = parsePath(key, root);
+      const path = parseObjectPath(key, root);
       if (path && names.has(`${path.namespace}/${path.name}`)) yield key;
     }
 }
 
 async function readEncryptionKeys(
-  reader: LiveReader,
+  reader: LiveKeyReader,
   selected: readonly KubernetesObject[],
 ): Promise<LiveState['encryptionKeys']> {
   const found = new Map<string, Set<string>>();
@@ -116,7 +124,7 @@ async function readEncryptionKeys(
     searched.add(resourcePrefix + encryptionKey);
     for await (const { value } of reader.entries(resourcePrefix))
       if (used.add(encryptionKeyOf(value)).has(encryptionKey)) break;
-    if (used.size === 0) used.add(identity);
+    if (used.size === 0) used.add(identityEncryptionProvider);
   }
   return found;
 }

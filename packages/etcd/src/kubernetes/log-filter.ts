@@ -1,28 +1,35 @@
 /** Tells `data log` which changes are routine, and which belong to the deletion of a Namespace or CRD. */
 import type { ReadAt } from '../disk/bolt.js';
 import { type StoredChange, scanRecordsBackward } from '../history/stored-changes.js';
-import { latin1 } from '../keys/key-text.js';
-import { type Cascade, Cascades, type IsApart } from './cascades.js';
-import { isRoutine, type ObjectPath, overlaps, parsePath, prefixesOf, rootOf } from './layout.js';
-import { type Removal, Removals } from './removals.js';
+import { decodeLatin1 } from '../keys/key-text.js';
+import { type DeletionCascade, DeletionCascades, type RevisionGapPredicate } from './cascades.js';
+import {
+  isRoutineChange,
+  type ObjectPath,
+  overlapsPrefixes,
+  parseObjectPath,
+  registryPrefixesOf,
+  registryRootOf,
+} from './layout.js';
+import { type ObjectRemoval, ObjectRemovals } from './removals.js';
 
 /** An API server renews a Lease every few seconds, so the newest records reveal its root. */
 const sampledRecords = 1_000;
 
 export class LogFilter {
   hasFoundRoutine = false;
-  private readonly removals = new Removals();
-  private readonly listed = new Set<Removal>();
-  private cascades: Cascades | undefined;
+  private readonly removals = new ObjectRemovals();
+  private readonly listed = new Set<ObjectRemoval>();
+  private cascades: DeletionCascades | undefined;
   /** Longest first, because one root may be inside another. */
   private roots: string[] = [];
 
   constructor(
     private readonly prefix: string,
-    private readonly isApart: IsApart,
+    private readonly isApart: RevisionGapPredicate,
     private readonly knownRoot?: string,
   ) {
-    this.addRoot(knownRoot ?? rootOf(prefix));
+    this.addRoot(knownRoot ?? registryRootOf(prefix));
   }
 
   /** Call this for each file, newest first, before its changes are filtered. */
@@ -30,7 +37,7 @@ export class LogFilter {
     let remaining = sampledRecords;
     if (this.knownRoot === undefined)
       await scanRecordsBackward(readAt, ({ key }) => {
-        this.addRoot(rootOf(latin1(key)));
+        this.addRoot(registryRootOf(decodeLatin1(key)));
         remaining -= 1;
         return remaining > 0;
       });
@@ -40,13 +47,13 @@ export class LogFilter {
       if (path !== undefined) this.removals.add(path, change, isCompacted);
       return !isCompacted || this.removals.needsOlderValues;
     });
-    this.cascades = new Cascades(this.removals, this.isApart);
+    this.cascades = new DeletionCascades(this.removals, this.isApart);
   }
 
   /** A prefix that names the resource selects its routine changes too. */
   isRoutine(change: StoredChange): boolean {
     const path = this.pathOf(change);
-    if (path === undefined || !isRoutine(path, change.operation)) return false;
+    if (path === undefined || !isRoutineChange(path, change.operation)) return false;
     if (`${this.prefix}/`.startsWith(path.resourcePrefix)) return false;
     this.hasFoundRoutine = true;
     return true;
@@ -61,7 +68,7 @@ export class LogFilter {
   }
 
   /** Returns the newest cascade of the key that was given as the prefix, or the one that includes a revision. */
-  find(revision: number | null): Cascade | undefined {
+  find(revision: number | null): DeletionCascade | undefined {
     return this.removals.ofTargets
       .filter(({ path, isMarked }) => isMarked && path.key === this.prefix)
       .map((origin) => this.cascades!.describe(origin))
@@ -73,18 +80,23 @@ export class LogFilter {
   }
 
   /** Newest first. */
-  listedCascades(): Cascade[] {
+  listedCascades(): DeletionCascade[] {
     return [...this.listed].map((origin) => this.cascades!.describe(origin));
   }
 
   private addRoot(root: string | undefined): void {
-    if (root === undefined || this.roots.includes(root) || !overlaps(this.prefix, prefixesOf(root))) return;
+    if (
+      root === undefined ||
+      this.roots.includes(root) ||
+      !overlapsPrefixes(this.prefix, registryPrefixesOf(root))
+    )
+      return;
     this.roots = [...this.roots, root].sort((a, b) => b.length - a.length);
   }
 
   private pathOf({ key }: StoredChange): ObjectPath | undefined {
     for (const root of this.roots) {
-      const path = parsePath(latin1(key), root);
+      const path = parseObjectPath(decodeLatin1(key), root);
       if (path !== undefined) return path;
     }
     return undefined;

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeMessage } from '../protobuf.js';
-import { stored } from '../testing/kubernetes-objects.js';
-import { markedMsOf, readContent } from './objects.js';
+import { storedObject } from '../testing/kubernetes-objects.js';
+import { deletionTimestampMsOf, readObjectContent } from './objects.js';
 
 const metadata = encodeMessage('web', '', 'shop', '', 'uid', '', 1n, '', encodeMessage(130n), 30n);
 const pod = Buffer.concat([
@@ -11,19 +11,21 @@ const pod = Buffer.concat([
 ]);
 
 test("an object was marked one grace period before its deletionTimestamp, and another application's value never is", () => {
-  expect(markedMsOf(pod)).toBe(100_000);
-  expect(markedMsOf(Buffer.from('{"metadata":{"deletionTimestamp":"2026-01-01"}}'))).toBeUndefined();
+  expect(deletionTimestampMsOf(pod)).toBe(100_000);
+  expect(
+    deletionTimestampMsOf(Buffer.from('{"metadata":{"deletionTimestamp":"2026-01-01"}}')),
+  ).toBeUndefined();
 });
 
 test('a damaged value never throws, and a truncated one is opaque', () => {
   const property = fc.property(
-    fc.constantFrom(pod, stored('Service/a')),
+    fc.constantFrom(pod, storedObject('Service/a')),
     fc.nat(),
     fc.nat(255),
     (value, position, byte) => {
       const at = position % value.length;
-      expect(() => readContent(value.with(at, byte), 'services/specs')).not.toThrow();
-      expect(readContent(value.subarray(0, at))).toBeUndefined();
+      expect(() => readObjectContent(value.with(at, byte), 'services/specs')).not.toThrow();
+      expect(readObjectContent(value.subarray(0, at))).toBeUndefined();
     },
   );
   fc.assert(property, { seed: 1, numRuns: 1_000 });

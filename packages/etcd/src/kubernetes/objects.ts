@@ -1,20 +1,20 @@
 /** The facts about an object that a restore depends on. They include none of its data. */
-import { keyText, latin1 } from '../keys/key-text.js';
-import { Malformed } from '../protobuf.js';
-import { type Fields, openEnvelope } from './fields.js';
-import { type ObjectPath, resources } from './layout.js';
+import { decodeLatin1, formatKey } from '../keys/key-text.js';
+import { MalformedDataError } from '../protobuf.js';
+import { decodeObjectEnvelope, type ObjectFields } from './fields.js';
+import { type ObjectPath, resourceNames } from './layout.js';
 
-export interface Owner {
+export interface OwnerReference {
   readonly kind: string;
   readonly name: string;
   readonly uid: string;
 }
 
-export interface Content {
+export interface ObjectContent {
   readonly apiVersion: string;
   readonly kind: string;
   readonly uid: string;
-  readonly owners: readonly Owner[];
+  readonly owners: readonly OwnerReference[];
   /** When the object was marked for deletion, if it was. */
   readonly markedMs: number | undefined;
   readonly service?: {
@@ -30,19 +30,19 @@ export interface Content {
 
 export interface KubernetesObject extends ObjectPath {
   /** Undefined if the object is opaque: encrypted, or in an unknown encoding. */
-  readonly content: Content | undefined;
+  readonly content: ObjectContent | undefined;
   readonly encryptionKey: string;
   readonly bytes: number;
 }
 
 /** The provider that reads unencrypted values. */
-export const identity = 'identity';
+export const identityEncryptionProvider = 'identity';
 
 export function readObject(path: ObjectPath, value: Uint8Array): KubernetesObject {
-  const content = readContent(value, path.resource);
+  const content = readObjectContent(value, path.resource);
   return {
     content,
-    encryptionKey: content ? identity : encryptionKeyOf(value),
+    encryptionKey: content ? identityEncryptionProvider : encryptionKeyOf(value),
     bytes: value.length,
     ...path,
   };
@@ -50,17 +50,19 @@ export function readObject(path: ObjectPath, value: Uint8Array): KubernetesObjec
 
 /** Returns `PROVIDER:VERSION:NAME`, or `identity`. */
 export function encryptionKeyOf(value: Uint8Array): string {
-  return /^k8s:enc:(\w+:\w+:[^:]*)/.exec(latin1(value.subarray(0, 300)))?.[1] ?? identity;
+  return (
+    /^k8s:enc:(\w+:\w+:[^:]*)/.exec(decodeLatin1(value.subarray(0, 300)))?.[1] ?? identityEncryptionProvider
+  );
 }
 
-export function readContent(value: Uint8Array, resource = ''): Content | undefined {
+export function readObjectContent(value: Uint8Array, resource = ''): ObjectContent | undefined {
   try {
-    const envelope = openEnvelope(value);
+    const envelope = decodeObjectEnvelope(value);
     if (envelope === undefined) return undefined;
     const { type, object } = envelope;
     const metadata = object.child('metadata', 1);
     const deletionMs = metadata.timeMs('deletionTimestamp', 9);
-    const content: Content = {
+    const content: ObjectContent = {
       apiVersion: type.text('apiVersion', 1),
       kind: type.text('kind', 2),
       uid: metadata.text('uid', 5),
@@ -76,16 +78,16 @@ export function readContent(value: Uint8Array, resource = ''): Content | undefin
     };
     return content.kind === '' || content.uid === '' ? undefined : content;
   } catch (error) {
-    if (error instanceof Malformed || error instanceof SyntaxError) return undefined;
+    if (error instanceof MalformedDataError || error instanceof SyntaxError) return undefined;
     throw error;
   }
 }
 
-/** Like `Content.markedMs`, but fast for the JSON of other applications. */
-export function markedMsOf(value: Uint8Array): number | undefined {
+/** Like `ObjectContent.markedMs`, but fast for the JSON of other applications. */
+export function deletionTimestampMsOf(value: Uint8Array): number | undefined {
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
   if (bytes[0] === 0x7b && !bytes.includes('"deletionTimestamp"')) return undefined;
-  return readContent(value)?.markedMs;
+  return readObjectContent(value)?.markedMs;
 }
 
 export function isTerminating(object: KubernetesObject | undefined): boolean {
@@ -93,24 +95,24 @@ export function isTerminating(object: KubernetesObject | undefined): boolean {
 }
 
 /** Returns the kind as kubectl prints it, such as `deployment.apps`. */
-export function kindText({ content, resource }: KubernetesObject): string {
-  if (content === undefined) return printable(resource.replace(/^(secret|configmap)s$/, '$1'));
-  return printable([content.kind.toLowerCase(), ...content.apiVersion.split('/').slice(0, -1)].join('.'));
+export function formatObjectKind({ content, resource }: KubernetesObject): string {
+  if (content === undefined) return printableText(resource.replace(/^(secret|configmap)s$/, '$1'));
+  return printableText([content.kind.toLowerCase(), ...content.apiVersion.split('/').slice(0, -1)].join('.'));
 }
 
-export function printable(text: string, encoding: BufferEncoding = 'utf8'): string {
-  return /^[\w ./:-]*$/.test(text) ? text : keyText(Buffer.from(text, encoding));
+export function printableText(text: string, encoding: BufferEncoding = 'utf8'): string {
+  return /^[\w ./:-]*$/.test(text) ? text : formatKey(Buffer.from(text, encoding));
 }
 
-const specReaders = new Map<string, (spec: Fields) => Partial<Content>>([
-  [resources.service, readService],
-  [resources.claim, (spec) => ({ claim: { volume: spec.text('volumeName', 3) } })],
-  [resources.volume, readVolume],
-  [resources.crd, readDefinition],
+const specReaders = new Map<string, (spec: ObjectFields) => Partial<ObjectContent>>([
+  [resourceNames.service, readService],
+  [resourceNames.claim, (spec) => ({ claim: { volume: spec.text('volumeName', 3) } })],
+  [resourceNames.volume, readVolume],
+  [resourceNames.crd, readDefinition],
   ['leases', (spec) => ({ lease: { seconds: spec.number('leaseDurationSeconds', 2) } })],
 ]);
 
-function readService(spec: Fields): Partial<Content> {
+function readService(spec: ObjectFields): Partial<ObjectContent> {
   const ips = [spec.text('clusterIP', 3), ...spec.texts('clusterIPs', 18)];
   const ports = spec.children('ports', 1).map((port) => port.number('nodePort', 5));
   ports.push(spec.number('healthCheckNodePort', 12));
@@ -123,12 +125,12 @@ function readService(spec: Fields): Partial<Content> {
   };
 }
 
-function readVolume(spec: Fields): Partial<Content> {
+function readVolume(spec: ObjectFields): Partial<ObjectContent> {
   const claimUid = spec.child('claimRef', 4).text('uid', 4);
   return { volume: { claimUid, reclaimPolicy: spec.text('persistentVolumeReclaimPolicy', 5) } };
 }
 
-function readDefinition(spec: Fields): Partial<Content> {
+function readDefinition(spec: ObjectFields): Partial<ObjectContent> {
   const versions = spec.children('versions', 7).map((version) => version.text('name', 1));
   return { crd: { versions, scope: spec.text('scope', 4) } };
 }

@@ -1,9 +1,9 @@
 /** Follows the history backward from each delete to the update that marked the object, and on to its last intact value. */
 import type { StoredChange } from '../history/stored-changes.js';
-import { isRoutine, type ObjectPath, targetAt } from './layout.js';
-import { markedMsOf, readContent } from './objects.js';
+import { cascadeTargetAt, isRoutineChange, type ObjectPath } from './layout.js';
+import { deletionTimestampMsOf, readObjectContent } from './objects.js';
 
-export interface Removal {
+export interface ObjectRemoval {
   readonly path: ObjectPath;
   /** The oldest known change of the deletion. It is the first one if `isComplete`. */
   revision: number;
@@ -22,13 +22,13 @@ export interface Removal {
 /** Bounds the memory. Beyond it, the newest removals are dropped. */
 const removalsMax = 100_000;
 
-export class Removals {
-  readonly ofTargets: Removal[] = [];
+export class ObjectRemovals {
+  readonly ofTargets: ObjectRemoval[] = [];
   /** Newest first. */
-  readonly ofOthers: Removal[] = [];
+  readonly ofOthers: ObjectRemoval[] = [];
   hasDropped = false;
-  private readonly oldest = new Map<string, Removal>();
-  private readonly incomplete = new Set<Removal>();
+  private readonly oldest = new Map<string, ObjectRemoval>();
+  private readonly incomplete = new Set<ObjectRemoval>();
   private readonly nextIntact = new Map<string, number>();
 
   /** Whether the records that a compaction has kept are worth reading. */
@@ -42,16 +42,16 @@ export class Removals {
     const known = this.oldest.get(path.key);
     if (known !== undefined && revision >= known.revision) return;
     if (known?.isComplete === false && operation !== 'delete') this.extend(known, change);
-    else if (isCompacted || isRoutine(path, operation)) return;
+    else if (isCompacted || isRoutineChange(path, operation)) return;
     else if (operation === 'delete') this.open(path, change);
-    else if (markedMsOf(value) !== undefined) this.extend(this.open(path, change), change);
-    if (targetAt(path) !== undefined) this.nextIntact.set(path.key, revision);
+    else if (deletionTimestampMsOf(value) !== undefined) this.extend(this.open(path, change), change);
+    if (cascadeTargetAt(path) !== undefined) this.nextIntact.set(path.key, revision);
   }
 
-  private open(path: ObjectPath, { revision, operation }: StoredChange): Removal {
+  private open(path: ObjectPath, { revision, operation }: StoredChange): ObjectRemoval {
     if (this.ofOthers.length >= removalsMax) this.dropNewest();
     const isDeleted = operation === 'delete';
-    const removal: Removal = {
+    const removal: ObjectRemoval = {
       path,
       revision,
       lastRevision: revision,
@@ -63,14 +63,14 @@ export class Removals {
       uid: undefined,
       owners: [],
     };
-    (targetAt(path) === undefined ? this.ofOthers : this.ofTargets).push(removal);
+    (cascadeTargetAt(path) === undefined ? this.ofOthers : this.ofTargets).push(removal);
     this.oldest.set(path.key, removal);
     this.incomplete.add(removal);
     return removal;
   }
 
-  private extend(removal: Removal, { revision, createRevision = 0, value }: StoredChange): void {
-    const content = readContent(value);
+  private extend(removal: ObjectRemoval, { revision, createRevision = 0, value }: StoredChange): void {
+    const content = readObjectContent(value);
     removal.createRevision = createRevision;
     removal.uid = content?.uid;
     removal.owners = content?.owners.map(({ uid }) => uid) ?? [];

@@ -1,9 +1,9 @@
 /** Plans the restore of a Namespace or CRD, and describes what it cannot bring back. Its descriptions are escaped. */
-import { type Decision, decide, isRestored } from './decisions.js';
+import { decideRestoreActions, isRestored, type RestoreDecision } from './decisions.js';
 import { indexBy } from './index-by.js';
-import { resources, type Target, targetKey } from './layout.js';
+import { type CascadeTarget, cascadeTargetKey, resourceNames } from './layout.js';
 import type { LiveState } from './live-state.js';
-import { isTerminating, kindText, printable } from './objects.js';
+import { formatObjectKind, isTerminating, printableText } from './objects.js';
 import type { SourceObject } from './selection.js';
 import { type FitsTransaction, orderWrites, type WriteOrder } from './write-order.js';
 
@@ -12,7 +12,7 @@ export interface PlannedObject {
   readonly namespace: string | null;
   readonly name: string;
   readonly uid: string | null;
-  readonly action: Decision['action'];
+  readonly action: RestoreDecision['action'];
   readonly reason: string | null;
   readonly detail: string | null;
   /** What does not come back with the object, or needs attention afterward. */
@@ -24,7 +24,7 @@ export interface RestorePlan extends WriteOrder {
   /** Dangers to the rest of the cluster, which the operator must accept explicitly. */
   readonly risks: readonly string[];
   /** The missing Namespaces and CRDs because of which objects are skipped. */
-  readonly prerequisites: readonly Target[];
+  readonly prerequisites: readonly CascadeTarget[];
   /** Whether an object is kept that has a new UID. */
   readonly hasRecreated: boolean;
 }
@@ -35,34 +35,36 @@ export const startControllersAdvice =
   'start kube-controller-manager again; with kubeadm: mv /etc/kubernetes/kube-controller-manager.yaml /etc/kubernetes/manifests/';
 
 export function planRestore(
-  target: Target,
+  target: CascadeTarget,
   selected: readonly SourceObject[],
   live: LiveState,
   fits: FitsTransaction,
 ): RestorePlan {
-  const decisions = decide(target, selected, live.objects);
+  const decisions = decideRestoreActions(target, selected, live.objects);
   const restored = decisions.filter(isRestored).map(({ object }) => object);
   const prerequisites = decisions.flatMap(({ prerequisite }) => prerequisite ?? []);
-  const text = (value: string | undefined): string | null => (value ? printable(value) : null);
+  const text = (value: string | undefined): string | null => (value ? printableText(value) : null);
   return {
     ...orderWrites(target, decisions, fits),
     objects: decisions.map((decision) => ({
-      kind: kindText(decision.object),
+      kind: formatObjectKind(decision.object),
       namespace: text(decision.object.namespace),
-      name: printable(decision.object.name, 'latin1'),
+      name: printableText(decision.object.name, 'latin1'),
       uid: text(decision.object.content?.uid),
       action: decision.action,
       reason: text(decision.reason),
       detail: text(decision.detail),
       warning: text(warningFor(decision, live)),
     })),
-    prerequisites: [...new Map(prerequisites.map((each) => [targetKey(each), each])).values()],
+    prerequisites: [...new Map(prerequisites.map((each) => [cascadeTargetKey(each), each])).values()],
     hasRecreated: decisions.some(({ isRecreated }) => isRecreated),
-    risks: [...indexBy(restored, (object) => risksOf(object, live)).keys()].map((risk) => printable(risk)),
+    risks: [...indexBy(restored, (object) => risksOf(object, live)).keys()].map((risk) =>
+      printableText(risk),
+    ),
   };
 }
 
-function warningFor(decision: Decision, state: LiveState): string | undefined {
+function warningFor(decision: RestoreDecision, state: LiveState): string | undefined {
   const { object, live } = decision;
   const claimWarning = volumeWarning(decision, state);
   if (claimWarning !== undefined || !isRestored(decision)) return claimWarning;
@@ -76,11 +78,11 @@ function warningFor(decision: Decision, state: LiveState): string | undefined {
 }
 
 /** A claim returns even without its volume, because its workload would otherwise start on a new, empty one. */
-function volumeWarning(decision: Decision, { objects }: LiveState): string | undefined {
+function volumeWarning(decision: RestoreDecision, { objects }: LiveState): string | undefined {
   const { object, live } = decision;
   const name = object.content?.claim?.volume;
   if (!name || (!isRestored(decision) && live?.content?.claim?.volume === name)) return undefined;
-  const found = objects.get(`${object.root}${resources.volume}/${name}`);
+  const found = objects.get(`${object.root}${resourceNames.volume}/${name}`);
   const outcome = isRestored(decision) ? '; the claim will be Lost' : '';
   if (found === undefined) return `volume ${name} was deleted, and its contents cannot come back${outcome}`;
   const { claimUid, reclaimPolicy = 'Retain' } = found.content?.volume ?? {};
@@ -100,7 +102,7 @@ function risksOf(
     risks.push(
       `no live ${resource} use the encryption key ${encryptionKey}; unless the API server's EncryptionConfiguration still has it, every list of ${resource} will fail`,
     );
-  if (content === undefined && ['pods', resources.service, resources.claim].includes(resource))
+  if (content === undefined && ['pods', resourceNames.service, resourceNames.claim].includes(resource))
     risks.push(`the ${resource} are unreadable, so their owners, addresses and volumes were not checked`);
   return risks;
 }

@@ -1,8 +1,14 @@
 /** Selects a Namespace or CRD, its contents and their dependents from an earlier state. */
 import type { StoredKey } from '../keys/key-client.js';
-import { latin1 } from '../keys/key-text.js';
+import { decodeLatin1 } from '../keys/key-text.js';
 import { indexBy } from './index-by.js';
-import { containersOf, parsePath, type Target, targetAt, targetKey } from './layout.js';
+import {
+  type CascadeTarget,
+  cascadeTargetAt,
+  cascadeTargetKey,
+  namespaceAndCrdOf,
+  parseObjectPath,
+} from './layout.js';
 import { type KubernetesObject, readObject } from './objects.js';
 
 export interface SourceObject extends KubernetesObject {
@@ -18,14 +24,14 @@ export interface SourceObject extends KubernetesObject {
  * @param presumed undefined if the history of the deletion is unknown
  */
 export async function selectObjects(
-  target: Target,
+  target: CascadeTarget,
   keys: AsyncIterable<StoredKey>,
   store: (value: Uint8Array) => number,
   presumed?: ReadonlySet<string>,
 ): Promise<SourceObject[]> {
   const candidates: SourceObject[] = [];
   for await (const { key, value, lease } of keys) {
-    const path = parsePath(latin1(key), target.root);
+    const path = parseObjectPath(decodeLatin1(key), target.root);
     if (path === undefined) continue;
     const object = readObject(path, value);
     const relation = relationOf(object, target, presumed);
@@ -40,7 +46,7 @@ export async function selectObjects(
   const namespaces = new Set<string>();
   for (const { key, content, namespace } of selected) {
     uids.add(content?.uid);
-    if (key !== targetKey(target)) namespaces.add(namespace);
+    if (key !== cascadeTargetKey(target)) namespaces.add(namespace);
     // The garbage collector spares an object that has another owner.
     for (const each of byOwner.get(content?.uid ?? '') ?? [])
       if (each.content!.owners.every(({ uid }) => uids.has(uid))) selected.add(each);
@@ -51,13 +57,14 @@ export async function selectObjects(
 
 function relationOf(
   object: KubernetesObject,
-  target: Target,
+  target: CascadeTarget,
   presumed: ReadonlySet<string> | undefined,
 ): SourceObject['relation'] | undefined {
   const { key, content, resource } = object;
-  if ([key, ...containersOf(object).map(targetKey)].includes(targetKey(target))) return 'inside';
+  if ([key, ...namespaceAndCrdOf(object).map(cascadeTargetKey)].includes(cascadeTargetKey(target)))
+    return 'inside';
   // Owned Pods are numerous and never restored. An owned Namespace or CRD has a cascade of its own.
-  if (resource === 'pods' || targetAt(object) !== undefined) return undefined;
+  if (resource === 'pods' || cascadeTargetAt(object) !== undefined) return undefined;
   if (content !== undefined) return content.owners.length > 0 ? 'dependent' : undefined;
   if (presumed !== undefined) return presumed.has(key) ? 'presumed' : undefined;
   return target.kind === 'crd' ? 'unknown' : undefined;

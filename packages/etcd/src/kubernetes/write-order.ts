@@ -6,12 +6,12 @@
  * - A controller replaces missing dependents with empty ones. Admission prevents that while the Namespace is missing.
  *   Otherwise, owners and dependents share a transaction.
  */
-import { type Decision, isRestored } from './decisions.js';
+import { isRestored, type RestoreDecision } from './decisions.js';
 import { indexBy } from './index-by.js';
-import { resources, type Target, targetKey } from './layout.js';
+import { type CascadeTarget, cascadeTargetKey, resourceNames } from './layout.js';
 
 interface WriteGroup {
-  readonly decisions: readonly Decision[];
+  readonly decisions: readonly RestoreDecision[];
   readonly isAtomic?: boolean;
   /** Whether Kubernetes needs time to notice the previous group. */
   readonly waits?: boolean;
@@ -23,7 +23,7 @@ export interface WriteOrder {
   readonly hazard?: string;
 }
 
-export type FitsTransaction = (decisions: readonly Decision[]) => boolean;
+export type FitsTransaction = (decisions: readonly RestoreDecision[]) => boolean;
 
 interface Lineage {
   readonly generation: number;
@@ -31,21 +31,21 @@ interface Lineage {
 }
 
 /** A token Secret is deleted if its ServiceAccount is missing. Workloads would replace the others. */
-const firstResources = ['serviceaccounts', 'secrets', 'configmaps', resources.claim];
+const firstResources = ['serviceaccounts', 'secrets', 'configmaps', resourceNames.claim];
 /** These are commonly encrypted, and rarely own anything. */
 const leafResources = ['secrets', 'configmaps', 'routes'];
 const revisionResources = ['replicasets', 'controllerrevisions'];
 
 export function orderWrites(
-  target: Target,
-  decisions: readonly Decision[],
+  target: CascadeTarget,
+  decisions: readonly RestoreDecision[],
   fits: FitsTransaction,
 ): WriteOrder {
   const restored = decisions.filter(isRestored).sort((a, b) => rankOf(a) - rankOf(b));
-  const origin = restored.filter(({ object }) => object.key === targetKey(target));
+  const origin = restored.filter(({ object }) => object.key === cascadeTargetKey(target));
   const contents = restored.filter((each) => each !== origin[0]);
   const lineages = lineagesOf(decisions, origin[0]);
-  const generationOf = (decision: Decision): number => lineages.get(decision)!.generation;
+  const generationOf = (decision: RestoreDecision): number => lineages.get(decision)!.generation;
   const isNamespaceLast = target.kind === 'namespace' && origin.length > 0;
   const byNamespace = isNamespaceLast ? [] : namespaceGroups(contents);
 
@@ -80,21 +80,24 @@ export function orderWrites(
   return { groups: [...generations(false), { decisions: origin }, ...generations(true)] };
 }
 
-function rankOf({ object }: Decision): number {
+function rankOf({ object }: RestoreDecision): number {
   return firstResources.includes(object.resource)
     ? firstResources.indexOf(object.resource)
     : firstResources.length;
 }
 
-function hasUnknownOwners({ object, hasUncertainOwner = false }: Decision): boolean {
+function hasUnknownOwners({ object, hasUncertainOwner = false }: RestoreDecision): boolean {
   return hasUncertainOwner || (object.content === undefined && !leafResources.includes(object.resource));
 }
 
 /** Includes owners that exist, because an interrupted run may have restored them. A cycle has an infinite generation. */
-function lineagesOf(decisions: readonly Decision[], origin: Decision | undefined): Map<Decision, Lineage> {
+function lineagesOf(
+  decisions: readonly RestoreDecision[],
+  origin: RestoreDecision | undefined,
+): Map<RestoreDecision, Lineage> {
   const byUid = new Map(decisions.map((each) => [each.object.content?.uid, each]));
-  const lineages = new Map<Decision, Lineage>();
-  const visit = (decision: Decision): Lineage => {
+  const lineages = new Map<RestoreDecision, Lineage>();
+  const visit = (decision: RestoreDecision): Lineage => {
     if (!lineages.has(decision)) {
       lineages.set(decision, { generation: Number.POSITIVE_INFINITY, isOwnedByTarget: false });
       const owners = (decision.object.content?.owners ?? [])
@@ -113,8 +116,8 @@ function lineagesOf(decisions: readonly Decision[], origin: Decision | undefined
 
 /** An opaque object follows everything that could own it. */
 function generationGroups(
-  decisions: readonly Decision[],
-  generationOf: (decision: Decision) => number,
+  decisions: readonly RestoreDecision[],
+  generationOf: (decision: RestoreDecision) => number,
 ): WriteGroup[] {
   const opaqueGeneration = decisions
     .filter(({ object }) => ![...leafResources, ...revisionResources].includes(object.resource))
@@ -125,7 +128,7 @@ function generationGroups(
 }
 
 /** An owner is in its dependent's namespace, unless it is cluster-scoped. */
-function namespaceGroups(decisions: readonly Decision[]): WriteGroup[] {
+function namespaceGroups(decisions: readonly RestoreDecision[]): WriteGroup[] {
   const isClusterWide = decisions.some(({ object }) => object.namespace === '');
   return [...indexBy(decisions, ({ object }) => [isClusterWide ? '' : object.namespace]).values()].flatMap(
     familyGroups,
@@ -133,9 +136,9 @@ function namespaceGroups(decisions: readonly Decision[]): WriteGroup[] {
 }
 
 /** Writes unrelated data first, then all owners and dependents at once, and then the other workloads. */
-function familyGroups(decisions: readonly Decision[]): WriteGroup[] {
+function familyGroups(decisions: readonly RestoreDecision[]): WriteGroup[] {
   const uids = new Set(decisions.map(({ object }) => object.content?.uid));
-  const ownersOf = ({ object }: Decision): string[] =>
+  const ownersOf = ({ object }: RestoreDecision): string[] =>
     object.content?.owners.map(({ uid }) => uid).filter((uid) => uids.has(uid)) ?? [];
   const owners = new Set(decisions.flatMap(ownersOf));
   const hasOpaque = uids.has(undefined);

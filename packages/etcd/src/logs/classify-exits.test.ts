@@ -49,7 +49,7 @@ describe('exit classification of real etcd logs', () => {
     'identifies each injected fault in the log of %s',
     (name) => {
       const codes = codesOf(logOf(name));
-      expect(Object.fromEntries(Object.keys(faults).map((wound, at) => [wound, codes[at]]))).toEqual(faults);
+      expect(Object.fromEntries(Object.keys(faults).map((fault, at) => [fault, codes[at]]))).toEqual(faults);
       expect(codes).toHaveLength(Object.keys(faults).length);
     },
   );
@@ -127,10 +127,10 @@ describe('exit classification', () => {
   });
 
   it('reports an unrecognized panic as unknown and keeps its text', () => {
-    const ends = classifyExits(
+    const exits = classifyExits(
       `${banner}\npanic: something new\n\ngoroutine 1 [running]:\nmain.main()\n`,
     ).runs;
-    expect(ends).toEqual([{ kind: 'unknown', text: 'panic: something new' }]);
+    expect(exits).toEqual([{ kind: 'unknown', text: 'panic: something new' }]);
   });
 
   it('finds a panic in a log that is truncated at both ends', () => {

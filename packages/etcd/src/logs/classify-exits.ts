@@ -8,7 +8,7 @@
 
 import type { ExitCause } from './exit-patterns.js';
 import { exitPatterns } from './exit-patterns.js';
-import { readLine, variablesStage } from './log-lines.js';
+import { envLoggingStage, parseLogLine } from './log-lines.js';
 
 export type ProcessExit =
   /** The log shows no exit for the most recent etcd process, so it is either still running or was killed. */
@@ -24,7 +24,7 @@ export type ProcessExit =
  */
 export function classifyExits(logTail: string): { readonly runs: readonly ProcessExit[] } {
   const runs = splitRuns(logTail);
-  return { runs: runs.map((run, at) => judge(run, at === runs.length - 1)) };
+  return { runs: runs.map((run, at) => classifyRun(run, at === runs.length - 1)) };
 }
 
 interface Run {
@@ -41,8 +41,8 @@ function splitRuns(logTail: string): Run[] {
   let run: Run | undefined;
   for (const line of logTail.split('\n')) {
     if (line.trim() === '') continue;
-    const { text, last, ended, stage } = readLine(line.trimEnd());
-    if (run === undefined || beginsAnother(run, stage)) {
+    const { text, last, ended, stage } = parseLogLine(line.trimEnd());
+    if (run === undefined || startsNewRun(run, stage)) {
       run = { texts: [], lastWords: [], stage: 0, ended: false };
       runs.push(run);
     }
@@ -58,13 +58,13 @@ function splitRuns(logTail: string): Run[] {
  * Whether a log line indicates that etcd has restarted. etcd logs its startup messages in a fixed order, so it has
  * restarted if that sequence begins again or if a startup message follows a fatal error.
  */
-function beginsAnother(run: Run, stage: number): boolean {
+function startsNewRun(run: Run, stage: number): boolean {
   if (stage === 0) return false;
   if (run.lastWords.length > 0 || run.ended || stage < run.stage) return true;
-  return stage === run.stage && stage !== variablesStage;
+  return stage === run.stage && stage !== envLoggingStage;
 }
 
-function judge({ texts, lastWords, ended }: Run, newest: boolean): ProcessExit {
+function classifyRun({ texts, lastWords, ended }: Run, newest: boolean): ProcessExit {
   for (const { code, pattern, where } of exitPatterns) {
     const text = (where === 'any' ? texts : lastWords).find((each) => pattern.test(each));
     if (text !== undefined) return { kind: 'known', code, text };

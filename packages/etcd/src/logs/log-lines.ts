@@ -18,11 +18,16 @@ export interface LogLine {
 /** Maximum length of a log message. Longer ones are truncated, because messages are stored and shown to operators. */
 const textCharsMax = 500;
 
-export function readLine(line: string): LogLine {
+export function parseLogLine(line: string): LogLine {
   const { text, last } = line.startsWith('{') ? readZap(line) : readPlain(line);
   const stage = last ? 0 : stages.findIndex((pattern) => pattern.test(text)) + 1;
-  const ended = !last && /: Main process exited, code=/.test(text);
-  return { text: text.length > textCharsMax ? `${text.slice(0, textCharsMax)}…` : text, last, ended, stage };
+  const exited = !last && /: Main process exited, code=/.test(text);
+  return {
+    text: text.length > textCharsMax ? `${text.slice(0, textCharsMax)}…` : text,
+    last,
+    ended: exited,
+    stage,
+  };
 }
 
 /**
@@ -33,7 +38,7 @@ export function exitMessage(log: string): string | undefined {
   const lines = log
     .split('\n')
     .filter((line) => line.trim() !== '')
-    .map(readLine);
+    .map(parseLogLine);
   return (lines.find(({ last }) => last) ?? lines.at(-1))?.text;
 }
 
@@ -51,7 +56,7 @@ const stages: readonly RegExp[] = [
 ];
 
 /** The startup stage in which etcd logs its environment variables, one per line. */
-export const variablesStage = 2;
+export const envLoggingStage = 2;
 
 interface Words {
   readonly text: string;
@@ -59,7 +64,7 @@ interface Words {
 }
 
 function readZap(line: string): Words {
-  const entry = parseObject(line);
+  const entry = parseJsonLogLine(line);
   if (entry === undefined) return { text: line, last: false };
   const { level, msg, error } = entry;
   const text = typeof error === 'string' ? `${String(msg)}: ${error}` : String(msg);
@@ -67,7 +72,7 @@ function readZap(line: string): Words {
   return { text, last: level === 'fatal' || level === 'panic' || msg === 'failed to verify flags' };
 }
 
-export function parseObject(line: string): Record<string, unknown> | undefined {
+export function parseJsonLogLine(line: string): Record<string, unknown> | undefined {
   try {
     const value: unknown = JSON.parse(line);
     return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined;

@@ -3,7 +3,7 @@
  * etcd 3.5 and later also log "request stats", which has the client's address, above 300 ms. At the debug level, etcd
  * 3.4 and later log "request stats" for every request.
  */
-import { parseObject } from './log-lines.js';
+import { parseJsonLogLine } from './log-lines.js';
 
 export interface SlowRead {
   /** The client's `HOST:PORT`, if it was logged. */
@@ -54,7 +54,7 @@ export function slowReads(lines: Iterable<string>, sinceMs: number): SlowRead[] 
 }
 
 function readZap(line: string): LoggedRead | undefined {
-  const entry = parseObject(line) ?? {};
+  const entry = parseJsonLogLine(line) ?? {};
   const text = (name: string) => String(entry[name] ?? '');
   const atMs = Date.parse(text('ts'));
   if (entry.msg === 'apply request took too long' && text('prefix').startsWith('read-only'))

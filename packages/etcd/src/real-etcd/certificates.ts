@@ -14,7 +14,7 @@ export interface TestCertificates {
 }
 
 /** Creates a CA and test certificates in a new directory under `dir`. All use P-256 keys and expire in two days. */
-export function makeCertificates(dir: string): TestCertificates {
+export function createTestCertificates(dir: string): TestCertificates {
   const home = mkdtempSync(join(dir, 'pki-'));
   const at = (name: string) => join(home, name);
   newKey(at('ca-key.pem'));

@@ -14,7 +14,7 @@ export const startTimeoutMs = 40_000;
 export const callDeadlineMs = 4_000;
 
 /** A member's settings, process and dedicated client. */
-export class RealMember {
+export class RealEtcdMember {
   private constructor(
     readonly settings: EtcdConfSettings,
     readonly admin: EtcdAdmin,
@@ -26,11 +26,11 @@ export class RealMember {
     version: string,
     settings: EtcdConfSettings,
     certificates: TestCertificates,
-  ): Promise<RealMember> {
+  ): Promise<RealEtcdMember> {
     const endpoint = settings.advertiseClientURLs[0]!;
     const admin = await connectEtcd({ endpoint, ...certificates.client, deadlineMs: callDeadlineMs });
-    const process = new EtcdProcess(etcdBinary(version), envOf(settings, version));
-    return new RealMember(settings, admin, version, process);
+    const process = new EtcdProcess(etcdBinary(version), etcdEnvironmentOf(settings, version));
+    return new RealEtcdMember(settings, admin, version, process);
   }
 
   /** Kills the process. The member can be restarted afterwards. */
@@ -38,8 +38,8 @@ export class RealMember {
     await this.process.stop();
   }
 
-  startAgain(): void {
-    this.process = new EtcdProcess(etcdBinary(this.version), envOf(this.settings, this.version));
+  restart(): void {
+    this.process = new EtcdProcess(etcdBinary(this.version), etcdEnvironmentOf(this.settings, this.version));
   }
 
   /** Kills the process and closes the client. */
@@ -55,10 +55,10 @@ export async function startCluster(
   count: number,
   dir: string,
   certificates: TestCertificates,
-): Promise<RealMember[]> {
-  const members: RealMember[] = [];
+): Promise<RealEtcdMember[]> {
+  const members: RealEtcdMember[] = [];
   for (const settings of newMembers(await freePorts(2 * count), dir, certificates)) {
-    members.push(await RealMember.start(version, settings, certificates));
+    members.push(await RealEtcdMember.start(version, settings, certificates));
   }
   await Promise.all(members.map(({ admin }) => waitForHealthyMember(admin)));
   return members;
@@ -101,7 +101,7 @@ export function newMembers(
 export const clusterToken = 'real-etcd-test';
 
 /** The environment that systemd would pass to etcd for the rendered etcd.conf. */
-export function envOf(settings: EtcdConfSettings, version: string): Record<string, string> {
+export function etcdEnvironmentOf(settings: EtcdConfSettings, version: string): Record<string, string> {
   const file = parseEnvFile(renderEtcdConf(settings, parseEtcdVersion(version)!));
   if (file.problems.length > 0) throw new Error(`the rendered etcd.conf: ${JSON.stringify(file.problems)}`);
   return Object.fromEntries(file.values);

@@ -20,14 +20,14 @@ const indexFile = fileURLToPath(new URL('../../../../.cache/etcd/index.json', im
  * Filters `versions` (oldest first) to those that the test setup installed. Returns the list unfiltered if the setup
  * has not run. `npm run test:all` reports any missing versions at the end of the run.
  */
-export function presentVersions(...versions: readonly string[]): readonly string[] {
+export function installedEtcdVersions(...versions: readonly string[]): readonly string[] {
   const listed = new Set(readIndex().map(({ version }) => version));
   return listed.size > 0 ? versions.filter((version) => listed.has(version)) : versions;
 }
 
 /** Selects every third installed version, at an offset that depends on the rotation of the test run. */
-export function rotatingVersions(...versions: readonly string[]): readonly string[] {
-  const present = presentVersions(...versions);
+export function sampledEtcdVersions(...versions: readonly string[]): readonly string[] {
+  const present = installedEtcdVersions(...versions);
   const stride = Math.min(3, present.length);
   const rotation = Number(process.env.ETCD_AGENT_TEST_ROTATION ?? 0);
   return present.filter((_, index) => index % stride === rotation % stride);

@@ -1,6 +1,6 @@
 /** Test helper that builds a bbolt file from the given buckets, with as many levels and overflow pages as needed. */
 
-export type Content = ReadonlyMap<string, ReadonlyMap<string, Uint8Array>>;
+export type BoltContent = ReadonlyMap<string, ReadonlyMap<string, Uint8Array>>;
 
 interface Item {
   readonly key: Buffer;
@@ -8,7 +8,7 @@ interface Item {
   readonly isBucket: boolean;
 }
 
-export interface WriterOptions {
+export interface BoltWriterOptions {
   readonly pageBytes: number;
   /** Maximum entries per page. A low value produces deep trees from few keys. */
   readonly perPage: number;
@@ -20,7 +20,7 @@ export interface WriterOptions {
  * Builds a bbolt file, encoding keys as latin1. Only the second, newer meta page points to `content`; the first points
  * to a different tree.
  */
-export function boltFile(content: Content, { pageBytes, perPage, inlineMax }: WriterOptions): Buffer {
+export function boltFile(content: BoltContent, { pageBytes, perPage, inlineMax }: BoltWriterOptions): Buffer {
   const pages: Buffer[] = [];
   let next = 4;
 
@@ -125,9 +125,9 @@ function page(kind: number, items: readonly (readonly [Buffer, Buffer | number, 
 }
 
 function groups<T>(items: readonly T[], size: number): T[][] {
-  const made: T[][] = [];
-  for (let at = 0; at < items.length; at += size) made.push(items.slice(at, at + size));
-  return made.length === 0 ? [[]] : made;
+  const result: T[][] = [];
+  for (let at = 0; at < items.length; at += size) result.push(items.slice(at, at + size));
+  return result.length === 0 ? [[]] : result;
 }
 
 function sorted<T>(map: ReadonlyMap<string, T>): [string, T][] {

@@ -1,5 +1,5 @@
 /** Kubernetes objects as the API server stores them in JSON. */
-export const encrypted: Buffer = Buffer.from('k8s:enc:aescbc:v1:key1:ciphertext');
+export const encryptedObject: Buffer = Buffer.from('k8s:enc:aescbc:v1:key1:ciphertext');
 
 interface Parts {
   /** Each has the form of `id`. */
@@ -9,7 +9,7 @@ interface Parts {
 }
 
 /** @param id `KIND/NAME[/GENERATION]`, which also serves as the UID */
-export function stored(id: string, { owners = [], isMarked, spec }: Parts = {}): Buffer {
+export function storedObject(id: string, { owners = [], isMarked, spec }: Parts = {}): Buffer {
   const metadata = {
     uid: id,
     ownerReferences: owners.map((uid) => ({ uid, kind: uid.split('/')[0], name: uid.split('/')[1] })),

@@ -19,7 +19,7 @@ export const walDiskBytesMin = 160 * 1024 ** 2;
  * The fraction of the quota at which a database is considered full, because the remaining space would last only
  * minutes. The NOSPACE alarm must not be disarmed while any member is full.
  */
-export const fullRatio = 0.95;
+export const quotaFullRatio = 0.95;
 
 /**
  * Returns why it is unsafe to defragment a member that runs `version`, or undefined if it is safe. In etcd 3.5.0 to
@@ -107,7 +107,7 @@ export function defragBytesNeeded({ fileBytes = 0, usedBytes }: Sizes): number {
  * Returns true if an online defragmentation could block the member for a second or more, which endangers short leases.
  * A slow disk needs that long to copy 16 MiB, or to delete an old file of 128 MiB.
  */
-export function isPauseNoticeable({ fileBytes = 0, usedBytes = fileBytes }: Sizes): boolean {
+export function isDefragPauseNoticeable({ fileBytes = 0, usedBytes = fileBytes }: Sizes): boolean {
   return usedBytes >= 16 * 1024 ** 2 || fileBytes >= 128 * 1024 ** 2;
 }
 
@@ -123,13 +123,13 @@ export function defragMsMax({ fileBytes = 0 }: Sizes): number {
  * The time that the size of a database can add to loading, hashing, copying or compacting it: ten minutes per GiB. This
  * is the last resort for work whose progress is not visible, or that loops. Stalled work fails much sooner.
  */
-export function workMsFor(bytes: number): number {
+export function extraTimeoutMsForSize(bytes: number): number {
   return Math.ceil((bytes / 1024 ** 3) * 10 * 60_000);
 }
 
 /** The timeout of a compaction or a temporary program. */
-export function workMsMax(bytes: number): number {
-  return 10 * 60_000 + workMsFor(bytes);
+export function timeoutMsForSize(bytes: number): number {
+  return 10 * 60_000 + extraTimeoutMsForSize(bytes);
 }
 
 /** Maximum number of raft entries by which a member can lag and still count as caught up. */
@@ -141,14 +141,14 @@ interface Applied {
 }
 
 /** Reports the members that lag behind any of `others`. Skips etcd versions before 3.4, which report no applied index. */
-export function lagging(members: readonly Applied[], others: readonly Applied[] = members): string[] {
-  const placed = members.flatMap(({ node, appliedIndex = '0' }) =>
+export function laggingMembers(members: readonly Applied[], others: readonly Applied[] = members): string[] {
+  const positions = members.flatMap(({ node, appliedIndex = '0' }) =>
     appliedIndex === '0' ? [] : [{ node, applied: BigInt(appliedIndex) }],
   );
   let newest = 0n;
   for (const { appliedIndex = '0' } of others)
     if (BigInt(appliedIndex) > newest) newest = BigInt(appliedIndex);
-  return placed
+  return positions
     .filter(({ applied }) => newest - applied > lagMax)
     .map(({ node, applied }) => `${node} is ${newest - applied} raft entries behind the other members`);
 }

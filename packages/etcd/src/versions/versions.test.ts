@@ -60,9 +60,9 @@ describe('etcd versions', () => {
     ['3.8.0', 'warn', /newer than any/],
     ['4.0.0', 'refuse', /major/],
   ])('the support check for %s returns %s', (text, kind, why) => {
-    const judgement = checkVersionSupport(version(text));
-    expect(judgement.kind).toBe(kind);
-    if (judgement.kind !== 'ok') expect(judgement.why).toMatch(why!);
+    const support = checkVersionSupport(version(text));
+    expect(support.kind).toBe(kind);
+    if (support.kind !== 'ok') expect(support.why).toMatch(why!);
   });
 
   it('every accepted version has a feature table entry', () => {

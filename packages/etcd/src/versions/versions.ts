@@ -74,7 +74,7 @@ export interface VersionFeatures extends MinorFeatures {
    */
   readonly addNeeds: 'everyVoter' | 'quorum';
   /** Whether etcd exposes the backend quota as a metric. */
-  readonly tellsQuota: boolean;
+  readonly reportsQuota: boolean;
   /**
    * Whether `snapshot restore` supports `--bump-revision`. The flag keeps revisions from going backward after a
    * restore.
@@ -183,7 +183,7 @@ export function isOlderMinor(a: EtcdVersion, b: EtcdVersion): boolean {
  * For each minor version, the minimum patch release required for a rolling upgrade to the next minor version. Source:
  * etcd's upgrade guides.
  */
-export const upgradeFloors: Readonly<Record<string, `${number}.${number}.${number}`>> = {
+export const minVersionsForUpgrade: Readonly<Record<string, `${number}.${number}.${number}`>> = {
   '3.5': '3.5.32',
   '3.6': '3.6.11',
 };
@@ -210,7 +210,7 @@ export function featuresOf(version: EtcdVersion): VersionFeatures {
   return {
     ...row,
     addNeeds: addsWithQuorum(version) ? 'quorum' : 'everyVoter',
-    tellsQuota: isAtLeast(version, '3.3.9'),
+    reportsQuota: isAtLeast(version, '3.3.9'),
     bumpRevision: bumpsRevision(version),
     sharesClientPort: isAtLeast(version, minor === '3.4' ? '3.4.25' : '3.5.8'),
   };
@@ -249,7 +249,7 @@ export function divergesWithAuth({ major, minor, patch }: EtcdVersion): boolean 
  * Before 3.5.37, an active alarm disables permission checks. Before 3.5.37, 3.6.18 and 3.7.5, an empty range end
  * selects all later keys, although only the first is checked. No 3.4 release has either fix.
  */
-const authFloors: typeof upgradeFloors = {
+const authFloors: typeof minVersionsForUpgrade = {
   '3.3': '3.5.37',
   '3.4': '3.5.37',
   '3.5': '3.5.37',

@@ -2,12 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { Decrypter, Encrypter } from 'age-encryption';
 import { expect, test } from 'vitest';
-import { generateIdentity } from './identity.js';
+import { generateAgeIdentity } from './identity.js';
 import { decrypt, encrypt } from './streams.js';
 
 const chunk = 64 * 1024;
-const key = await generateIdentity();
-const otherKey = await generateIdentity();
+const key = await generateAgeIdentity();
+const otherKey = await generateAgeIdentity();
 
 function* inPieces(bytes: Uint8Array, size: number): Generator<Uint8Array> {
   for (let offset = 0; offset < bytes.length; offset += size) yield bytes.subarray(offset, offset + size);
@@ -31,9 +31,10 @@ test.for([0, 1, chunk - 1, chunk, chunk + 1, 2 * chunk])(
 
 test('truncation, alteration, reordering and appended data are detected', async () => {
   const file = await buffer(encrypt([randomBytes(3 * chunk)], [key.recipient]));
-  const sealed = chunk + 16;
-  const payload = file.length - 3 * sealed;
-  const part = (index: number) => file.subarray(payload + index * sealed, payload + (index + 1) * sealed);
+  const encryptedChunkBytes = chunk + 16;
+  const payload = file.length - 3 * encryptedChunkBytes;
+  const part = (index: number) =>
+    file.subarray(payload + index * encryptedChunkBytes, payload + (index + 1) * encryptedChunkBytes);
   const flipped = (offset: number) => file.map((byte, index) => (index === offset ? byte ^ 1 : byte));
   const lengths = [
     0,
@@ -42,7 +43,7 @@ test('truncation, alteration, reordering and appended data are detected', async 
     payload - 16,
     payload - 1,
     payload,
-    payload + sealed,
+    payload + encryptedChunkBytes,
     file.length - 1,
   ];
   const variants = [

@@ -51,12 +51,12 @@ export async function* decrypt(
     const fileKey = await readHeader(reader, identities, name);
     const key = payloadKey(fileKey, await reader.fill(Buffer.alloc(nonceBytes)));
     for (let index = 0, isLast = false; !isLast; index += 1) {
-      const sealed = await reader.fill(buffer);
+      const ciphertext = await reader.fill(buffer);
       isLast = await reader.atEnd();
-      const chunk = openChunk(key, chunkNonce(index, isLast), sealed);
+      const chunk = decryptChunk(key, chunkNonce(index, isLast), ciphertext);
       // The format allows an empty chunk only in an empty file.
       if (chunk === undefined || (chunk.length === 0 && index > 0))
-        throw damaged(`${name} is truncated or altered after ${index * chunkBytes} bytes`);
+        throw damagedDataError(`${name} is truncated or altered after ${index * chunkBytes} bytes`);
       yield chunk;
     }
   } finally {
@@ -64,7 +64,7 @@ export async function* decrypt(
   }
 }
 
-export function damaged(message: string): OffsiteError {
+export function damagedDataError(message: string): OffsiteError {
   return new OffsiteError(
     'damagedObject',
     message,
@@ -94,7 +94,7 @@ async function readHeader(reader: ByteReader, identities: readonly string[], nam
   const start = await reader.fill(Buffer.alloc(headerBytesMax));
   const macLine = start.indexOf('\n--- ');
   const end = macLine === -1 ? 0 : start.indexOf('\n', macLine + 1) + 1;
-  if (end === 0) throw damaged(`${name} is truncated or is not an age file`);
+  if (end === 0) throw damagedDataError(`${name} is truncated or is not an age file`);
   reader.unread(start.subarray(end));
   const { Decrypter } = await import('age-encryption');
   const decrypter = new Decrypter();
@@ -108,7 +108,7 @@ async function readHeader(reader: ByteReader, identities: readonly string[], nam
     },
   });
   return decrypter.decryptHeader(start.subarray(0, end)).catch(() => {
-    if (!isWrongKey) throw damaged(`${name} has an altered age header`);
+    if (!isWrongKey) throw damagedDataError(`${name} has an altered age header`);
     throw new OffsiteError(
       'wrongKey',
       `${name} is not encrypted to the given private key`,
@@ -117,11 +117,11 @@ async function readHeader(reader: ByteReader, identities: readonly string[], nam
   });
 }
 
-function openChunk(key: Buffer, nonce: Buffer, sealed: Buffer): Buffer | undefined {
-  if (sealed.length < tagBytes) return undefined;
+function decryptChunk(key: Buffer, nonce: Buffer, ciphertext: Buffer): Buffer | undefined {
+  if (ciphertext.length < tagBytes) return undefined;
   const decipher = createDecipheriv('chacha20-poly1305', key, nonce, { authTagLength: tagBytes });
-  decipher.setAuthTag(sealed.subarray(-tagBytes));
-  const chunk = decipher.update(sealed.subarray(0, -tagBytes));
+  decipher.setAuthTag(ciphertext.subarray(-tagBytes));
+  const chunk = decipher.update(ciphertext.subarray(0, -tagBytes));
   try {
     decipher.final();
     return chunk;

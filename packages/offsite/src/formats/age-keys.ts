@@ -8,7 +8,7 @@ const generators = [0x3b6a57b2, 0x26508e6d, 0x1ea119fa, 0x3d4233dd, 0x2a1462b3];
 /** 52 characters for the 32 bytes, and 6 for the checksum. */
 const keyCharacters = 58;
 
-export function recipientProblem(text: string): string | undefined {
+export function ageRecipientProblem(text: string): string | undefined {
   if (/AGE-SECRET-KEY-/i.test(text))
     return 'is a private key; use its public key, which starts with age1, and keep the private key secret';
   if (!text.startsWith('age1') || text.length !== 'age1'.length + keyCharacters)
@@ -19,7 +19,7 @@ export function recipientProblem(text: string): string | undefined {
 }
 
 /** Returns the private keys in a recovery file or an `age-keygen` file. @throws {OffsiteError} `invalidFile` */
-export function parseIdentities(text: string, fileName: string): string[] {
+export function parseAgeIdentities(text: string, fileName: string): string[] {
   const invalid = (problem: string) =>
     new OffsiteError(
       'invalidFile',

@@ -1,5 +1,5 @@
 /** Splits a command at spaces outside quotes, and expands nothing. Returns undefined if it is malformed or empty. */
-export function commandWords(commandLine: string): string[] | undefined {
+export function splitCommandLine(commandLine: string): string[] | undefined {
   const quoted = /"([^"]*)"|'([^']*)'/g;
   if (commandLine.includes('\0') || /["']/.test(commandLine.replace(quoted, ''))) return undefined;
   const words = commandLine

@@ -1,6 +1,10 @@
 import { inspect } from 'node:util';
 import { expect, test, vi } from 'vitest';
-import { CredentialProcess, type CredentialProcessOptions, type Renewal } from './credential-process.js';
+import {
+  CredentialProcess,
+  type CredentialProcessOptions,
+  type CredentialRenewal,
+} from './credential-process.js';
 import { parseCredentials } from './credentials.js';
 
 type Exit = Awaited<ReturnType<CredentialProcessOptions['run']>>;
@@ -12,10 +16,10 @@ const printing = (fields: object): Exit => ({
 });
 
 function setUp(exit = printing({ Expiration: new Date(60 * minute) })) {
-  const world = { nowMs: 0, exit, cached: undefined as Renewal | undefined };
+  const world = { nowMs: 0, exit, cached: undefined as CredentialRenewal | undefined };
   const run = vi.fn(async () => world.exit);
   const warn = vi.fn();
-  const save = async (renewal: Renewal) => {
+  const save = async (renewal: CredentialRenewal) => {
     world.cached = renewal;
   };
   const cache = { read: async () => world.cached, save };

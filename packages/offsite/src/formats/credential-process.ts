@@ -1,6 +1,6 @@
 /** Gets short-lived credentials from a program that prints AWS's `credential_process` JSON. No error quotes its output. */
 import * as z from 'zod';
-import { commandWords } from './command-words.js';
+import { splitCommandLine } from './command-words.js';
 import { type Credentials, credentialsSchema } from './credentials.js';
 import { OffsiteError } from './offsite-error.js';
 
@@ -18,7 +18,7 @@ const outputSchema = z.object({
   Expiration: z.iso.datetime({ offset: true }).nullish(),
 });
 
-export const renewalSchema = z.object({
+export const credentialRenewalSchema = z.object({
   command: z.string(),
   attemptedMs: z.number(),
   issued: z
@@ -27,8 +27,8 @@ export const renewalSchema = z.object({
   /** Set if the latest run failed. `sinceMs` is the first of the consecutive failures. */
   failure: z.object({ sinceMs: z.number(), message: z.string() }).optional(),
 });
-export type Renewal = z.infer<typeof renewalSchema>;
-type Issued = NonNullable<Renewal['issued']>;
+export type CredentialRenewal = z.infer<typeof credentialRenewalSchema>;
+type Issued = NonNullable<CredentialRenewal['issued']>;
 
 interface ProgramExit {
   readonly kind: 'exited' | 'signalled' | 'timedOut' | 'tooMuchOutput' | 'notStarted';
@@ -42,7 +42,10 @@ export interface CredentialProcessOptions {
   run(program: string, args: readonly string[], options: typeof limits): Promise<ProgramExit>;
   nowMs(): number;
   /** Shares the credentials with other processes. Its errors are ignored. */
-  readonly cache?: { read(): Promise<Renewal | undefined>; save(renewal: Renewal): Promise<void> };
+  readonly cache?: {
+    read(): Promise<CredentialRenewal | undefined>;
+    save(renewal: CredentialRenewal): Promise<void>;
+  };
   /** Called if a renewal fails while the previous credentials are still valid. */
   readonly warn?: (message: string) => void;
 }
@@ -54,8 +57,8 @@ export function credentialProcessError(message: string): OffsiteError {
 
 export class CredentialProcess {
   readonly #options: CredentialProcessOptions;
-  #renewal: Renewal | undefined;
-  #pending: Promise<Renewal> | undefined;
+  #renewal: CredentialRenewal | undefined;
+  #pending: Promise<CredentialRenewal> | undefined;
   #isRejected = false;
 
   constructor(options: CredentialProcessOptions) {
@@ -81,7 +84,7 @@ export class CredentialProcess {
     this.#isRejected = true;
   }
 
-  async #refresh(): Promise<Renewal> {
+  async #refresh(): Promise<CredentialRenewal> {
     const { cache, command } = this.#options;
     if (this.#renewal !== undefined && !this.#isDue(this.#renewal)) return this.#renewal;
     // The cache only saves runs of the command, so a failure to read or write it must not stop a backup.
@@ -95,9 +98,9 @@ export class CredentialProcess {
     return this.#renewal;
   }
 
-  async #renew(previous: Renewal | undefined): Promise<Renewal> {
+  async #renew(previous: CredentialRenewal | undefined): Promise<CredentialRenewal> {
     const { command, run, nowMs, warn } = this.#options;
-    const [program = '', ...args] = commandWords(command) ?? [];
+    const [program = '', ...args] = splitCommandLine(command) ?? [];
     const exit = await run(program, args, limits);
     const attemptedMs = nowMs();
     const result = exitProblem(exit) ?? parseOutput(exit.stdout, attemptedMs);
@@ -108,7 +111,7 @@ export class CredentialProcess {
     return { command, attemptedMs, issued, failure: { sinceMs: failure?.sinceMs ?? attemptedMs, message } };
   }
 
-  #isDue({ issued, attemptedMs, failure }: Renewal): boolean {
+  #isDue({ issued, attemptedMs, failure }: CredentialRenewal): boolean {
     const nowMs = this.#options.nowMs();
     if (this.#isRejected || !this.#isValid(issued) || nowMs < attemptedMs) return true;
     if (failure !== undefined) return nowMs - attemptedMs >= retryMs;

@@ -1,7 +1,7 @@
 /** Reads the AWS shared credentials format and environment files. Errors name lines and keys, never values. */
 
 import * as z from 'zod';
-import { commandWords } from './command-words.js';
+import { splitCommandLine } from './command-words.js';
 import { OffsiteError } from './offsite-error.js';
 import { trimmedLines } from './text-lines.js';
 
@@ -22,7 +22,7 @@ export const credentialsSchema = z.strictObject({
 export type Credentials = z.infer<typeof credentialsSchema>;
 
 const programSchema = z.object({
-  command: z.string().refine((command) => commandWords(command) !== undefined),
+  command: z.string().refine((command) => splitCommandLine(command) !== undefined),
   proxyAuth: credentialsSchema.shape.proxyAuth,
 });
 

@@ -7,7 +7,7 @@ const checked = (problemOf: (text: string) => string | undefined) =>
     if (message !== undefined) context.addIssue({ code: 'custom', message });
   });
 
-export const destinationSchema = z.strictObject({
+export const s3DestinationSchema = z.strictObject({
   endpoint: checked(endpointProblem),
   bucket: checked(bucketProblem),
   prefix: checked(prefixProblem),
@@ -19,9 +19,9 @@ export const destinationSchema = z.strictObject({
   proxy: checked(proxyProblem).optional(),
 });
 
-export type Destination = z.infer<typeof destinationSchema>;
+export type S3Destination = z.infer<typeof s3DestinationSchema>;
 
-export function describeDestination({ endpoint, bucket, prefix }: Destination): string {
+export function describeDestination({ endpoint, bucket, prefix }: S3Destination): string {
   return `s3://${bucket}${prefix === '' ? '' : `/${prefix}`} at ${endpoint}`;
 }
 

@@ -1,25 +1,25 @@
 import { describe, expect, test } from 'vitest';
-import { generateIdentity } from '../age/identity.js';
+import { generateAgeIdentity } from '../age/identity.js';
 import {
+  ageRecipientProblem,
   bucketProblem,
   endpointProblem,
   formatRecoveryFile,
   type OffsiteError,
+  parseAgeIdentities,
   parseCredentials,
-  parseIdentities,
   parseRecoveryFile,
   parseSnapshotName,
-  parseStateKey,
+  parseStateBackupObjectKey,
   prefixProblem,
   proxyProblem,
-  recipientProblem,
-  snapshotKeys,
   snapshotName,
-  stateKey,
+  snapshotObjectKeys,
+  stateBackupObjectKey,
 } from './index.js';
 
 const secret = 'wJalr/K7+MDENG=';
-const key = await generateIdentity();
+const key = await generateAgeIdentity();
 const withTypo = (text: string) => `${text.slice(0, 30)}${text[30] === '2' ? '3' : '2'}${text.slice(31)}`;
 
 function errorOf(run: () => unknown): OffsiteError {
@@ -77,7 +77,7 @@ describe('a recovery file with the decryption key and location of off-site backu
     for (const saved of [text, `\uFEFF${text.replaceAll('\n', ' \r\n')}`])
       expect(parseRecoveryFile(saved, 'file')).toEqual({ ...recovery, destination });
     expect(parseRecoveryFile(formatRecoveryFile(recovery), 'file')).toEqual(recovery);
-    expect(parseIdentities(text, 'file')).toEqual([key.identity]);
+    expect(parseAgeIdentities(text, 'file')).toEqual([key.identity]);
   });
 
   test('is rejected if it is incomplete or has a typo in a key, without showing a secret', () => {
@@ -113,7 +113,7 @@ test.for([
   ],
   [bucketProblem, ['my.bucket-1'], ['s3://bucket', 'bucket/prefix', '..', '']],
   [prefixProblem, ['', 'a/b', 'a/'], ['/a', 'a//b', 'a/../b', 'a?b', '/']],
-  [recipientProblem, [key.recipient], [withTypo(key.recipient), key.identity, 'ssh-ed25519 AAAA']],
+  [ageRecipientProblem, [key.recipient], [withTypo(key.recipient), key.identity, 'ssh-ed25519 AAAA']],
 ] as const)(
   'valid S3 endpoints, proxies, buckets, prefixes and encryption recipients are accepted, and invalid ones are not: case %$',
   ([problemOf, valid, invalid]) => {
@@ -124,13 +124,17 @@ test.for([
 test('the S3 object name of a backup contains its timestamp, and names in any other format are not recognized as backups', () => {
   const parts = { takenAt: '2026-01-02T03:04:05.000Z', revision: 42, node: 'etcd-1.a' };
   const name = snapshotName(parts);
-  expect(snapshotKeys({ prefix: 'p/' }, 'c', name).data).toBe(
+  expect(snapshotObjectKeys({ prefix: 'p/' }, 'c', name).data).toBe(
     'p/c/snapshots/20260102T030405Z-rev42-etcd-1.a.db.age',
   );
   expect(parseSnapshotName(name)).toEqual(parts);
   for (const foreign of [`${name}/../x`, name.replace('0102', '0231'), 'latest'])
     expect(parseSnapshotName(foreign)).toBeUndefined();
-  expect(stateKey({ prefix: '' }, 'c', parts.takenAt)).toBe('c/state/20260102T030405.000Z.sealed');
-  expect(parseStateKey(stateKey({ prefix: 'p' }, 'c', parts.takenAt))).toBe(parts.takenAt);
-  expect(parseStateKey('c/state/notes.sealed')).toBeUndefined();
+  expect(stateBackupObjectKey({ prefix: '' }, 'c', parts.takenAt)).toBe(
+    'c/state/20260102T030405.000Z.sealed',
+  );
+  expect(parseStateBackupObjectKey(stateBackupObjectKey({ prefix: 'p' }, 'c', parts.takenAt))).toBe(
+    parts.takenAt,
+  );
+  expect(parseStateBackupObjectKey('c/state/notes.sealed')).toBeUndefined();
 });

@@ -1,11 +1,11 @@
 /** Names, schemas and file formats of off-site backups. This entry point does no I/O and loads no cryptography. */
-export { parseIdentities, recipientProblem } from './age-keys.js';
-export { commandWords } from './command-words.js';
+export { ageRecipientProblem, parseAgeIdentities } from './age-keys.js';
+export { splitCommandLine } from './command-words.js';
 export {
   CredentialProcess,
+  type CredentialRenewal,
   credentialProcessError,
-  type Renewal,
-  renewalSchema,
+  credentialRenewalSchema,
 } from './credential-process.js';
 export {
   type Credentials,
@@ -16,23 +16,28 @@ export {
 export { type SnapshotDescription, snapshotDescriptionSchema } from './description.js';
 export {
   bucketProblem,
-  type Destination,
   describeDestination,
-  destinationSchema,
   endpointProblem,
   prefixProblem,
   proxyProblem,
+  type S3Destination,
+  s3DestinationSchema,
 } from './destination.js';
 export {
   logPrefix,
   parseSnapshotName,
-  parseStateKey,
+  parseStateBackupObjectKey,
   type SnapshotNameParts,
-  snapshotKeys,
   snapshotName,
+  snapshotObjectKeys,
   snapshotsPrefix,
-  stateKey,
-  statePrefix,
+  stateBackupObjectKey,
+  stateBackupPrefix,
 } from './layout.js';
 export { isOffsiteError, OFFSITE_ERROR_KINDS, OffsiteError, type OffsiteErrorKind } from './offsite-error.js';
-export { formatRecoveryFile, lastRecoveryText, parseRecoveryFile, type Recovery } from './recovery-file.js';
+export {
+  formatRecoveryFile,
+  lastRecoveryText,
+  parseRecoveryFile,
+  type RecoveryFile,
+} from './recovery-file.js';

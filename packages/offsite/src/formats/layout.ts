@@ -7,9 +7,9 @@
  *
  * The archived log is in PREFIX/CLUSTER/log/HISTORY/, under the segment names of the etcd package.
  */
-import type { Destination } from './destination.js';
+import type { S3Destination } from './destination.js';
 
-type Location = Pick<Destination, 'prefix'>;
+type Location = Pick<S3Destination, 'prefix'>;
 
 export interface SnapshotNameParts {
   /** ISO 8601. A name keeps whole seconds only. */
@@ -30,7 +30,7 @@ export function logPrefix(destination: Location, cluster: string): string {
   return `${clusterPrefix(destination, cluster)}log/`;
 }
 
-export function statePrefix(destination: Location, cluster: string): string {
+export function stateBackupPrefix(destination: Location, cluster: string): string {
   return `${clusterPrefix(destination, cluster)}state/`;
 }
 
@@ -44,7 +44,7 @@ export function parseSnapshotName(name: string): SnapshotNameParts | undefined {
   return takenAt && node ? { takenAt, revision: Number(revision), node } : undefined;
 }
 
-export function snapshotKeys(
+export function snapshotObjectKeys(
   destination: Location,
   cluster: string,
   name: string,
@@ -53,12 +53,12 @@ export function snapshotKeys(
   return { data: `${base}.db.age`, description: `${base}.json` };
 }
 
-export function stateKey(destination: Location, cluster: string, at: string): string {
-  return `${statePrefix(destination, cluster)}${compactTime(at)}.sealed`;
+export function stateBackupObjectKey(destination: Location, cluster: string, at: string): string {
+  return `${stateBackupPrefix(destination, cluster)}${compactTime(at)}.sealed`;
 }
 
 /** Returns the time of a state backup, or undefined for any other object. */
-export function parseStateKey(key: string): string | undefined {
+export function parseStateBackupObjectKey(key: string): string | undefined {
   const time = /\/state\/(\d{8}T\d{6}\.\d{3}Z)\.sealed$/.exec(key)?.[1];
   return time && expandTime(time);
 }

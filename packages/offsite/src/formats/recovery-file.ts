@@ -2,25 +2,25 @@
  * The recovery file is an age identity file, so `age --identity` accepts it. Its comment lines hold the other values
  * that a recovery needs, except for the S3 credentials.
  */
-import { parseIdentities, recipientProblem } from './age-keys.js';
-import { type Destination, destinationSchema } from './destination.js';
+import { ageRecipientProblem, parseAgeIdentities } from './age-keys.js';
+import { type S3Destination, s3DestinationSchema } from './destination.js';
 import { OffsiteError } from './offsite-error.js';
 import { trimmedLines } from './text-lines.js';
 
-export interface Recovery {
+export interface RecoveryFile {
   /** The private key that decrypts snapshots. */
   readonly identity: string;
   readonly recipient: string;
   /** Opens the state backups. One line, without leading or trailing spaces. */
   readonly passphrase: string;
   readonly cluster: string;
-  readonly destination?: Destination | undefined;
+  readonly destination?: S3Destination | undefined;
 }
 
 const title = '# etcd-agent recovery file.';
 const destinationFields = ['endpoint', 'bucket', 'prefix', 'region', 'addressing', 'proxy'] as const;
 
-export function formatRecoveryFile(recovery: Recovery): string {
+export function formatRecoveryFile(recovery: RecoveryFile): string {
   const { cluster, destination } = recovery;
   return [
     `${title} Keep it secret, and store it away from the cluster and the coordinator.`,
@@ -38,14 +38,14 @@ export function formatRecoveryFile(recovery: Recovery): string {
 }
 
 /** @throws {OffsiteError} `invalidFile` */
-export function parseRecoveryFile(text: string, fileName: string): Recovery {
+export function parseRecoveryFile(text: string, fileName: string): RecoveryFile {
   const invalid = (problem: string) =>
     new OffsiteError(
       'invalidFile',
       `the recovery file ${fileName} ${problem}`,
       'Use a complete copy of the file that "coordinator backup init" wrote, including the lines that start with #.',
     );
-  const identity = parseIdentities(text, fileName)[0] as string;
+  const identity = parseAgeIdentities(text, fileName)[0] as string;
   const lines = trimmedLines(text);
   const values = (name: string) =>
     lines.filter((line) => line.startsWith(`# ${name}:`)).map((line) => line.slice(name.length + 3).trim());
@@ -61,11 +61,11 @@ export function parseRecoveryFile(text: string, fileName: string): Recovery {
     cluster: required('cluster'),
     recipient: required('public key'),
   };
-  if (recipientProblem(recovery.recipient) !== undefined) throw invalid('has a damaged public key');
+  if (ageRecipientProblem(recovery.recipient) !== undefined) throw invalid('has a damaged public key');
   const fields = destinationFields.flatMap((name) => (values(name)[0] ? [[name, required(name)]] : []));
   if (fields.length === 0) return recovery;
   const ca = values('ca').length > 0 ? { ca: `${values('ca').join('\n')}\n` } : {};
-  const result = destinationSchema.safeParse({ prefix: '', ...Object.fromEntries(fields), ...ca });
+  const result = s3DestinationSchema.safeParse({ prefix: '', ...Object.fromEntries(fields), ...ca });
   if (result.success) return { ...recovery, destination: result.data };
   throw invalid(`has a missing or invalid "# ${String(result.error.issues[0]?.path[0])}:" line`);
 }

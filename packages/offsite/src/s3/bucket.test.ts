@@ -7,12 +7,12 @@ import { buffer } from 'node:stream/consumers';
 import { inspect } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { CredentialProcess } from '../formats/credential-process.js';
-import { statePrefix } from '../formats/layout.js';
+import { stateBackupPrefix } from '../formats/layout.js';
 import { claimOwnership } from '../owner.js';
 import { probeBucket } from '../probe.js';
 import { Bucket, type BucketOptions } from './bucket.js';
 import { bucketUrl } from './client.js';
-import { planParts } from './upload.js';
+import { planMultipartUpload } from './upload.js';
 
 const credentials = {
   accessKeyId: 'ACCESSKEY',
@@ -235,7 +235,7 @@ test('a key cannot address the bucket itself or another bucket', async () => {
 test.for([1, 8, 77, 100, 500])(
   'a snapshot of %i GiB fits into 10,000 parts and 64 MiB of buffers',
   (gibibytes) => {
-    const { partBytes, concurrency } = planParts(gibibytes * 2 ** 30);
+    const { partBytes, concurrency } = planMultipartUpload(gibibytes * 2 ** 30);
     expect(partBytes * 10_000).toBeGreaterThan(gibibytes * 2 ** 30 * 1.001);
     expect(partBytes * concurrency).toBeLessThanOrEqual(64 * 2 ** 20);
   },
@@ -333,6 +333,6 @@ test('the destination test fails and names the KMS actions if multipart uploads 
 test('the destination test does not require multipart uploads for state backups', async () => {
   const { bucket } = await serve(writeOnly({ deniesParts: true }));
   await expect(
-    probeBucket(bucket, 'test', 'me', statePrefix(bucket.destination, 'test')),
+    probeBucket(bucket, 'test', 'me', stateBackupPrefix(bucket.destination, 'test')),
   ).resolves.toBeDefined();
 });

@@ -1,9 +1,9 @@
 import type { ByteSource } from '../byte-reader.js';
 import type { CredentialProcess } from '../formats/credential-process.js';
 import type { Credentials } from '../formats/credentials.js';
-import type { Destination } from '../formats/destination.js';
+import type { S3Destination } from '../formats/destination.js';
 import { isOffsiteError, OffsiteError } from '../formats/offsite-error.js';
-import { Client, type ClientOptions } from './client.js';
+import { S3Client, type S3ClientOptions } from './client.js';
 import { readUpTo } from './exchange.js';
 import {
   type ListBounds,
@@ -14,23 +14,23 @@ import {
 } from './listing.js';
 import { abortUpload, putObject, uploadObject } from './upload.js';
 
-export type BucketOptions = Partial<ClientOptions>;
+export type BucketOptions = Partial<S3ClientOptions>;
 
-const defaults: ClientOptions = { connectMs: 10_000, idleMs: 30_000, requestMs: 600_000, attempts: 4 };
+const defaults: S3ClientOptions = { connectMs: 10_000, idleMs: 30_000, requestMs: 600_000, attempts: 4 };
 
 /**
  * The objects of one bucket. Keys include the destination's prefix. Methods reject with an `OffsiteError`, or with the
  * reason of the `signal` option.
  */
 export class Bucket {
-  readonly #client: Client;
+  readonly #client: S3Client;
 
   constructor(
-    readonly destination: Destination,
+    readonly destination: S3Destination,
     credentials: Credentials | CredentialProcess,
     options: BucketOptions = {},
   ) {
-    this.#client = new Client(destination, credentials, { ...defaults, ...options });
+    this.#client = new S3Client(destination, credentials, { ...defaults, ...options });
   }
 
   async put(key: string, bytes: Uint8Array): Promise<void> {

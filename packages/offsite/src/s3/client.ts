@@ -7,14 +7,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { AwsV4Signer } from 'aws4fetch';
 import type { CredentialProcess } from '../formats/credential-process.js';
 import type { Credentials } from '../formats/credentials.js';
-import type { Destination } from '../formats/destination.js';
+import type { S3Destination } from '../formats/destination.js';
 import { isOffsiteError, OffsiteError } from '../formats/offsite-error.js';
-import { RouteAgent } from './connection.js';
-import { exchange, type HttpResponse, readUpTo, type TimeLimits } from './exchange.js';
-import { notS3, responseError } from './response-error.js';
-import { isDocument } from './xml.js';
+import { HttpRouteAgent } from './connection.js';
+import { type HttpResponse, type HttpTimeouts, readUpTo, sendHttpRequest } from './exchange.js';
+import { notS3EndpointAdvice, responseError } from './response-error.js';
+import { isXmlDocument } from './xml.js';
 
-export interface ClientOptions extends TimeLimits {
+export interface S3ClientOptions extends HttpTimeouts {
   readonly connectMs: number;
   /** How often a request is sent if it keeps failing with a retryable error. */
   readonly attempts: number;
@@ -50,27 +50,33 @@ const errorBytesMax = 64 * 1024;
 const backoffMsFirst = 250;
 const backoffMsMax = 10_000;
 
-export class Client {
+export class S3Client {
   readonly #credentials: Credentials | CredentialProcess;
   readonly #base: URL;
-  readonly #agent: RouteAgent;
+  readonly #agent: HttpRouteAgent;
   readonly #signingKeys = new Map<string, ArrayBuffer>();
 
   constructor(
-    private readonly destination: Destination,
+    private readonly destination: S3Destination,
     credentials: Credentials | CredentialProcess,
-    readonly options: ClientOptions,
+    readonly options: S3ClientOptions,
   ) {
     const { ca, proxy } = destination;
     const { proxyAuth } = credentials;
     this.#credentials = credentials;
     this.#base = bucketUrl(destination);
-    this.#agent = new RouteAgent({ origin: this.#base, ca, proxy, proxyAuth, connectMs: options.connectMs });
+    this.#agent = new HttpRouteAgent({
+      origin: this.#base,
+      ca,
+      proxy,
+      proxyAuth,
+      connectMs: options.connectMs,
+    });
   }
 
   /** Returns a client for the same bucket with other limits. */
-  with(options: Partial<ClientOptions>): Client {
-    return new Client(this.destination, this.#credentials, { ...this.options, ...options });
+  with(options: Partial<S3ClientOptions>): S3Client {
+    return new S3Client(this.destination, this.#credentials, { ...this.options, ...options });
   }
 
   /** Sends a request with retries. `parse` returns undefined if the response is not what S3 would send. */
@@ -81,10 +87,11 @@ export class Client {
         const bytes = await readUpTo(body, responseBytesMax);
         const text = bytes.length > responseBytesMax ? undefined : bytes.toString();
         // Completing a multipart upload can fail after the server has sent the status 200.
-        if (text && isDocument(text, 'Error')) throw this.#errorOf(request, { status, headers, text }, keys);
+        if (text && isXmlDocument(text, 'Error'))
+          throw this.#errorOf(request, { status, headers, text }, keys);
         const result = text === undefined ? undefined : parse(text, headers);
         if (result !== undefined) return result;
-        throw new OffsiteError('badResponse', 'the response is not a valid S3 response', notS3);
+        throw new OffsiteError('badResponse', 'the response is not a valid S3 response', notS3EndpointAdvice);
       } catch (error) {
         await this.backOffOrThrow(request, error, attempt);
       }
@@ -129,7 +136,7 @@ export class Client {
       cache: this.#signingKeys,
     }).sign();
     const headers = Object.fromEntries(signed.headers);
-    const response = await exchange(this.#agent, { method, url, headers, body }, this.options);
+    const response = await sendHttpRequest(this.#agent, { method, url, headers, body }, this.options);
     if (response.status >= 200 && response.status < 300) return { ...response, keys };
     const text = await readUpTo(response.body, errorBytesMax).then(String, () => '');
     throw this.#errorOf(request, { ...response, text }, keys);
@@ -171,7 +178,7 @@ export class Client {
 const virtualHostDomains = /\.(amazonaws\.com(\.cn)?|(aliyuncs|myqcloud|myhuaweicloud|volces)\.com)$/;
 
 /** The URL to which keys are appended. A wildcard certificate does not cover a bucket name with dots. */
-export function bucketUrl({ endpoint, bucket, addressing }: Destination): URL {
+export function bucketUrl({ endpoint, bucket, addressing }: S3Destination): URL {
   const url = new URL(endpoint);
   const prefersVirtual = virtualHostDomains.test(url.hostname) && /^[a-z0-9-]+$/.test(bucket);
   const isAddress = isIP(url.hostname) !== 0 || url.hostname.startsWith('[');

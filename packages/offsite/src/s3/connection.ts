@@ -5,7 +5,7 @@ import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { OffsiteError } from '../formats/offsite-error.js';
 
-export interface Route {
+export interface HttpRoute {
   readonly origin: URL;
   readonly ca: string | undefined;
   readonly proxy: string | undefined;
@@ -14,10 +14,10 @@ export interface Route {
 }
 
 /** Keeps connections for reuse. An idle connection does not keep the process alive. */
-export class RouteAgent extends Agent {
+export class HttpRouteAgent extends Agent {
   readonly #opening = new Set<AbortController>();
 
-  constructor(private readonly route: Route) {
+  constructor(private readonly route: HttpRoute) {
     super({ keepAlive: true, timeout: 4_000 });
   }
 
@@ -42,7 +42,7 @@ export class RouteAgent extends Agent {
   }
 }
 
-async function open(route: Route, signal: AbortSignal): Promise<Socket> {
+async function open(route: HttpRoute, signal: AbortSignal): Promise<Socket> {
   const { origin, ca, proxy } = route;
   const host = hostOf(origin);
   let socket = proxy === undefined ? connect(portOf(origin), host) : await tunnel(route, proxy, signal);
@@ -65,7 +65,7 @@ async function open(route: Route, signal: AbortSignal): Promise<Socket> {
   }
 }
 
-async function tunnel(route: Route, proxy: string, signal: AbortSignal): Promise<Socket> {
+async function tunnel(route: HttpRoute, proxy: string, signal: AbortSignal): Promise<Socket> {
   const url = new URL(proxy);
   const target = `${route.origin.hostname}:${portOf(route.origin)}`;
   const login = route.proxyAuth && `Basic ${Buffer.from(route.proxyAuth).toString('base64')}`;

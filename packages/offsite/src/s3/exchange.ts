@@ -24,7 +24,7 @@ export interface HttpResponse {
   readonly body: AsyncIterable<Buffer>;
 }
 
-export interface TimeLimits {
+export interface HttpTimeouts {
   /** The longest time without any traffic. */
   readonly idleMs: number;
   /** The longest time for one request, or for each 8 MiB of a download. */
@@ -38,10 +38,14 @@ const sliceBytes = 256 * 1024;
 /** Some servers ignore `Expect: 100-continue`. */
 const continueMsMax = 1_000;
 
-export async function exchange(agent: Agent, http: HttpRequest, limits: TimeLimits): Promise<HttpResponse> {
+export async function sendHttpRequest(
+  agent: Agent,
+  http: HttpRequest,
+  limits: HttpTimeouts,
+): Promise<HttpResponse> {
   const { method, url, body } = http;
   // A server that rejects a large body closes the connection, and the write error would hide its explanation.
-  const asksFirst = body.length > sliceBytes;
+  const expectsContinue = body.length > sliceBytes;
   const outgoing = request({
     agent,
     method,
@@ -51,12 +55,12 @@ export async function exchange(agent: Agent, http: HttpRequest, limits: TimeLimi
       ...http.headers,
       host: url.host,
       ...(method === 'PUT' || method === 'POST' ? { 'content-length': body.length } : {}),
-      ...(asksFirst ? { expect: '100-continue' } : {}),
+      ...(expectsContinue ? { expect: '100-continue' } : {}),
     },
   });
-  const ended = new AbortController();
+  const finished = new AbortController();
   const end = (reason?: unknown) => {
-    ended.abort(reason);
+    finished.abort(reason);
     clearTimeout(deadline);
     limits.signal?.removeEventListener('abort', cancel);
     if (reason !== undefined || !outgoing.writableFinished) outgoing.destroy();
@@ -71,10 +75,10 @@ export async function exchange(agent: Agent, http: HttpRequest, limits: TimeLimi
   outgoing.setTimeout(limits.idleMs, () => end(timeout('the server did not respond for', limits.idleMs)));
   outgoing.on('error', (error) => end(isOffsiteError(error) ? error : connectionError(error)));
   // The request's error event or the response reports a failed send.
-  send(outgoing, body, asksFirst, ended.signal).catch(() => {});
+  send(outgoing, body, expectsContinue, finished.signal).catch(() => {});
 
-  const [incoming] = (await once(outgoing, 'response', { signal: ended.signal }).catch(() => {
-    throw ended.signal.reason;
+  const [incoming] = (await once(outgoing, 'response', { signal: finished.signal }).catch(() => {
+    throw finished.signal.reason;
   })) as [IncomingMessage];
   async function* receive(): AsyncGenerator<Buffer> {
     let received = 0;
@@ -84,9 +88,9 @@ export async function exchange(agent: Agent, http: HttpRequest, limits: TimeLimi
         if (received % progressBytes < chunk.length) deadline.refresh();
         yield chunk;
       }
-      ended.signal.throwIfAborted();
+      finished.signal.throwIfAborted();
     } catch (error) {
-      throw ended.signal.aborted ? ended.signal.reason : connectionError(error);
+      throw finished.signal.aborted ? finished.signal.reason : connectionError(error);
     } finally {
       end();
     }
@@ -106,8 +110,13 @@ export async function readUpTo(body: AsyncIterable<Buffer>, bytesMax: number): P
   return Buffer.concat(chunks);
 }
 
-async function send(outgoing: ClientRequest, body: Uint8Array, asksFirst: boolean, signal: AbortSignal) {
-  if (asksFirst) {
+async function send(
+  outgoing: ClientRequest,
+  body: Uint8Array,
+  expectsContinue: boolean,
+  signal: AbortSignal,
+) {
+  if (expectsContinue) {
     outgoing.flushHeaders();
     await new Promise((resolve) => {
       outgoing.once('continue', resolve);

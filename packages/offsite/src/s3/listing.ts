@@ -1,8 +1,8 @@
 /** Paginated listings. A listing is either complete or an error, because retention decides what to delete from it. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { OffsiteError } from '../formats/offsite-error.js';
-import type { Client, S3Request } from './client.js';
-import { elements, isBalanced, isDocument, textOf } from './xml.js';
+import type { S3Client, S3Request } from './client.js';
+import { hasBalancedTags, isXmlDocument, xmlElements, xmlElementText } from './xml.js';
 
 export interface StoredObject {
   readonly key: string;
@@ -42,7 +42,7 @@ export interface ListBounds {
 }
 
 export function listObjects(
-  client: Client,
+  client: S3Client,
   prefix: string,
   { startAfter, isEnough }: ListBounds = {},
 ): Promise<StoredObject[]> {
@@ -50,7 +50,7 @@ export function listObjects(
 }
 
 export function objectPages(
-  client: Client,
+  client: S3Client,
   prefix: string,
   startAfter?: string,
 ): AsyncGenerator<StoredObject[]> {
@@ -60,29 +60,29 @@ export function objectPages(
     root: 'ListBucketResult',
     entry: 'Contents',
     next(xml, last) {
-      const token = textOf(xml, 'NextContinuationToken');
+      const token = xmlElementText(xml, 'NextContinuationToken');
       if (token) return { ...query, 'continuation-token': token };
       // Some servers implement only the first version of this request, and have ignored `start-after` too.
       return last && { prefix, marker: startAfter && startAfter > last.key ? startAfter : last.key };
     },
     parse(xml) {
-      const key = textOf(xml, 'Key');
-      const sizeBytes = Number(textOf(xml, 'Size'));
-      const modifiedAt: string | null = new Date(textOf(xml, 'LastModified') ?? '').toJSON();
+      const key = xmlElementText(xml, 'Key');
+      const sizeBytes = Number(xmlElementText(xml, 'Size'));
+      const modifiedAt: string | null = new Date(xmlElementText(xml, 'LastModified') ?? '').toJSON();
       return key && modifiedAt && sizeBytes >= 0 ? { key, sizeBytes, modifiedAt } : undefined;
     },
   });
 }
 
-export function listUnfinishedUploads(client: Client, prefix: string): Promise<UnfinishedUpload[]> {
+export function listUnfinishedUploads(client: S3Client, prefix: string): Promise<UnfinishedUpload[]> {
   const query = { uploads: '', prefix };
   const pages = pagesOf<UnfinishedUpload>(client, {
     request: { action: 'list the unfinished uploads in', subject: prefix, method: 'GET', query },
     root: 'ListMultipartUploadsResult',
     entry: 'Upload',
     next(xml) {
-      const key = textOf(xml, 'NextKeyMarker');
-      const uploadId = textOf(xml, 'NextUploadIdMarker');
+      const key = xmlElementText(xml, 'NextKeyMarker');
+      const uploadId = xmlElementText(xml, 'NextUploadIdMarker');
       return {
         ...query,
         ...(key && { 'key-marker': key }),
@@ -90,9 +90,9 @@ export function listUnfinishedUploads(client: Client, prefix: string): Promise<U
       };
     },
     parse(xml, serverNowMs) {
-      const key = textOf(xml, 'Key');
-      const uploadId = textOf(xml, 'UploadId');
-      const startedMs = Date.parse(textOf(xml, 'Initiated') ?? '');
+      const key = xmlElementText(xml, 'Key');
+      const uploadId = xmlElementText(xml, 'UploadId');
+      const startedMs = Date.parse(xmlElementText(xml, 'Initiated') ?? '');
       const ageMs = startedMs > 0 ? Math.max(0, serverNowMs - startedMs) : undefined;
       return key && uploadId ? { key, uploadId, ageMs } : undefined;
     },
@@ -119,18 +119,21 @@ async function collect<T>(
   return found;
 }
 
-async function* pagesOf<T extends { key: string }>(client: Client, listing: Listing<T>): AsyncGenerator<T[]> {
+async function* pagesOf<T extends { key: string }>(
+  client: S3Client,
+  listing: Listing<T>,
+): AsyncGenerator<T[]> {
   const { request } = listing;
   const visited = new Set<string>();
   const parsePage = (
     xml: string,
     { date = '' }: IncomingHttpHeaders,
   ): { entries: T[]; next?: Query } | undefined => {
-    if (!isDocument(xml, listing.root) || !isWellFormed(xml, listing.entry)) return undefined;
+    if (!isXmlDocument(xml, listing.root) || !isWellFormed(xml, listing.entry)) return undefined;
     const serverNowMs = Date.parse(date) || Date.now();
-    const entries = elements(xml, listing.entry).map((element) => listing.parse(element, serverNowMs));
+    const entries = xmlElements(xml, listing.entry).map((element) => listing.parse(element, serverNowMs));
     if (!entries.every((entry) => entry !== undefined)) return undefined;
-    if (textOf(xml, 'IsTruncated') !== 'true') return { entries };
+    if (xmlElementText(xml, 'IsTruncated') !== 'true') return { entries };
     const next = listing.next(xml, entries.at(-1));
     const isStuck = next === undefined || visited.has(JSON.stringify(next)) || visited.size >= pagesMax;
     return isStuck ? undefined : { entries, next };
@@ -146,9 +149,9 @@ async function* pagesOf<T extends { key: string }>(client: Client, listing: List
 /** Rejects the damage that would make a page look shorter than it is, or like the last one. */
 function isWellFormed(xml: string, entry: string): boolean {
   return (
-    isBalanced(xml, entry) &&
-    isBalanced(xml, 'IsTruncated') &&
-    elements(xml, entry).every((element) => elements(element, 'Key').length === 1) &&
-    /^(true|[Ff]alse)$/.test(textOf(xml, 'IsTruncated') ?? 'false')
+    hasBalancedTags(xml, entry) &&
+    hasBalancedTags(xml, 'IsTruncated') &&
+    xmlElements(xml, entry).every((element) => xmlElements(element, 'Key').length === 1) &&
+    /^(true|[Ff]alse)$/.test(xmlElementText(xml, 'IsTruncated') ?? 'false')
   );
 }

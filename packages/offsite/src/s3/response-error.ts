@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Credentials } from '../formats/credentials.js';
 import { OffsiteError, type OffsiteErrorKind } from '../formats/offsite-error.js';
-import { textOf } from './xml.js';
+import { xmlElementText } from './xml.js';
 
 export interface ErrorResponse {
   readonly status: number;
@@ -10,7 +10,7 @@ export interface ErrorResponse {
   readonly text: string;
 }
 
-export interface RequestFacts {
+export interface S3RequestContext {
   /** The IAM action that the request needs, such as `s3:PutObject`. */
   readonly permission: string;
   readonly isMultipartWrite: boolean;
@@ -30,10 +30,13 @@ const transientCodes =
   /^(InternalError|ServiceUnavailable|SlowDown|OperationAborted|(KMS\.)?Throttling(Exception)?)$/;
 const kmsPermissions = 'kms:GenerateDataKey and kms:Decrypt';
 
-export function responseError({ status, headers, text }: ErrorResponse, facts: RequestFacts): OffsiteError {
+export function responseError(
+  { status, headers, text }: ErrorResponse,
+  facts: S3RequestContext,
+): OffsiteError {
   const quote = (value: string | undefined) => printable(value ?? '', facts.credentials);
-  const code = quote(textOf(text, 'Code'));
-  const detail = quote(textOf(text, 'Message'));
+  const code = quote(xmlElementText(text, 'Code'));
+  const detail = quote(xmlElementText(text, 'Message'));
   const message = `HTTP ${status}${code && ` ${code}`}${detail && ` (${detail})`}`;
   const error = (kind: OffsiteErrorKind, likelyCause: string, retryable?: boolean) =>
     new OffsiteError(kind, message, likelyCause, retryable);
@@ -41,7 +44,7 @@ export function responseError({ status, headers, text }: ErrorResponse, facts: R
   const skewMs = facts.nowMs - Date.parse(headers.date ?? '');
   if (code === 'RequestTimeTooSkewed' || (status === 403 && Math.abs(skewMs) > skewMsMax))
     return error('clockSkew', `${describeSkew(skewMs)} Synchronize both clocks with NTP.`);
-  const region = quote(headers['x-amz-bucket-region']?.toString() ?? textOf(text, 'Region'));
+  const region = quote(headers['x-amz-bucket-region']?.toString() ?? xmlElementText(text, 'Region'));
   const isOtherRegion = region !== '' && region !== facts.region;
   if (/^(PermanentRedirect|InvalidRegion|IllegalLocation)/.test(code) || (isOtherRegion && status <= 400))
     return error(
@@ -126,10 +129,10 @@ export function responseError({ status, headers, text }: ErrorResponse, facts: R
       'badResponse',
       "The storage server rejected the request. Look up the error code in the server's documentation.",
     );
-  return error('badResponse', notS3);
+  return error('badResponse', notS3EndpointAdvice);
 }
 
-export const notS3 =
+export const notS3EndpointAdvice =
   "Check that the endpoint is the server's S3 API, not its web console or another service.";
 
 function describeSkew(skewMs: number): string {

@@ -1,7 +1,7 @@
 /** Uploads objects. Each part of a multipart upload is kept in memory, so that it can be signed and retried. */
 import { ByteReader, type ByteSource } from '../byte-reader.js';
-import type { Client, S3Request } from './client.js';
-import { escapeXml, isDocument, textOf } from './xml.js';
+import type { S3Client, S3Request } from './client.js';
+import { escapeXml, isXmlDocument, xmlElementText } from './xml.js';
 
 const mebibyte = 1024 * 1024;
 const partBytesMin = 8 * mebibyte;
@@ -12,26 +12,26 @@ const bufferBytesMax = 16 * mebibyte;
 const abortMsMax = 5_000;
 
 /** Leaves a margin of 2% for the encryption overhead. */
-export function planParts(sizeBytes: number): { partBytes: number; concurrency: number } {
+export function planMultipartUpload(sizeBytes: number): { partBytes: number; concurrency: number } {
   const partBytes = Math.max(partBytesMin, Math.ceil((sizeBytes * 1.02) / partsMax / mebibyte) * mebibyte);
   return { partBytes, concurrency: Math.max(1, Math.floor(bufferBytesMax / partBytes)) };
 }
 
 /** Returns the ETag. Requiring one prevents a web server that accepts any request from passing as storage. */
-export function putObject(client: Client, key: string, body: Uint8Array, query = {}): Promise<string> {
+export function putObject(client: S3Client, key: string, body: Uint8Array, query = {}): Promise<string> {
   const request = { action: 'write', subject: key, method: 'PUT', key, query, body } as const;
   return client.call(request, (_, { etag }) => (etag && etag.length <= 256 ? etag : undefined));
 }
 
 /** Returns the number of bytes stored. An object that fits into one part takes one PUT, unless `forceMultipart` is set. */
 export async function uploadObject(
-  client: Client,
+  client: S3Client,
   key: string,
   source: ByteSource,
   sizeBytes: number,
   { forceMultipart = false } = {},
 ) {
-  const { partBytes, concurrency } = planParts(sizeBytes);
+  const { partBytes, concurrency } = planMultipartUpload(sizeBytes);
   const reader = new ByteReader(source);
   const post = { action: 'write', subject: key, method: 'POST', key } as const;
   let uploadId: string | undefined;
@@ -41,11 +41,11 @@ export async function uploadObject(
       return await putObject(client, key, first).then(() => first.length);
     uploadId = await client.call(
       { ...post, query: { uploads: '' } },
-      (xml) => textOf(xml, 'UploadId') || undefined,
+      (xml) => xmlElementText(xml, 'UploadId') || undefined,
     );
     const { etags, storedBytes } = await sendParts(client, { key, uploadId, first, reader, concurrency });
     await client.call({ ...post, query: { uploadId }, ...completion(etags) }, (xml) =>
-      isDocument(xml, 'CompleteMultipartUploadResult') ? true : undefined,
+      isXmlDocument(xml, 'CompleteMultipartUploadResult') ? true : undefined,
     );
     return storedBytes;
   } catch (error) {
@@ -58,7 +58,7 @@ export async function uploadObject(
   }
 }
 
-export async function abortUpload(client: Client, key: string, uploadId: string): Promise<void> {
+export async function abortUpload(client: S3Client, key: string, uploadId: string): Promise<void> {
   const action = 'abort the upload of';
   await client.call({ action, subject: key, method: 'DELETE', key, query: { uploadId } }, () => true);
 }
@@ -72,7 +72,7 @@ interface Multipart {
 }
 
 /** Reads the next part while earlier parts are in transit. The first failure cancels the other parts. */
-async function sendParts(parent: Client, { key, uploadId, first, reader, concurrency }: Multipart) {
+async function sendParts(parent: S3Client, { key, uploadId, first, reader, concurrency }: Multipart) {
   const failure = new AbortController();
   const signal = AbortSignal.any([failure.signal, ...(parent.options.signal ? [parent.options.signal] : [])]);
   const client = parent.with({ signal });

@@ -1,16 +1,16 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Client } from './client.js';
+import type { S3Client } from './client.js';
 import { listObjects } from './listing.js';
-import { escapeXml, textOf } from './xml.js';
+import { escapeXml, xmlElementText } from './xml.js';
 
 const seeded = { seed: 1, numRuns: 1_000 };
 const fragment = fc.constantFrom(...'<Key> </Key> & &amp; &# &#x ; 0 9 999999 fffff d800 lt é'.split(' '));
 
 test('any text survives escaping, and malformed markup never expands', () => {
   const property = fc.property(fc.string({ unit: fragment }), (text) => {
-    expect(textOf(`<Key>${escapeXml(text)}</Key>`, 'Key')).toBe(text);
-    expect(textOf(`<Key>${text}</Key>`, 'Key')!.length).toBeLessThanOrEqual(text.length);
+    expect(xmlElementText(`<Key>${escapeXml(text)}</Key>`, 'Key')).toBe(text);
+    expect(xmlElementText(`<Key>${text}</Key>`, 'Key')!.length).toBeLessThanOrEqual(text.length);
   });
   fc.assert(property, seeded);
 });
@@ -22,7 +22,7 @@ test('a listing with a damaged page is an error, or has as many objects as the b
   const first = page('<IsTruncated>true</IsTruncated><NextContinuationToken>a</NextContinuationToken>');
   const invalid = new Error('the response is invalid');
   const list = (text: string) => {
-    const call: Client['call'] = async ({ query }, parse) => {
+    const call: S3Client['call'] = async ({ query }, parse) => {
       const result = parse(
         query?.['continuation-token'] ? page('<IsTruncated>false</IsTruncated>') : text,
         {},
@@ -30,7 +30,7 @@ test('a listing with a damaged page is an error, or has as many objects as the b
       if (result === undefined) throw invalid;
       return result;
     };
-    return listObjects({ call } as Client, '').then(
+    return listObjects({ call } as S3Client, '').then(
       ({ length }) => length,
       (error: unknown) => error,
     );

@@ -2,7 +2,7 @@
 const entities: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 
 /** Returns the raw content of each `<name>` element. */
-export function elements(xml: string, name: string): string[] {
+export function xmlElements(xml: string, name: string): string[] {
   const open = `<${name}>`;
   const close = `</${name}>`;
   const found: string[] = [];
@@ -16,20 +16,20 @@ export function elements(xml: string, name: string): string[] {
 }
 
 /** Returns the decoded text of the first `<name>` element. */
-export function textOf(xml: string, name: string): string | undefined {
-  return elements(xml, name)[0]?.replace(
+export function xmlElementText(xml: string, name: string): string | undefined {
+  return xmlElements(xml, name)[0]?.replace(
     /&(amp|lt|gt|quot|apos|#\d{1,6}|#x[0-9a-fA-F]{1,5});/g,
     (_, entity: string) => entities[entity] ?? String.fromCodePoint(Number(`0${entity.slice(1)}`)),
   );
 }
 
 /** Whether `xml` is a complete document with this root element. */
-export function isDocument(xml: string, root: string): boolean {
+export function isXmlDocument(xml: string, root: string): boolean {
   return new RegExp(`</${root}>|<${root}(?: [^<>]{0,200})?/>`).test(xml.trimEnd().slice(-300));
 }
 
-/** Whether `name` has as many opening tags as closing tags. Otherwise `elements` would omit an element. */
-export function isBalanced(xml: string, name: string): boolean {
+/** Whether `name` has as many opening tags as closing tags. Otherwise `xmlElements` would omit an element. */
+export function hasBalancedTags(xml: string, name: string): boolean {
   return xml.split(`<${name}>`).length === xml.split(`</${name}>`).length;
 }
 

@@ -2,7 +2,7 @@
 import type { LiveCluster } from '@etcd-agent/coordinator';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { adviceParts } from '../model/advice.js';
-import { counted, sentenceCase } from '../model/text.js';
+import { pluralize, sentenceCase } from '../model/text.js';
 import { Badge } from './icon.js';
 import { Panel } from './panel.js';
 
@@ -10,16 +10,16 @@ export function Advice({ cluster, isStale }: { cluster: LiveCluster; isStale: bo
   const { verdict, problems, advice, runningCommand } = cluster;
   const steps = advice.filter(({ kind }) => kind === 'next').map(({ text }) => text);
   const findings = [...problems, ...advice.filter(({ kind }) => kind === 'note').map(({ text }) => text)];
-  const isCalm = verdict === 'ok' && steps.length === 0 && findings.length === 0;
-  const counts = findings.length > 0 && <span class="aside">{counted(findings.length, 'finding')}</span>;
+  const hasNothingToReport = verdict === 'ok' && steps.length === 0 && findings.length === 0;
+  const counts = findings.length > 0 && <span class="aside">{pluralize(findings.length, 'finding')}</span>;
   return (
     <Panel id="advice" title="What to do" aside={counts}>
-      {runningCommand !== null && !isCalm && (
+      {runningCommand !== null && !hasNothingToReport && (
         <p class="calm">
           <Badge tone="busy" word="Let the running command finish" />
         </p>
       )}
-      {isCalm && (
+      {hasNothingToReport && (
         <p class="calm">
           {isStale ? (
             <Badge tone="unknown" word="Unknown until the data is current" />
@@ -32,7 +32,7 @@ export function Advice({ cluster, isStale }: { cluster: LiveCluster; isStale: bo
         <ul class="rows">
           {[...new Set(steps)].map((text) => (
             <li key={text}>
-              <Step text={text} />
+              <AdviceStep text={text} />
             </li>
           ))}
         </ul>
@@ -51,7 +51,7 @@ export function Advice({ cluster, isStale }: { cluster: LiveCluster; isStale: bo
   );
 }
 
-export function Step({ text }: { text: string }) {
+export function AdviceStep({ text }: { text: string }) {
   return (
     <div class="step">
       {adviceParts(text).map((part, index) =>

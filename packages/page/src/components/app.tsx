@@ -5,13 +5,13 @@ import { verdictStates } from '../model/states.js';
 import { Advice } from './advice.js';
 import { Backups } from './backups.js';
 import { Certificates } from './certificates.js';
-import { Drawing } from './drawing.js';
+import { NetworkDiagram } from './drawing.js';
 import { Header, StaleBanner } from './header.js';
 import { Icon } from './icon.js';
 import { Members } from './members.js';
 import { Summary } from './summary.js';
 import { Timeline } from './timeline.js';
-import { useLive } from './use-live.js';
+import { useLiveStatus } from './use-live.js';
 
 export function App() {
   // Without this, an exception would leave old data on the screen, still marked as live.
@@ -26,7 +26,7 @@ export function App() {
 }
 
 function Page() {
-  const { live, freshness } = useLive();
+  const { live, freshness } = useLiveStatus();
   const cluster = live?.cluster ?? undefined;
   const isStale = freshness.problem !== undefined;
   const title = cluster && `${isStale ? 'Stale' : verdictStates[cluster.verdict].word} · ${cluster.name}`;
@@ -58,7 +58,7 @@ function Cluster({ cluster, isStale }: { cluster: LiveCluster; isStale: boolean 
         <Timeline cluster={cluster} />
       </div>
       <div class="column">
-        <Drawing cluster={cluster} />
+        <NetworkDiagram cluster={cluster} />
         <Backups cluster={cluster} />
       </div>
       <div class="column">

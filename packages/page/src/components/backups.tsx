@@ -1,9 +1,9 @@
 import type { LiveBackups, LiveCluster } from '@etcd-agent/coordinator';
-import type { State } from '../model/states.js';
-import { ageText } from '../model/text.js';
-import { Panel, Row } from './panel.js';
+import type { DisplayState } from '../model/states.js';
+import { formatAge } from '../model/text.js';
+import { Panel, PanelRow } from './panel.js';
 
-const stateBackups: Readonly<Record<NonNullable<LiveBackups['state']>['state'], State>> = {
+const stateBackups: Readonly<Record<NonNullable<LiveBackups['state']>['state'], DisplayState>> = {
   current: { tone: 'good', word: 'Current' },
   pending: { tone: 'warn', word: 'Not uploaded' },
   noKey: { tone: 'warn', word: 'No encryption key' },
@@ -17,21 +17,21 @@ export function Backups({ cluster: { backups, observedAt } }: { cluster: LiveClu
   return (
     <Panel id="backups" title="Backups">
       <ul class="rows">
-        <Row
+        <PanelRow
           name="Snapshots"
           detail={snapshots.newest ? `${schedule}, newest on ${snapshots.newest.node}` : schedule}
           state={ageState(snapshots, snapshots.every !== null)}
         />
-        <Row
+        <PanelRow
           name="Off-site"
           detail={uploads?.destination ?? 'no S3 destination'}
           state={uploads ? ageState(uploads, true) : { tone: 'paused', word: 'Off' }}
         />
-        {archive && <Row name="Log archive" detail="continuous" state={lagState(archive)} />}
+        {archive && <PanelRow name="Log archive" detail="continuous" state={lagState(archive)} />}
         {state && (
-          <Row
+          <PanelRow
             name="State and CAs"
-            detail={uploadedMs === undefined ? 'never uploaded' : `uploaded ${ageText(uploadedMs)} ago`}
+            detail={uploadedMs === undefined ? 'never uploaded' : `uploaded ${formatAge(uploadedMs)} ago`}
             state={stateBackups[state.state]}
           />
         )}
@@ -40,14 +40,14 @@ export function Backups({ cluster: { backups, observedAt } }: { cluster: LiveClu
   );
 }
 
-function lagState({ lagMs, degraded }: NonNullable<LiveBackups['archive']>): State {
+function lagState({ lagMs, degraded }: NonNullable<LiveBackups['archive']>): DisplayState {
   if (lagMs === null) return { tone: 'unknown', word: 'Unknown' };
-  const lag = `${ageText(lagMs)} behind`;
+  const lag = `${formatAge(lagMs)} behind`;
   return degraded ? { tone: 'warn', word: `Degraded, ${lag}` } : { tone: 'good', word: lag };
 }
 
-function ageState({ newest, overdue }: Omit<LiveBackups['snapshots'], 'every'>, isScheduled: boolean): State {
-  const age = newest && `${ageText(newest.ageMs)} ago`;
+function ageState({ newest, overdue }: Omit<LiveBackups['snapshots'], 'every'>, isScheduled: boolean): DisplayState {
+  const age = newest && `${formatAge(newest.ageMs)} ago`;
   if (overdue) return { tone: 'warn', word: age ? `Overdue, ${age}` : 'Overdue' };
   if (!isScheduled) return { tone: 'paused', word: age ?? 'Off' };
   return age ? { tone: 'good', word: age } : { tone: 'unknown', word: 'None yet' };

@@ -1,10 +1,10 @@
 /** Certificates by expiry. Those with the same name and expiry day share a row. If all are good, one line is enough. */
 import type { LiveCertificate } from '@etcd-agent/coordinator';
 import { useState } from 'preact/hooks';
-import type { State } from '../model/states.js';
-import { counted, dateText } from '../model/text.js';
+import type { DisplayState } from '../model/states.js';
+import { pluralize, formatDate } from '../model/text.js';
 import { Badge } from './icon.js';
-import { Panel, Row } from './panel.js';
+import { Panel, PanelRow } from './panel.js';
 
 export function Certificates({ certificates }: { certificates: readonly LiveCertificate[] }) {
   const [isExpanded, setExpanded] = useState(false);
@@ -16,7 +16,7 @@ export function Certificates({ certificates }: { certificates: readonly LiveCert
     groups.set(key, [...(groups.get(key) ?? []), each]);
   }
   const [first] = certificates;
-  const expiry = first && `earliest expiry ${dateText(new Date(first.notAfter))}`;
+  const expiry = first && `earliest expiry ${formatDate(new Date(first.notAfter))}`;
   const isHealthy = first !== undefined && certificates.every(isGood);
   const aside = isHealthy ? (
     <span class="line" title={expiry}>
@@ -33,7 +33,7 @@ export function Certificates({ certificates }: { certificates: readonly LiveCert
       {first === undefined && <p class="empty">No certificates were reported.</p>}
       <ul class="rows">
         {[...groups].map(([key, group]) => (
-          <Row
+          <PanelRow
             key={key}
             name={group[0]!.name}
             detail={group.map(({ node }) => node).join(', ')}
@@ -45,8 +45,8 @@ export function Certificates({ certificates }: { certificates: readonly LiveCert
   );
 }
 
-function expiryState({ standing, daysLeft }: LiveCertificate): State {
-  const left = daysLeft < 1 ? 'under a day' : counted(daysLeft, 'day');
+function expiryState({ standing, daysLeft }: LiveCertificate): DisplayState {
+  const left = daysLeft < 1 ? 'under a day' : pluralize(daysLeft, 'day');
   switch (standing) {
     case 'good':
       return { tone: 'good', word: left };

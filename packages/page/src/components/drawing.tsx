@@ -1,16 +1,16 @@
 /** Draws the members, the links between them and any partition. */
 import type { LiveCluster } from '@etcd-agent/coordinator';
-import { canvas, type Edge, networkOf, type PlacedNode } from '../model/network.js';
+import { canvasSize, type NetworkEdge, networkGraphOf, type PositionedNode } from '../model/network.js';
 import { nodeState, roleOf } from '../model/states.js';
-import { counted, shortName } from '../model/text.js';
-import { EdgeLine, edgeWords, linkText } from './edge-line.js';
-import { Badge, Shape } from './icon.js';
+import { pluralize, shortName } from '../model/text.js';
+import { EdgeLine, edgeLabels, linkText } from './edge-line.js';
+import { Badge, IconShape } from './icon.js';
 import { Panel } from './panel.js';
 
-export function Drawing({ cluster }: { cluster: LiveCluster }) {
-  const { nodes, edges, sides } = networkOf(cluster);
+export function NetworkDiagram({ cluster }: { cluster: LiveCluster }) {
+  const { nodes, edges, sides } = networkGraphOf(cluster);
   const radius = nodes.length > 5 ? 18 : 26;
-  const kinds = (Object.keys(edgeWords) as Edge['kind'][]).filter((each) =>
+  const kinds = (Object.keys(edgeLabels) as NetworkEdge['kind'][]).filter((each) =>
     edges.some(({ kind }) => kind === each),
   );
   const leader = nodes.find(({ node }) => roleOf(node) === 'leader')?.node.name;
@@ -24,9 +24,9 @@ export function Drawing({ cluster }: { cluster: LiveCluster }) {
     <Panel id="network" title="Network" aside={aside}>
       <svg
         class="drawing"
-        viewBox={`${-canvas.width / 2} ${-canvas.height / 2} ${canvas.width} ${canvas.height}`}
+        viewBox={`${-canvasSize.width / 2} ${-canvasSize.height / 2} ${canvasSize.width} ${canvasSize.height}`}
         role="img"
-        aria-label={`${counted(nodes.length, 'node')}, ${leader === undefined ? 'no leader' : `leader ${leader}`}`}
+        aria-label={`${pluralize(nodes.length, 'node')}, ${leader === undefined ? 'no leader' : `leader ${leader}`}`}
       >
         {sides.map((side) => (
           <Side key={side[0]!.node.name} side={side} radius={radius} />
@@ -53,7 +53,7 @@ export function Drawing({ cluster }: { cluster: LiveCluster }) {
             <svg viewBox="0 -9 40 18" aria-hidden="true">
               <EdgeLine kind={kind} from={{ x: 0, y: 0 }} to={{ x: 40, y: 0 }} margin={1} isMarked />
             </svg>
-            {edgeWords[kind]}
+            {edgeLabels[kind]}
           </li>
         ))}
       </ul>
@@ -72,12 +72,12 @@ export function Drawing({ cluster }: { cluster: LiveCluster }) {
 }
 
 /** Shades one side of a partition. A wide, rounded stroke pads the polygon. */
-function Side({ side, radius }: { side: readonly PlacedNode[]; radius: number }) {
+function Side({ side, radius }: { side: readonly PositionedNode[]; radius: number }) {
   const corners = side.map(({ x, y }) => `${x} ${y}`);
   return <path class="side" d={`M${corners.join('L')}z`} stroke-width={2 * radius + 20} />;
 }
 
-function Node({ placed: { node, x, y }, radius }: { placed: PlacedNode; radius: number }) {
+function Node({ placed: { node, x, y }, radius }: { placed: PositionedNode; radius: number }) {
   const { tone, word } = nodeState(node);
   const role = roleOf(node);
   const caption = [role, tone === 'good' ? undefined : word.toLowerCase()].filter(Boolean).join(', ');
@@ -90,7 +90,7 @@ function Node({ placed: { node, x, y }, radius }: { placed: PlacedNode; radius: 
       {role === 'leader' && <circle class="halo" r={radius + 4.5} />}
       <circle class="body" r={radius} />
       <g transform={`scale(${radius / 17})`}>
-        <Shape tone={tone} />
+        <IconShape tone={tone} />
       </g>
       {role === 'leader' && (
         <g class="crown" transform={`translate(${radius * 0.85} ${-radius * 0.85})`}>

@@ -1,8 +1,8 @@
 /** Draws the link between two nodes. Each kind has its own line pattern and mark. */
 import type { LiveLink } from '@etcd-agent/coordinator';
-import type { Edge, Point } from '../model/network.js';
+import type { NetworkEdge, Point } from '../model/network.js';
 
-export const edgeWords: Readonly<Record<Edge['kind'], string>> = {
+export const edgeLabels: Readonly<Record<NetworkEdge['kind'], string>> = {
   up: 'connected',
   partial: 'etcd or agent failing',
   oneWay: 'one way only',
@@ -11,11 +11,11 @@ export const edgeWords: Readonly<Record<Edge['kind'], string>> = {
 };
 
 export function linkText({ from, to, state, text }: LiveLink): string {
-  return `${from} to ${to}: ${state === 'unknown' ? edgeWords.unknown : text}`;
+  return `${from} to ${to}: ${state === 'unknown' ? edgeLabels.unknown : text}`;
 }
 
 interface EdgeLineProps {
-  readonly kind: Edge['kind'];
+  readonly kind: NetworkEdge['kind'];
   readonly from: Point;
   readonly to: Point;
   /** The distance between each point and its end of the line. */

@@ -1,10 +1,10 @@
 import type { LiveCluster } from '@etcd-agent/coordinator';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Freshness } from '../model/freshness.js';
-import { ageText } from '../model/text.js';
-import { Step } from './advice.js';
+import { formatAge } from '../model/text.js';
+import { AdviceStep } from './advice.js';
 import { Badge, Icon } from './icon.js';
-import { Choice } from './panel.js';
+import { OptionPicker } from './panel.js';
 
 export function Header({ cluster, freshness }: { cluster: LiveCluster | undefined; freshness: Freshness }) {
   const { ageMs, problem } = freshness;
@@ -16,7 +16,7 @@ export function Header({ cluster, freshness }: { cluster: LiveCluster | undefine
       {ageMs !== undefined && (
         <p id="freshness">
           {problem ? <Badge tone="warn" word="Stale" /> : <span class="live">Live</span>}
-          <span class="age">updated {ageText(ageMs)} ago</span>
+          <span class="age">updated {formatAge(ageMs)} ago</span>
         </p>
       )}
       <ThemeChoice />
@@ -35,7 +35,7 @@ export function StaleBanner({ freshness: { ageMs, problem } }: { freshness: Fres
         {problem.what}
       </p>
       {problem.next.map((text) => (
-        <Step key={text} text={text} />
+        <AdviceStep key={text} text={text} />
       ))}
     </div>
   );
@@ -54,7 +54,7 @@ function ThemeChoice() {
       // Storage is disabled, so the choice lasts until the page is closed.
     }
   }, [theme]);
-  return <Choice label="Theme" options={themes} value={theme} onChange={setTheme} />;
+  return <OptionPicker label="Theme" options={themes} value={theme} onChange={setTheme} />;
 }
 
 function storedTheme(): Theme {

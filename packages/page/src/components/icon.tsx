@@ -1,9 +1,9 @@
 /** One shape for each tone, so that no state depends on color. A word always accompanies it. */
-import type { State, Tone } from '../model/states.js';
+import type { DisplayState, StatusTone } from '../model/states.js';
 
 const circle = 'M0-7.5a7.5 7.5 0 1 0 0 15a7.5 7.5 0 1 0 0-15';
 
-const shapes: Readonly<Record<Tone, { readonly outline: string; readonly mark: string }>> = {
+const shapes: Readonly<Record<StatusTone, { readonly outline: string; readonly mark: string }>> = {
   good: { outline: circle, mark: 'M-3.3.2l2.3 2.4 4.3-5' },
   busy: { outline: circle, mark: 'M3.6 0A3.6 3.6 0 1 1 0-3.6' },
   warn: { outline: 'M0-7 7.5 6.5h-15z', mark: 'M0-2v3.2M0 4.2v.1' },
@@ -13,7 +13,7 @@ const shapes: Readonly<Record<Tone, { readonly outline: string; readonly mark: s
 };
 
 /** A shape 16 units wide around the origin, for use inside an SVG element. */
-export function Shape({ tone }: { tone: Tone }) {
+export function IconShape({ tone }: { tone: StatusTone }) {
   return (
     <g class={`shape ${tone}`}>
       <path class="outline" d={shapes[tone].outline} />
@@ -22,15 +22,15 @@ export function Shape({ tone }: { tone: Tone }) {
   );
 }
 
-export function Icon({ tone }: { tone: Tone }) {
+export function Icon({ tone }: { tone: StatusTone }) {
   return (
     <svg class="icon" viewBox="-9 -9 18 18" aria-hidden="true">
-      <Shape tone={tone} />
+      <IconShape tone={tone} />
     </svg>
   );
 }
 
-export function Badge({ tone, word }: State) {
+export function Badge({ tone, word }: DisplayState) {
   return (
     <span class={`badge ${tone}`}>
       <Icon tone={tone} />

@@ -1,7 +1,7 @@
 /** Each node's health, latency, database size and agent. */
 import type { LiveCluster, LiveNode } from '@etcd-agent/coordinator';
 import { activityState, nodeState, roleOf } from '../model/states.js';
-import { sizeText } from '../model/text.js';
+import { formatSize } from '../model/text.js';
 import { Badge } from './icon.js';
 import { Panel } from './panel.js';
 
@@ -94,10 +94,10 @@ function Latency({ figures, slow }: NonNullable<LiveNode['latency']>) {
 
 /** The solid part of the bar is in use; defragmentation would free the pale part. */
 function Database({ sizeBytes, inUseBytes, quotaBytes }: NonNullable<LiveNode['database']>) {
-  if (quotaBytes === null || quotaBytes <= 0) return <dd>{sizeText(sizeBytes)}, quota unknown</dd>;
+  if (quotaBytes === null || quotaBytes <= 0) return <dd>{formatSize(sizeBytes)}, quota unknown</dd>;
   const percent = Math.floor((100 * sizeBytes) / quotaBytes);
   const width = (bytes: number) => `${Math.min(100, Math.max(1, (100 * bytes) / quotaBytes))}%`;
-  const inUse = inUseBytes === null ? undefined : `${sizeText(inUseBytes)} in use`;
+  const inUse = inUseBytes === null ? undefined : `${formatSize(inUseBytes)} in use`;
   const tone = percent >= 100 ? 'bad' : percent >= nearQuotaPercent ? 'warn' : undefined;
   return (
     <dd class={`database ${tone ?? ''}`} title={inUse}>
@@ -106,7 +106,7 @@ function Database({ sizeBytes, inUseBytes, quotaBytes }: NonNullable<LiveNode['d
         <rect class="used" width={width(inUseBytes ?? sizeBytes)} height="100%" />
       </svg>
       <span class="size">
-        {sizeText(sizeBytes)} of {sizeText(quotaBytes)}
+        {formatSize(sizeBytes)} of {formatSize(quotaBytes)}
       </span>
       <span class="percent">{tone ? <Badge tone={tone} word={`${percent}%`} /> : `${percent}%`}</span>
       <span class="spoken">{inUse}</span>

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import type { State } from '../model/states.js';
+import type { DisplayState } from '../model/states.js';
 import { Badge } from './icon.js';
 
 interface PanelProps {
@@ -28,7 +28,7 @@ export function Panel({ id, title, aside, isCollapsed = false, children }: Panel
   );
 }
 
-export function Row({ name, detail, state }: { name: string; detail: string; state: State }) {
+export function PanelRow({ name, detail, state }: { name: string; detail: string; state: DisplayState }) {
   return (
     <li class="line">
       <span class="name" title={name}>
@@ -42,14 +42,14 @@ export function Row({ name, detail, state }: { name: string; detail: string; sta
   );
 }
 
-interface ChoiceProps<Value extends string> {
+interface OptionPickerProps<Value extends string> {
   readonly label: string;
   readonly options: Readonly<Record<Value, string>>;
   readonly value: Value;
   readonly onChange: (value: Value) => void;
 }
 
-export function Choice<Value extends string>({ label, options, value, onChange }: ChoiceProps<Value>) {
+export function OptionPicker<Value extends string>({ label, options, value, onChange }: OptionPickerProps<Value>) {
   return (
     <fieldset class="choice" aria-label={label}>
       {(Object.keys(options) as Value[]).map((each) => (

@@ -1,49 +1,49 @@
 /** The three answers at the top of the page: health, failures tolerated, and what the agents are doing. */
 import type { LiveCluster } from '@etcd-agent/coordinator';
 import type { ComponentChildren } from 'preact';
-import { agentsState, healthDetail, type State, toleranceState, verdictStates } from '../model/states.js';
-import { counted } from '../model/text.js';
+import { agentsState, healthDetail, type DisplayState, faultToleranceState, verdictStates } from '../model/states.js';
+import { pluralize } from '../model/text.js';
 import { Icon } from './icon.js';
 
 export function Summary({ cluster, isStale }: { cluster: LiveCluster; isStale: boolean }) {
   const { voters, needed } = cluster.quorum;
-  const tolerance = toleranceState(cluster);
+  const tolerance = faultToleranceState(cluster);
   const agents = agentsState(cluster);
   return (
     <>
-      <Answer
+      <SummaryCard
         id="health"
         title="Cluster"
         state={verdictStates[cluster.verdict]}
         detail={healthDetail(cluster)}
         isStale={isStale}
       />
-      <Answer
+      <SummaryCard
         id="tolerance"
         title="Failure tolerance"
         state={tolerance}
-        detail={`Quorum needs ${needed} of ${counted(voters, 'voter')}`}
+        detail={`Quorum needs ${needed} of ${pluralize(voters, 'voter')}`}
         isStale={isStale}
       >
         <Voters {...cluster.quorum} />
-      </Answer>
-      <Answer id="agents" title="Agents" state={agents} detail={agents.detail} isStale={isStale} />
+      </SummaryCard>
+      <SummaryCard id="agents" title="Agents" state={agents} detail={agents.detail} isStale={isStale} />
     </>
   );
 }
 
-interface AnswerProps {
+interface SummaryCardProps {
   readonly id: string;
   readonly title: string;
-  readonly state: State;
+  readonly state: DisplayState;
   readonly detail: string;
   readonly isStale: boolean;
   readonly children?: ComponentChildren;
 }
 
 /** Stale data gives no answer: an old "Healthy" in large type would be read as the current state. */
-function Answer({ id, title, state, detail, isStale, children }: AnswerProps) {
-  const { tone, word }: State = isStale ? { tone: 'unknown', word: 'Unknown' } : state;
+function SummaryCard({ id, title, state, detail, isStale, children }: SummaryCardProps) {
+  const { tone, word }: DisplayState = isStale ? { tone: 'unknown', word: 'Unknown' } : state;
   const text = isStale ? `Last known: ${state.word}. ${detail}` : detail;
   return (
     <section class={`answer ${tone}`} id={id} aria-labelledby={`${id}-title`}>

@@ -1,14 +1,14 @@
 /** The agents' events and the operators' commands, newest first. */
 import type { LiveCluster, TimelineEntry } from '@etcd-agent/coordinator';
 import { useMemo, useState } from 'preact/hooks';
-import type { State } from '../model/states.js';
-import { clockText, dateText, zoneText } from '../model/text.js';
+import type { DisplayState } from '../model/states.js';
+import { formatTime, formatDate, formatTimeZone } from '../model/text.js';
 import { Icon } from './icon.js';
-import { Choice, Panel } from './panel.js';
+import { OptionPicker, Panel } from './panel.js';
 
 const sources = { all: 'All', agent: 'Agents', operator: 'Operators' } as const;
 
-const kinds: Readonly<Record<TimelineEntry['kind'], State>> = {
+const kinds: Readonly<Record<TimelineEntry['kind'], DisplayState>> = {
   started: { tone: 'busy', word: 'started' },
   done: { tone: 'good', word: 'done' },
   failed: { tone: 'bad', word: 'failed' },
@@ -22,14 +22,14 @@ export function Timeline({ cluster: { timeline, observedAt } }: { cluster: LiveC
   const days = useMemo(() => {
     const byDay = new Map<string, TimelineEntry[]>();
     for (const entry of timeline.filter((each) => source === 'all' || each.source === source)) {
-      const day = dateText(new Date(entry.at));
+      const day = formatDate(new Date(entry.at));
       byDay.set(day, [...(byDay.get(day) ?? []), entry]);
     }
-    const today = dateText(new Date(observedAt));
+    const today = formatDate(new Date(observedAt));
     return [...byDay].map(([day, entries]) => (
       <div key={day}>
         <h3>
-          {day === today ? 'Today' : day} <span>{zoneText(new Date(entries[0]!.at))}</span>
+          {day === today ? 'Today' : day} <span>{formatTimeZone(new Date(entries[0]!.at))}</span>
         </h3>
         <ol>
           {entries.map((entry) => (
@@ -39,7 +39,7 @@ export function Timeline({ cluster: { timeline, observedAt } }: { cluster: LiveC
       </div>
     ));
   }, [timeline, observedAt, source]);
-  const filter = <Choice label="Show entries from" options={sources} value={source} onChange={setSource} />;
+  const filter = <OptionPicker label="Show entries from" options={sources} value={source} onChange={setSource} />;
   return (
     <Panel id="timeline" title="Timeline" aside={filter}>
       {days.length === 0 ? <p class="empty">No repairs or changes have been recorded.</p> : days}
@@ -51,7 +51,7 @@ function Entry({ entry: { at, nodes, kind, rule, title, text } }: { entry: Timel
   const { tone, word } = kinds[kind];
   return (
     <li class="entry" data-rule={rule}>
-      <time dateTime={at}>{clockText(new Date(at))}</time>
+      <time dateTime={at}>{formatTime(new Date(at))}</time>
       <Icon tone={tone} />
       <p class="line">
         <span class="what">

@@ -1,19 +1,22 @@
 /** Subscribes to the server's documents, and renders again every second so that the data ages without them. */
-import type { LiveDocument } from '@etcd-agent/coordinator';
+import type { LiveStatusDocument } from '@etcd-agent/coordinator';
 import { useEffect, useState } from 'preact/hooks';
-import { type Connection, type Freshness, freshnessOf } from '../model/freshness.js';
+import { type ConnectionState, type Freshness, freshnessOf } from '../model/freshness.js';
 
 const retryMs = 3_000;
 
 interface Received {
-  readonly live: LiveDocument;
+  readonly live: LiveStatusDocument;
   readonly wallMs: number;
   readonly monotonicMs: number;
 }
 
-export function useLive(): { readonly live: LiveDocument | undefined; readonly freshness: Freshness } {
+export function useLiveStatus(): {
+  readonly live: LiveStatusDocument | undefined;
+  readonly freshness: Freshness;
+} {
   const [received, setReceived] = useState<Received>();
-  const [connection, setConnection] = useState<Connection>('connecting');
+  const [connection, setConnection] = useState<ConnectionState>('connecting');
   const [, setTicks] = useState(0);
 
   useEffect(() => {

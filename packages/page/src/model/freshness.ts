@@ -1,8 +1,8 @@
 /** Decides whether the data on the page is current. Uses only differences between times on the same clock. */
-import type { LiveDocument } from '@etcd-agent/coordinator';
+import type { LiveStatusDocument } from '@etcd-agent/coordinator';
 
 /** `lost`: the server does not respond. `refused`: it responds, but rejects this page. */
-export type Connection = 'connecting' | 'open' | 'lost' | 'refused';
+export type ConnectionState = 'connecting' | 'open' | 'lost' | 'refused';
 
 export interface Freshness {
   /** The age of the observation, or undefined if there has been none. */
@@ -18,8 +18,8 @@ const connectionProblems = {
 };
 
 export function freshnessOf(
-  live: LiveDocument | undefined,
-  connection: Connection,
+  live: LiveStatusDocument | undefined,
+  connection: ConnectionState,
   sinceReceivedMs: number,
 ): Freshness {
   const ageMs = live?.cluster

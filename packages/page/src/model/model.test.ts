@@ -1,11 +1,11 @@
-import { type LiveCluster, type LiveLink, liveSamples } from '@etcd-agent/coordinator';
+import { type LiveCluster, type LiveLink, loadLiveSamples } from '@etcd-agent/coordinator';
 import { describe, expect, test } from 'vitest';
 import { freshnessOf } from './freshness.js';
-import { canvas, networkOf } from './network.js';
-import { agentsState, healthDetail, toleranceState } from './states.js';
-import { sentenceCase, shortName, sizeText } from './text.js';
+import { canvasSize, networkGraphOf } from './network.js';
+import { agentsState, faultToleranceState, healthDetail } from './states.js';
+import { formatSize, sentenceCase, shortName } from './text.js';
 
-const samples = await liveSamples();
+const samples = await loadLiveSamples();
 const healthy = samples.healthy.cluster!;
 
 describe('the freshness of the data on the status page', () => {
@@ -36,12 +36,12 @@ describe('the network diagram', () => {
     ['unknown', 'unknown', 'unknown'],
   ] as const)(
     'a connection between two nodes that is %s in one direction and %s in the other is drawn as %s',
-    (there, back, kind) => {
+    (forward, reverse, kind) => {
       const links: LiveLink[] = [
-        { from: 'etcd1', to: 'etcd2', state: there, text: '' },
-        { from: 'etcd2', to: 'etcd1', state: back, text: '' },
+        { from: 'etcd1', to: 'etcd2', state: forward, text: '' },
+        { from: 'etcd2', to: 'etcd1', state: reverse, text: '' },
       ];
-      const { edges } = networkOf({ ...healthy, links });
+      const { edges } = networkGraphOf({ ...healthy, links });
       expect(edges.map((edge) => edge.kind)).toEqual([kind]);
       if (kind === 'oneWay') expect(edges[0]!.from.node.name).toBe('etcd2');
     },
@@ -52,15 +52,15 @@ describe('the network diagram', () => {
       for (let minority = 0; minority <= count / 2; minority += 1) {
         const names = Array.from({ length: count }, (_, index) => `n${index}`);
         const partition = minority === 0 ? [] : [names.slice(minority), names.slice(0, minority)];
-        const { nodes } = networkOf({
+        const { nodes } = networkGraphOf({
           ...healthy,
           partition,
           nodes: names.map((name) => ({ ...healthy.nodes[0]!, name })),
         });
         expect(nodes).toHaveLength(count);
         for (const a of nodes) {
-          expect(Math.abs(a.x)).toBeLessThan(canvas.width / 2 - 40);
-          expect(Math.abs(a.y)).toBeLessThan(canvas.height / 2 - 55);
+          expect(Math.abs(a.x)).toBeLessThan(canvasSize.width / 2 - 40);
+          expect(Math.abs(a.y)).toBeLessThan(canvasSize.height / 2 - 55);
           for (const b of nodes) if (a !== b) expect(Math.hypot(a.x - b.x, a.y - b.y)).toBeGreaterThan(70);
         }
       }
@@ -70,9 +70,9 @@ describe('the network diagram', () => {
 describe('the cluster summary on the status page', () => {
   test('does not report a lost quorum if the coordinator cannot check it', () => {
     const lost = samples.noQuorum.cluster!;
-    expect(toleranceState(lost).tone).toBe('bad');
+    expect(faultToleranceState(lost).tone).toBe('bad');
     for (const verdict of ['unreachable', 'identity', 'failed'] as const)
-      expect(toleranceState({ ...lost, verdict }).tone).toBe('unknown');
+      expect(faultToleranceState({ ...lost, verdict }).tone).toBe('unknown');
   });
 
   test('names the agent that needs an operator before one that is repairing', () => {
@@ -98,7 +98,7 @@ test('advice text gets a capital first letter, unless it starts with a node name
 });
 
 test('sizes are shown in binary units, and long node names are shortened in the middle or to their first DNS label', () => {
-  expect([0, 20_480, 1.5 * 1024 ** 3].map(sizeText)).toEqual(['0 B', '20 KiB', '1.5 GiB']);
+  expect([0, 20_480, 1.5 * 1024 ** 3].map(formatSize)).toEqual(['0 B', '20 KiB', '1.5 GiB']);
   expect(
     ['etcd-frankfurt-12', 'etcd1.example.org', '10.20.30.140'].map((name) => shortName(name, 9)),
   ).toEqual(['etcd…t-12', 'etcd1', '10.2….140']);

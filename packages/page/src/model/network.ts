@@ -6,42 +6,42 @@ export interface Point {
   readonly y: number;
 }
 
-export interface PlacedNode extends Point {
+export interface PositionedNode extends Point {
   readonly node: LiveNode;
 }
 
-export interface Edge {
+export interface NetworkEdge {
   /** For `oneWay`, `from` cannot reach `to`, but `to` reaches `from`. */
-  readonly from: PlacedNode;
-  readonly to: PlacedNode;
+  readonly from: PositionedNode;
+  readonly to: PositionedNode;
   readonly kind: LiveLink['state'] | 'oneWay';
   readonly crossesPartition: boolean;
   readonly links: readonly LiveLink[];
 }
 
-export interface Network {
-  readonly nodes: readonly PlacedNode[];
-  readonly edges: readonly Edge[];
+export interface NetworkGraph {
+  readonly nodes: readonly PositionedNode[];
+  readonly edges: readonly NetworkEdge[];
   /** The nodes on each side of a partition, in ring order. */
-  readonly sides: readonly (readonly PlacedNode[])[];
+  readonly sides: readonly (readonly PositionedNode[])[];
 }
 
 /** The origin is the center of the drawing. */
-export const canvas = { width: 420, height: 400 } as const;
+export const canvasSize = { width: 420, height: 400 } as const;
 
 /** Extra space between the sides of a partition, in units of the distance between neighbors. */
 const partitionGap = 0.4;
 
-export function networkOf({ nodes, links, partition }: LiveCluster): Network {
+export function networkGraphOf({ nodes, links, partition }: LiveCluster): NetworkGraph {
   const sideOf = ({ name }: LiveNode) => partition.findIndex((names) => names.includes(name));
   const ordered = nodes.filter(({ isRemoved }) => !isRemoved).toSorted((a, b) => sideOf(a) - sideOf(b));
   const sides = [...new Set(ordered.map(sideOf))];
   const gap = sides.length > 1 && ordered.length > 4 ? partitionGap : 0;
   const slots = ordered.map((node, index) => index + gap * sides.indexOf(sideOf(node)));
   const points = ring(slots.map((slot) => slot / (ordered.length + gap * sides.length)));
-  const placed = ordered.map((node, index) => ({ node, ...points[index]! }));
-  const edges = placed.flatMap((a, index) =>
-    placed.slice(index + 1).flatMap((b): Edge[] => {
+  const positioned = ordered.map((node, index) => ({ node, ...points[index]! }));
+  const edges = positioned.flatMap((a, index) =>
+    positioned.slice(index + 1).flatMap((b): NetworkEdge[] => {
       const sideA = sideOf(a.node);
       const sideB = sideOf(b.node);
       const edge = edgeBetween(a, b, links);
@@ -50,10 +50,10 @@ export function networkOf({ nodes, links, partition }: LiveCluster): Network {
     }),
   );
   return {
-    nodes: placed,
+    nodes: positioned,
     edges,
     sides: partition
-      .map((_, side) => placed.filter(({ node }) => sideOf(node) === side))
+      .map((_, side) => positioned.filter(({ node }) => sideOf(node) === side))
       .filter((side) => side.length > 0),
   };
 }
@@ -71,8 +71,12 @@ function ring(turns: readonly number[]): Point[] {
   return points.map(({ x, y }) => ({ x, y: y - middle }));
 }
 
-function edgeBetween(a: PlacedNode, b: PlacedNode, all: readonly LiveLink[]): Omit<Edge, 'crossesPartition'> {
-  const find = (from: PlacedNode, to: PlacedNode) =>
+function edgeBetween(
+  a: PositionedNode,
+  b: PositionedNode,
+  all: readonly LiveLink[],
+): Omit<NetworkEdge, 'crossesPartition'> {
+  const find = (from: PositionedNode, to: PositionedNode) =>
     all.filter((link) => link.from === from.node.name && link.to === to.node.name);
   const links = [...find(a, b), ...find(b, a)];
   const has = (state: LiveLink['state']) => links.some((link) => link.state === state);

@@ -1,16 +1,16 @@
 /** Maps the states in the document to a word and a tone. Health itself is decided by the coordinator, not here. */
-import type { LiveActivity, LiveCluster, LiveNode, Verdict } from '@etcd-agent/coordinator';
-import { counted } from './text.js';
+import type { ClusterVerdict, LiveAgentActivity, LiveCluster, LiveNode } from '@etcd-agent/coordinator';
+import { pluralize } from './text.js';
 
 /** Each tone has its own shape as well as its own color. */
-export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'paused' | 'unknown';
+export type StatusTone = 'good' | 'busy' | 'warn' | 'bad' | 'paused' | 'unknown';
 
-export interface State {
-  readonly tone: Tone;
+export interface DisplayState {
+  readonly tone: StatusTone;
   readonly word: string;
 }
 
-export const verdictStates: Readonly<Record<Verdict, State>> = {
+export const verdictStates: Readonly<Record<ClusterVerdict, DisplayState>> = {
   ok: { tone: 'good', word: 'Healthy' },
   degraded: { tone: 'warn', word: 'Degraded' },
   noQuorum: { tone: 'bad', word: 'No quorum' },
@@ -20,7 +20,7 @@ export const verdictStates: Readonly<Record<Verdict, State>> = {
 };
 
 /** In order of importance. */
-const activityStates: Readonly<Record<LiveActivity['kind'] | 'blocked', State>> = {
+const activityStates: Readonly<Record<LiveAgentActivity['kind'] | 'blocked', DisplayState>> = {
   blocked: { tone: 'bad', word: 'Operator needed' },
   repairing: { tone: 'busy', word: 'Repairing' },
   acting: { tone: 'busy', word: 'Working' },
@@ -31,11 +31,11 @@ const activityStates: Readonly<Record<LiveActivity['kind'] | 'blocked', State>> 
   idle: { tone: 'good', word: 'Idle' },
 };
 
-export function activityState(activity: LiveActivity): State {
+export function activityState(activity: LiveAgentActivity): DisplayState {
   return activityStates[activity.kind === 'waiting' && activity.needsPerson ? 'blocked' : activity.kind];
 }
 
-export function nodeState({ isRemoved, member, latency, agent, activity }: LiveNode): State {
+export function nodeState({ isRemoved, member, latency, agent, activity }: LiveNode): DisplayState {
   if (isRemoved) return { tone: 'paused', word: 'Removed' };
   if (activity.kind === 'repairing') return { tone: 'busy', word: 'Repairing' };
   if (member?.health === 'notTaken') return { tone: 'unknown', word: 'Not adopted' };
@@ -57,20 +57,26 @@ export function roleOf({ member }: LiveNode): 'leader' | 'learner' | undefined {
 export function healthDetail({ verdict, health, quorum, nodes, certificates }: LiveCluster): string {
   const text = [health.state, ...health.findings].join('; ');
   if (verdict !== 'degraded' || quorum.healthy < quorum.voters || health.findings.length > 0) return text;
-  const silent = nodes.filter(({ address, isRemoved, agent }) => address && !isRemoved && !agent.connected);
-  if (silent.length > 0) return `${text}; agent unreachable: ${silent.map(({ name }) => name).join(', ')}`;
+  const unreachable = nodes.filter(
+    ({ address, isRemoved, agent }) => address && !isRemoved && !agent.connected,
+  );
+  if (unreachable.length > 0)
+    return `${text}; agent unreachable: ${unreachable.map(({ name }) => name).join(', ')}`;
   const isDue = certificates.some(({ standing }) => standing !== 'good');
   return `${text}; see ${isDue ? 'Certificates' : 'the findings'}`;
 }
 
-export function toleranceState({ verdict, quorum }: LiveCluster): State {
+export function faultToleranceState({ verdict, quorum }: LiveCluster): DisplayState {
   if (verdict === 'noQuorum') return { tone: 'bad', word: 'Quorum lost' };
   if (quorum.healthy < quorum.needed) return { tone: 'unknown', word: 'Unknown' };
-  return { tone: quorum.tolerates > 0 ? 'good' : 'warn', word: counted(quorum.tolerates, 'more failure') };
+  return { tone: quorum.tolerates > 0 ? 'good' : 'warn', word: pluralize(quorum.tolerates, 'more failure') };
 }
 
 /** Summarizes the agents by their most important activity. */
-export function agentsState({ nodes, runningCommand }: LiveCluster): State & { readonly detail: string } {
+export function agentsState({
+  nodes,
+  runningCommand,
+}: LiveCluster): DisplayState & { readonly detail: string } {
   const groups = Object.values(activityStates)
     .map((state) => ({
       state,

@@ -3,19 +3,19 @@
 const units = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 } as const;
 
 /** Formats an age as the command line does, rounding down: `12s`, `3m`, `2h`, `5d`. */
-export function ageText(ms: number): string {
+export function formatAge(ms: number): string {
   const unit = (['d', 'h', 'm'] as const).find((each) => ms >= 2 * units[each]) ?? 's';
   return `${Math.floor(Math.max(0, ms) / units[unit])}${unit}`;
 }
 
-export function sizeText(bytes: number): string {
+export function formatSize(bytes: number): string {
   const names = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
   const power = Math.min(names.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
   const amount = bytes / 1024 ** power;
   return `${Number(amount.toFixed(amount < 100 ? 1 : 0))} ${names[power]}`;
 }
 
-export function counted(count: number, noun: string): string {
+export function pluralize(count: number, noun: string): string {
   return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
 }
 
@@ -31,17 +31,17 @@ export function shortName(name: string, lengthMax: number): string {
 const twoDigits = (value: number) => String(value).padStart(2, '0');
 
 /** The time of day in the browser's time zone. */
-export function clockText(at: Date): string {
+export function formatTime(at: Date): string {
   return [at.getHours(), at.getMinutes(), at.getSeconds()].map(twoDigits).join(':');
 }
 
 /** The date in the browser's time zone, as `2026-03-02`. */
-export function dateText(at: Date): string {
+export function formatDate(at: Date): string {
   return [at.getFullYear(), at.getMonth() + 1, at.getDate()].map(twoDigits).join('-');
 }
 
 /** The browser's time zone, as `UTC` or `UTC+05:30`. */
-export function zoneText(at: Date): string {
+export function formatTimeZone(at: Date): string {
   const minutes = Math.abs(at.getTimezoneOffset());
   const sign = at.getTimezoneOffset() > 0 ? '-' : '+';
   return minutes === 0

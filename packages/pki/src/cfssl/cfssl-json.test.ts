@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { PkiError } from '../pki-error.js';
-import { readConfigJson, readCsrJson } from './cfssl-json.js';
+import { readCfsslConfigJson, readCsrJson } from './cfssl-json.js';
 
 const fixture = (name: string) => readFileSync(new URL(`../testdata/${name}`, import.meta.url), 'utf8');
 const names = [{ C: 'CN', ST: 'Beijing', L: 'Beijing', O: 'etcd', OU: 'etcd Security' }];
@@ -38,7 +38,7 @@ describe('parses the unmodified cfssl files of a manual etcd setup', () => {
   });
 
   test('etcd-gencert.json', () => {
-    expect(readConfigJson(fixture('etcd-gencert.json'), 'config')).toEqual({
+    expect(readCfsslConfigJson(fixture('etcd-gencert.json'), 'config')).toEqual({
       default: {
         usages: ['signing', 'key encipherment', 'server auth', 'client auth'],
         expiry: '87600h',
@@ -110,11 +110,11 @@ describe('a CSR JSON file', () => {
 
 describe('a signing configuration', () => {
   test("without a default profile gets cfssl's default expiry of one year", () => {
-    expect(readConfigJson('{"signing":{}}', 'f').default).toMatchObject({ expiry: '8760h' });
+    expect(readCfsslConfigJson('{"signing":{}}', 'f').default).toMatchObject({ expiry: '8760h' });
   });
 
   test('keeps named profiles and allows a default without usages, as cfssl prints it', () => {
-    const config = readConfigJson(
+    const config = readCfsslConfigJson(
       '{"signing":{"default":{"expiry":"168h"},"profiles":{"www":{"expiry":"1h","usages":["server auth"],"backdate":"1h"}}}}',
       'f',
     );
@@ -128,7 +128,7 @@ describe('a signing configuration', () => {
       signing: { default: profile, profiles: { p: { usages: [] } } },
       auth_keys: {},
     });
-    expect(problemsOf(() => readConfigJson(text, 'f'))).toEqual({
+    expect(problemsOf(() => readCfsslConfigJson(text, 'f'))).toEqual({
       '$.auth_keys': expect.stringContaining('does not support'),
       '$.signing.default.usages[1]': expect.stringContaining(
         '"sever auth" is unknown; valid usages: signing',
@@ -138,6 +138,6 @@ describe('a signing configuration', () => {
       '$.signing.profiles.p.expiry': 'is missing',
       '$.signing.profiles.p.usages': expect.any(String),
     });
-    expect(problemsOf(() => readConfigJson('{}', 'f'))).toEqual({ '$.signing': 'is missing' });
+    expect(problemsOf(() => readCfsslConfigJson('{}', 'f'))).toEqual({ '$.signing': 'is missing' });
   });
 });

@@ -6,8 +6,8 @@
 import * as z from 'zod';
 import type { KeyRequest } from '../fields/key.js';
 import type { Subject } from '../fields/subject.js';
-import type { Usage } from '../fields/usages.js';
-import { PkiError, type Problem, throwProblems } from '../pki-error.js';
+import type { KeyUsage } from '../fields/usages.js';
+import { PkiError, type PkiProblem, throwIfProblems } from '../pki-error.js';
 import {
   commonNameSchema,
   expirySchema,
@@ -34,14 +34,14 @@ export interface CsrJson extends Subject {
  * issue certificates.
  */
 export interface SigningProfile {
-  readonly usages: readonly Usage[];
+  readonly usages: readonly KeyUsage[];
   readonly expiry: string;
   /** How far to backdate NotBefore, as a Go duration. Defaults to five minutes, as in cfssl. */
   readonly backdate: string | undefined;
 }
 
 /** A cfssl signing configuration. */
-export interface ConfigJson {
+export interface CfsslConfigJson {
   readonly default: SigningProfile;
   /** False if the file has no `default` profile and cfssl's built-in one is used instead. */
   readonly hasDefault: boolean;
@@ -69,7 +69,7 @@ export function readCsrJson(text: string, label: string): CsrJson {
 }
 
 /** Parses a cfssl signing configuration. Throws the same errors as `readCsrJson`. */
-export function readConfigJson(text: string, label: string): ConfigJson {
+export function readCfsslConfigJson(text: string, label: string): CfsslConfigJson {
   const { signing } = read(configSchema, text, label);
   return {
     default: signing.default ?? defaultProfile,
@@ -113,7 +113,7 @@ const configSchema = z.strictObject({
 });
 
 function toProfile(value: {
-  usages: Usage[];
+  usages: KeyUsage[];
   expiry: string;
   backdate?: string | undefined;
 }): SigningProfile {
@@ -123,7 +123,7 @@ function toProfile(value: {
 function read<T>(schema: z.ZodType<T>, text: string, label: string): T {
   const result = schema.safeParse(parseJson(text, label));
   if (result.success) return result.data;
-  throwProblems('badJson', label, result.error.issues.flatMap(toProblems));
+  throwIfProblems('badJson', label, result.error.issues.flatMap(toProblems));
   throw new PkiError('badJson', `${label}: cannot be read`);
 }
 
@@ -141,7 +141,7 @@ function parseJson(text: string, label: string): unknown {
   }
 }
 
-function toProblems(issue: z.core.$ZodIssue): Problem[] {
+function toProblems(issue: z.core.$ZodIssue): PkiProblem[] {
   const path = jsonPath(issue.path);
   if (issue.code === 'unrecognized_keys') {
     return issue.keys.map((key) => ({

@@ -4,21 +4,21 @@
  */
 import * as z from 'zod';
 import { parseExpiry } from '../fields/expiry.js';
-import { readHost } from '../fields/hosts.js';
-import { type KeyRequest, keyRequests, supportedKinds } from '../fields/key.js';
+import { parseSanHost } from '../fields/hosts.js';
+import { type KeyRequest, supportedKeyRequests, supportedKeyTypesAdvice } from '../fields/key.js';
 import { subjectFieldProblem } from '../fields/subject.js';
-import { isUsage, knownUsages, type Usage } from '../fields/usages.js';
+import { isKeyUsage, type KeyUsage, knownKeyUsages } from '../fields/usages.js';
 import { PkiError } from '../pki-error.js';
 
 /** Validates cfssl's `key` field. */
 export const keyRequestSchema = z
   .strictObject({ algo: z.string(), size: z.number() })
   .transform((value, context): KeyRequest => {
-    const found = keyRequests.find(({ algo, size }) => algo === value.algo && size === value.size);
+    const found = supportedKeyRequests.find(({ algo, size }) => algo === value.algo && size === value.size);
     if (found !== undefined) return found;
     context.addIssue({
       code: 'custom',
-      message: `${value.algo} ${value.size} is not supported; ${supportedKinds}`,
+      message: `${value.algo} ${value.size} is not supported; ${supportedKeyTypesAdvice}`,
     });
     return z.NEVER;
   });
@@ -39,7 +39,7 @@ export const subjectNameSchema = z.strictObject({
 
 /** Validates an entry in cfssl's `hosts` list. */
 export const hostSchema = z.string().superRefine((text, context) => {
-  const host = readHost(text);
+  const host = parseSanHost(text);
   if (host.kind === 'bad') context.addIssue({ code: 'custom', message: host.message });
 });
 
@@ -54,11 +54,11 @@ export const expirySchema = z.string().superRefine((text, context) => {
 });
 
 /** Validates an entry in cfssl's `usages` list. */
-export const usageSchema = z.string().transform((word, context): Usage => {
-  if (isUsage(word)) return word;
+export const usageSchema = z.string().transform((word, context): KeyUsage => {
+  if (isKeyUsage(word)) return word;
   context.addIssue({
     code: 'custom',
-    message: `${JSON.stringify(word)} is unknown; valid usages: ${knownUsages.join(', ')}`,
+    message: `${JSON.stringify(word)} is unknown; valid usages: ${knownKeyUsages.join(', ')}`,
   });
   return z.NEVER;
 });

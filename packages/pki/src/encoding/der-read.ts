@@ -16,7 +16,7 @@ export interface Tlv {
  * The DER tags used by this package. Each value is the full tag byte, including the class bits and the "constructed"
  * bit.
  */
-export const tags = {
+export const derTags = {
   boolean: 0x01,
   integer: 0x02,
   bitString: 0x03,
@@ -39,12 +39,12 @@ export function readSingleTlv(bytes: Buffer, tag: number): Tlv {
 }
 
 /** Parses the children of a constructed element. */
-export function children(parent: Tlv): Tlv[] {
-  return readAll(parent.content);
+export function tlvChildren(parent: Tlv): Tlv[] {
+  return readAllTlvs(parent.content);
 }
 
 /** Parses a series of consecutive elements. */
-export function readAll(bytes: Buffer): Tlv[] {
+export function readAllTlvs(bytes: Buffer): Tlv[] {
   const found: Tlv[] = [];
   for (let offset = 0; offset < bytes.length; ) {
     const child = readAt(bytes, offset);
@@ -63,7 +63,7 @@ export function expectTag(tlv: Tlv | undefined, tag: number): Tlv {
 
 /** Formats an OID in dotted notation. */
 export function oidText(tlv: Tlv | undefined): string {
-  const { content } = expectTag(tlv, tags.oid);
+  const { content } = expectTag(tlv, derTags.oid);
   const arcs: number[] = [];
   let value = 0;
   for (const [index, byte] of content.entries()) {
@@ -85,7 +85,7 @@ export function oidText(tlv: Tlv | undefined): string {
 
 /** Returns the contents of a bit string, which must have no unused bits. */
 export function wholeBitString(tlv: Tlv | undefined): Buffer {
-  const { content } = expectTag(tlv, tags.bitString);
+  const { content } = expectTag(tlv, derTags.bitString);
   if (content[0] !== 0) throw new DerError('a bit string has unexpected unused bits');
   return content.subarray(1);
 }

@@ -2,7 +2,7 @@
 import { PkiError, type PkiErrorCode } from '../pki-error.js';
 
 /** Maximum size of a CSR, checked before parsing. An RSA 4096 CSR with a dozen names is under 3 KiB. */
-export const requestBytesMax = 16 * 1024;
+export const csrBytesMax = 16 * 1024;
 /** Maximum size of PEM certificate input. Even an RSA 4096 certificate with a hundred names is under 8 KiB. */
 export const certificateBytesMax = 64 * 1024;
 

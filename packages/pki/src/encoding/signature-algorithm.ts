@@ -1,6 +1,6 @@
 /** Selects the signature hash based on the size of the signing key, as cfssl does. */
 import type { KeyObject } from 'node:crypto';
-import { children, oidText, type Tlv } from './der-read.js';
+import { oidText, type Tlv, tlvChildren } from './der-read.js';
 
 type SignatureHash = 'sha256' | 'sha384' | 'sha512';
 
@@ -26,7 +26,7 @@ const signatureAlgorithms: readonly SignatureAlgorithm[] = [
  * The supported signing key types, for use in messages. The minimum RSA size comes from OpenSSL's security level 2, and
  * the maximum from Go's TLS library.
  */
-export const signingKinds = 'RSA 2048 to 8192, ECDSA P-256, P-384 or P-521, or Ed25519';
+export const signingKeyTypesText = 'RSA 2048 to 8192, ECDSA P-256, P-384 or P-521, or Ed25519';
 
 const curveHashes: Readonly<Record<string, SignatureHash>> = {
   prime256v1: 'sha256',
@@ -34,7 +34,7 @@ const curveHashes: Readonly<Record<string, SignatureHash>> = {
   secp521r1: 'sha512',
 };
 
-/** Returns the signature algorithm for a key, or undefined if the key type is not listed in {@link signingKinds}. */
+/** Returns the signature algorithm for a key, or undefined if the key type is not listed in {@link signingKeyTypesText}. */
 export function signatureAlgorithmFor(key: KeyObject): SignatureAlgorithm | undefined {
   const { modulusLength: bits = 0, namedCurve = '' } = key.asymmetricKeyDetails ?? {};
   const find = (algo: SignatureAlgorithm['algo'], hash: SignatureHash | null | undefined) =>
@@ -71,19 +71,19 @@ const digestBytes: Readonly<Record<string, number>> = {
  * Returns the signature algorithm's name if Go or OpenSSL rejects the algorithm, or undefined if both accept it. Throws
  * DerError if the identifier is malformed.
  */
-export function rejectedSignature(identifier: Tlv): string | undefined {
-  const [id, parameters] = children(identifier);
+export function rejectedSignatureAlgorithm(identifier: Tlv): string | undefined {
+  const [id, parameters] = tlvChildren(identifier);
   const oid = oidText(id);
   if (signatureAlgorithmByOid(oid) !== undefined) return undefined;
   if (oid !== pssOid || parameters === undefined)
     return rejectedNames[oid] ?? `the unsupported algorithm ${oid}`;
   // Require all three RSA-PSS parameters, because omitted ones default to SHA-1 and a 20-byte salt (RFC 4055, 3.1).
-  const [hash, mask, salt] = children(parameters).flatMap(children);
-  const digest = (algorithm: Tlv | undefined) => algorithm && digestBytes[oidText(children(algorithm)[0])];
+  const [hash, mask, salt] = tlvChildren(parameters).flatMap(tlvChildren);
+  const digest = (algorithm: Tlv | undefined) => algorithm && digestBytes[oidText(tlvChildren(algorithm)[0])];
   const saltBytes = salt?.content.length === 1 ? salt.content[0] : undefined;
   return mask !== undefined &&
     saltBytes !== undefined &&
-    [hash, children(mask)[1]].every((each) => digest(each) === saltBytes)
+    [hash, tlvChildren(mask)[1]].every((each) => digest(each) === saltBytes)
     ? undefined
     : 'RSA-PSS parameters that etcd rejects (it needs SHA-2 and a salt as long as the digest)';
 }

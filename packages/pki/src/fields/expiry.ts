@@ -92,28 +92,28 @@ export interface CertificateLifetime {
 /** How close a certificate is to expiry. `soon` means that renewal is due; `urgent` means that renewal is overdue. */
 export type ExpiryStatus = 'good' | 'soon' | 'urgent' | 'expired';
 
-export function classifyExpiry(life: CertificateLifetime, now: Date): ExpiryStatus {
-  const leftMs = life.notAfter.getTime() - now.getTime();
-  const lifeMs = lifeMsOf(life);
+export function classifyExpiry(lifetime: CertificateLifetime, now: Date): ExpiryStatus {
+  const leftMs = lifetime.notAfter.getTime() - now.getTime();
+  const lifetimeMs = lifetimeMsOf(lifetime);
   if (leftMs <= 0) return 'expired';
-  if (now.getTime() > urgentFrom(life)) return 'urgent';
-  return leftMs < Math.min(90 * dayMs, lifeMs / 4) ? 'soon' : 'good';
+  if (now.getTime() > expiryUrgentFromMs(lifetime)) return 'urgent';
+  return leftMs < Math.min(90 * dayMs, lifetimeMs / 4) ? 'soon' : 'good';
 }
 
 /** Returns the time after which the certificate's status is `urgent`, in milliseconds since the epoch. */
-export function urgentFrom(life: CertificateLifetime): number {
-  return life.notAfter.getTime() - Math.min(30 * dayMs, lifeMsOf(life) / 8);
+export function expiryUrgentFromMs(lifetime: CertificateLifetime): number {
+  return lifetime.notAfter.getTime() - Math.min(30 * dayMs, lifetimeMsOf(lifetime) / 8);
 }
 
 /**
  * Whether a certificate is due for automatic renewal. It becomes due two thirds of the way through its lifetime, well
  * before any expiry warning.
  */
-export function isDueForRenewal(life: CertificateLifetime, now: Date): boolean {
-  const leftMs = life.notAfter.getTime() - now.getTime();
-  return leftMs < (life.notBefore === undefined ? 90 * dayMs : lifeMsOf(life) / 3);
+export function isDueForRenewal(lifetime: CertificateLifetime, now: Date): boolean {
+  const leftMs = lifetime.notAfter.getTime() - now.getTime();
+  return leftMs < (lifetime.notBefore === undefined ? 90 * dayMs : lifetimeMsOf(lifetime) / 3);
 }
 
-function lifeMsOf({ notBefore, notAfter }: CertificateLifetime): number {
+function lifetimeMsOf({ notBefore, notAfter }: CertificateLifetime): number {
   return notBefore === undefined ? Infinity : notAfter.getTime() - notBefore.getTime();
 }

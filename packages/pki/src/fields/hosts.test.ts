@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { formatIp, parseIp } from '../encoding/ip-address.js';
-import { readHost, toSubjectAltNames } from './hosts.js';
+import { parseSanHost, toSubjectAltNames } from './hosts.js';
 
 describe('host parsing', () => {
   test('groups hosts into DNS, email and IP SANs, keeping their order and removing duplicates', () => {
@@ -44,7 +44,7 @@ describe('host parsing', () => {
     '1:2:3:4:5:6:1.2.3.4::',
     '::ffff:999.1.1.1',
   ])('rejects the malformed IP address %s', (text) => {
-    expect(readHost(text)).toMatchObject({
+    expect(parseSanHost(text)).toMatchObject({
       kind: 'bad',
       message: expect.stringContaining('not a valid IP address'),
     });
@@ -74,7 +74,7 @@ describe('host parsing', () => {
     ['@example.com', 'neither a DNS name'],
     ['x@10.0.0.1', 'not a valid email address'],
   ])('rejects %j with a reason', (text, why) => {
-    expect(readHost(text)).toMatchObject({ kind: 'bad', message: expect.stringContaining(why) });
+    expect(parseSanHost(text)).toMatchObject({ kind: 'bad', message: expect.stringContaining(why) });
   });
 
   test('reports all invalid entries at once, with their indexes', () => {

@@ -3,7 +3,7 @@
  * addresses. URIs are passed separately because cfssl 1.2 does not support them in `hosts`.
  */
 import { formatIp, looksLikeIp, parseIp } from '../encoding/ip-address.js';
-import { type Problem, throwProblems } from '../pki-error.js';
+import { type PkiProblem, throwIfProblems } from '../pki-error.js';
 
 /** Subject alternative names grouped by type, in input order. IP addresses are in canonical form. */
 export interface SubjectAltNames {
@@ -14,7 +14,7 @@ export interface SubjectAltNames {
 }
 
 /** A parsed `hosts` entry. */
-export type Host =
+export type SanHost =
   | { readonly kind: 'dns'; readonly name: string }
   | { readonly kind: 'email'; readonly name: string }
   | { readonly kind: 'ip'; readonly name: string }
@@ -28,25 +28,25 @@ const uriCharactersMax = 1024;
  * invalid entry with its index.
  */
 export function toSubjectAltNames(hosts: readonly string[], uris: readonly string[]): SubjectAltNames {
-  throwProblems('badHost', 'bad hosts', hostProblems(hosts));
-  throwProblems('badUri', 'bad URIs', uriProblems(uris));
-  const sorted = hosts.map(readHost);
-  const namesOf = (kind: Host['kind']) =>
+  throwIfProblems('badHost', 'bad hosts', hostProblems(hosts));
+  throwIfProblems('badUri', 'bad URIs', uriProblems(uris));
+  const sorted = hosts.map(parseSanHost);
+  const namesOf = (kind: SanHost['kind']) =>
     unique(sorted.flatMap((host) => (host.kind === kind && host.kind !== 'bad' ? [host.name] : [])));
   return { dns: namesOf('dns'), emails: namesOf('email'), ips: namesOf('ip'), uris: unique(uris) };
 }
 
 /** Returns a validation error for each invalid host. Each error includes a field path such as `hosts[2]`. */
-export function hostProblems(hosts: readonly string[]): Problem[] {
+export function hostProblems(hosts: readonly string[]): PkiProblem[] {
   return hosts.flatMap((text, index) => {
-    const host = readHost(text);
+    const host = parseSanHost(text);
     return host.kind === 'bad' ? [{ path: `hosts[${index}]`, message: host.message }] : [];
   });
 }
 
 /** Classifies a `hosts` entry. A malformed IP address is rejected, never treated as a DNS name. */
-export function readHost(text: string): Host {
-  const bad = (message: string): Host => ({
+export function parseSanHost(text: string): SanHost {
+  const bad = (message: string): SanHost => ({
     kind: 'bad',
     message: `${JSON.stringify(text.slice(0, 80))} ${message}`,
   });
@@ -76,7 +76,7 @@ function isDnsName(text: string): boolean {
   return new RegExp(`^(?:\\*\\.)?${label}(?:\\.${label})*$`).test(text);
 }
 
-function readEmail(text: string): Host | undefined {
+function readEmail(text: string): SanHost | undefined {
   const [local = '', domain = ''] = text.split('@');
   const good = /^[A-Za-z0-9!#$%&'*+=?^_`{|}~-]+(?:\.[A-Za-z0-9!#$%&'*+=?^_`{|}~-]+)*$/.test(local);
   return good && local.length <= 64 && isDnsName(domain) && !looksLikeIp(domain) && !domain.startsWith('*')
@@ -84,7 +84,7 @@ function readEmail(text: string): Host | undefined {
     : undefined;
 }
 
-function uriProblems(uris: readonly string[]): Problem[] {
+function uriProblems(uris: readonly string[]): PkiProblem[] {
   return uris.flatMap((uri, index) => {
     const good = /^[A-Za-z][A-Za-z0-9+.-]*:[\x21-\x7e]+$/.test(uri) && URL.canParse(uri);
     const path = `uris[${index}]`;

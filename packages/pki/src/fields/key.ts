@@ -1,7 +1,7 @@
 /** Defines the supported key types, generates keys and inspects user-supplied keys. */
 import crypto from 'node:crypto';
 import { promisify } from 'node:util';
-import { signatureAlgorithmFor, signingKinds } from '../encoding/signature-algorithm.js';
+import { signatureAlgorithmFor, signingKeyTypesText } from '../encoding/signature-algorithm.js';
 import { PkiError, type PkiErrorCode } from '../pki-error.js';
 
 /**
@@ -12,7 +12,7 @@ export type KeyRequest =
   | { readonly algo: 'rsa'; readonly size: 2048 | 3072 | 4096 }
   | { readonly algo: 'ecdsa'; readonly size: 256 | 384 };
 
-export const keyRequests: readonly KeyRequest[] = [
+export const supportedKeyRequests: readonly KeyRequest[] = [
   { algo: 'rsa', size: 2048 },
   { algo: 'rsa', size: 3072 },
   { algo: 'rsa', size: 4096 },
@@ -70,13 +70,13 @@ function decodePrivateKey(pem: string): crypto.KeyObject {
       'the private key cannot be read: it is damaged, encrypted, or not a PEM private key',
     );
   }
-  return signingKey(key, 'the private key');
+  return requireSigningKey(key, 'the private key');
 }
 
 /** Returns `key` if this package can sign with it. Throws PkiError `badKey` otherwise. */
-export function signingKey(key: crypto.KeyObject, what: string): crypto.KeyObject {
+export function requireSigningKey(key: crypto.KeyObject, what: string): crypto.KeyObject {
   if (signatureAlgorithmFor(key) !== undefined) return key;
-  throw new PkiError('badKey', `${what} is ${describeKey(key)}; a key must be ${signingKinds}`);
+  throw new PkiError('badKey', `${what} is ${describeKey(key)}; a key must be ${signingKeyTypesText}`);
 }
 
 /** Converts a private key to PKCS#8 PEM. Throws PkiError `badKey` if the key is unreadable or unsupported. */
@@ -107,7 +107,7 @@ export function isPrivateKey(pem: string): boolean {
 /** Returns the key's cfssl algorithm and size, or undefined for an unsupported key type. */
 export function keyRequestOf(key: crypto.KeyObject): KeyRequest | undefined {
   const details = key.asymmetricKeyDetails ?? {};
-  return keyRequests.find((request) =>
+  return supportedKeyRequests.find((request) =>
     request.algo === 'rsa'
       ? key.asymmetricKeyType === 'rsa' && details.modulusLength === request.size
       : key.asymmetricKeyType === 'ec' && details.namedCurve === curveOfSize[request.size],
@@ -121,7 +121,7 @@ export function describeKey(key: crypto.KeyObject): string {
   return size === undefined ? type : `${type} ${size}`;
 }
 
-export const supportedKinds = 'use RSA 2048, 3072 or 4096, or ECDSA P-256 or P-384';
+export const supportedKeyTypesAdvice = 'use RSA 2048, 3072 or 4096, or ECDSA P-256 or P-384';
 
 /** Lower-case hex SHA-256 over the DER SubjectPublicKeyInfo. */
 export function publicKeySha256(key: crypto.KeyObject): string {
@@ -130,13 +130,13 @@ export function publicKeySha256(key: crypto.KeyObject): string {
 }
 
 function isSupported(request: KeyRequest): boolean {
-  return keyRequests.some((known) => known.algo === request.algo && known.size === request.size);
+  return supportedKeyRequests.some((known) => known.algo === request.algo && known.size === request.size);
 }
 
 function unsupported(request: { algo: string; size: number }): PkiError {
   return new PkiError(
     'badKeyRequest',
-    `key ${request.algo} ${request.size} is not supported; ${supportedKinds}`,
+    `key ${request.algo} ${request.size} is not supported; ${supportedKeyTypesAdvice}`,
   );
 }
 
@@ -163,7 +163,7 @@ export function readPublicKey(
   if (key === undefined)
     throw new PkiError(
       code,
-      `${what} has an unsupported key type (${describeKey(publicKey)}); ${supportedKinds}`,
+      `${what} has an unsupported key type (${describeKey(publicKey)}); ${supportedKeyTypesAdvice}`,
     );
   const exponent = publicKey.asymmetricKeyDetails?.publicExponent;
   if (exponent !== undefined && exponent !== publicExponent) {
@@ -172,14 +172,14 @@ export function readPublicKey(
       `${what} uses RSA public exponent ${exponent}; only ${publicExponent} is accepted`,
     );
   }
-  if (!hasPlainEncoding(publicKey, spki)) {
+  if (!hasCanonicalKeyEncoding(publicKey, spki)) {
     throw new PkiError(code, `${what} uses an unsupported key encoding, such as a compressed point`);
   }
   return { publicKey, key };
 }
 
 /** Whether `spki` uses the standard encoding, that is, whether it survives a round trip through JWK unchanged. */
-export function hasPlainEncoding(publicKey: crypto.KeyObject, spki: Buffer): boolean {
+export function hasCanonicalKeyEncoding(publicKey: crypto.KeyObject, spki: Buffer): boolean {
   try {
     const plain = crypto.createPublicKey({ key: publicKey.export({ format: 'jwk' }), format: 'jwk' });
     return plain.export({ type: 'spki', format: 'der' }).equals(spki);

@@ -1,5 +1,5 @@
 /** Defines and validates certificate subjects in cfssl's format. */
-import { type Problem, throwProblems } from '../pki-error.js';
+import { type PkiProblem, throwIfProblems } from '../pki-error.js';
 
 /** An entry in cfssl's `names` list. As in cfssl, an empty string is treated as unset. */
 export interface SubjectName {
@@ -33,15 +33,15 @@ const charactersMax = { C: 2, ST: 128, L: 128, O: 64, OU: 64, CN: 64 } as const;
  * certificate in the error message.
  */
 export function checkSubject(subject: Subject, what: string, needsCN = true): void {
-  throwProblems('badSubject', `invalid subject for ${what}`, subjectProblems(subject, needsCN));
+  throwIfProblems('badSubject', `invalid subject for ${what}`, subjectProblems(subject, needsCN));
 }
 
 /**
  * Returns a subject's validation errors. Each includes a field path such as `CN` or `names[0].ST`. If `needsCN` is
  * false, the CN may be empty as long as another attribute is set.
  */
-export function subjectProblems(subject: Subject, needsCN = true): Problem[] {
-  const problems: Problem[] = [];
+export function subjectProblems(subject: Subject, needsCN = true): PkiProblem[] {
+  const problems: PkiProblem[] = [];
   const check = (path: string, field: keyof typeof charactersMax, value: string) => {
     const message = subjectFieldProblem(field, value);
     if (message !== undefined) problems.push({ path, message });
@@ -60,12 +60,12 @@ export function subjectProblems(subject: Subject, needsCN = true): Problem[] {
  * Matches invisible characters: control characters, lone surrogates, line separators, and format characters such as
  * bidirectional overrides. Excludes the zero-width joiner and non-joiner, which Persian and Indic scripts need.
  */
-const unseen = /(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u;
+const invisibleCharacters = /(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u;
 
 /** Validates one subject attribute and returns an error message if it is invalid. An empty value is treated as unset. */
 export function subjectFieldProblem(field: keyof typeof charactersMax, value: string): string | undefined {
   if (value === '') return undefined;
-  const bad = unseen.exec(value)?.[0];
+  const bad = invisibleCharacters.exec(value)?.[0];
   if (bad !== undefined) {
     const code = bad.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0');
     return `contains the invisible character U+${code}; delete the value and retype it`;

@@ -1,5 +1,5 @@
 /** Maps cfssl usage names to X.509 keyUsage bits and extendedKeyUsage OIDs. */
-import { type Problem, throwProblems } from '../pki-error.js';
+import { type PkiProblem, throwIfProblems } from '../pki-error.js';
 
 /** Bit positions in the keyUsage extension (RFC 5280, 4.2.1.3), keyed by cfssl usage name. */
 export const keyUsageBits = {
@@ -34,15 +34,15 @@ const extendedUsageOids = {
 } as const;
 
 /** A cfssl usage name. */
-export type Usage = keyof typeof keyUsageBits | keyof typeof extendedUsageOids;
+export type KeyUsage = keyof typeof keyUsageBits | keyof typeof extendedUsageOids;
 
-export const knownUsages: readonly Usage[] = [
+export const knownKeyUsages: readonly KeyUsage[] = [
   ...(Object.keys(keyUsageBits) as (keyof typeof keyUsageBits)[]),
   ...(Object.keys(extendedUsageOids) as (keyof typeof extendedUsageOids)[]),
 ];
 
-export function isUsage(word: string): word is Usage {
-  return (knownUsages as readonly string[]).includes(word);
+export function isKeyUsage(word: string): word is KeyUsage {
+  return (knownKeyUsages as readonly string[]).includes(word);
 }
 
 /** Usages in X.509 form, without duplicates. `extended` keeps the input order. */
@@ -52,8 +52,8 @@ export interface X509Usages {
 }
 
 /** Converts cfssl usages to X.509 form. Throws PkiError `badUsage` if a name is unknown or the list is empty. */
-export function x509Usages(usages: readonly Usage[]): X509Usages {
-  throwProblems('badUsage', 'bad usages', usageProblems(usages));
+export function x509Usages(usages: readonly KeyUsage[]): X509Usages {
+  throwIfProblems('badUsage', 'bad usages', usageProblems(usages));
   const bits = usages.flatMap((word) =>
     word in keyUsageBits ? [keyUsageBits[word as keyof typeof keyUsageBits]] : [],
   );
@@ -64,15 +64,15 @@ export function x509Usages(usages: readonly Usage[]): X509Usages {
 }
 
 /** Returns the validation errors for a list of usages. Each includes a field path such as `usages[2]`. */
-function usageProblems(usages: readonly string[]): Problem[] {
+function usageProblems(usages: readonly string[]): PkiProblem[] {
   if (usages.length === 0) return [{ path: 'usages', message: 'is empty; at least one usage is required' }];
   return usages.flatMap((word, index) =>
-    isUsage(word)
+    isKeyUsage(word)
       ? []
       : [
           {
             path: `usages[${index}]`,
-            message: `${JSON.stringify(word)} is unknown; valid usages: ${knownUsages.join(', ')}`,
+            message: `${JSON.stringify(word)} is unknown; valid usages: ${knownKeyUsages.join(', ')}`,
           },
         ],
   );

@@ -2,11 +2,11 @@ import crypto from 'node:crypto';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { parseCertificate } from '../read/read-certificate.js';
 import { sampleAuthority, sampleLeaf } from '../testdata/samples.js';
-import { assertIssued, type IssuedExpectation } from './assert-issued.js';
+import { assertIssuedAsRequested, type ExpectedCertificate } from './assert-issued.js';
 
 describe('the self-check of an issued certificate', () => {
   let pem: string;
-  let expected: IssuedExpectation;
+  let expected: ExpectedCertificate;
 
   beforeAll(async () => {
     const authority = await sampleAuthority();
@@ -28,10 +28,10 @@ describe('the self-check of an issued certificate', () => {
   });
 
   test('returns a certificate that matches the request', () => {
-    expect(assertIssued(pem, expected)).toBe(pem);
+    expect(assertIssuedAsRequested(pem, expected)).toBe(pem);
   });
 
-  test.each<[string, (expected: IssuedExpectation) => Partial<IssuedExpectation>]>([
+  test.each<[string, (expected: ExpectedCertificate) => Partial<ExpectedCertificate>]>([
     ['serial number', () => ({ serial: Uint8Array.of(1) })],
     ['notBefore', ({ validity }) => ({ validity: { ...validity, notBefore: new Date(0) } })],
     ['notAfter', ({ validity }) => ({ validity: { ...validity, notAfter: new Date(0) } })],
@@ -44,16 +44,16 @@ describe('the self-check of an issued certificate', () => {
     ['CA flag', () => ({ isCA: true })],
     ['issuer', () => ({ issuer: undefined })],
   ])('detects a mismatch in the %s', (what, change) => {
-    expect(() => assertIssued(pem, { ...expected, ...change(expected) })).toThrow(what);
-    expect(() => assertIssued(pem, { ...expected, ...change(expected) })).toThrow(
+    expect(() => assertIssuedAsRequested(pem, { ...expected, ...change(expected) })).toThrow(what);
+    expect(() => assertIssuedAsRequested(pem, { ...expected, ...change(expected) })).toThrow(
       expect.objectContaining({ code: 'selfCheckFailed' }),
     );
   });
 
   test('detects a wrong public key and a signature from another CA', async () => {
     const { publicKey } = crypto.generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
-    expect(() => assertIssued(pem, { ...expected, publicKey })).toThrow('(public key)');
+    expect(() => assertIssuedAsRequested(pem, { ...expected, publicKey })).toThrow('(public key)');
     const sameName = parseCertificate((await sampleAuthority()).certificate);
-    expect(() => assertIssued(pem, { ...expected, issuer: sameName })).toThrow('signature');
+    expect(() => assertIssuedAsRequested(pem, { ...expected, issuer: sameName })).toThrow('signature');
   });
 });

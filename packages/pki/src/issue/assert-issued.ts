@@ -10,7 +10,7 @@ import type { X509Usages } from '../fields/usages.js';
 import { PkiError } from '../pki-error.js';
 import { type ParsedCertificate, parseCertificate } from '../read/read-certificate.js';
 
-export interface IssuedExpectation {
+export interface ExpectedCertificate {
   /** The issuer's certificate. Undefined if the new certificate is self-signed. */
   readonly issuer: ParsedCertificate | undefined;
   readonly publicKey: KeyObject;
@@ -22,25 +22,25 @@ export interface IssuedExpectation {
 }
 
 /** Returns `pem` if the certificate has the requested properties. Otherwise throws PkiError `selfCheckFailed`. */
-export function assertIssued(pem: string, asked: IssuedExpectation): string {
-  const made = parseCertificate(pem, 'the new certificate');
-  const { x509, extensions } = made;
-  const issuer = asked.issuer?.x509 ?? x509;
+export function assertIssuedAsRequested(pem: string, requested: ExpectedCertificate): string {
+  const issued = parseCertificate(pem, 'the new certificate');
+  const { x509, extensions } = issued;
+  const issuer = requested.issuer?.x509 ?? x509;
   const { dns, emails, ips, uris } = extensions.altNames;
   const checks: readonly (readonly [string, boolean])[] = [
     ['issuer', x509.checkIssued(issuer)],
     ['signature', x509.verify(issuer.publicKey)],
-    ['public key', publicKeySha256(x509.publicKey) === publicKeySha256(asked.publicKey)],
+    ['public key', publicKeySha256(x509.publicKey) === publicKeySha256(requested.publicKey)],
     [
       'serial number',
-      BigInt(`0x${x509.serialNumber}`) === BigInt(`0x${Buffer.from(asked.serial).toString('hex')}`),
+      BigInt(`0x${x509.serialNumber}`) === BigInt(`0x${Buffer.from(requested.serial).toString('hex')}`),
     ],
-    ['notBefore', Date.parse(x509.validFrom) === asked.validity.notBefore.getTime()],
-    ['notAfter', Date.parse(x509.validTo) === asked.validity.notAfter.getTime()],
-    ['DNS names', sameList(dns, asked.altNames.dns)],
-    ['email addresses', sameList(emails, asked.altNames.emails)],
-    ['IP addresses', sameList(ips, asked.altNames.ips)],
-    ['URIs', sameList(uris, asked.altNames.uris)],
+    ['notBefore', Date.parse(x509.validFrom) === requested.validity.notBefore.getTime()],
+    ['notAfter', Date.parse(x509.validTo) === requested.validity.notAfter.getTime()],
+    ['DNS names', sameList(dns, requested.altNames.dns)],
+    ['email addresses', sameList(emails, requested.altNames.emails)],
+    ['IP addresses', sameList(ips, requested.altNames.ips)],
+    ['URIs', sameList(uris, requested.altNames.uris)],
     // Verify the names as a TLS peer would, using node:crypto instead of our parser. Wildcard names are skipped because
     // checkHost does not accept them.
     [
@@ -48,9 +48,9 @@ export function assertIssued(pem: string, asked: IssuedExpectation): string {
       dns.every((name) => name.startsWith('*') || x509.checkHost(name) !== undefined),
     ],
     ['IP address verification', ips.every((ip) => x509.checkIP(ip) !== undefined)],
-    ['key usage', sameList(extensions.usages.keyUsageBits, asked.usages.keyUsageBits)],
-    ['extended key usage', sameList(x509.keyUsage ?? [], asked.usages.extended)],
-    ['CA flag', x509.ca === asked.isCA],
+    ['key usage', sameList(extensions.usages.keyUsageBits, requested.usages.keyUsageBits)],
+    ['extended key usage', sameList(x509.keyUsage ?? [], requested.usages.extended)],
+    ['CA flag', x509.ca === requested.isCA],
   ];
   const failed = checks.filter(([, ok]) => !ok).map(([what]) => what);
   if (failed.length === 0) return pem;
@@ -60,6 +60,6 @@ export function assertIssued(pem: string, asked: IssuedExpectation): string {
   );
 }
 
-function sameList<T>(found: readonly T[], asked: readonly T[]): boolean {
-  return found.length === asked.length && found.every((value, index) => value === asked[index]);
+function sameList<T>(found: readonly T[], requested: readonly T[]): boolean {
+  return found.length === requested.length && found.every((value, index) => value === requested[index]);
 }

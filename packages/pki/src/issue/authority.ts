@@ -7,7 +7,7 @@ import { checkSubject, type Subject } from '../fields/subject.js';
 import { x509Usages } from '../fields/usages.js';
 import { PkiError } from '../pki-error.js';
 import { type ParsedCertificate, parseCertificate } from '../read/read-certificate.js';
-import { assertIssued } from './assert-issued.js';
+import { assertIssuedAsRequested } from './assert-issued.js';
 import { newSerial, signCertificate } from './to-be-signed.js';
 
 /** A CA's certificate and private key, both in PEM. The key must be kept secret. */
@@ -45,10 +45,10 @@ export async function createAuthority(input: {
   }
   const validity = validityFor({ expiry, now });
   const key = await generateKey(input.key);
-  return { certificate: await signedByItself(subject, readPrivateKey(key), validity, pathLength), key };
+  return { certificate: await selfSigned(subject, readPrivateKey(key), validity, pathLength), key };
 }
 
-async function signedByItself(
+async function selfSigned(
   subject: Subject | Uint8Array,
   key: crypto.KeyObject,
   validity: Validity,
@@ -66,8 +66,16 @@ async function signedByItself(
     },
     key,
   );
-  const asked = { issuer: undefined, publicKey, serial, validity, altNames: noAltNames, usages, isCA: true };
-  return assertIssued(certificate, asked);
+  const requested = {
+    issuer: undefined,
+    publicKey,
+    serial,
+    validity,
+    altNames: noAltNames,
+    usages,
+    isCA: true,
+  };
+  return assertIssuedAsRequested(certificate, requested);
 }
 
 /**
@@ -76,20 +84,20 @@ async function signedByItself(
  * `badExpiry`.
  */
 export async function renewAuthority(authority: Authority, expiry: string, now: Date): Promise<Authority> {
-  const { certificate: former, key } = matching(authority);
-  const { subjectName, pathLength } = former.extensions;
+  const { certificate: previous, key } = matching(authority);
+  const { subjectName, pathLength } = previous.extensions;
   const validity = validityFor({ expiry, now });
-  return { certificate: await signedByItself(subjectName, key, validity, pathLength), key: authority.key };
+  return { certificate: await selfSigned(subjectName, key, validity, pathLength), key: authority.key };
 }
 
 /**
  * Cross-signs the CA certificate `other`, so that clients that trust `authority` also accept certificates issued by
  * `other`. The result has the same subject, key identifier and constraints as `other`, and expires as soon as either CA
- * does. Throws the same errors as `openAuthority`, plus PkiError `authorityUnusable` if `authority` has a path length
+ * does. Throws the same errors as `loadAuthority`, plus PkiError `authorityUnusable` if `authority` has a path length
  * limit of 0.
  */
 export async function crossCertify(authority: Authority, other: string, now: Date): Promise<string> {
-  const { certificate: issuer, key, notAfter } = openAuthority(authority, now);
+  const { certificate: issuer, key, notAfter } = loadAuthority(authority, now);
   const subject = parseCertificate(other, 'the other CA certificate');
   if (issuer.extensions.pathLength === 0)
     throw new PkiError(
@@ -117,14 +125,14 @@ export async function crossCertify(authority: Authority, other: string, now: Dat
     },
     key,
   );
-  return assertIssued(certificate, {
+  return assertIssuedAsRequested(certificate, {
     ...{ issuer, publicKey, serial, validity, usages, isCA: true },
     altNames: noAltNames,
   });
 }
 
 /** A loaded and validated CA that can sign certificates. */
-export interface OpenAuthority {
+export interface LoadedAuthority {
   readonly certificate: ParsedCertificate;
   readonly key: crypto.KeyObject;
   readonly notAfter: Date;
@@ -134,7 +142,7 @@ export interface OpenAuthority {
  * Loads a CA and checks that it can currently issue certificates. Throws PkiError `badCertificate`, `badKey`,
  * `keyMismatch` or `authorityUnusable`.
  */
-export function openAuthority(authority: Authority, now: Date): OpenAuthority {
+export function loadAuthority(authority: Authority, now: Date): LoadedAuthority {
   const { certificate, key } = matching(authority);
   const { x509 } = certificate;
   const notBefore = new Date(x509.validFrom);
@@ -149,7 +157,7 @@ export function openAuthority(authority: Authority, now: Date): OpenAuthority {
   return { certificate, key, notAfter };
 }
 
-function matching(authority: Authority): Omit<OpenAuthority, 'notAfter'> {
+function matching(authority: Authority): Omit<LoadedAuthority, 'notAfter'> {
   const certificate = parseCertificate(authority.certificate, 'the CA certificate');
   const key = readPrivateKey(authority.key);
   const { x509 } = certificate;

@@ -4,14 +4,14 @@ import { describe, expect, test } from 'vitest';
 import { encodePem } from '../encoding/pem.js';
 import { generateKey, type KeyRequest } from '../fields/key.js';
 import { sampleKey } from '../testdata/samples.js';
-import { createRequest, readRequest } from './certificate-request.js';
+import { createCsr, readCertificateRequest } from './certificate-request.js';
 
 const subject = { CN: 'etcd0', names: [{ O: 'etcd' }] };
 const p256: KeyRequest = { algo: 'ecdsa', size: 256 };
 
 async function sampleRequest(request: KeyRequest = p256) {
   const key = await sampleKey(request);
-  return { key, pem: await createRequest({ key, subject, hosts: ['10.0.0.1', 'etcd0.example'] }) };
+  return { key, pem: await createCsr({ key, subject, hosts: ['10.0.0.1', 'etcd0.example'] }) };
 }
 
 function derOf(pem: string): Buffer {
@@ -26,7 +26,7 @@ describe('a certificate request', () => {
     { algo: 'ecdsa', size: 384 },
   ])("carries the requester's public key: $algo $size", async (request) => {
     const { key, pem } = await sampleRequest(request);
-    const read = await readRequest(pem);
+    const read = await readCertificateRequest(pem);
     const spki = crypto.createPublicKey(key).export({ type: 'spki', format: 'der' });
     expect(read.key).toEqual(request);
     expect(derOf(read.publicKey).equals(spki)).toBe(true);
@@ -35,11 +35,13 @@ describe('a certificate request', () => {
 
   test('over 16 KiB is rejected before it is parsed', async () => {
     const { pem } = await sampleRequest();
-    await expect(readRequest(pem + ' '.repeat(16 * 1024))).rejects.toMatchObject({
+    await expect(readCertificateRequest(pem + ' '.repeat(16 * 1024))).rejects.toMatchObject({
       code: 'badRequest',
       message: expect.stringContaining('16384'),
     });
-    await expect(readRequest('x'.repeat(10_000_000))).rejects.toMatchObject({ code: 'badRequest' });
+    await expect(readCertificateRequest('x'.repeat(10_000_000))).rejects.toMatchObject({
+      code: 'badRequest',
+    });
   });
 
   test('with a substituted public key is rejected because its signature does not match', async () => {
@@ -48,20 +50,20 @@ describe('a certificate request', () => {
     const spki = (pem: string) => crypto.createPublicKey(pem).export({ type: 'spki', format: 'der' });
     const at = der.indexOf(spki(mine.key));
     spki(theirs.key).copy(der, at);
-    await expect(readRequest(encodePem('CERTIFICATE REQUEST', der))).rejects.toThrow(
+    await expect(readCertificateRequest(encodePem('CERTIFICATE REQUEST', der))).rejects.toThrow(
       'not signed by its own key',
     );
   });
 
   test('with any byte changed is rejected', async () => {
     const { pem } = await sampleRequest();
-    const original = await readRequest(pem);
+    const original = await readCertificateRequest(pem);
     const der = derOf(pem);
     await fc.assert(
       fc.asyncProperty(fc.nat(der.length - 1), fc.integer({ min: 1, max: 255 }), async (index, flip) => {
         const changed = Buffer.from(der);
         changed[index]! ^= flip;
-        const read = await readRequest(encodePem('CERTIFICATE REQUEST', changed)).catch(
+        const read = await readCertificateRequest(encodePem('CERTIFICATE REQUEST', changed)).catch(
           (error: unknown) => error,
         );
         expect(read, `byte ${index}`).toMatchObject({ name: 'PkiError', code: 'badRequest' });
@@ -75,7 +77,7 @@ describe('a certificate request', () => {
     const der = derOf((await sampleRequest()).pem);
     for (let length = 0; length < der.length; length += 7) {
       const cut = encodePem('CERTIFICATE REQUEST', der.subarray(0, length));
-      await expect(readRequest(cut)).rejects.toMatchObject({ code: 'badRequest' });
+      await expect(readCertificateRequest(cut)).rejects.toMatchObject({ code: 'badRequest' });
     }
   });
 
@@ -92,24 +94,24 @@ describe('a certificate request', () => {
     ],
     ['a run of 100 SEQUENCE tags', encodePem('CERTIFICATE REQUEST', Buffer.alloc(100, 0x30)), 'is damaged'],
   ])('that is %s is rejected', async (_what, pem, why) => {
-    await expect(readRequest(pem)).rejects.toThrow(why);
+    await expect(readCertificateRequest(pem)).rejects.toThrow(why);
   });
 
   test('with trailing bytes is rejected', async () => {
     const der = derOf((await sampleRequest()).pem);
     const longer = encodePem('CERTIFICATE REQUEST', Buffer.concat([der, Buffer.of(0)]));
-    await expect(readRequest(longer)).rejects.toThrow('trailing bytes');
+    await expect(readCertificateRequest(longer)).rejects.toThrow('trailing bytes');
   });
 
   test('is rejected as ambiguous if the text has two PEM blocks', async () => {
     const { pem } = await sampleRequest();
-    await expect(readRequest(pem + pem)).rejects.toThrow('2 PEM blocks');
+    await expect(readCertificateRequest(pem + pem)).rejects.toThrow('2 PEM blocks');
   });
 
   test('cannot be created from a corrupt private key, and the error does not leak the key', async () => {
     const key = await generateKey(p256);
     const broken = key.replace(/\n[^\n]{8}/, '\nAAAAAAAA');
-    const error: unknown = await createRequest({ key: broken, subject }).catch((thrown: unknown) => thrown);
+    const error: unknown = await createCsr({ key: broken, subject }).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({ code: 'badKey' });
     const { message, cause, stack } = error as Error;
     expect(cause).toBeUndefined();
@@ -120,10 +122,10 @@ describe('a certificate request', () => {
 
   test('cannot be created with an invalid subject or host', async () => {
     const key = await generateKey(p256);
-    await expect(createRequest({ key, subject: { CN: 'node\n', names: [] } })).rejects.toMatchObject({
+    await expect(createCsr({ key, subject: { CN: 'node\n', names: [] } })).rejects.toMatchObject({
       code: 'badSubject',
     });
-    await expect(createRequest({ key, subject, hosts: ['999.1.1.1'] })).rejects.toMatchObject({
+    await expect(createCsr({ key, subject, hosts: ['999.1.1.1'] })).rejects.toMatchObject({
       code: 'badHost',
     });
   });

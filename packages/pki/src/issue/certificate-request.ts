@@ -4,24 +4,24 @@
  */
 import crypto from 'node:crypto';
 import {
-  children,
   DerError,
+  derTags,
   expectTag,
   oidText,
   readSingleTlv,
-  tags,
+  tlvChildren,
   wholeBitString,
 } from '../encoding/der-read.js';
-import { decodePem, requestBytesMax } from '../encoding/pem.js';
+import { csrBytesMax, decodePem } from '../encoding/pem.js';
 import { signatureAlgorithmByOid } from '../encoding/signature-algorithm.js';
 import { toSubjectAltNames } from '../fields/hosts.js';
 import { type KeyRequest, publicKeySha256, readPrivateKey, readPublicKey } from '../fields/key.js';
 import { checkSubject, type Subject } from '../fields/subject.js';
 import { PkiError } from '../pki-error.js';
-import { signRequest } from './to-be-signed.js';
+import { signCsr } from './to-be-signed.js';
 
 /** The parts of a CSR that a CA may use. */
-export interface RequestedKey {
+export interface CsrPublicKey {
   /** The requester's public key as SPKI PEM ("PUBLIC KEY"). */
   readonly publicKey: string;
   /** Lower-case hex SHA-256 of the DER SubjectPublicKeyInfo. */
@@ -36,14 +36,14 @@ export interface RequestedKey {
  * subject and hosts are included for operators and external CAs; the built-in CA ignores them. Throws PkiError
  * `badKey`, `badSubject` or `badHost`.
  */
-export async function createRequest(input: {
+export async function createCsr(input: {
   key: string;
   subject: Subject;
   hosts?: readonly string[];
 }): Promise<string> {
   checkSubject(input.subject, 'the certificate request', false);
   const altNames = toSubjectAltNames(input.hosts ?? [], []);
-  return signRequest({ subject: input.subject, altNames }, readPrivateKey(input.key));
+  return signCsr({ subject: input.subject, altNames }, readPrivateKey(input.key));
 }
 
 /**
@@ -51,14 +51,14 @@ export async function createRequest(input: {
  * `badRequest` if the CSR exceeds 16 KiB (checked before parsing), is malformed, lacks a valid SHA-2 self-signature, or
  * has an unsupported key type, size or encoding.
  */
-export async function readRequest(pem: string): Promise<RequestedKey> {
+export async function readCertificateRequest(pem: string): Promise<CsrPublicKey> {
   const der = decodePem(pem, {
     what: 'the certificate request',
     labels: ['CERTIFICATE REQUEST', 'NEW CERTIFICATE REQUEST'],
-    bytesMax: requestBytesMax,
+    bytesMax: csrBytesMax,
     code: 'badRequest',
   });
-  const parts = takeApart(der);
+  const parts = parseRequestParts(der);
   const { publicKey, key } = readPublicKey(parts.spki, 'the certificate request', 'badRequest');
   const algorithm = signatureAlgorithmByOid(parts.signatureOid);
   if (algorithm === undefined || algorithm.algo !== key.algo) {
@@ -88,19 +88,19 @@ interface RequestParts {
  * Splits a certificate request into its parts. RFC 2986 defines the structure as
  * { { version, subject, subjectPKInfo, [0] attributes }, signatureAlgorithm, signature }.
  */
-function takeApart(der: Buffer): RequestParts {
+function parseRequestParts(der: Buffer): RequestParts {
   try {
-    const request = children(readSingleTlv(der, tags.sequence));
+    const request = tlvChildren(readSingleTlv(der, derTags.sequence));
     if (request.length !== 3) throw new DerError(`expected 3 elements, found ${request.length}`);
-    const info = expectTag(request[0], tags.sequence);
-    const fields = children(info);
-    const version = expectTag(fields[0], tags.integer);
+    const info = expectTag(request[0], derTags.sequence);
+    const fields = tlvChildren(info);
+    const version = expectTag(fields[0], derTags.integer);
     if (!version.content.equals(Uint8Array.of(0))) throw new DerError('its version is not 1');
-    expectTag(fields[1], tags.sequence);
+    expectTag(fields[1], derTags.sequence);
     return {
       info: info.der,
-      spki: expectTag(fields[2], tags.sequence).der,
-      signatureOid: oidText(children(expectTag(request[1], tags.sequence))[0]),
+      spki: expectTag(fields[2], derTags.sequence).der,
+      signatureOid: oidText(tlvChildren(expectTag(request[1], derTags.sequence))[0]),
       signature: wholeBitString(request[2]),
     };
   } catch (cause) {

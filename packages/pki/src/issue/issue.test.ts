@@ -3,9 +3,9 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { generateKey, type KeyRequest } from '../fields/key.js';
 import { parseCertificate, readCertificate } from '../read/read-certificate.js';
-import { names, now, p256, rsa2048, sampleAuthority, sampleLeaf } from '../testdata/samples.js';
+import { now, p256, rsa2048, sampleAuthority, sampleLeaf, sampleSubjectNames } from '../testdata/samples.js';
 import { createAuthority } from './authority.js';
-import { issue } from './issue.js';
+import { issueCertificate } from './issue.js';
 
 describe('a leaf certificate', () => {
   const kinds: KeyRequest[] = [rsa2048, p256];
@@ -26,7 +26,7 @@ describe('a leaf certificate', () => {
       expect(x509.checkIP('192.168.124.22')).toBe('192.168.124.22');
       expect(x509.checkIP('192.168.124.23')).toBeUndefined();
       expect(readCertificate(certificate)).toMatchObject({
-        subject: { CN: 'etcd', names },
+        subject: { CN: 'etcd', names: sampleSubjectNames },
         issuerCN: 'etcd-root-ca',
         dns: ['etcd0.51know.info'],
         ips: ['192.168.124.22', '::1'],
@@ -72,7 +72,7 @@ describe('a leaf certificate', () => {
     const publicKey = publicKeyOf(await generateKey(p256));
     const serials = new Set<string>();
     for (let i = 0; i < 40; i++) {
-      const certificate = await issue({ ...leafInput, authority, publicKey });
+      const certificate = await issueCertificate({ ...leafInput, authority, publicKey });
       const { serial } = readCertificate(certificate);
       expect(serial).toMatch(/^[0-7][0-9a-f]{39}$/);
       serials.add(serial);
@@ -114,7 +114,7 @@ describe('a leaf certificate', () => {
     await refused({ hosts: ['999.1.1.1'] }, 'badHost');
     await refused({ uris: ['no uri'] }, 'badUri');
     await refused({ subject: { CN: 'etcd\u202e', names: [] } }, 'badSubject');
-    await refused({ subject: { CN: 'etcd-root-ca', names } }, 'badSubject');
+    await refused({ subject: { CN: 'etcd-root-ca', names: sampleSubjectNames } }, 'badSubject');
     await refused({ usages: [] }, 'badUsage');
     await refused({ usages: ['signing', 'nonsense' as 'signing'] }, 'badUsage');
     await refused({ usages: ['signing', 'cert sign'] }, 'badUsage');
@@ -123,8 +123,12 @@ describe('a leaf certificate', () => {
       .generateKeyPairSync('ed25519')
       .publicKey.export({ type: 'spki', format: 'pem' })
       .toString();
-    await expect(issue({ ...leafInput, authority, publicKey: ed25519 })).rejects.toThrow('ED25519');
-    await expect(issue({ ...leafInput, authority, publicKey: authority.key })).rejects.toThrow('PRIVATE KEY');
+    await expect(issueCertificate({ ...leafInput, authority, publicKey: ed25519 })).rejects.toThrow(
+      'ED25519',
+    );
+    await expect(issueCertificate({ ...leafInput, authority, publicKey: authority.key })).rejects.toThrow(
+      'PRIVATE KEY',
+    );
   });
 
   test('round-trips arbitrary subjects and SANs through node:crypto', async () => {
@@ -146,7 +150,14 @@ describe('a leaf certificate', () => {
     });
     await fc.assert(
       fc.asyncProperty(inputs, async ({ hosts, uris, subject }) => {
-        const certificate = await issue({ ...leafInput, authority, publicKey, hosts, uris, subject });
+        const certificate = await issueCertificate({
+          ...leafInput,
+          authority,
+          publicKey,
+          hosts,
+          uris,
+          subject,
+        });
         const x509 = new crypto.X509Certificate(certificate);
         const read = readCertificate(certificate);
         expect(read.subject.CN).toBe(subject.CN);

@@ -1,18 +1,18 @@
 /** Issues leaf certificates. The issuer decides what a certificate contains; the requester supplies only the key. */
 import type crypto from 'node:crypto';
-import { decodePem, requestBytesMax } from '../encoding/pem.js';
+import { csrBytesMax, decodePem } from '../encoding/pem.js';
 import { validityFor } from '../fields/expiry.js';
 import { toSubjectAltNames } from '../fields/hosts.js';
 import { readPublicKey } from '../fields/key.js';
 import { checkSubject, type Subject } from '../fields/subject.js';
-import { type Usage, x509Usages } from '../fields/usages.js';
+import { type KeyUsage, x509Usages } from '../fields/usages.js';
 import { PkiError } from '../pki-error.js';
 import { parseCertificate } from '../read/read-certificate.js';
-import { assertIssued } from './assert-issued.js';
-import { type Authority, openAuthority } from './authority.js';
+import { assertIssuedAsRequested } from './assert-issued.js';
+import { type Authority, loadAuthority } from './authority.js';
 import { newSerial, signCertificate } from './to-be-signed.js';
 
-export interface IssueInput {
+export interface IssueCertificateInput {
   readonly authority: Authority;
   /** The certificate's public key, in the SPKI PEM format that `readRequest` returns. */
   readonly publicKey: string;
@@ -20,7 +20,7 @@ export interface IssueInput {
   /** DNS names, IP addresses and email addresses, as in cfssl's `hosts`. */
   readonly hosts: readonly string[];
   readonly uris: readonly string[];
-  readonly usages: readonly Usage[];
+  readonly usages: readonly KeyUsage[];
   /** The certificate's lifetime as a Go duration, counted from NotBefore (five minutes before `now`). */
   readonly expiry: string;
   readonly now: Date;
@@ -31,13 +31,13 @@ export interface IssueInput {
  * the CA's expiry. This is not an error, because it happens whenever both are configured with the same lifetime. Throws
  * PkiError `keyMismatch`, `authorityUnusable` or `selfCheckFailed`, or a `bad...` code for invalid input.
  */
-export async function issue(input: IssueInput): Promise<string> {
+export async function issueCertificate(input: IssueCertificateInput): Promise<string> {
   return issueLeaf(input, { mayOutliveAuthority: false });
 }
 
-/** Like `issue`, with options that let `likeCfssl` reproduce cfssl's behavior. Internal to this package. */
+/** Like `issueCertificate`, with options that let `emulateCfssl` reproduce cfssl's behavior. Internal to this package. */
 export async function issueLeaf(
-  input: IssueInput,
+  input: IssueCertificateInput,
   options: { mayOutliveAuthority: boolean; backdateMs?: number | undefined },
 ): Promise<string> {
   const { subject, now, expiry } = input;
@@ -52,10 +52,10 @@ export async function issueLeaf(
     );
   }
   const publicKey = publicKeyOf(input.publicKey);
-  const authority = openAuthority(input.authority, now);
-  const asked = validityFor({ expiry, now, backdateMs: options.backdateMs });
-  const tooLong = asked.notAfter > authority.notAfter && !options.mayOutliveAuthority;
-  const validity = tooLong ? { ...asked, notAfter: authority.notAfter } : asked;
+  const authority = loadAuthority(input.authority, now);
+  const requested = validityFor({ expiry, now, backdateMs: options.backdateMs });
+  const tooLong = requested.notAfter > authority.notAfter && !options.mayOutliveAuthority;
+  const validity = tooLong ? { ...requested, notAfter: authority.notAfter } : requested;
   const serial = newSerial();
   const certificate = await signCertificate(
     {
@@ -78,12 +78,20 @@ export async function issueLeaf(
       "the subject is the same as the CA's subject, which would make the certificate look self-signed",
     );
   }
-  return assertIssued(certificate, { issuer, publicKey, serial, validity, altNames, usages, isCA: false });
+  return assertIssuedAsRequested(certificate, {
+    issuer,
+    publicKey,
+    serial,
+    validity,
+    altNames,
+    usages,
+    isCA: false,
+  });
 }
 
 function publicKeyOf(pem: string): crypto.KeyObject {
   // Check the PEM label first, because createPublicKey would also accept a private key or a certificate.
   const what = 'the public key';
-  const der = decodePem(pem, { what, labels: ['PUBLIC KEY'], bytesMax: requestBytesMax, code: 'badKey' });
+  const der = decodePem(pem, { what, labels: ['PUBLIC KEY'], bytesMax: csrBytesMax, code: 'badKey' });
   return readPublicKey(der, what, 'badKey').publicKey;
 }

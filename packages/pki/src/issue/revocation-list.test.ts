@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { readCertificate } from '../read/read-certificate.js';
 import { p256, rsa2048, sampleAuthority } from '../testdata/samples.js';
-import { file, openssl, useScratchDirectory } from '../testdata/tools.js';
+import { openssl, useScratchDirectory, writeScratchFile } from '../testdata/tools.js';
 import { createRevocationList, isRevocationListOf, revokedSerials } from './revocation-list.js';
 
 useScratchDirectory();
@@ -15,8 +15,8 @@ test.each([p256, rsa2048])('openssl accepts a CRL from a CA with key %j', async 
     const der = await createRevocationList(authority, revoked, now);
     expect(isRevocationListOf(authority.certificate, der)).toBe(true);
     const pem = `-----BEGIN X509 CRL-----\n${der.toString('base64').replace(/.{64}/g, '$&\n')}\n-----END X509 CRL-----\n`;
-    const ca = file('ca.pem', authority.certificate);
-    const text = openssl('crl', '-in', file('crl.pem', pem), '-CAfile', ca, '-noout', '-text');
+    const ca = writeScratchFile('ca.pem', authority.certificate);
+    const text = openssl('crl', '-in', writeScratchFile('crl.pem', pem), '-CAfile', ca, '-noout', '-text');
     expect(text).toContain(readCertificate(authority.certificate).subject.CN);
     expect(text.includes('No Revoked Certificates')).toBe(revoked.length === 0);
     if (revoked.length > 0) expect(text).toContain(serial.toString('hex').toUpperCase());

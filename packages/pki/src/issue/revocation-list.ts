@@ -3,19 +3,26 @@
  * rereads the file on every new connection.
  */
 import crypto from 'node:crypto';
-import { children, DerError, expectTag, readSingleTlv, tags, wholeBitString } from '../encoding/der-read.js';
+import {
+  DerError,
+  derTags,
+  expectTag,
+  readSingleTlv,
+  tlvChildren,
+  wholeBitString,
+} from '../encoding/der-read.js';
 import { signatureAlgorithmFor } from '../encoding/signature-algorithm.js';
 import { parseCertificates } from '../read/read-certificate.js';
-import { type Authority, openAuthority } from './authority.js';
-import { type Revoked, signRevocationList } from './to-be-signed.js';
+import { type Authority, loadAuthority } from './authority.js';
+import { type RevokedCertificate, signRevocationList } from './to-be-signed.js';
 
 /** Creates a DER-encoded CRL. It is valid until the CA expires, although etcd does not check a CRL's expiry. */
 export async function createRevocationList(
   authority: Authority,
-  revoked: readonly Revoked[],
+  revoked: readonly RevokedCertificate[],
   now: Date,
 ): Promise<Buffer> {
-  const { certificate, key, notAfter } = openAuthority(authority, now);
+  const { certificate, key, notAfter } = loadAuthority(authority, now);
   const number = Buffer.from(now.getTime().toString(16).padStart(12, '0'), 'hex');
   return signRevocationList(certificate, { revoked, number, validity: { notBefore: now, notAfter } }, key);
 }
@@ -36,12 +43,12 @@ export function isRevocationListOf(authorities: string, der: Uint8Array): boolea
  */
 export function revokedSerials(der: Uint8Array): string[] | undefined {
   try {
-    const [body] = children(readSingleTlv(Buffer.from(der), tags.sequence));
+    const [body] = tlvChildren(readSingleTlv(Buffer.from(der), derTags.sequence));
     // The list of revoked certificates is the sixth field, after the version, algorithm, issuer and two dates.
-    const entries = children(expectTag(body, tags.sequence))[5];
-    if (entries?.tag !== tags.sequence) return [];
-    return children(entries).map((entry) =>
-      magnitude(expectTag(children(entry)[0], tags.integer).content.toString('hex')),
+    const entries = tlvChildren(expectTag(body, derTags.sequence))[5];
+    if (entries?.tag !== derTags.sequence) return [];
+    return tlvChildren(entries).map((entry) =>
+      magnitude(expectTag(tlvChildren(entry)[0], derTags.integer).content.toString('hex')),
     );
   } catch (error) {
     if (error instanceof DerError) return undefined;
@@ -69,10 +76,10 @@ function isSignedBy(publicKey: crypto.KeyObject, der: Uint8Array): boolean {
   // Skip a CA with an unsupported key type (some corporate roots have one), because it cannot have signed our CRL.
   if (algorithm === undefined) return false;
   try {
-    const [body, , signature] = children(readSingleTlv(Buffer.from(der), tags.sequence));
+    const [body, , signature] = tlvChildren(readSingleTlv(Buffer.from(der), derTags.sequence));
     return crypto.verify(
       algorithm.hash,
-      expectTag(body, tags.sequence).der,
+      expectTag(body, derTags.sequence).der,
       publicKey,
       wholeBitString(signature),
     );

@@ -3,7 +3,7 @@
  * No other module in this package signs anything. Signing uses node:crypto and does not block the event loop.
  */
 import crypto from 'node:crypto';
-import { children, readSingleTlv, tags, wholeBitString } from '../encoding/der-read.js';
+import { derTags, readSingleTlv, tlvChildren, wholeBitString } from '../encoding/der-read.js';
 import { type Asn1, type DerWriter, loadDerWriter } from '../encoding/der-write.js';
 import { parseIp } from '../encoding/ip-address.js';
 import { extensionOids, extensionRequestOid, generalNameTags, nameOids } from '../encoding/oids.js';
@@ -13,7 +13,7 @@ import type { Validity } from '../fields/expiry.js';
 import type { SubjectAltNames } from '../fields/hosts.js';
 import { type Subject, type SubjectName, subjectNameFields } from '../fields/subject.js';
 import type { X509Usages } from '../fields/usages.js';
-import type { Extension } from '../read/certificate-extensions.js';
+import type { X509Extension } from '../read/certificate-extensions.js';
 import type { ParsedCertificate } from '../read/read-certificate.js';
 
 export interface CertificateContent {
@@ -35,7 +35,7 @@ export interface CertificateContent {
    */
   readonly subjectKeyId?: Uint8Array | undefined;
   /** A name constraints extension to copy verbatim from another certificate. */
-  readonly nameConstraints?: Extension | undefined;
+  readonly nameConstraints?: X509Extension | undefined;
 }
 
 /** Builds and signs a certificate and returns it as PEM. */
@@ -61,7 +61,7 @@ export async function signCertificate(
 }
 
 /** Builds and signs a PKCS#10 CSR and returns it as PEM. */
-export async function signRequest(
+export async function signCsr(
   content: { subject: Subject; altNames: SubjectAltNames },
   signer: crypto.KeyObject,
 ): Promise<string> {
@@ -80,7 +80,7 @@ export async function signRequest(
 }
 
 /** A CRL entry. */
-export interface Revoked {
+export interface RevokedCertificate {
   readonly serial: Uint8Array;
   readonly at: Date;
 }
@@ -88,7 +88,11 @@ export interface Revoked {
 /** Builds and signs a CRL. Returns DER, because etcd 3.6 and later do not accept a PEM CRL. */
 export async function signRevocationList(
   issuer: ParsedCertificate,
-  { revoked, number, validity }: { revoked: readonly Revoked[]; number: Uint8Array; validity: Validity },
+  {
+    revoked,
+    number,
+    validity,
+  }: { revoked: readonly RevokedCertificate[]; number: Uint8Array; validity: Validity },
   signer: crypto.KeyObject,
 ): Promise<Buffer> {
   const w = await loadDerWriter();
@@ -216,7 +220,7 @@ function spkiOf(publicKey: crypto.KeyObject): Buffer {
 }
 
 function publicKeyBits(publicKey: crypto.KeyObject): Buffer {
-  const [, bits] = children(readSingleTlv(spkiOf(publicKey), tags.sequence));
+  const [, bits] = tlvChildren(readSingleTlv(spkiOf(publicKey), derTags.sequence));
   return wholeBitString(bits);
 }
 

@@ -3,15 +3,19 @@
  * package, by Go (and therefore etcd), or by OpenSSL at security level 2.
  */
 
-import { children, DerError, readSingleTlv, tags } from '../encoding/der-read.js';
+import { DerError, derTags, readSingleTlv, tlvChildren } from '../encoding/der-read.js';
 import { constraintOids, extensionOids } from '../encoding/oids.js';
-import { rejectedSignature, signatureAlgorithmFor, signingKinds } from '../encoding/signature-algorithm.js';
-import { describeKey, hasPlainEncoding } from '../fields/key.js';
+import {
+  rejectedSignatureAlgorithm,
+  signatureAlgorithmFor,
+  signingKeyTypesText,
+} from '../encoding/signature-algorithm.js';
+import { describeKey, hasCanonicalKeyEncoding } from '../fields/key.js';
 import { extendedUsageOid, keyUsageBits } from '../fields/usages.js';
 import { PkiError } from '../pki-error.js';
 import { describeNameConstraints } from './certificate-extensions.js';
-import { displayName, type ParsedCertificate, parseCertificate } from './read-certificate.js';
-import { issuerPath, whyNotCa } from './verify-chain.js';
+import { certificateDisplayName, type ParsedCertificate, parseCertificate } from './read-certificate.js';
+import { invalidCaReason, issuerPath } from './verify-chain.js';
 
 export interface AuthorityProblem {
   /** A message that says which certificate is affected and what is wrong with it. */
@@ -32,7 +36,7 @@ export function authorityProblems(chainPem: string, now: Date): AuthorityProblem
       .flatMap((certificate, below) =>
         problemsOf({ ...certificate, below, issuer: path[below + 1], now }).map((found) => ({
           ...found,
-          problem: `the CA certificate ${displayName(certificate)} ${found.problem}`,
+          problem: `the CA certificate ${certificateDisplayName(certificate)} ${found.problem}`,
         })),
       )
       .sort((a, b) => Number(b.fatal) - Number(a.fatal));
@@ -44,7 +48,7 @@ export function authorityProblems(chainPem: string, now: Date): AuthorityProblem
 
 /** Checks that both Go and OpenSSL accept a leaf certificate's signature algorithm. Returns an error message if not. */
 export function signatureProblem(pem: string): string | undefined {
-  const rejected = rejectedSignature(parseCertificate(pem).extensions.signatureAlgorithm);
+  const rejected = rejectedSignatureAlgorithm(parseCertificate(pem).extensions.signatureAlgorithm);
   return rejected && `it is signed with ${rejected}`;
 }
 
@@ -97,16 +101,16 @@ function* algorithms({ x509: { publicKey }, extensions, issuer }: Link): Problem
   if (signatureAlgorithmFor(publicKey) === undefined)
     yield fatal(
       `has a weak or unsupported key (${describeKey(publicKey)})`,
-      `use a CA with a supported key type: ${signingKinds}`,
+      `use a CA with a supported key type: ${signingKeyTypesText}`,
     );
-  else if (!hasPlainEncoding(publicKey, extensions.publicKeyInfo))
+  else if (!hasCanonicalKeyEncoding(publicKey, extensions.publicKeyInfo))
     yield fatal(
       'has a key encoding that etcd cannot read, such as explicit curve parameters or a compressed point',
       reissue('with a named curve and an uncompressed point'),
     );
   // Skip the signature algorithm check for root certificates, because TLS implementations do not verify a root's
   // signature.
-  const rejected = issuer && rejectedSignature(extensions.signatureAlgorithm);
+  const rejected = issuer && rejectedSignatureAlgorithm(extensions.signatureAlgorithm);
   if (rejected !== undefined)
     yield fatal(
       `is signed with ${rejected}`,
@@ -117,7 +121,7 @@ function* algorithms({ x509: { publicKey }, extensions, issuer }: Link): Problem
 function* usages(link: Link): Problems {
   const { keyUsageBits: bits, extended } = link.extensions.usages;
   const withKeyUsage = reissue('with keyUsage=critical,keyCertSign,cRLSign');
-  const notCa = whyNotCa(link);
+  const notCa = invalidCaReason(link);
   if (notCa !== undefined) yield fatal(notCa, `${withKeyUsage} and basicConstraints=critical,CA:TRUE`);
   else if (bits.length === 0)
     yield warning('has no key usage, which strict verifiers such as Python 3.13 require', withKeyUsage);
@@ -141,11 +145,11 @@ function* encoding({ x509, extensions, issuer }: Link): Problems {
   const { all, unknownCritical, issuerName, subjectName } = extensions;
   if (x509.serialNumber.startsWith('-'))
     yield fatal('has a negative serial number', reissue('with a positive serial number'));
-  if (children(readSingleTlv(subjectName, tags.sequence)).length === 0)
+  if (tlvChildren(readSingleTlv(subjectName, derTags.sequence)).length === 0)
     yield fatal('has an empty subject', reissue('with a subject'));
   if (issuer !== undefined && !issuerName.equals(issuer.extensions.subjectName))
     yield fatal(
-      `encodes its issuer name differently from the subject of ${displayName(issuer)}, but etcd requires a byte-for-byte match`,
+      `encodes its issuer name differently from the subject of ${certificateDisplayName(issuer)}, but etcd requires a byte-for-byte match`,
       reissue('by the issuer certificate in this chain'),
     );
   for (const oid of unknownCritical)
@@ -171,7 +175,10 @@ function* keyIdentifiers(link: Link): Problems {
   const fields = fieldsOf(link, extensionOids.authorityKeyIdentifier);
   if (fields.length === 0) yield fatal('has no authority key identifier, which Python 3.13 requires', remedy);
   else if (link.x509.ca && issuer.x509.ca && !link.x509.checkIssued(issuer.x509))
-    yield fatal(`has an authority key identifier that does not match ${displayName(issuer)}`, remedy);
+    yield fatal(
+      `has an authority key identifier that does not match ${certificateDisplayName(issuer)}`,
+      remedy,
+    );
   else if (fields.includes(fieldTags.issuerSerial) && issuer.x509.subject === issuer.x509.issuer)
     yield warning(
       "pins the root's serial number in its authority key identifier, so OpenSSL rejects the cross-signed root during a rotation to this CA",
@@ -210,5 +217,5 @@ function* constraints(link: Link): Problems {
 
 function fieldsOf({ extensions }: Link, oid: string): number[] {
   const value = extensions.all.get(oid)?.value;
-  return value === undefined ? [] : children(readSingleTlv(value, tags.sequence)).map(({ tag }) => tag);
+  return value === undefined ? [] : tlvChildren(readSingleTlv(value, derTags.sequence)).map(({ tag }) => tag);
 }

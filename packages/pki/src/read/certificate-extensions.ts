@@ -3,13 +3,13 @@
  * raw bytes because node:crypto returns them as a comma-separated string, and a name can itself contain a comma.
  */
 import {
-  children,
   DerError,
+  derTags,
   expectTag,
   oidText,
   readSingleTlv,
   type Tlv,
-  tags,
+  tlvChildren,
 } from '../encoding/der-read.js';
 import { formatIp } from '../encoding/ip-address.js';
 import { constraintOids, extensionOids, generalNameTags } from '../encoding/oids.js';
@@ -27,18 +27,18 @@ export interface CertificateExtensions {
   readonly publicKeyInfo: Buffer;
   readonly signatureAlgorithm: Tlv;
   /** All extensions in undecoded form, keyed by OID. */
-  readonly all: ReadonlyMap<string, Extension>;
+  readonly all: ReadonlyMap<string, X509Extension>;
   /** Unrecognized critical extensions. A certificate with such an extension must not be trusted (RFC 5280, 4.2). */
   readonly unknownCritical: readonly string[];
 }
 
 /** Reads the extensions of a DER certificate that node:crypto has already parsed. Throws DerError if they are malformed. */
 export function readExtensions(der: Buffer): CertificateExtensions {
-  const certificate = children(readSingleTlv(der, tags.sequence));
-  const fields = children(expectTag(certificate[0], tags.sequence));
+  const certificate = tlvChildren(readSingleTlv(der, derTags.sequence));
+  const fields = tlvChildren(expectTag(certificate[0], derTags.sequence));
   // Version 1 certificates omit the version field, so their other fields come one position earlier.
-  const shift = fields[0]?.tag === tags.explicit0 ? 0 : -1;
-  const list = fields.find((field) => field.tag === tags.explicit3);
+  const shift = fields[0]?.tag === derTags.explicit0 ? 0 : -1;
+  const list = fields.find((field) => field.tag === derTags.explicit3);
   const extensions = list === undefined ? [] : readList(list);
   const extensionValue = (oid: string) => extensions.find((extension) => extension.oid === oid)?.value;
   return {
@@ -49,11 +49,11 @@ export function readExtensions(der: Buffer): CertificateExtensions {
     },
     pathLength: readPathLength(extensionValue(extensionOids.basicConstraints)),
     subjectKeyId: readKeyId(extensionValue(extensionOids.subjectKeyIdentifier)),
-    subjectName: expectTag(fields[5 + shift], tags.sequence).der,
-    issuerName: expectTag(fields[3 + shift], tags.sequence).der,
-    publicKeyInfo: expectTag(fields[6 + shift], tags.sequence).der,
+    subjectName: expectTag(fields[5 + shift], derTags.sequence).der,
+    issuerName: expectTag(fields[3 + shift], derTags.sequence).der,
+    publicKeyInfo: expectTag(fields[6 + shift], derTags.sequence).der,
     all: new Map(extensions.map((extension) => [extension.oid, extension])),
-    signatureAlgorithm: expectTag(certificate[1], tags.sequence),
+    signatureAlgorithm: expectTag(certificate[1], derTags.sequence),
     unknownCritical: extensions
       .filter(({ critical, oid }) => critical && !understood.has(oid))
       .map(({ oid }) => oid),
@@ -62,17 +62,17 @@ export function readExtensions(der: Buffer): CertificateExtensions {
 
 const understood = new Set<string>([...Object.values(extensionOids), ...Object.values(constraintOids)]);
 
-export interface Extension {
+export interface X509Extension {
   readonly oid: string;
   readonly critical: boolean;
   readonly value: Buffer;
 }
 
-function readList(list: Tlv): Extension[] {
-  const extensions = children(readSingleTlv(list.content, tags.sequence)).map((tlv): Extension => {
-    const parts = children(expectTag(tlv, tags.sequence));
-    const critical = parts[1]?.tag === tags.boolean && parts[1].content[0] !== 0;
-    return { oid: oidText(parts[0]), critical, value: expectTag(parts.at(-1), tags.octetString).content };
+function readList(list: Tlv): X509Extension[] {
+  const extensions = tlvChildren(readSingleTlv(list.content, derTags.sequence)).map((tlv): X509Extension => {
+    const parts = tlvChildren(expectTag(tlv, derTags.sequence));
+    const critical = parts[1]?.tag === derTags.boolean && parts[1].content[0] !== 0;
+    return { oid: oidText(parts[0]), critical, value: expectTag(parts.at(-1), derTags.octetString).content };
   });
   const oids = new Set(extensions.map(({ oid }) => oid));
   if (oids.size !== extensions.length) throw new DerError('duplicate extension');
@@ -80,7 +80,7 @@ function readList(list: Tlv): Extension[] {
 }
 
 function readAltNames(value: Buffer | undefined): SubjectAltNames {
-  const names = value === undefined ? [] : children(readSingleTlv(value, tags.sequence));
+  const names = value === undefined ? [] : tlvChildren(readSingleTlv(value, derTags.sequence));
   const contentsOf = (tag: number) =>
     names.filter((name) => name.tag === (0x80 | tag)).map((name) => name.content);
   return {
@@ -105,7 +105,7 @@ function asciiText(bytes: Buffer): string {
 
 function readNamedBits(value: Buffer | undefined): number[] {
   if (value === undefined) return [];
-  const { content } = readSingleTlv(value, tags.bitString);
+  const { content } = readSingleTlv(value, derTags.bitString);
   const unusedBits = content[0];
   if (unusedBits === undefined || unusedBits > 7) throw new DerError('a bit string has invalid padding');
   const bytes = content.subarray(1);
@@ -115,12 +115,14 @@ function readNamedBits(value: Buffer | undefined): number[] {
 }
 
 function readOids(value: Buffer | undefined): string[] {
-  return value === undefined ? [] : children(readSingleTlv(value, tags.sequence)).map(oidText);
+  return value === undefined ? [] : tlvChildren(readSingleTlv(value, derTags.sequence)).map(oidText);
 }
 
 function readPathLength(value: Buffer | undefined): number | undefined {
   if (value === undefined) return undefined;
-  const length = children(readSingleTlv(value, tags.sequence)).find((part) => part.tag === tags.integer);
+  const length = tlvChildren(readSingleTlv(value, derTags.sequence)).find(
+    (part) => part.tag === derTags.integer,
+  );
   if (length === undefined) return undefined;
   const first = length.content[0];
   if (first === undefined || first >= 0x80) throw new DerError('the path length is empty or negative');
@@ -128,7 +130,7 @@ function readPathLength(value: Buffer | undefined): number | undefined {
 }
 
 function readKeyId(value: Buffer | undefined): Buffer | undefined {
-  return value === undefined ? undefined : readSingleTlv(value, tags.octetString).content;
+  return value === undefined ? undefined : readSingleTlv(value, derTags.octetString).content;
 }
 
 /**
@@ -138,9 +140,9 @@ function readKeyId(value: Buffer | undefined): Buffer | undefined {
  * addresses and URIs. Throws DerError if the extension is malformed.
  */
 export function describeNameConstraints(value: Buffer): { text: string; isKnownToGo: boolean } {
-  const groups = children(readSingleTlv(value, tags.sequence)).map((group) => ({
-    kind: group.tag === tags.explicit0 ? 'permitted' : 'excluded',
-    names: children(group).flatMap((subtree) => children(subtree).slice(0, 1)),
+  const groups = tlvChildren(readSingleTlv(value, derTags.sequence)).map((group) => ({
+    kind: group.tag === derTags.explicit0 ? 'permitted' : 'excluded',
+    names: tlvChildren(group).flatMap((subtree) => tlvChildren(subtree).slice(0, 1)),
   }));
   return {
     text: groups.map(({ kind, names }) => `${kind}: ${names.map(nameText).join(', ')}`).join('; '),

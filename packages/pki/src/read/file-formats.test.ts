@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
 import { toPkcs8 } from '../fields/key.js';
 import { companyChain } from '../testdata/company-ca.js';
-import { file, openssl, useScratchDirectory } from '../testdata/tools.js';
+import { openssl, useScratchDirectory, writeScratchFile } from '../testdata/tools.js';
 import { decodeCertificateFile, decodeKeyFile } from './file-formats.js';
 
 useScratchDirectory();
@@ -11,14 +11,14 @@ let company: ReturnType<typeof companyChain>;
 
 beforeAll(() => {
   company = companyChain({ root: { key: 'RSA' } });
-  file('ca.pem', company.issuing.certificate);
-  file('root.pem', company.root.certificate);
-  file('ca.key', company.issuing.key);
-  file('root.key', company.root.key);
+  writeScratchFile('ca.pem', company.issuing.certificate);
+  writeScratchFile('root.pem', company.root.certificate);
+  writeScratchFile('ca.key', company.issuing.key);
+  writeScratchFile('root.key', company.root.key);
 });
 
 function output(command: string): Buffer {
-  const path = file('output', '');
+  const path = writeScratchFile('output', '');
   openssl(...command.split(' '), '-out', path);
   return readFileSync(path);
 }

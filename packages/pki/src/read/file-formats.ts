@@ -1,8 +1,8 @@
 /** Converts third-party certificate and key files to the plain PEM that the rest of this package expects. */
 import crypto from 'node:crypto';
-import { children, DerError, expectTag, readAll, type Tlv, tags } from '../encoding/der-read.js';
+import { DerError, derTags, expectTag, readAllTlvs, type Tlv, tlvChildren } from '../encoding/der-read.js';
 import { certificatePem, pemBlocks } from '../encoding/pem.js';
-import { pkcs8Pem, signingKey } from '../fields/key.js';
+import { pkcs8Pem, requireSigningKey } from '../fields/key.js';
 import { PkiError, type PkiErrorCode } from '../pki-error.js';
 import { parseCertificate } from './read-certificate.js';
 
@@ -13,11 +13,11 @@ import { parseCertificate } from './read-certificate.js';
  */
 export function decodeCertificateFile(bytes: Uint8Array, what: string): string[] {
   const blocks = readBlocks(bytes, what, 'badCertificate');
-  const wanted = blocks.filter(({ label }) => /CERTIFICATE$|^PKCS7$|^CMS$/.test(label));
+  const certificateBlocks = blocks.filter(({ label }) => /CERTIFICATE$|^PKCS7$|^CMS$/.test(label));
   try {
-    const found = wanted.flatMap(({ label, der }) =>
+    const found = certificateBlocks.flatMap(({ label, der }) =>
       // Keep only the first element of a TRUSTED CERTIFICATE block, because the rest is OpenSSL's trust settings.
-      readAll(der)
+      readAllTlvs(der)
         .slice(0, label === 'TRUSTED CERTIFICATE' ? 1 : undefined)
         .flatMap((value) => certificatesIn(value, what)),
     );
@@ -45,7 +45,7 @@ export function decodeKeyFile(bytes: Uint8Array, what: string): string {
     throw bad('is an OpenSSH key; PKCS#8, PKCS#1 or SEC1 is expected');
   const key = parseKey(block.der);
   if (key === undefined) throw bad(`is damaged or unsupported: its ${block.label} cannot be parsed`);
-  return pkcs8Pem(signingKey(key, what));
+  return pkcs8Pem(requireSigningKey(key, what));
 }
 
 interface Block {
@@ -106,15 +106,16 @@ function binaryLabel(der: Buffer): string | undefined {
   return signatures.find(([, pattern]) => new RegExp(`^(?:${pattern})`).test(head))?.[0];
 }
 
-function lacks(wanted: 'certificate' | 'private key', blocks: readonly Block[]): string {
+function lacks(certificateBlocks: 'certificate' | 'private key', blocks: readonly Block[]): string {
   const labels = [...new Set(blocks.map(({ label }) => label))];
-  const options = wanted === 'certificate' ? '-nokeys -out chain.pem' : '-nocerts -nodes -out key.pem';
+  const options =
+    certificateBlocks === 'certificate' ? '-nokeys -out chain.pem' : '-nocerts -nodes -out key.pem';
   if (labels.includes('PKCS12'))
-    return `is a PKCS#12 archive; extract the ${wanted} with: openssl pkcs12 -in FILE ${options}`;
-  if (labels.includes('JKS')) return `is a Java keystore; export the ${wanted} as PEM`;
+    return `is a PKCS#12 archive; extract the ${certificateBlocks} with: openssl pkcs12 -in FILE ${options}`;
+  if (labels.includes('JKS')) return `is a Java keystore; export the ${certificateBlocks} as PEM`;
   return labels.length === 0
-    ? `contains no ${wanted}: it is neither PEM nor DER`
-    : `contains no ${wanted}, only: ${labels.join(', ')}`;
+    ? `contains no ${certificateBlocks}: it is neither PEM nor DER`
+    : `contains no ${certificateBlocks}, only: ${labels.join(', ')}`;
 }
 
 /**
@@ -122,8 +123,8 @@ function lacks(wanted: 'certificate' | 'private key', blocks: readonly Block[]):
  * detected from the content, because Active Directory Certificate Services labels PKCS#7 PEM blocks as CERTIFICATE.
  */
 function certificatesIn(value: Tlv, what: string): string[] {
-  const [type, content] = children(value);
-  const all = (type?.tag === tags.oid ? pkcs7Certificates(content) : [value]).map(
+  const [type, content] = tlvChildren(value);
+  const all = (type?.tag === derTags.oid ? pkcs7Certificates(content) : [value]).map(
     ({ der }) => parseCertificate(certificatePem(der), what).x509,
   );
   // Certificates in a PKCS#7 bundle are unordered, so put the leaf ahead of its issuers.
@@ -133,9 +134,11 @@ function certificatesIn(value: Tlv, what: string): string[] {
 }
 
 function pkcs7Certificates(content: Tlv | undefined): Tlv[] {
-  const [signedData] = children(expectTag(content, tags.explicit0));
-  const list = children(expectTag(signedData, tags.sequence)).find(({ tag }) => tag === tags.explicit0);
-  return list === undefined ? [] : children(list);
+  const [signedData] = tlvChildren(expectTag(content, derTags.explicit0));
+  const list = tlvChildren(expectTag(signedData, derTags.sequence)).find(
+    ({ tag }) => tag === derTags.explicit0,
+  );
+  return list === undefined ? [] : tlvChildren(list);
 }
 
 function parseKey(der: Buffer): crypto.KeyObject | undefined {

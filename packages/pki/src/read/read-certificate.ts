@@ -77,11 +77,14 @@ export function coversHost(pem: string, host: string): boolean {
 
 /** Returns the first certificate's subject or issuer name, quoted for use in messages. Throws PkiError `badCertificate`. */
 export function certificateName(pem: string, field: 'subject' | 'issuer' = 'subject'): string {
-  return displayName(parseCertificate(pem), field);
+  return certificateDisplayName(parseCertificate(pem), field);
 }
 
 /** Returns the common name, falling back to the full distinguished name. */
-export function displayName({ x509 }: ParsedCertificate, field: 'subject' | 'issuer' = 'subject'): string {
+export function certificateDisplayName(
+  { x509 }: ParsedCertificate,
+  field: 'subject' | 'issuer' = 'subject',
+): string {
   const { CN } = readName(x509.toLegacyObject()[field]);
   return JSON.stringify(CN || (x509[field] ?? '').replaceAll('\n', ', '));
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { encodePem } from '../encoding/pem.js';
 import { type Authority, createAuthority, crossCertify, renewAuthority } from '../issue/authority.js';
-import { names, now, p256, sampleAuthority, sampleLeaf } from '../testdata/samples.js';
+import { now, p256, sampleAuthority, sampleLeaf, sampleSubjectNames } from '../testdata/samples.js';
 import { certificateSha256, keyMatches, readCertificate } from './read-certificate.js';
 import { verifyChain } from './verify-chain.js';
 
@@ -172,7 +172,7 @@ describe('certificate inspection', () => {
   });
 
   test('keeps multiple values of a subject attribute separate', async () => {
-    const subject = { CN: 'x', names: [{ ...names[0], O: 'one, two' }, { O: 'three+four' }] };
+    const subject = { CN: 'x', names: [{ ...sampleSubjectNames[0], O: 'one, two' }, { O: 'three+four' }] };
     const { certificate } = await sampleLeaf(await sampleAuthority(), { subject });
     const organizations = readCertificate(certificate).subject.names.map((name) => name.O);
     expect(organizations.sort()).toEqual(['one, two', 'three+four']);

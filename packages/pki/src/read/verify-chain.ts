@@ -5,8 +5,8 @@ import { extendedUsageOid, keyUsageBits } from '../fields/usages.js';
 import { PkiError } from '../pki-error.js';
 import {
   type Certificate,
+  certificateDisplayName,
   describeCertificate,
-  displayName,
   type ParsedCertificate,
   parseCertificate,
   parseCertificates,
@@ -82,12 +82,12 @@ export function isIssuedBy(leaf: string, authorities: string): boolean {
  * any order. The chain must be complete, and every certificate in it (including the first) must be a CA. Throws
  * PkiError `badCertificate` otherwise.
  */
-export function pathToRoot(bundle: string): string[] {
+export function chainToRoot(bundle: string): string[] {
   const path = issuerPath(bundle);
   const bad = (certificate: ParsedCertificate, why: string) =>
-    new PkiError('badCertificate', `the certificate ${displayName(certificate)} ${why}`);
+    new PkiError('badCertificate', `the certificate ${certificateDisplayName(certificate)} ${why}`);
   for (const certificate of path) {
-    const why = whyNotCa(certificate);
+    const why = invalidCaReason(certificate);
     if (why !== undefined)
       throw bad(certificate, `${why}; use a CA certificate with CA:TRUE and keyCertSign`);
   }
@@ -96,13 +96,13 @@ export function pathToRoot(bundle: string): string[] {
     if (certificate.x509.checkIssued(issuer.x509)) return certificatePem(certificate.x509.raw);
     throw bad(
       certificate,
-      `has an authority key identifier that does not match ${displayName(issuer)}; use the certificate that issued it`,
+      `has an authority key identifier that does not match ${certificateDisplayName(issuer)}; use the certificate that issued it`,
     );
   });
 }
 
 /**
- * Like `pathToRoot`, but does not check that the certificates in the chain are valid CAs. This lets the caller report
+ * Like `chainToRoot`, but does not check that the certificates in the chain are valid CAs. This lets the caller report
  * any problems with them.
  */
 export function issuerPath(bundle: string): ParsedCertificate[] {
@@ -118,7 +118,7 @@ export function issuerPath(bundle: string): ParsedCertificate[] {
     if (issuer === undefined)
       throw new PkiError(
         'badCertificate',
-        `${displayName(last)} was signed by ${displayName(last, 'issuer')}, whose certificate is missing: the file must contain the signing CA first, followed by its issuers up to the root`,
+        `${certificateDisplayName(last)} was signed by ${certificateDisplayName(last, 'issuer')}, whose certificate is missing: the file must contain the signing CA first, followed by its issuers up to the root`,
       );
     path.push(issuer);
     last = issuer;
@@ -126,7 +126,7 @@ export function issuerPath(bundle: string): ParsedCertificate[] {
 }
 
 /** Checks that a certificate is a CA certificate. Returns an error message if it is not. */
-export function whyNotCa({ x509, extensions }: ParsedCertificate): string | undefined {
+export function invalidCaReason({ x509, extensions }: ParsedCertificate): string | undefined {
   if (x509.ca) return undefined;
   const bits = extensions.usages.keyUsageBits;
   if (extensions.all.size === 0)

@@ -1,6 +1,6 @@
 /** Test helper that creates typical corporate CAs with openssl. */
 import type { Authority } from '../issue/authority.js';
-import { file, openssl } from './tools.js';
+import { openssl, writeScratchFile } from './tools.js';
 
 export interface CaOptions {
   /** Arguments for `openssl genpkey -algorithm`. */
@@ -11,7 +11,7 @@ export interface CaOptions {
   readonly flags?: string;
 }
 
-export const curve = (name: string) => `EC -pkeyopt ec_paramgen_curve:${name}`;
+export const ecKeyOptions = (name: string) => `EC -pkeyopt ec_paramgen_curve:${name}`;
 
 /** Creates a chain with an intermediate CA named "Issuing" under a root CA named "Root". */
 export function companyChain(options: { root?: CaOptions; issuing?: CaOptions } = {}) {
@@ -23,7 +23,7 @@ export function companyChain(options: { root?: CaOptions; issuing?: CaOptions } 
 const keys = new Map<string, string>();
 
 function companyCa(name: string, options: CaOptions = {}, issuer?: Authority): Authority {
-  const { key: kind = curve('P-256'), flags } = options;
+  const { key: kind = ecKeyOptions('P-256'), flags } = options;
   const key = keys.get(name + kind) ?? openssl('genpkey', '-algorithm', ...kind.split(' '));
   keys.set(name + kind, key);
   const extensions = Object.entries({
@@ -33,14 +33,19 @@ function companyCa(name: string, options: CaOptions = {}, issuer?: Authority): A
     authorityKeyIdentifier: 'keyid',
     ...options.extensions,
   }).flatMap(([extension, value]) => (value === '' ? [] : [`${extension}=${value}\n`]));
-  const keyFile = file('company.key', key);
+  const keyFile = writeScratchFile('company.key', key);
   const request = openssl('req', '-new', '-key', keyFile, '-subj', `/DC=example/CN=${name}`);
   const certificate = openssl(
-    ...['x509', '-req', '-in', file('company.csr', request), '-days', '365'],
-    ...['-extfile', file('company.ext', `${extensions.join('')}[directory]\nO=Company\n`)],
+    ...['x509', '-req', '-in', writeScratchFile('company.csr', request), '-days', '365'],
+    ...['-extfile', writeScratchFile('company.ext', `${extensions.join('')}[directory]\nO=Company\n`)],
     ...(issuer === undefined
       ? ['-signkey', keyFile]
-      : ['-CA', file('issuer.pem', issuer.certificate), '-CAkey', file('issuer.key', issuer.key)]),
+      : [
+          '-CA',
+          writeScratchFile('issuer.pem', issuer.certificate),
+          '-CAkey',
+          writeScratchFile('issuer.key', issuer.key),
+        ]),
     ...(flags?.split(' ') ?? []),
   );
   return { certificate, key };

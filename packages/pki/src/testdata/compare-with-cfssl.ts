@@ -1,10 +1,10 @@
 /** Test helper that gives the same files to real cfssl and to this package and compares the results. */
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { readConfigJson, readCsrJson } from '../cfssl/cfssl-json.js';
+import { readCfsslConfigJson, readCsrJson } from '../cfssl/cfssl-json.js';
 import { readCertificate } from '../read/read-certificate.js';
-import { likeCfssl } from '../testing/like-cfssl.js';
-import { file, gencert, openssl } from './tools.js';
+import { emulateCfssl } from '../testing/like-cfssl.js';
+import { gencert, openssl, writeScratchFile } from './tools.js';
 
 const minuteMs = 60_000;
 
@@ -17,8 +17,8 @@ export function fixture(name: string): string {
  * Returns a certificate's fields as parsed by openssl. Serial, keys and dates always differ, so they are omitted or
  * normalized.
  */
-export function fieldsOf(pem: string) {
-  const path = file('fields.pem', pem);
+export function certificateFieldsOf(pem: string) {
+  const path = writeScratchFile('fields.pem', pem);
   const show = (...options: string[]) => openssl('x509', '-in', path, '-noout', ...options).trim();
   const text = show('-text');
   const structure = openssl('asn1parse', '-in', path).replaceAll(/^ *\d+:(d=\d+) +hl=\d+ l= *\d+ /gm, '$1 ');
@@ -53,9 +53,9 @@ export async function gencertWithPki(files: {
   profile?: string;
 }) {
   const { profile } = files;
-  return likeCfssl({
+  return emulateCfssl({
     caCsr: readCsrJson(files.caCsr, 'ca.json'),
-    config: readConfigJson(files.config, 'config.json'),
+    config: readCfsslConfigJson(files.config, 'config.json'),
     csr: readCsrJson(files.csr, 'csr.json'),
     now: new Date(),
     ...(profile === undefined ? {} : { profile }),
@@ -69,18 +69,18 @@ export async function compareWithCfssl(files: {
   csr: string;
   profile?: string;
 }) {
-  const beganMs = Date.now();
-  const theirs = gencert(files);
-  const made = await gencertWithPki(files);
-  for (const [mine, real] of [
-    [made.authority.certificate, theirs.ca.cert],
-    [made.certificate, theirs.leaf.cert],
+  const startedMs = Date.now();
+  const fromCfssl = gencert(files);
+  const fromPki = await gencertWithPki(files);
+  for (const [actual, real] of [
+    [fromPki.authority.certificate, fromCfssl.ca.cert],
+    [fromPki.certificate, fromCfssl.leaf.cert],
   ] as const) {
-    expect(fieldsOf(mine)).toEqual(fieldsOf(real));
-    const apartMs = readCertificate(mine).notBefore.getTime() - readCertificate(real).notBefore.getTime();
+    expect(certificateFieldsOf(actual)).toEqual(certificateFieldsOf(real));
+    const apartMs = readCertificate(actual).notBefore.getTime() - readCertificate(real).notBefore.getTime();
     // Both implementations round the issue time to the minute.
-    expect(Math.abs(apartMs)).toBeLessThanOrEqual(Date.now() - beganMs + minuteMs);
+    expect(Math.abs(apartMs)).toBeLessThanOrEqual(Date.now() - startedMs + minuteMs);
     expect(apartMs % minuteMs, 'both start on a whole minute').toBe(0);
   }
-  return { theirs, made };
+  return { theirs: fromCfssl, made: fromPki };
 }

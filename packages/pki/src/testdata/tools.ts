@@ -21,13 +21,13 @@ export function useScratchDirectory(): void {
 }
 
 /** Writes a scratch file and returns its path. */
-export function file(name: string, content: string | object): string {
+export function writeScratchFile(name: string, content: string | object): string {
   const path = join(dir, name);
   writeFileSync(path, typeof content === 'string' ? content : JSON.stringify(content));
   return path;
 }
 
-export function readFile(name: string): string {
+export function readScratchFile(name: string): string {
   return readFileSync(join(dir, name), 'utf8');
 }
 
@@ -50,11 +50,24 @@ export function cfsslText(...args: string[]): string {
 
 /** Creates a CA with `cfssl gencert -initca`, then a leaf certificate with `cfssl gencert` and a signing configuration. */
 export function gencert(files: { caCsr: string; config: string; csr: string; profile?: string }) {
-  const ca = cfssl('gencert', '-initca=true', file('ca.json', files.caCsr)) as { cert: string; key: string };
+  const ca = cfssl('gencert', '-initca=true', writeScratchFile('ca.json', files.caCsr)) as {
+    cert: string;
+    key: string;
+  };
   const leaf = cfssl(
-    ...['gencert', '-ca', file('ca.pem', ca.cert), '-ca-key', file('ca-key.pem', ca.key)],
-    ...['-config', file('config.json', files.config), ...(files.profile ? ['-profile', files.profile] : [])],
-    file('csr.json', files.csr),
+    ...[
+      'gencert',
+      '-ca',
+      writeScratchFile('ca.pem', ca.cert),
+      '-ca-key',
+      writeScratchFile('ca-key.pem', ca.key),
+    ],
+    ...[
+      '-config',
+      writeScratchFile('config.json', files.config),
+      ...(files.profile ? ['-profile', files.profile] : []),
+    ],
+    writeScratchFile('csr.json', files.csr),
   ) as { cert: string; key: string; csr: string };
   return { ca, leaf };
 }

@@ -3,7 +3,7 @@
  * Tests compare the result with cfssl's output.
  */
 import crypto from 'node:crypto';
-import type { ConfigJson, CsrJson, SigningProfile } from '../cfssl/cfssl-json.js';
+import type { CfsslConfigJson, CsrJson, SigningProfile } from '../cfssl/cfssl-json.js';
 import { parseExpiry } from '../fields/expiry.js';
 import { generateKey, readPrivateKey } from '../fields/key.js';
 import { type Authority, createAuthority } from '../issue/authority.js';
@@ -14,7 +14,7 @@ import { readCertificate } from '../read/read-certificate.js';
 /** cfssl's default for `ca.expiry`. */
 const authorityExpiryDefault = '43800h';
 
-export interface LikeCfssl {
+export interface CfsslEmulation {
   readonly authority: Authority;
   readonly certificate: string;
   readonly key: string;
@@ -31,13 +31,13 @@ export interface LikeCfssl {
  *
  * Throws the same errors as `createAuthority` and `issue`, and PkiError `badUsage` for an unknown profile.
  */
-export async function likeCfssl(input: {
+export async function emulateCfssl(input: {
   caCsr: CsrJson;
-  config: ConfigJson;
+  config: CfsslConfigJson;
   csr: CsrJson;
   now: Date;
   profile?: string;
-}): Promise<LikeCfssl> {
+}): Promise<CfsslEmulation> {
   const { caCsr, csr, now } = input;
   const profile = chooseProfile(input.config, input.profile);
   const [authority, key] = await Promise.all([
@@ -73,7 +73,7 @@ export async function likeCfssl(input: {
   return { authority, certificate, key, notes: notesOn(caCsr, csr, authority, certificate) };
 }
 
-function chooseProfile(config: ConfigJson, name: string | undefined): SigningProfile {
+function chooseProfile(config: CfsslConfigJson, name: string | undefined): SigningProfile {
   if (name === undefined || name === 'default') return config.default;
   const profile = config.profiles.get(name);
   if (profile !== undefined) return profile;

@@ -17,7 +17,7 @@ export function collectGarbage(): void {
 }
 
 /** Counts short-lived buffers, and frees them while they are still young, which takes less than a millisecond. */
-export function countGarbage(bytes: number): void {
+export function trackGarbageBytes(bytes: number): void {
   uncollectedBytes += bytes;
   if (uncollectedBytes < collectEveryBytes) return;
   uncollectedBytes = 0;
@@ -26,7 +26,7 @@ export function countGarbage(bytes: number): void {
 
 /** Returns uninitialized memory. A database page is too large for Node's own pool. */
 export function allocatePage(bytes: number): Buffer {
-  countGarbage(bytes);
+  trackGarbageBytes(bytes);
   if (bytes > slabBytes / 4) return Buffer.allocUnsafe(bytes);
   if (slabOffset + bytes > slab.length) {
     slab = Buffer.allocUnsafe(slabBytes);

@@ -7,8 +7,8 @@ import { constants } from 'node:fs';
 import { lstat, open, readdir, realpath, rmdir, unlink } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { errnoOf, FileError, missingAsUndefined } from './file-error.js';
-import { isWithin, readMounts } from './mounts.js';
-import { withSafeEntry } from './symlink-guard.js';
+import { isWithinDirectory, readMounts } from './mounts.js';
+import { withSymlinkSafeEntry } from './symlink-guard.js';
 
 /** lstat reports `blocks` in 512-byte units on every file system. */
 const blockBytes = 512;
@@ -31,16 +31,16 @@ export async function usedBytes(path: string): Promise<number> {
 
 /** Recursively removes a directory or file. See `Files.removeTree` for the guarantees. */
 export async function removeTree(path: string): Promise<void> {
-  const place = await placeOf(path);
-  if (place === undefined) {
+  const location = await locationOf(path);
+  if (location === undefined) {
     return;
   }
-  const mount = (await readMounts()).find(({ mountPoint }) => isWithin(mountPoint, place));
+  const mount = (await readMounts()).find(({ mountPoint }) => isWithinDirectory(mountPoint, location));
   if (mount !== undefined) {
     throw new FileError('remove', path, 'EBUSY', `${mount.mountPoint} is a mount point`);
   }
-  await withSafeEntry(resolve(path), removeEntry);
-  const parent = await open(dirname(place), constants.O_RDONLY | constants.O_DIRECTORY);
+  await withSymlinkSafeEntry(resolve(path), removeEntry);
+  const parent = await open(dirname(location), constants.O_RDONLY | constants.O_DIRECTORY);
   try {
     await parent.sync();
   } finally {
@@ -49,11 +49,11 @@ export async function removeTree(path: string): Promise<void> {
 }
 
 /** Resolves symlinks in all but the last path component. Returns undefined if the parent does not exist. */
-async function placeOf(path: string): Promise<string | undefined> {
+async function locationOf(path: string): Promise<string | undefined> {
   const named = resolve(path);
   const parent = await realpath(dirname(named)).catch(missingAsUndefined);
-  const place = parent === undefined ? named : join(parent, basename(named));
-  for (const each of [named, place]) {
+  const location = parent === undefined ? named : join(parent, basename(named));
+  for (const each of [named, location]) {
     if (!path.startsWith('/') || each.split('/').filter(Boolean).length < 2) {
       throw new FileError(
         'remove',
@@ -63,7 +63,7 @@ async function placeOf(path: string): Promise<string | undefined> {
       );
     }
   }
-  return parent === undefined ? undefined : place;
+  return parent === undefined ? undefined : location;
 }
 
 async function removeEntry(path: string): Promise<void> {

@@ -5,7 +5,7 @@
  */
 
 /** A file owner's UID and GID. Use `lookupAccount` to look them up by user name. */
-export interface Owner {
+export interface FileOwner {
   readonly uid: number;
   readonly gid: number;
 }
@@ -39,7 +39,7 @@ export interface WriteOptions {
   /** Permission bits to set. The umask is ignored. */
   readonly mode: number;
   /** Defaults to the current user. Setting a different owner requires root. */
-  readonly owner?: Owner;
+  readonly owner?: FileOwner;
 }
 
 export interface AtomicWriteOptions extends WriteOptions {

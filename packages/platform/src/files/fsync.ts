@@ -3,8 +3,8 @@ import { constants } from 'node:fs';
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { asFileError } from './file-error.js';
-import type { Owner } from './files.js';
-import { withSafeEntry } from './symlink-guard.js';
+import type { FileOwner } from './files.js';
+import { withSymlinkSafeEntry } from './symlink-guard.js';
 
 /** Syncs a directory so that file creations, renames and removals in it are durable. */
 export async function syncDirectory(path: string): Promise<void> {
@@ -20,11 +20,13 @@ export async function syncDirectory(path: string): Promise<void> {
  * Sets the owner of each entry in a tree that another program created, and syncs the entry to disk. Files are processed
  * before their parent directories. If `owner` is omitted, ownership is unchanged. Fails with ELOOP on a symlink.
  */
-export function chownAndSyncTree(path: string, owner?: Owner): Promise<void> {
-  return asFileError('chown and sync', path, () => withSafeEntry(path, (entry) => settle(entry, owner)));
+export function chownAndSyncTree(path: string, owner?: FileOwner): Promise<void> {
+  return asFileError('chown and sync', path, () =>
+    withSymlinkSafeEntry(path, (entry) => settle(entry, owner)),
+  );
 }
 
-async function settle(path: string, owner: Owner | undefined): Promise<void> {
+async function settle(path: string, owner: FileOwner | undefined): Promise<void> {
   const handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW);
   try {
     // The file descriptor still refers to this directory if a symlink replaces it during the walk.

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, readlinkSync, symlinkSync, writeFi
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { temporaryDirectory } from '../testing/scratch.js';
-import { appendAt, sha256OfFile, switchLink } from './large-file.js';
+import { appendAt, replaceSymlink, sha256OfFile } from './large-file.js';
 
 describe('appendAt', () => {
   it('appends a chunk only if its offset is the end of the file', async () => {
@@ -26,19 +26,19 @@ describe('appendAt', () => {
   });
 });
 
-describe('switchLink', () => {
+describe('replaceSymlink', () => {
   it('creates a symlink and switches it to another target', async () => {
     const path = join(temporaryDirectory(), 'current');
-    await switchLink(path, '3.5.16');
-    await switchLink(path, '3.5.30');
-    await switchLink(path, '3.5.30');
+    await replaceSymlink(path, '3.5.16');
+    await replaceSymlink(path, '3.5.30');
+    await replaceSymlink(path, '3.5.30');
     expect(readlinkSync(path)).toBe('3.5.30');
   });
 
   it('succeeds after an interrupted attempt left a temporary link', async () => {
     const directory = temporaryDirectory();
     symlinkSync('x', join(directory, '.current.new'));
-    await switchLink(join(directory, 'current'), '3.5.30');
+    await replaceSymlink(join(directory, 'current'), '3.5.30');
     expect(readlinkSync(join(directory, 'current'))).toBe('3.5.30');
   });
 
@@ -47,7 +47,7 @@ describe('switchLink', () => {
     mkdirSync(join(directory, 'd'));
     writeFileSync(join(directory, 'f'), 'kept');
     for (const name of ['d', 'f'])
-      await expect(switchLink(join(directory, name), '3.5.30')).rejects.toMatchObject({ code: 'EEXIST' });
+      await expect(replaceSymlink(join(directory, name), '3.5.30')).rejects.toMatchObject({ code: 'EEXIST' });
     expect(readFileSync(join(directory, 'f'), 'utf8')).toBe('kept');
   });
 });

@@ -106,7 +106,7 @@ export function readChunks(path: string, take: (chunk: Uint8Array) => void): Pro
  * Atomically creates or replaces the symlink `path` so that it points to `target`, and syncs the change to disk. Fails
  * with `EEXIST` if `path` exists and is not a symlink.
  */
-export function switchLink(path: string, target: string): Promise<void> {
+export function replaceSymlink(path: string, target: string): Promise<void> {
   return asFileError('link', path, async () => {
     // Make sure that `path` is not a regular file, which the rename below would overwrite. readlink fails with EINVAL
     // if the path is not a symlink.

@@ -26,9 +26,9 @@ import { removeTree, usedBytes } from './file-tree.js';
 import type { AtomicWriteOptions, FileStatus, Files, WriteOptions } from './files.js';
 import { syncDirectory } from './fsync.js';
 import { measureFsync } from './fsync-latency.js';
-import { nearestExisting } from './path-status.js';
+import { nearestExistingPath } from './path-status.js';
 import { readInto } from './read-into.js';
-import { withSafeEntry, withSafeTarget } from './symlink-guard.js';
+import { withSymlinkSafeEntry, withSymlinkSafeTarget } from './symlink-guard.js';
 import { removeStaleTemporaries, temporaryPath } from './temporary-file.js';
 
 /** Default size limit for `readText`. The configuration and PEM files that we read are far smaller. */
@@ -84,7 +84,7 @@ export const linuxFiles: Files = {
   remove: (path, options) =>
     asFileError('remove', path, async () => {
       try {
-        await withSafeEntry(path, unlink);
+        await withSymlinkSafeEntry(path, unlink);
       } catch (error) {
         if (errnoOf(error) === 'ENOENT') {
           return;
@@ -99,12 +99,12 @@ export const linuxFiles: Files = {
   freeBytes: (path) =>
     asFileError('measure free space at', path, async () => {
       const volume =
-        (await statfs(path).catch(missingAsUndefined)) ?? (await statfs(await nearestExisting(path)));
+        (await statfs(path).catch(missingAsUndefined)) ?? (await statfs(await nearestExistingPath(path)));
       return volume.bavail * volume.bsize;
     }),
   measureFsync: (directory) =>
     asFileError('measure sync latency in', directory, async () =>
-      measureFsync(await nearestExisting(directory)),
+      measureFsync(await nearestExistingPath(directory)),
     ),
 };
 
@@ -113,7 +113,7 @@ function changeEntry(
   path: string,
   change: (safePath: string) => Promise<void>,
 ): Promise<void> {
-  return asFileError(operation, path, () => withSafeEntry(path, change));
+  return asFileError(operation, path, () => withSymlinkSafeEntry(path, change));
 }
 
 async function statusOf(path: string): Promise<FileStatus> {
@@ -148,7 +148,7 @@ async function makeDirectory(path: string, options: WriteOptions): Promise<{ cre
     if ((await entryAt(parent)) === undefined) {
       await makeDirectory(parent, { mode: 0o755 });
     }
-    const created = await withSafeEntry(path, (entry) => mkdir(entry, 0o700)).then(
+    const created = await withSymlinkSafeEntry(path, (entry) => mkdir(entry, 0o700)).then(
       () => true,
       (error: unknown) => {
         if (errnoOf(error) === 'EEXIST') {
@@ -157,11 +157,11 @@ async function makeDirectory(path: string, options: WriteOptions): Promise<{ cre
         throw error;
       },
     );
-    const handle = await withSafeTarget(path, (target) =>
+    const handle = await withSymlinkSafeTarget(path, (target) =>
       open(target, constants.O_RDONLY | constants.O_DIRECTORY),
     );
     try {
-      await giveTo(handle, options);
+      await setOwner(handle, options);
       await handle.sync();
     } finally {
       await handle.close();
@@ -184,7 +184,7 @@ async function writeAtomic(
     const handle = await open(temporary, 'wx', 0o600);
     try {
       try {
-        await giveTo(handle, options);
+        await setOwner(handle, options);
         await handle.writeFile(data);
         if (options.volatile !== true) await handle.sync();
       } finally {
@@ -221,8 +221,8 @@ async function appendDurable(
     }
     const before = await entryAt(path);
     const handle = before?.isSymbolicLink()
-      ? await withSafeTarget(path, (target) => open(target, 'a+'))
-      : await withSafeEntry(path, (entry) => open(entry, appendFlags, options.mode ?? 0o600));
+      ? await withSymlinkSafeTarget(path, (target) => open(target, 'a+'))
+      : await withSymlinkSafeEntry(path, (entry) => open(entry, appendFlags, options.mode ?? 0o600));
     try {
       const torn = !(await endsWithLineFeed(handle));
       await handle.appendFile(`${torn ? '\n' : ''}${line}\n`);
@@ -248,7 +248,7 @@ async function endsWithLineFeed(handle: FileHandle): Promise<boolean> {
 
 async function move(from: string, to: string): Promise<void> {
   await asFileError('move', `${from} to ${to}`, () =>
-    withSafeEntry(from, (source) => withSafeEntry(to, (target) => moveEntry(source, target))),
+    withSymlinkSafeEntry(from, (source) => withSymlinkSafeEntry(to, (target) => moveEntry(source, target))),
   );
 }
 
@@ -281,7 +281,7 @@ async function isSameEntry(a: string, b: string): Promise<boolean> {
   return basename(a) === basename(b) && first.dev === second.dev && first.ino === second.ino;
 }
 
-async function giveTo(handle: FileHandle, options: WriteOptions): Promise<void> {
+async function setOwner(handle: FileHandle, options: WriteOptions): Promise<void> {
   if (options.owner !== undefined) {
     await handle.chown(options.owner.uid, options.owner.gid);
   }
@@ -317,16 +317,16 @@ async function readRange(path: string, from: (size: number) => number, bytes: nu
   try {
     const { size } = await handle.stat();
     const offset = from(size);
-    const wanted = Buffer.alloc(Math.max(Math.min(bytes, size - offset), 0));
+    const buffer = Buffer.alloc(Math.max(Math.min(bytes, size - offset), 0));
     let total = 0;
-    while (total < wanted.length) {
-      const { bytesRead } = await handle.read(wanted, total, wanted.length - total, offset + total);
+    while (total < buffer.length) {
+      const { bytesRead } = await handle.read(buffer, total, buffer.length - total, offset + total);
       if (bytesRead === 0) {
         break;
       }
       total += bytesRead;
     }
-    return wanted.subarray(0, total);
+    return buffer.subarray(0, total);
   } finally {
     await handle.close();
   }

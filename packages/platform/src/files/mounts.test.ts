@@ -2,9 +2,16 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { parsePressure, pressure } from '../host/pressure.js';
+import { parsePressure, readResourcePressure } from '../host/pressure.js';
 import { temporaryDirectory } from '../testing/scratch.js';
-import { deviceUuid, fileSystemOf, isWithin, mountAt, parseMountInfo, readMounts } from './mounts.js';
+import {
+  deviceUuid,
+  fileSystemOf,
+  isWithinDirectory,
+  mountAt,
+  parseMountInfo,
+  readMounts,
+} from './mounts.js';
 
 const mountInfo = `24 1 254:1 / / rw,relatime shared:1 - ext4 /dev/vda1 rw,errors=remount-ro
 25 24 0:22 / /proc rw,nosuid,nodev,noexec,relatime shared:12 - proc proc rw
@@ -58,7 +65,7 @@ test('isWithin matches a directory and its descendants, but not a name with the 
       ['/ab', '/a'],
       ['/a', '/a/b'],
       ['/a', '/'],
-    ].map(([path, of]) => isWithin(path!, of!)),
+    ].map(([path, of]) => isWithinDirectory(path!, of!)),
   ).toEqual([true, true, false, false, true]);
 });
 
@@ -97,5 +104,5 @@ test('I/O pressure is reported as a percentage or as unknown', async () => {
     'some avg10=12.50 avg60=0.14 avg300=0.07 total=1183524\nfull avg10=99.00 avg60=0 avg300=0 total=9\n';
   expect(parsePressure(text)).toEqual({ kind: 'known', someAvg10: 12.5 });
   expect(parsePressure('')).toEqual({ kind: 'unknown' });
-  expect(['known', 'unknown']).toContain((await pressure('io')).kind);
+  expect(['known', 'unknown']).toContain((await readResourcePressure('io')).kind);
 });

@@ -4,7 +4,7 @@
  */
 import { readdir, readFile, realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { nearestExisting } from './path-status.js';
+import { nearestExistingPath } from './path-status.js';
 
 export interface Mount {
   readonly mountPoint: string;
@@ -18,7 +18,7 @@ export interface Mount {
   readonly source: string;
 }
 
-export interface FileSystemView {
+export interface FileSystemInfo {
   /**
    * Identifies the file system by its mount point, type and block device UUID. If there is no UUID, the mount source is
    * used instead. The ID is stable across reboots, but changes if the file system is replaced or unmounted.
@@ -30,12 +30,12 @@ export interface FileSystemView {
 const byUuid = '/dev/disk/by-uuid';
 
 /** Returns the file system that contains `path`. If the path does not exist, uses its nearest existing ancestor. */
-export async function fileSystemOf(path: string): Promise<FileSystemView> {
+export async function fileSystemOf(path: string): Promise<FileSystemInfo> {
   const mounts = await readMounts();
-  const place = await realpath(await nearestExisting(path));
-  const mount = mountAt(mounts, place);
+  const resolvedPath = await realpath(await nearestExistingPath(path));
+  const mount = mountAt(mounts, resolvedPath);
   if (mount === undefined) {
-    throw new Error(`no mount found for ${place} in /proc/self/mountinfo`);
+    throw new Error(`no mount found for ${resolvedPath} in /proc/self/mountinfo`);
   }
   const { mountPoint, fileSystemType } = mount;
   const name = (await deviceUuid(mount, byUuid)) ?? mount.source;
@@ -67,7 +67,7 @@ export function parseMountInfo(text: string): readonly Mount[] {
  */
 export function mountAt(mounts: readonly Mount[], path: string): Mount | undefined {
   return mounts
-    .filter(({ mountPoint }) => isWithin(path, mountPoint))
+    .filter(({ mountPoint }) => isWithinDirectory(path, mountPoint))
     .reduce<Mount | undefined>(
       (best, mount) =>
         best === undefined || mount.mountPoint.length >= best.mountPoint.length ? mount : best,
@@ -76,7 +76,7 @@ export function mountAt(mounts: readonly Mount[], path: string): Mount | undefin
 }
 
 /** Whether `path` is `directory` or lies below it. For example, `/a/b` is within `/a`, but `/ab` is not. */
-export function isWithin(path: string, directory: string): boolean {
+export function isWithinDirectory(path: string, directory: string): boolean {
   return path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
 }
 

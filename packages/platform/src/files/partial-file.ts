@@ -80,7 +80,7 @@ export class PartialFile {
   /** Moves the finished file to `path`, or fails with `EEXIST` if that path already exists. Call `sync` first. */
   publish(path: string): Promise<void> {
     return asFileError('create', path, async () => {
-      if (!(await this.isOurs()))
+      if (!(await this.ownsPath()))
         throw new FileError('create', path, 'EBUSY', `another process is writing to ${this.part}`);
       // Use link instead of rename, because link never overwrites an existing destination.
       await link(this.part, path);
@@ -93,14 +93,14 @@ export class PartialFile {
   /** Removes the partial file. Never rejects. */
   async discard(): Promise<void> {
     await Promise.allSettled([this.writing, this.syncing]);
-    if (await this.isOurs().catch(() => false)) await unlink(this.part).catch(() => {});
+    if (await this.ownsPath().catch(() => false)) await unlink(this.part).catch(() => {});
     await this.handle.close().catch(() => {});
   }
 
   /** Whether the temporary path still refers to the file that we opened. False if another writer has replaced the file. */
-  private async isOurs(): Promise<boolean> {
-    const [own, there] = await Promise.all([this.handle.stat(), lstat(this.part)]);
-    return own.ino === there.ino && own.dev === there.dev;
+  private async ownsPath(): Promise<boolean> {
+    const [own, atPath] = await Promise.all([this.handle.stat(), lstat(this.part)]);
+    return own.ino === atPath.ino && own.dev === atPath.dev;
   }
 
   /** Starts writing the current block and switches to the spare buffer. */

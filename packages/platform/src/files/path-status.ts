@@ -12,7 +12,7 @@ export function modifiedAt(path: string): Promise<Date> {
  * Returns the path if it exists, otherwise its nearest existing ancestor, so that the underlying file system can be
  * queried before the path is created.
  */
-export async function nearestExisting(path: string): Promise<string> {
+export async function nearestExistingPath(path: string): Promise<string> {
   const status = await stat(path).catch(missingAsUndefined);
-  return status === undefined && dirname(path) !== path ? nearestExisting(dirname(path)) : path;
+  return status === undefined && dirname(path) !== path ? nearestExistingPath(dirname(path)) : path;
 }

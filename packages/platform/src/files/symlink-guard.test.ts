@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { chownAndSyncTree } from './fsync.js';
 import { linuxFiles as files } from './linux-files.js';
-import { isSafeLinkTarget, setSymlinkGuard, withSafeEntry } from './symlink-guard.js';
+import { isSafeLinkTarget, setSymlinkGuard, withSymlinkSafeEntry } from './symlink-guard.js';
 
 const etcd = { uid: 4321, gid: 4321 };
 const administratorUid = 1000;
@@ -72,7 +72,7 @@ describe.runIf(process.platform === 'linux' && process.getuid?.() === 0)('as roo
 
   it('acts on the checked directory if a symlink replaces it after the check', async () => {
     const { link, target } = layout(etcd.uid, 0);
-    await withSafeEntry(`${link}.staged/new`, async (entry) => {
+    await withSymlinkSafeEntry(`${link}.staged/new`, async (entry) => {
       fs.renameSync(`${link}.staged`, `${link}.old`);
       fs.renameSync(link, `${link}.staged`);
       fs.writeFileSync(entry, '');

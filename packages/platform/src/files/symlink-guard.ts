@@ -33,13 +33,13 @@ export function setSymlinkGuard(next: SymlinkGuard | undefined): void {
 }
 
 /** Runs an action that creates, renames or deletes the entry at `path`. The action must not follow that entry. */
-export function withSafeEntry<T>(path: string, action: Action<T>): Promise<T> {
+export function withSymlinkSafeEntry<T>(path: string, action: Action<T>): Promise<T> {
   if (guard === undefined || guard.trustedDirectories.includes(dirname(path))) return action(path);
-  return withSafeTarget(dirname(path), (parent) => action(`${parent}/${basename(path)}`));
+  return withSymlinkSafeTarget(dirname(path), (parent) => action(`${parent}/${basename(path)}`));
 }
 
 /** Runs an action on the existing file or directory that `path` leads to. Throws a FileError for an unsafe symlink. */
-export async function withSafeTarget<T>(path: string, action: Action<T>): Promise<T> {
+export async function withSymlinkSafeTarget<T>(path: string, action: Action<T>): Promise<T> {
   if (guard === undefined) return action(path);
   const walk = new PathWalk();
   try {

@@ -6,16 +6,16 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it, onTestFinished } from 'vitest';
 import { temporaryDirectory } from '../testing/scratch.js';
-import { openGrpc } from './grpc-calls.js';
+import { openGrpcClient } from './grpc-calls.js';
 import { ResponseTooLarge } from './grpc-wire.js';
 
 const noPem = { ca: '', cert: '', key: '' };
 
-async function serve(answer: (stream: ServerHttp2Stream) => void): Promise<string> {
+async function serve(respond: (stream: ServerHttp2Stream) => void): Promise<string> {
   const server: Http2Server = createServer();
   server.on('stream', (stream: ServerHttp2Stream) => {
     stream.on('error', () => {});
-    answer(stream);
+    respond(stream);
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void server.close());
@@ -23,7 +23,7 @@ async function serve(answer: (stream: ServerHttp2Stream) => void): Promise<strin
 }
 
 function connected(endpoint: string) {
-  const calls = openGrpc({ endpoint, ...noPem });
+  const calls = openGrpcClient({ endpoint, ...noPem });
   onTestFinished(() => calls.close());
   return calls;
 }
@@ -50,14 +50,14 @@ it('concurrent calls share one connection and each gets its own response', async
   const calls = connected(
     await serve((stream) => {
       sessions.add(stream.session);
-      const asked: Buffer[] = [];
-      stream.on('data', (chunk: Buffer) => asked.push(chunk));
-      stream.on('end', () => respondWith(Buffer.concat(asked), ok)(stream));
+      const received: Buffer[] = [];
+      stream.on('data', (chunk: Buffer) => received.push(chunk));
+      stream.on('end', () => respondWith(Buffer.concat(received), ok)(stream));
     }),
   );
   const requests = ['a', '', 'b'.repeat(100_000)].map((text) => Buffer.from(text));
-  const answers = await Promise.all(requests.map((request) => calls.call('/a.B/C', request, 20_000)));
-  expect(answers.map((answer) => Buffer.from(answer).toString())).toEqual(requests.map(String));
+  const responses = await Promise.all(requests.map((request) => calls.call('/a.B/C', request, 20_000)));
+  expect(responses.map((respond) => Buffer.from(respond).toString())).toEqual(requests.map(String));
   expect(sessions.size).toBe(1);
 });
 
@@ -88,8 +88,8 @@ it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
     () => {},
     /^4 DEADLINE_EXCEEDED: context deadline exceeded after 300 ms/,
   ],
-])('%s', async (_what, answer, why) => {
-  const calls = connected(await serve(answer));
+])('%s', async (_what, respond, why) => {
+  const calls = connected(await serve(respond));
   const deadlineMs = String(why).includes('300 ms') ? 300 : 20_000;
   await expect(calls.call('/a.B/C', new Uint8Array(0), deadlineMs)).rejects.toThrow(why);
 });
@@ -124,8 +124,8 @@ it('a server that never completes the TLS handshake causes a connection timeout'
 it('a rejected client certificate is reported by every call', async () => {
   const cwd = temporaryDirectory();
   const subject = ['-subj', '/CN=a', '-addext', 'subjectAltName=IP:127.0.0.1'];
-  const made = ['-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', 'key.pem', '-out', 'cert.pem'];
-  execFileSync('openssl', ['req', ...made, ...subject], { cwd, stdio: 'pipe' });
+  const opensslArgs = ['-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', 'key.pem', '-out', 'cert.pem'];
+  execFileSync('openssl', ['req', ...opensslArgs, ...subject], { cwd, stdio: 'pipe' });
   // With TLS 1.3, the rejection arrives after the client has connected. Node's server does not send it this way, so use
   // OpenSSL.
   const listening = ['-accept', '127.0.0.1:0', '-cert', 'cert.pem', '-key', 'key.pem', '-alpn', 'h2'];
@@ -134,15 +134,15 @@ it('a rejected client certificate is reported by every call', async () => {
   });
   onTestFinished(() => void server.kill('SIGKILL'));
   const port = await new Promise<string>((resolve) => {
-    let said = '';
+    let output = '';
     server.stdout.on('data', (chunk) => {
-      said += chunk;
-      const accepts = /ACCEPT .*:(\d+)\n/.exec(said);
+      output += chunk;
+      const accepts = /ACCEPT .*:(\d+)\n/.exec(output);
       if (accepts !== null) resolve(accepts[1]!);
     });
   });
   const ca = readFileSync(`${cwd}/cert.pem`, 'utf8');
-  const calls = openGrpc({ endpoint: `https://127.0.0.1:${port}`, ca, cert: '', key: '' });
+  const calls = openGrpcClient({ endpoint: `https://127.0.0.1:${port}`, ca, cert: '', key: '' });
   onTestFinished(() => calls.close());
   for (const _ of [1, 2])
     await expect(calls.call('/a.B/C', new Uint8Array(0), 20_000)).rejects.toThrow(/certificate required/);

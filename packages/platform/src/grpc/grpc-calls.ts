@@ -6,18 +6,18 @@ import { type ClientHttp2Stream, connect } from 'node:http2';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import {
-  assertOk,
+  assertGrpcOk,
   GrpcError,
   grpcStatus,
+  grpcUnavailableError,
   messagePrefixBytes,
   ResponseTooLarge,
   readTrailers,
   sendGrpcRequest,
-  unavailable,
   watchSessionFailure,
 } from './grpc-wire.js';
 
-export interface GrpcServer {
+export interface GrpcTarget {
   /** The server's URL, in the form `https://host:port` or `http://host:port`. */
   readonly endpoint: string;
   /** The trusted CA, client certificate and client key, in PEM format. Without `ca`, the public CAs are trusted. */
@@ -25,10 +25,10 @@ export interface GrpcServer {
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
   /** Maximum response size. Defaults to 4 MiB. */
-  readonly answerBytesMax?: number | undefined;
+  readonly responseBytesMax?: number | undefined;
 }
 
-export interface GrpcCalls {
+export interface GrpcClient {
   /**
    * Calls a gRPC method such as `/etcdserverpb.KV/Range`. Does not retry. On failure, throws GrpcError.
    */
@@ -43,7 +43,7 @@ export interface GrpcCalls {
 }
 
 /** Default maximum response size. A member list or status response is only a few kilobytes. */
-const answerBytesDefault = 4 * 1024 * 1024;
+const responseBytesDefault = 4 * 1024 * 1024;
 
 /**
  * The most recently created TLS context. Parsing the credentials takes longer than a TLS handshake, so the context is
@@ -52,23 +52,23 @@ const answerBytesDefault = 4 * 1024 * 1024;
 let cached: { readonly pem: string; readonly secureContext: SecureContext } | undefined;
 
 /** Creates a gRPC client and starts connecting immediately. Throws if the PEM data is invalid. */
-export function openGrpc(server: GrpcServer): GrpcCalls {
+export function openGrpcClient(server: GrpcTarget): GrpcClient {
   return openGrpcConnection(server);
 }
 
-export interface GrpcConnection extends GrpcCalls {
+export interface GrpcConnection extends GrpcClient {
   /** A `closed` connection accepts no further calls, but may still complete those in flight. */
   state(): 'connecting' | 'open' | 'closed';
 }
 
-/** Like `openGrpc`, but also reports the state of the connection. */
+/** Like `openGrpcClient`, but also reports the state of the connection. */
 export function openGrpcConnection({
   endpoint,
   ca,
   cert,
   key,
-  answerBytesMax = answerBytesDefault,
-}: GrpcServer): GrpcConnection {
+  responseBytesMax = responseBytesDefault,
+}: GrpcTarget): GrpcConnection {
   const pem = [ca, cert, key].join('\0');
   if (cached?.pem !== pem) cached = { pem, secureContext: createSecureContext({ ca, cert, key }) };
   const attempt = new AbortController();
@@ -82,7 +82,7 @@ export function openGrpcConnection({
     reason = error;
     for (const fail of inFlight) fail(error);
   });
-  let last: unknown = unavailable('the connection was closed');
+  let last: unknown = grpcUnavailableError('the connection was closed');
   return {
     async call(path, request, deadlineMs, metadata) {
       if (session.destroyed) {
@@ -102,7 +102,7 @@ export function openGrpcConnection({
           fail = reject;
           inFlight.add(fail);
           timer = setTimeout(() => reject(tooLate(deadlineMs, session.connecting)), deadlineMs);
-          answerOn(stream, answerBytesMax).then(resolve, reject);
+          readResponse(stream, responseBytesMax).then(resolve, reject);
         });
       } catch (error) {
         last = error;
@@ -118,7 +118,7 @@ export function openGrpcConnection({
     state: () =>
       session.destroyed || session.closed ? 'closed' : session.connecting ? 'connecting' : 'open',
     close() {
-      last = unavailable('the connection was closed');
+      last = grpcUnavailableError('the connection was closed');
       const { connecting } = session;
       session.destroy();
       // Otherwise, the socket would stay open until a frozen server completes the handshake.
@@ -127,22 +127,22 @@ export function openGrpcConnection({
   };
 }
 
-async function answerOn(stream: ClientHttp2Stream, answerBytesMax: number): Promise<Uint8Array> {
+async function readResponse(stream: ClientHttp2Stream, responseBytesMax: number): Promise<Uint8Array> {
   const chunks: Buffer[] = [];
   let length = 0;
   stream.on('data', (chunk: Buffer) => {
     length += chunk.length;
-    if (length <= answerBytesMax) chunks.push(chunk);
-    else stream.destroy(new ResponseTooLarge(answerBytesMax));
+    if (length <= responseBytesMax) chunks.push(chunk);
+    else stream.destroy(new ResponseTooLarge(responseBytesMax));
   });
-  assertOk(await readTrailers(stream));
+  assertGrpcOk(await readTrailers(stream));
   const bytes = Buffer.concat(chunks);
   if (
     bytes.length < messagePrefixBytes ||
     bytes[0] !== 0 ||
     bytes.readUInt32BE(1) !== bytes.length - messagePrefixBytes
   )
-    throw unavailable('the response is not a single gRPC message');
+    throw grpcUnavailableError('the response is not a single gRPC message');
   return bytes.subarray(messagePrefixBytes);
 }
 

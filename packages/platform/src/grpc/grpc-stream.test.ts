@@ -10,11 +10,11 @@ afterEach(() => {
   server = undefined;
 });
 
-async function serve(answer: (stream: ServerHttp2Stream) => void): Promise<string> {
+async function serve(respond: (stream: ServerHttp2Stream) => void): Promise<string> {
   server = createServer();
   server.on('stream', (stream: ServerHttp2Stream) => {
     stream.on('error', () => {});
-    answer(stream);
+    respond(stream);
   });
   await new Promise<void>((resolve) => server!.listen(0, '127.0.0.1', resolve));
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -97,8 +97,8 @@ it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
     respondWith(Buffer.from('<!DOCTYPE html>'), { 'grpc-status': '0' }, 99),
     /^2 UNKNOWN/,
   ],
-])('%s', async (_what, answer, why) => {
-  await expect(read(await serve(answer))).rejects.toThrow(why);
+])('%s', async (_what, respond, why) => {
+  await expect(read(await serve(respond))).rejects.toThrow(why);
 });
 
 it('a refused connection is reported', async () => {

@@ -4,13 +4,13 @@
  */
 import { type ClientHttp2Stream, connect } from 'node:http2';
 import {
-  assertOk,
+  assertGrpcOk,
   GrpcError,
   grpcStatus,
+  grpcUnavailableError,
   messagePrefixBytes,
   readTrailers,
   sendGrpcRequest,
-  unavailable,
   watchSessionFailure,
 } from './grpc-wire.js';
 
@@ -33,7 +33,7 @@ export interface GrpcCall {
 const windowBytes = 4 * 1024 * 1024;
 /** Maximum size of one gRPC message. In practice, streamed messages are much smaller. */
 const messageBytesMax = 16 * 1024 * 1024;
-const lotBytes = 1024 * 1024;
+const batchBytes = 1024 * 1024;
 const pauseMs = 50;
 
 /**
@@ -51,13 +51,13 @@ export async function* grpcStream(call: GrpcCall, signal?: AbortSignal): AsyncGe
   const abort = () => session.destroy();
   signal?.addEventListener('abort', abort);
   try {
-    if (signal?.aborted === true) throw unavailable('aborted');
+    if (signal?.aborted === true) throw grpcUnavailableError('aborted');
     session.once('remoteSettings', () => session.setLocalWindowSize(windowBytes));
     const stream = sendGrpcRequest(session, call.path, call.request, call.metadata);
     const end = readTrailers(stream);
     yield* messagesIn(stream, lost);
     const headers = await Promise.race([end, lost]);
-    assertOk(headers);
+    assertGrpcOk(headers);
   } finally {
     signal?.removeEventListener('abort', abort);
     session.destroy();
@@ -66,7 +66,7 @@ export async function* grpcStream(call: GrpcCall, signal?: AbortSignal): AsyncGe
 
 /** Splits the byte stream into batches of complete messages. */
 async function* messagesIn(stream: ClientHttp2Stream, lost: Promise<never>): AsyncGenerator<Uint8Array[]> {
-  const arrivals = new Arrivals(stream, lost);
+  const arrivals = new ChunkQueue(stream, lost);
   let rest: Buffer = Buffer.alloc(0);
   for (let chunks = await arrivals.next(); chunks.length > 0; chunks = await arrivals.next()) {
     const bytes = Buffer.concat([rest, ...chunks]);
@@ -81,14 +81,14 @@ async function* messagesIn(stream: ClientHttp2Stream, lost: Promise<never>): Asy
     rest = bytes.subarray(at);
     if (messages.length > 0) yield messages;
   }
-  if (rest.length > 0) throw unavailable('the stream ended in the middle of a message');
+  if (rest.length > 0) throw grpcUnavailableError('the stream ended in the middle of a message');
 }
 
 /**
  * Batches incoming data, because awaiting each 16 KiB HTTP/2 frame separately uses too much CPU. Pauses the stream once
  * the buffer holds two full batches.
  */
-class Arrivals {
+class ChunkQueue {
   private chunks: Buffer[] = [];
   private bytes = 0;
   private ended = false;
@@ -102,15 +102,15 @@ class Arrivals {
     stream.on('data', (chunk: Buffer) => {
       this.chunks.push(chunk);
       this.bytes += chunk.length;
-      if (this.bytes >= 2 * lotBytes) stream.pause();
-      if (this.bytes >= lotBytes) this.wake();
+      if (this.bytes >= 2 * batchBytes) stream.pause();
+      if (this.bytes >= batchBytes) this.wake();
     });
     stream.once('end', () => {
       this.ended = true;
       this.wake();
     });
     stream.once('error', (error) => {
-      this.failure = unavailable(error.message);
+      this.failure = grpcUnavailableError(error.message);
       this.wake();
     });
   }
@@ -120,7 +120,7 @@ class Arrivals {
    * the call succeeded.
    */
   async next(): Promise<Buffer[]> {
-    const isReady = () => this.bytes >= lotBytes || this.ended || this.failure !== undefined;
+    const isReady = () => this.bytes >= batchBytes || this.ended || this.failure !== undefined;
     if (!isReady()) {
       const ready = new Promise<void>((resolve) => {
         this.wake = resolve;

@@ -31,9 +31,13 @@ export function sendGrpcRequest(
 export function watchSessionFailure(session: ClientHttp2Session): Promise<never> {
   const lost = new Promise<never>((_, reject) => {
     session.once('error', ({ message }) =>
-      reject(unavailable(session.connecting ? `No connection established. Last error: ${message}` : message)),
+      reject(
+        grpcUnavailableError(
+          session.connecting ? `No connection established. Last error: ${message}` : message,
+        ),
+      ),
     );
-    session.once('close', () => reject(unavailable('the connection was closed')));
+    session.once('close', () => reject(grpcUnavailableError('the connection was closed')));
   });
   lost.catch(() => {});
   return lost;
@@ -49,7 +53,7 @@ export function readTrailers(stream: ClientHttp2Stream): Promise<IncomingHttpHea
     stream.once('trailers', (trailers) => resolve({ ...status, ...trailers }));
     stream.once('close', () => resolve(status));
     stream.once('error', (error) =>
-      reject(error instanceof ResponseTooLarge ? error : unavailable(error.message)),
+      reject(error instanceof ResponseTooLarge ? error : grpcUnavailableError(error.message)),
     );
   });
   end.catch(() => {});
@@ -103,10 +107,11 @@ export class ResponseTooLarge extends GrpcError {
 }
 
 /** Throws GrpcError unless `grpc-status` is OK. A missing status means that the response was truncated. */
-export function assertOk(headers: IncomingHttpHeaders): void {
+export function assertGrpcOk(headers: IncomingHttpHeaders): void {
   const status = headers['grpc-status'];
   if (status === '0') return;
-  if (status === undefined) throw unavailable(`the stream was cut off (HTTP ${String(headers[':status'])})`);
+  if (status === undefined)
+    throw grpcUnavailableError(`the stream was cut off (HTTP ${String(headers[':status'])})`);
   throw new GrpcError(Number(status), decoded(String(headers['grpc-message'] ?? '')));
 }
 
@@ -118,6 +123,6 @@ function decoded(text: string): string {
   }
 }
 
-export function unavailable(why: string): Error {
+export function grpcUnavailableError(why: string): Error {
   return new GrpcError(grpcStatus.unavailable, why);
 }

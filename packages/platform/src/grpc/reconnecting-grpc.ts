@@ -1,7 +1,7 @@
 /** A unary gRPC client for long-running processes. It replaces a lost connection, but never repeats a call. */
 
 import { type Clock, systemClock } from '../host/clock.js';
-import { type GrpcCalls, type GrpcServer, openGrpcConnection } from './grpc-calls.js';
+import { type GrpcClient, type GrpcTarget, openGrpcConnection } from './grpc-calls.js';
 import { GrpcError, grpcStatus } from './grpc-wire.js';
 
 /**
@@ -9,14 +9,14 @@ import { GrpcError, grpcStatus } from './grpc-wire.js';
  * server is still slower to accept a new connection. A connection attempt gets longer, because its DNS lookup cannot be
  * cancelled and further attempts would queue behind it.
  */
-const silenceMsMax = { open: 10_000, connecting: 60_000, closed: 0 } as const;
+const unresponsiveMsMax = { open: 10_000, connecting: 60_000, closed: 0 } as const;
 
 /** Starts connecting immediately. Throws if the PEM data is invalid. */
 export function openReconnectingGrpc(
-  server: GrpcServer,
+  server: GrpcTarget,
   clock: Pick<Clock, 'monotonicMs'> = systemClock,
-): GrpcCalls {
-  const open = () => ({ calls: openGrpcConnection(server), silentSinceMs: Number.POSITIVE_INFINITY });
+): GrpcClient {
+  const open = () => ({ calls: openGrpcConnection(server), unresponsiveSinceMs: Number.POSITIVE_INFINITY });
   let current = open();
   let isClosed = false;
   return {
@@ -25,13 +25,16 @@ export function openReconnectingGrpc(
       const used = current;
       const sentMs = clock.monotonicMs();
       try {
-        const answer = await used.calls.call(path, request, deadlineMs, metadata);
-        used.silentSinceMs = Number.POSITIVE_INFINITY;
-        return answer;
+        const response = await used.calls.call(path, request, deadlineMs, metadata);
+        used.unresponsiveSinceMs = Number.POSITIVE_INFINITY;
+        return response;
       } catch (error) {
         const timedOut = error instanceof GrpcError && error.status === grpcStatus.deadlineExceeded;
-        used.silentSinceMs = timedOut ? Math.min(used.silentSinceMs, sentMs) : Number.POSITIVE_INFINITY;
-        if (clock.monotonicMs() - used.silentSinceMs >= silenceMsMax[used.calls.state()]) used.calls.close();
+        used.unresponsiveSinceMs = timedOut
+          ? Math.min(used.unresponsiveSinceMs, sentMs)
+          : Number.POSITIVE_INFINITY;
+        if (clock.monotonicMs() - used.unresponsiveSinceMs >= unresponsiveMsMax[used.calls.state()])
+          used.calls.close();
         throw error;
       }
     },

@@ -46,8 +46,8 @@ async function databaseEntry(database: 'passwd' | 'group', name: string): Promis
   if (found !== undefined) {
     return found;
   }
-  const answer = await runProgram('getent', [database, name], { timeoutMs: 2_000, maxBytes: 64 * 1024 });
-  return answer.kind === 'exited' && answer.code === 0 ? (fieldsOf(answer.stdout, name) ?? []) : [];
+  const result = await runProgram('getent', [database, name], { timeoutMs: 2_000, maxBytes: 64 * 1024 });
+  return result.kind === 'exited' && result.code === 0 ? (fieldsOf(result.stdout, name) ?? []) : [];
 }
 
 function fieldsOf(text: string, name: string): readonly string[] | undefined {

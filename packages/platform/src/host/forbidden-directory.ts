@@ -5,13 +5,13 @@
  */
 import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { Owner } from '../files/files.js';
-import { nearestExisting } from '../files/path-status.js';
+import type { FileOwner } from '../files/files.js';
+import { nearestExistingPath } from '../files/path-status.js';
 import { type ProgramResult, runProgram } from '../process/run-program.js';
 
 export interface TestedAccount {
   readonly name: string;
-  readonly owner: Owner;
+  readonly owner: FileOwner;
   readonly by: 'systemd' | 'process';
 }
 
@@ -36,7 +36,7 @@ export async function firstForbiddenDirectory(
   account: TestedAccount,
   paths: readonly string[],
 ): Promise<string | undefined> {
-  const present = await Promise.all(paths.map(async (path) => realpath(await nearestExisting(path))));
+  const present = await Promise.all(paths.map(async (path) => realpath(await nearestExistingPath(path))));
   const directories = [...new Set(present.flatMap(fromRoot))].slice(0, directoriesMax);
   const result = await enterAll(account, directories);
   return result.kind === 'exited' ? directories[result.code - firstCode] : undefined;

@@ -48,15 +48,15 @@ export interface LocalAddress {
   readonly internal: boolean;
 }
 
-let remembered: Promise<HostFacts> | undefined;
+let cached: Promise<HostFacts> | undefined;
 
 /** Returns information about the host, cached for the life of the process. A failed read is retried on the next call. */
 export function hostFacts(): Promise<HostFacts> {
-  remembered ??= readFacts().catch((error: unknown) => {
-    remembered = undefined;
+  cached ??= readFacts().catch((error: unknown) => {
+    cached = undefined;
     throw error;
   });
-  return remembered;
+  return cached;
 }
 
 /** Returns the IP addresses of all network interfaces that are up. */

@@ -1,7 +1,7 @@
 /** Measures CPU and disk usage for the metrics. Nothing here starts a program, and systeminformation loads on demand. */
 import { realpath, statfs } from 'node:fs/promises';
 import { type Mount, mountAt, readMounts } from '../files/mounts.js';
-import { nearestExisting } from '../files/path-status.js';
+import { nearestExistingPath } from '../files/path-status.js';
 
 const diskTypes = /^(ext[234]|xfs|btrfs|f2fs|vfat)$/;
 /** File systems that the kernel answers for without a server, a daemon or an automount. */
@@ -29,7 +29,7 @@ export async function diskOperations(): Promise<{ reads: number; writes: number 
 
 /** Measures the file system that contains `path`. Falls back to statfs if fsSize is unsafe or omits the file system. */
 export async function volumeSpace(path: string): Promise<{ sizeBytes: number; availableBytes: number }> {
-  const existing = await realpath(await nearestExisting(path));
+  const existing = await realpath(await nearestExistingPath(path));
   const device = deviceForFsSize(await readMounts(), existing);
   if (device !== undefined) {
     const { fsSize } = await import('systeminformation/linux/fs-size');

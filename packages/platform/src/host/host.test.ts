@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { totalmem } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { processIdentity } from '../process/processes.js';
-import { describeResult, runProgram } from '../process/run-program.js';
+import { describeProgramResult, runProgram } from '../process/run-program.js';
 import { eventually } from '../testing/scratch.js';
 import { lookupAccount, lookupGroup } from './accounts.js';
 import { systemClock } from './clock.js';
@@ -43,7 +43,7 @@ test('a hanging program and its children are killed at the timeout', async () =>
   const result = await runProgram('/bin/sh', ['-c', script], { timeoutMs: 300 });
   expect(result).toMatchObject({ kind: 'timedOut', timeoutMs: 300 });
   await eventually(async () => (await processIdentity(Number(result.stdout))).kind === 'gone');
-  expect(describeResult('sleep', result)).toContain('did not finish within 300 ms');
+  expect(describeProgramResult('sleep', result)).toContain('did not finish within 300 ms');
 });
 
 test('a program is killed if it exceeds the output limit', async () => {

@@ -5,15 +5,17 @@
 import { readdirSync, readFileSync } from 'node:fs';
 
 /** `someAvg10` is the percentage of the last 10 s in which at least one task was stalled. */
-export type Pressure = { readonly kind: 'known'; readonly someAvg10: number } | { readonly kind: 'unknown' };
+export type ResourcePressure =
+  | { readonly kind: 'known'; readonly someAvg10: number }
+  | { readonly kind: 'unknown' };
 
 /** Returns `unknown` if the kernel is older than 4.20 or has PSI disabled. Never rejects. */
-export async function pressure(resource: 'cpu' | 'io'): Promise<Pressure> {
+export async function readResourcePressure(resource: 'cpu' | 'io'): Promise<ResourcePressure> {
   return parsePressure(readOrEmpty(`/proc/pressure/${resource}`));
 }
 
 /** Extracts the 10-second average from a line such as `some avg10=1.53 avg60=… total=…`. */
-export function parsePressure(text: string): Pressure {
+export function parsePressure(text: string): ResourcePressure {
   const someAvg10 = /^some avg10=(\d+(?:\.\d+)?) /m.exec(text)?.[1];
   return someAvg10 === undefined ? { kind: 'unknown' } : { kind: 'known', someAvg10: Number(someAvg10) };
 }

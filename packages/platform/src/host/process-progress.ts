@@ -3,7 +3,7 @@
  * process makes progress while it demands CPU time or reads from disk. A frozen or deadlocked one does neither.
  */
 import { readFileSync } from 'node:fs';
-import { waitingForDisk } from '../process/disk-wait.js';
+import { findTaskInDiskWait } from '../process/disk-wait.js';
 import { systemClock } from './clock.js';
 import { cpuWaitMs } from './pressure.js';
 
@@ -52,7 +52,7 @@ export class ActivityTracker {
 }
 
 /** Watches a temporary program. `runTemporary` supplies the PID. */
-export class StallWatch {
+export class StallWatchdog {
   findPid: () => Promise<number | undefined> = async () => undefined;
 
   constructor(readonly stallMs: number = 120_000) {}
@@ -73,7 +73,8 @@ export class StallWatch {
       pid ??= await this.findPid();
       const activity = pid === undefined ? undefined : await processActivity(pid);
       // The sync of a large file shows only as a wait. An unobservable program is left to its timeout.
-      if (activity === undefined || waitingForDisk(pid) !== undefined) tracker.progressMs = performance.now();
+      if (activity === undefined || findTaskInDiskWait(pid) !== undefined)
+        tracker.progressMs = performance.now();
       else tracker.add(activity, performance.now());
     }
     signal.throwIfAborted();

@@ -1,7 +1,7 @@
 /** Inspects this process's mounts to detect whether its systemd sandbox restricts access to a path. */
 import { readFile, realpath } from 'node:fs/promises';
-import { isWithin } from '../files/mounts.js';
-import { nearestExisting } from '../files/path-status.js';
+import { isWithinDirectory } from '../files/mounts.js';
+import { nearestExistingPath } from '../files/path-status.js';
 
 /** The systemd unit setting that must be disabled to make the path accessible. */
 type SandboxSetting = 'ProtectHome' | 'ProtectSystem' | 'PrivateTmp';
@@ -14,8 +14,8 @@ export interface SandboxRestriction {
 
 /** Returns the systemd sandbox setting that restricts access to the path, or undefined if there is none. */
 export async function sandboxRestrictionOn(path: string): Promise<SandboxRestriction | undefined> {
-  const place = await realpath(await nearestExisting(path));
-  return findSandboxRestriction(await readFile('/proc/self/mountinfo', 'utf8'), place);
+  const resolvedPath = await realpath(await nearestExistingPath(path));
+  return findSandboxRestriction(await readFile('/proc/self/mountinfo', 'utf8'), resolvedPath);
 }
 
 /**
@@ -35,7 +35,7 @@ export function findSandboxRestriction(mountInfo: string, path: string): Sandbox
         fileSystem: (right.split(' ')[2] ?? '').split(','),
       };
     })
-    .filter(({ mountPoint }) => mountPoint !== '' && isWithin(path, mountPoint))
+    .filter(({ mountPoint }) => mountPoint !== '' && isWithinDirectory(path, mountPoint))
     .reduce<Mounted | undefined>(
       (best, each) => (best === undefined || each.mountPoint.length >= best.mountPoint.length ? each : best),
       undefined,
@@ -55,6 +55,8 @@ interface Mounted {
 function settingOf({ root, mountPoint, options, fileSystem }: Mounted): SandboxSetting | undefined {
   if (root.endsWith('/inaccessible/dir')) return 'ProtectHome';
   if (/\/systemd-private-[^/]+\/tmp$/.test(root)) return 'PrivateTmp';
-  const isSystem = ['/usr', '/boot', '/efi'].some((place) => isWithin(mountPoint, place));
+  const isSystem = ['/usr', '/boot', '/efi'].some((resolvedPath) =>
+    isWithinDirectory(mountPoint, resolvedPath),
+  );
   return isSystem && options.includes('ro') && fileSystem.includes('rw') ? 'ProtectSystem' : undefined;
 }

@@ -5,7 +5,7 @@
 
 import type { TLSSocket } from 'node:tls';
 import type { WebSocket } from 'ws';
-import { countGarbage } from '../files/buffers.js';
+import { trackGarbageBytes } from '../files/buffers.js';
 
 /** Limits supplied by the protocol layer. Durations are in milliseconds, and sizes are in bytes. */
 export interface LinkLimits {
@@ -56,7 +56,7 @@ export function receiveLimits({ frameBytesMax }: LinkLimits) {
 export function createLinkChannel(ws: WebSocket, socket: TLSSocket, limits: LinkLimits): LinkChannel {
   const early: [string, Uint8Array | undefined][] = [];
   let frame = (text: string, attachment?: Uint8Array): void => void early.push([text, attachment]);
-  let ended: { code: number; reason: string } | undefined;
+  let closeStatus: { code: number; reason: string } | undefined;
   let isClosing = false;
   const closeListeners: ((code: number, reason: string) => void)[] = [];
 
@@ -64,7 +64,7 @@ export function createLinkChannel(ws: WebSocket, socket: TLSSocket, limits: Link
     if (isClosing) return;
     if (!isBinary) return frame(data.toString());
     const bytes = data as Buffer;
-    countGarbage(bytes.length);
+    trackGarbageBytes(bytes.length);
     const separator = bytes.indexOf(0);
     // The decoder rejects an empty string.
     if (separator === -1) return frame('');
@@ -77,8 +77,8 @@ export function createLinkChannel(ws: WebSocket, socket: TLSSocket, limits: Link
   });
   ws.on('close', (code, reason) => {
     clearInterval(pinger);
-    ended = { code, reason: reason.toString() || (code === abnormal ? lastError : '') };
-    for (const listener of closeListeners) listener(ended.code, ended.reason);
+    closeStatus = { code, reason: reason.toString() || (code === abnormal ? lastError : '') };
+    for (const listener of closeListeners) listener(closeStatus.code, closeStatus.reason);
   });
 
   let missed = 0;
@@ -105,7 +105,7 @@ export function createLinkChannel(ws: WebSocket, socket: TLSSocket, limits: Link
     exportKey: (label, bytes) => socket.exportKeyingMaterial(bytes, label, Buffer.alloc(0)),
     send(text, attachment) {
       if (ws.readyState !== ws.OPEN) return;
-      countGarbage(attachment?.length ?? 0);
+      trackGarbageBytes(attachment?.length ?? 0);
       ws.send(attachment === undefined ? text : Buffer.concat([Buffer.from(`${text}\0`), attachment]));
       if (ws.bufferedAmount > limits.bufferedBytesMax) {
         ws.close(overloaded, 'send buffer full: the peer is not reading');
@@ -117,7 +117,7 @@ export function createLinkChannel(ws: WebSocket, socket: TLSSocket, limits: Link
       for (const [text, attachment] of early.splice(0)) listener(text, attachment);
     },
     onClose(listener) {
-      if (ended !== undefined) listener(ended.code, ended.reason);
+      if (closeStatus !== undefined) listener(closeStatus.code, closeStatus.reason);
       else closeListeners.push(listener);
     },
     close(code, reason) {

@@ -133,8 +133,8 @@ export function dialLink(options: DialOptions): Promise<DialledChannel> {
       if (trust.kind === 'ca') {
         const leaf = leafCertificate(socket);
         if (leaf === undefined) return fail(new DialError('connect', 'the peer closed the connection'));
-        const objection = trust.accept(leaf);
-        if (objection !== undefined) return fail(new DialError('identity', objection));
+        const rejection = trust.accept(leaf);
+        if (rejection !== undefined) return fail(new DialError('identity', rejection));
       }
       clearTimeout(timer);
       resolve(Object.assign(createLinkChannel(ws, socket, limits), { offsetMs }));

@@ -33,7 +33,7 @@ export interface UpgradeRequest {
   readonly certificate: Buffer | undefined;
 }
 
-export type Admission =
+export type LinkAdmission =
   | { readonly kind: 'admit'; readonly subprotocol: string; readonly serve: (channel: LinkChannel) => void }
   /** Rejects the connection. `reason` is sent to the client and must not contain secrets. */
   | { readonly kind: 'refuse'; readonly status: 401 | 403 | 404 | 429; readonly reason: string };
@@ -61,7 +61,7 @@ export interface ListenOptions {
   readonly port: number;
   readonly identity: ServerIdentity;
   readonly limits: LinkLimits;
-  readonly admit: (arrival: UpgradeRequest) => Admission;
+  readonly admit: (arrival: UpgradeRequest) => LinkAdmission;
   readonly onRequest?: RequestHandler | undefined;
 }
 
@@ -90,15 +90,17 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
     ...receiveLimits(limits),
     clientTracking: true,
     handleProtocols: (offered, request) => {
-      const wanted = admitted.get(request);
-      return wanted !== undefined && offered.has(wanted) ? wanted : false;
+      const subprotocol = admitted.get(request);
+      return subprotocol !== undefined && offered.has(subprotocol) ? subprotocol : false;
     },
   });
   const admitted = new WeakMap<IncomingMessage, string>();
   sockets.on('headers', (headers) => headers.push(dateHeader()));
 
   server.on('request', (request, response) => {
-    if (options.onRequest?.(arrivalOf(request, request.socket as TLSSocket), request, response) === true)
+    if (
+      options.onRequest?.(upgradeRequestOf(request, request.socket as TLSSocket), request, response) === true
+    )
       return;
     response.writeHead(426, { connection: 'close' }).end('This port speaks WebSocket only.\n');
   });
@@ -107,7 +109,7 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
     socket.on('error', () => socket.destroy());
     // `close` misses a connection that is still in its TLS handshake, and would wait for as long as the peer keeps it.
     if (!server.listening) return void socket.destroy();
-    const admission = options.admit(arrivalOf(request, socket));
+    const admission = options.admit(upgradeRequestOf(request, socket));
     if (admission.kind === 'refuse') {
       refuse(socket, admission.status, admission.reason);
       return;
@@ -159,7 +161,7 @@ function contextOf(identity: ServerIdentity) {
   };
 }
 
-function arrivalOf(request: IncomingMessage, socket: TLSSocket): UpgradeRequest {
+function upgradeRequestOf(request: IncomingMessage, socket: TLSSocket): UpgradeRequest {
   const certificate = leafCertificate(socket);
   return {
     path: request.url ?? '/',

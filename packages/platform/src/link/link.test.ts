@@ -9,7 +9,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, v
 import { WebSocket, WebSocketServer } from 'ws';
 import type { LinkChannel, LinkLimits } from './link-channel.js';
 import { DialError, type DialOptions, dialLink } from './link-client.js';
-import { type Admission, type LinkServer, listenLink, type UpgradeRequest } from './link-server.js';
+import { type LinkAdmission, type LinkServer, listenLink, type UpgradeRequest } from './link-server.js';
 
 const limits: LinkLimits = {
   frameBytesMax: 64 * 1024,
@@ -56,9 +56,9 @@ describe('a WebSocket connection over TLS', () => {
     const received = new Promise<string>((resolve) => remote.onFrame(resolve));
     channel.send('hello');
     expect(await received).toBe('hello');
-    const answer = new Promise<string>((resolve) => channel.onFrame(resolve));
+    const response = new Promise<string>((resolve) => channel.onFrame(resolve));
     remote.send('welcome');
-    expect(await answer).toBe('welcome');
+    expect(await response).toBe('welcome');
     expect(remote.remoteAddress).toBe('127.0.0.1');
     channel.close(1000, '');
   });
@@ -173,19 +173,19 @@ describe('a failed connection attempt reports the stage at which it failed', () 
 
   it('stalled: the server accepts the connection but never responds', async () => {
     const { createServer } = await import('node:net');
-    const silent = createServer(() => {}).listen(0, '127.0.0.1');
-    await new Promise((resolve) => silent.once('listening', resolve));
-    const { port } = silent.address() as { port: number };
+    const unresponsive = createServer(() => {}).listen(0, '127.0.0.1');
+    await new Promise((resolve) => unresponsive.once('listening', resolve));
+    const { port } = unresponsive.address() as { port: number };
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const failed = vi.fn();
     dialLink({ ...options(), port }).catch(failed);
     // One deadline covers the whole handshake: it does not restart when TCP connects and TLS begins.
     vi.advanceTimersByTime(limits.handshakeMsMax - 1);
-    await new Promise((resolve) => silent.once('connection', (socket) => socket.once('data', resolve)));
+    await new Promise((resolve) => unresponsive.once('connection', (socket) => socket.once('data', resolve)));
     expect(failed).not.toHaveBeenCalled();
     await vi.advanceTimersByTimeAsync(1);
     expect(failed).toHaveBeenCalledWith(expect.objectContaining({ stage: 'stalled' }));
-    silent.close();
+    unresponsive.close();
   });
 });
 
@@ -257,7 +257,7 @@ async function serve(bounds = limits, host = '127.0.0.1'): Promise<{ arrived: Pr
   const arrived = new Promise<LinkChannel>((resolve) => {
     arrive = resolve;
   });
-  const admit = (arrival: UpgradeRequest): Admission =>
+  const admit = (arrival: UpgradeRequest): LinkAdmission =>
     arrival.verified.kind === 'yes'
       ? { kind: 'admit', subprotocol: 'etcd-agent.link.v1', serve: (channel) => arrive(channel) }
       : { kind: 'refuse', status: 401, reason: arrival.verified.why };

@@ -18,7 +18,7 @@ export interface LogDestination {
  * Creates a log destination that drops a line if the write fails. `target` is a file descriptor or a path. A path is
  * opened in append mode, and the file and its directory are created if necessary.
  */
-export function lossyDestination(target: number | string): LogDestination {
+export function lossyLogDestination(target: number | string): LogDestination {
   let lost = 0;
   let cutOff = false;
   let fd = typeof target === 'number' ? target : undefined;
@@ -49,15 +49,15 @@ function lostLine(count: number): string {
 }
 
 /**
- * Writes all of `text`, or throws. Calls `begun` after each partial write, so that the caller can tell whether a
+ * Writes all of `text`, or throws. Calls `onStarted` after each partial write, so that the caller can tell whether a
  * failure left an incomplete line in the log.
  */
-function writeWhole(fd: number, text: string, begun: () => void): void {
+function writeWhole(fd: number, text: string, onStarted: () => void): void {
   let rest = Buffer.from(text);
   for (let busy = 0; rest.length > 0; ) {
     try {
       rest = rest.subarray(writeSync(fd, rest));
-      if (rest.length > 0) begun();
+      if (rest.length > 0) onStarted();
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EAGAIN' || ++busy > busyTriesMax) throw error;
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, busyMs);

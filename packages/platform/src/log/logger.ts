@@ -3,7 +3,7 @@
  * lost. Logging never throws. Secrets are redacted here for all callers; see redaction.ts.
  */
 import type { Writable } from 'node:stream';
-import { lossyDestination } from './log-destination.js';
+import { lossyLogDestination } from './log-destination.js';
 import { redactObject, redactText } from './redaction.js';
 
 type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal' | 'silent';
@@ -50,7 +50,7 @@ export async function createLogger(options: LoggerOptions): Promise<Logger> {
   const plainErrors = { serializeError: (error: Error): unknown => pino.stdSerializers.err(error) };
   const stream =
     destination === undefined || typeof destination === 'string'
-      ? lossyDestination(destination ?? 2)
+      ? lossyLogDestination(destination ?? 2)
       : destination;
   const logger = pino(
     {

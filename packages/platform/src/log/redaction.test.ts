@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { shareableText } from './redaction.js';
+import { redactForSharing } from './redaction.js';
 
 it.each([
   [
@@ -41,12 +41,12 @@ it.each([
   ['a quoted name in the topology', '  - name: "etcd0"', '  - name: "etcd0"'],
   ['a line without a request', 'ready to serve client requests', 'ready to serve client requests'],
 ])('removes only request contents from a log line: %s', (_what, line, shared) => {
-  expect(shareableText(`${line}\nnext`)).toBe(`${shared}\nnext`);
+  expect(redactForSharing(`${line}\nnext`)).toBe(`${shared}\nnext`);
 });
 
 it('a private key is removed', () => {
   const key = '-----BEGIN EC PRIVATE KEY-----\nMHcCAQEE\n-----END EC PRIVATE KEY-----';
-  expect(shareableText(`before ${key} after`)).toBe('before [redacted] after');
+  expect(redactForSharing(`before ${key} after`)).toBe('before [redacted] after');
 });
 
 it.each([
@@ -64,5 +64,5 @@ it.each([
   'revoked key /alice from role app',
   "role app's permission of key /alice is updated as READ",
 ])('removes user names, tokens and keys from a plain-text auth message: %s', (message) => {
-  expect(shareableText(`${message}\nnext`)).toMatch(/^(?!.*alice).+ \[request removed\]\nnext$/);
+  expect(redactForSharing(`${message}\nnext`)).toMatch(/^(?!.*alice).+ \[request removed\]\nnext$/);
 });

@@ -22,7 +22,7 @@ const secretNames = new Set([
   'authorization',
   'pem',
 ]);
-const secretEndings = /(secret|token|password|passphrase|privatekey|keypem|privatepem)$/;
+const secretSuffixes = /(secret|token|password|passphrase|privatekey|keypem|privatepem)$/;
 
 /** Matches a PEM private key, even if it is truncated or its newlines are JSON-escaped (`\n`). */
 const privateKeyBlock =
@@ -81,7 +81,7 @@ function redactValue(value: unknown, errors: ErrorSerializer, depth: number): un
 
 function isSecret(name: string): boolean {
   const plain = name.toLowerCase().replace(/[_-]/g, '');
-  return secretNames.has(plain) || secretEndings.test(plain);
+  return secretNames.has(plain) || secretSuffixes.test(plain);
 }
 
 /**
@@ -100,7 +100,7 @@ const authMessage =
  * of slow requests, which can reveal application data. This includes the keys of slow reads, which etcd 3.3 logs as
  * `read-only range request "key:..."`.
  */
-export function shareableText(text: string): string {
+export function redactForSharing(text: string): string {
   return redactText(text)
     .replace(request, '[request removed]')
     .replace(unquotedRequest, '[request removed]')

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../testing/scratch.js';
-import { uninterruptible, waitingForDisk } from './disk-wait.js';
+import { findTaskInDiskWait, uninterruptibleTaskName } from './disk-wait.js';
 
 /** Builds a fake /proc from a map of `pid/tid` to state and children. */
 function procWith(threads: Readonly<Record<string, readonly [stat: string, children?: string]>>): string {
@@ -18,18 +18,22 @@ function procWith(threads: Readonly<Record<string, readonly [stat: string, child
 }
 
 test('finds a thread or child process in uninterruptible sleep', () => {
-  const calm = { '7/7': ['(node) S', '8 '], '7/9': ['(libuv-worker) S'], '8/8': ['(etcd) R', ''] } as const;
-  expect(waitingForDisk(7, procWith(calm))).toBeUndefined();
-  expect(waitingForDisk(7, procWith({ ...calm, '7/9': ['(libuv-worker) D'] }))).toBe('libuv-worker');
-  expect(waitingForDisk(7, procWith({ ...calm, '8/8': ['(etcd) D', ''] }))).toBe('etcd');
+  const sleeping = {
+    '7/7': ['(node) S', '8 '],
+    '7/9': ['(libuv-worker) S'],
+    '8/8': ['(etcd) R', ''],
+  } as const;
+  expect(findTaskInDiskWait(7, procWith(sleeping))).toBeUndefined();
+  expect(findTaskInDiskWait(7, procWith({ ...sleeping, '7/9': ['(libuv-worker) D'] }))).toBe('libuv-worker');
+  expect(findTaskInDiskWait(7, procWith({ ...sleeping, '8/8': ['(etcd) D', ''] }))).toBe('etcd');
 });
 
 test('a process name that looks like a state is not parsed as the state', () => {
-  expect(uninterruptible('7 (x) D ) S 1 1')).toBeUndefined();
-  expect(uninterruptible('7 (x) S ) D 1 1')).toBe('x) S ');
-  expect(uninterruptible('')).toBeUndefined();
+  expect(uninterruptibleTaskName('7 (x) D ) S 1 1')).toBeUndefined();
+  expect(uninterruptibleTaskName('7 (x) S ) D 1 1')).toBe('x) S ');
+  expect(uninterruptibleTaskName('')).toBeUndefined();
 });
 
 test('a nonexistent process is not reported as waiting for the disk', () => {
-  expect(waitingForDisk(2 ** 30)).toBeUndefined();
+  expect(findTaskInDiskWait(2 ** 30)).toBeUndefined();
 });

@@ -115,8 +115,8 @@ test('exactly one of several concurrent callers acquires a stale lock', async ()
   for (let round = 0; round < 40; round += 1) {
     const path = join(directory, `lock-${round}`);
     writeFileSync(`${path}.1`, content);
-    const takers = Array.from({ length: 8 }, async (_, number) => acquireLock(path, `taker ${number}`));
-    const outcomes = await Promise.allSettled(takers);
+    const contenders = Array.from({ length: 8 }, async (_, number) => acquireLock(path, `taker ${number}`));
+    const outcomes = await Promise.allSettled(contenders);
     expect(outcomes.filter((outcome) => outcome.status === 'fulfilled')).toHaveLength(1);
     for (const outcome of outcomes) {
       expect(outcome.status === 'fulfilled' || outcome.reason instanceof LockedError).toBe(true);
@@ -160,7 +160,7 @@ test('competing processes never hold the lock at the same time, even if holders 
   `;
   const verdicts: string[] = [];
   const contend = async () => {
-    for (let life = 0; life < 4; life += 1) {
+    for (let round = 0; round < 4; round += 1) {
       const child = runChildProgram(contender, [
         join(directory, 'arena', 'lock'),
         join(directory, 'witness'),

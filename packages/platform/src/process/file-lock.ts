@@ -73,13 +73,13 @@ export async function acquireLock(path: string, purpose: string): Promise<Number
   if (self.kind === 'gone') {
     throw new FileError('lock', path, 'ENOSYS', 'cannot find this process in /proc');
   }
-  const holding: LockRecord = {
+  const lockRecord: LockRecord = {
     holder: self.identity,
     since: new Date().toISOString(),
     purpose,
     released: false,
   };
-  const outcome = await asFileError('lock', path, () => take(path, holding));
+  const outcome = await asFileError('lock', path, () => take(path, lockRecord));
   if (outcome instanceof LockedError) {
     throw outcome;
   }
@@ -97,11 +97,13 @@ export async function lockHolder(path: string): Promise<LockHolder | undefined> 
       if (highest === undefined) {
         return undefined;
       }
-      const look = await readHolder(path, highest);
-      if (look === 'moved') {
+      const current = await readHolder(path, highest);
+      if (current === 'moved') {
         continue;
       }
-      return look === 'free' ? undefined : { pid: look.holderPid, since: look.since, purpose: look.purpose };
+      return current === 'free'
+        ? undefined
+        : { pid: current.holderPid, since: current.since, purpose: current.purpose };
     }
     throw new FileError(
       'inspect',
@@ -112,32 +114,32 @@ export async function lockHolder(path: string): Promise<LockHolder | undefined> 
   });
 }
 
-async function take(path: string, holding: LockRecord): Promise<NumberedLock | LockedError> {
-  const complete = await writeTemporary(path, holding);
+async function take(path: string, lockRecord: LockRecord): Promise<NumberedLock | LockedError> {
+  const complete = await writeTemporary(path, lockRecord);
   try {
     for (let round = 0; round < roundsMax; round += 1) {
       const highest = (await numbers(path)).at(-1) ?? 0;
-      const look = highest === 0 ? 'free' : await readHolder(path, highest);
-      if (look instanceof LockedError) {
-        return look;
+      const current = highest === 0 ? 'free' : await readHolder(path, highest);
+      if (current instanceof LockedError) {
+        return current;
       }
-      if (look === 'moved') {
+      if (current === 'moved') {
         continue;
       }
-      const mine = highest + 1;
-      if (!(await linkExclusively(complete, numberedPath(path, mine)))) {
+      const ownNumber = highest + 1;
+      if (!(await linkExclusively(complete, numberedPath(path, ownNumber)))) {
         continue;
       }
       const row = await numbers(path);
-      if (row.at(-1) === mine) {
-        await Promise.all(row.slice(0, -1).map((number) => unlinkIfThere(numberedPath(path, number))));
-        return lockOn(path, mine, holding);
+      if (row.at(-1) === ownNumber) {
+        await Promise.all(row.slice(0, -1).map((number) => unlinkIfExists(numberedPath(path, number))));
+        return lockOn(path, ownNumber, lockRecord);
       }
-      await unlinkIfThere(numberedPath(path, mine));
+      await unlinkIfExists(numberedPath(path, ownNumber));
     }
     throw new FileError('lock', path, 'EAGAIN', `the lock was still contended after ${roundsMax} attempts`);
   } finally {
-    await unlinkIfThere(complete);
+    await unlinkIfExists(complete);
   }
 }
 
@@ -159,7 +161,7 @@ async function readHolder(path: string, number: number): Promise<'free' | 'moved
   return 'free';
 }
 
-function lockOn(path: string, number: number, holding: LockRecord): NumberedLock {
+function lockOn(path: string, number: number, lockRecord: LockRecord): NumberedLock {
   let released = false;
   return {
     number,
@@ -171,7 +173,7 @@ function lockOn(path: string, number: number, holding: LockRecord): NumberedLock
       // Mark the lock file as released instead of deleting it. Deleting it would restart the numbering at 1, which
       // could race with another process that is acquiring the lock.
       await asFileError('release', path, async () => {
-        const marker = await writeTemporary(path, { ...holding, released: true });
+        const marker = await writeTemporary(path, { ...lockRecord, released: true });
         await rename(marker, numberedPath(path, number));
       });
     },
@@ -179,11 +181,11 @@ function lockOn(path: string, number: number, holding: LockRecord): NumberedLock
 }
 
 /** Writes the lock record to a temporary file and fsyncs it. Other processes ignore this file when they check the lock. */
-async function writeTemporary(path: string, holding: LockRecord): Promise<string> {
+async function writeTemporary(path: string, lockRecord: LockRecord): Promise<string> {
   const temporary = join(dirname(path), `.${basename(path)}.${randomBytes(8).toString('hex')}.lock-tmp`);
   const handle = await open(temporary, 'wx', 0o600);
   try {
-    await handle.writeFile(`${JSON.stringify(holding)}\n`);
+    await handle.writeFile(`${JSON.stringify(lockRecord)}\n`);
     await handle.sync();
   } catch (error) {
     await unlink(temporary).catch(() => {});
@@ -238,7 +240,7 @@ function parse(path: string, text: string): LockRecord {
   throw new FileError('lock', path, 'EBADMSG', 'not a valid lock file; inspect it, then remove it');
 }
 
-async function unlinkIfThere(path: string): Promise<void> {
+async function unlinkIfExists(path: string): Promise<void> {
   await unlink(path).catch((error: unknown) => {
     if (errnoOf(error) !== 'ENOENT') {
       throw error;

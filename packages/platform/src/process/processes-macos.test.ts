@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { expect, it, onTestFinished } from 'vitest';
-import { startSeconds } from './processes-macos.js';
+import { processStartSeconds } from './processes-macos.js';
 
 // This also runs on Linux, where `ps` has the same columns.
 it('returns the start time of a running process and undefined for a nonexistent one', async () => {
@@ -10,8 +10,8 @@ it('returns the start time of a running process and undefined for a nonexistent 
   onTestFinished(() => void child.kill());
   // `ps` rounds both the boot time and the start time to seconds.
   const roundingS = 3;
-  const startedS = await startSeconds(child.pid!);
+  const startedS = await processStartSeconds(child.pid!);
   expect(startedS).toBeGreaterThan(beforeS - roundingS);
   expect(startedS).toBeLessThan(afterS + roundingS);
-  expect(await startSeconds(2 ** 22 + 1)).toBeUndefined();
+  expect(await processStartSeconds(2 ** 22 + 1)).toBeUndefined();
 });

@@ -13,7 +13,7 @@ async function outputOf(program: string, args: readonly string[]): Promise<strin
 }
 
 /** Process start time in Unix seconds, or undefined if the process has exited or is a zombie. */
-export async function startSeconds(pid: number): Promise<number | undefined> {
+export async function processStartSeconds(pid: number): Promise<number | undefined> {
   const [state = 'Z', ...started] = (
     (await outputOf('ps', ['-o', 'state=,lstart=', '-p', String(pid)])) ?? ''
   ).split(/\s+/);
@@ -22,7 +22,7 @@ export async function startSeconds(pid: number): Promise<number | undefined> {
 }
 
 /** Returns an ID that changes on every reboot. Throws if the ID is unavailable. */
-export async function bootSession(): Promise<string> {
+export async function bootSessionId(): Promise<string> {
   const id = await outputOf('sysctl', ['-n', 'kern.bootsessionuuid']);
   if (id === undefined) throw new Error('cannot read kern.bootsessionuuid with sysctl');
   return id;

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../testing/scratch.js';
-import { isSameProcess, parseStat, processIdentity, signalProcess } from './processes.js';
+import { isSameProcess, parseProcessStat, processIdentity, signalProcess } from './processes.js';
 
 function sleeper() {
   const child = spawn('/bin/sleep', ['60']);
@@ -26,9 +26,9 @@ test('a process keeps its identity while it runs and is reported as gone after i
   const identity = await identityOf(child.pid);
   expect(await identityOf(child.pid)).toEqual(identity);
   expect(await isSameProcess(identity)).toBe(true);
-  const ended = once(child, 'exit');
+  const exited = once(child, 'exit');
   expect(await signalProcess(identity, 'SIGTERM')).toBe('sent');
-  expect((await ended)[1]).toBe('SIGTERM');
+  expect((await exited)[1]).toBe('SIGTERM');
   expect(await processIdentity(identity.pid)).toEqual({ kind: 'gone' });
   expect(await signalProcess(identity, 'SIGTERM')).toBe('gone');
 });
@@ -58,9 +58,9 @@ test('a process name cannot spoof the later fields of /proc/PID/stat', () => {
   fc.assert(
     fc.property(name, fc.nat(), fc.nat(), (comm, sessionId, startTicks) => {
       const line = `12 (${comm}) S 1 12 ${sessionId} 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 ${startTicks} 99 100\n`;
-      expect(parseStat(line)).toEqual({ sessionId, startTicks, frozen: false });
-      expect(parseStat(line.replace(`(${comm}) S`, `(${comm}) T`))?.frozen).toBe(true);
-      expect(parseStat(line.replace(`(${comm}) S`, `(${comm}) Z`))).toBeUndefined();
+      expect(parseProcessStat(line)).toEqual({ sessionId, startTicks, frozen: false });
+      expect(parseProcessStat(line.replace(`(${comm}) S`, `(${comm}) T`))?.frozen).toBe(true);
+      expect(parseProcessStat(line.replace(`(${comm}) S`, `(${comm}) Z`))).toBeUndefined();
     }),
   );
 });

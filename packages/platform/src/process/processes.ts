@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
-import { bootSession, startSeconds } from './processes-macos.js';
+import { bootSessionId, processStartSeconds } from './processes-macos.js';
 
 const isMacos = process.platform === 'darwin';
 
@@ -24,7 +24,7 @@ export type ProcessLookup =
 
 /** Returns the identity of the process that currently has this PID. */
 export async function processIdentity(pid: number): Promise<ProcessLookup> {
-  const started = isMacos ? startSeconds(pid) : processStat(pid).then((stat) => stat?.startTicks);
+  const started = isMacos ? processStartSeconds(pid) : processStat(pid).then((stat) => stat?.startTicks);
   const [startTicks, bootId] = await Promise.all([started, currentBootId()]);
   return startTicks === undefined
     ? { kind: 'gone' }
@@ -47,7 +47,7 @@ export async function isSameProcess(identity: ProcessIdentity): Promise<boolean>
  */
 export function isStillRunning({ pid, startTicks }: ProcessIdentity): boolean {
   try {
-    return parseStat(readFileSync(`/proc/${pid}/stat`, 'utf8'))?.startTicks === startTicks;
+    return parseProcessStat(readFileSync(`/proc/${pid}/stat`, 'utf8'))?.startTicks === startTicks;
   } catch {
     return false;
   }
@@ -84,8 +84,8 @@ export async function processesWithArgument(path: string): Promise<ProcessIdenti
     // Skip processes that exit during the scan.
     const line = await readFile(`/proc/${name}/cmdline`, 'utf8').catch(() => '');
     if (!line.split('\0').some((argument) => argument === path || argument.startsWith(`${path}/`))) continue;
-    const looked = await processIdentity(pid);
-    if (looked.kind === 'running') found.push(looked.identity);
+    const lookup = await processIdentity(pid);
+    if (lookup.kind === 'running') found.push(lookup.identity);
   }
   return found;
 }
@@ -95,7 +95,7 @@ let bootId: Promise<string> | undefined;
 /** The kernel's boot ID. It is safe to cache because no process survives a reboot. */
 export function currentBootId(): Promise<string> {
   bootId ??= isMacos
-    ? bootSession()
+    ? bootSessionId()
     : readFile('/proc/sys/kernel/random/boot_id', 'utf8').then((text) => text.trim());
   return bootId;
 }
@@ -113,14 +113,14 @@ export async function processStat(pid: number): Promise<ProcessStat | undefined>
     return undefined;
   }
   const text = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => undefined);
-  return text === undefined ? undefined : parseStat(text);
+  return text === undefined ? undefined : parseProcessStat(text);
 }
 
 /**
  * Parses a /proc/PID/stat line. The command name (field 2) may contain spaces and parentheses, so fields are counted
  * from the last `)`.
  */
-export function parseStat(text: string): ProcessStat | undefined {
+export function parseProcessStat(text: string): ProcessStat | undefined {
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const [state] = fields;
   // The slice starts at field 3, so field n is at index n - 3.
@@ -143,7 +143,7 @@ const capIpcLock = 1n << 14n;
  * Returns the process's locked memory limit (RLIMIT_MEMLOCK) in bytes. Returns Infinity if no limit applies or the
  * limit cannot be read.
  */
-export async function lockableBytes(pid: number): Promise<number> {
+export async function memlockLimitBytes(pid: number): Promise<number> {
   const read = (name: string) => readFile(`/proc/${pid}/${name}`, 'utf8').catch(() => '');
   const capabilities = BigInt(`0x${/^CapEff:\s+(\w+)/m.exec(await read('status'))?.[1] ?? 0}`);
   const limit = /^Max locked memory\s+(\d+)/m.exec(await read('limits'))?.[1];

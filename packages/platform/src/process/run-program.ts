@@ -4,7 +4,7 @@
  * etcd.
  */
 import { spawn } from 'node:child_process';
-import type { Owner } from '../files/files.js';
+import type { FileOwner } from '../files/files.js';
 
 export interface RunOptions {
   /** Timeout in milliseconds. When it expires, the program and its children are killed. */
@@ -21,7 +21,7 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly cwd?: string;
   /** The user to run as. Requires root. */
-  readonly owner?: Owner;
+  readonly owner?: FileOwner;
   /** Text to write to the program's stdin, which is then closed. Defaults to an empty string. */
   readonly input?: string;
   /** Aborting this signal kills the program and its children. The result then has kind `signalled`. */
@@ -46,7 +46,7 @@ export type ProgramResult = Output &
   );
 
 /** The default environment for child processes. */
-export const plainEnvironment: Readonly<Record<string, string>> = {
+export const minimalEnvironment: Readonly<Record<string, string>> = {
   PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
   LC_ALL: 'C',
 };
@@ -57,7 +57,7 @@ export function runProgram(
   args: readonly string[],
   options: RunOptions,
 ): Promise<ProgramResult> {
-  const { timeoutMs, maxBytes = 1024 * 1024, env = plainEnvironment, cwd, input, signal, owner } = options;
+  const { timeoutMs, maxBytes = 1024 * 1024, env = minimalEnvironment, cwd, input, signal, owner } = options;
   return new Promise((resolve) => {
     // `detached` creates a new process group, so a timeout also kills the program's children.
     const child = spawn(file, args, {
@@ -70,7 +70,7 @@ export function runProgram(
     // Ignore write errors on stdin, because the program may exit without reading its input.
     child.stdin.on('error', () => {});
     child.stdin.end(input ?? '');
-    const abort = () => (options.sharesGroup ? child.kill('SIGKILL') : killGroup(child.pid));
+    const abort = () => (options.sharesGroup ? child.kill('SIGKILL') : killProcessGroup(child.pid));
     if (signal?.aborted === true) abort();
     signal?.addEventListener('abort', abort, { once: true });
     const collected = { stdout: [] as Buffer[], stderr: [] as Buffer[] };
@@ -103,13 +103,13 @@ export function runProgram(
       signal?.removeEventListener('abort', abort);
       resolve({ kind: 'notStarted', code: error.code ?? 'UNKNOWN', message: error.message, ...output() });
     });
-    child.on('close', (code, endedBy) => {
+    child.on('close', (code, exitSignal) => {
       clearTimeout(timer);
       signal?.removeEventListener('abort', abort);
       if (verdict !== undefined) {
         resolve({ ...verdict, ...output() });
-      } else if (endedBy !== null) {
-        resolve({ kind: 'signalled', signal: endedBy, ...output() });
+      } else if (exitSignal !== null) {
+        resolve({ kind: 'signalled', signal: exitSignal, ...output() });
       } else {
         resolve({ kind: 'exited', code: code ?? -1, ...output() });
       }
@@ -118,9 +118,9 @@ export function runProgram(
 }
 
 /** Summarizes a program's result in one line for error messages. */
-export function describeResult(program: string, result: ProgramResult): string {
-  const said = (result.stderr || result.stdout).trim().split('\n').slice(-3).join(' / ').slice(0, 500);
-  const suffix = said === '' ? '' : `: ${said}`;
+export function describeProgramResult(program: string, result: ProgramResult): string {
+  const output = (result.stderr || result.stdout).trim().split('\n').slice(-3).join(' / ').slice(0, 500);
+  const suffix = output === '' ? '' : `: ${output}`;
   switch (result.kind) {
     case 'exited':
       return `${program} exited with ${result.code}${suffix}`;
@@ -136,7 +136,7 @@ export function describeResult(program: string, result: ProgramResult): string {
   }
 }
 
-export function killGroup(pid: number | undefined): void {
+export function killProcessGroup(pid: number | undefined): void {
   if (pid === undefined) {
     return;
   }

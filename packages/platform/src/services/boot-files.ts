@@ -9,9 +9,9 @@ import { type EtcdUnit, walDirectory } from './service-manager.js';
 /** How long the first start after a boot waits for a working agent before etcd starts without one. */
 export const agentGraceSeconds = 120;
 /** An agent that has not answered a waiting start for this long is not working. A working one answers every 5 to 10 s. */
-export const agentSilenceSeconds = 30;
+export const agentUnresponsiveSeconds = 30;
 
-export function bootFiles(diskVerifiedFile: string) {
+export function bootFilePaths(diskVerifiedFile: string) {
   const runDir = dirname(diskVerifiedFile);
   return {
     /** The uptime, in seconds, at which systemd first tried to start etcd. */

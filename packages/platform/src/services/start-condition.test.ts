@@ -17,12 +17,12 @@ import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { linuxFiles } from '../files/linux-files.js';
 import { currentBootId } from '../process/processes.js';
-import { renderDropIn, renderScript } from '../systemd/unit-file.js';
+import { renderDropIn, renderUnitScript } from '../systemd/unit-file.js';
 import { temporaryDirectory } from '../testing/scratch.js';
-import { bootFiles, bootPermitText, startVerdictText } from './boot-files.js';
+import { bootFilePaths, bootPermitText, startVerdictText } from './boot-files.js';
 import type { EtcdUnit } from './service-manager.js';
 import { diskVerifiedText, startCondition } from './start-condition.js';
-import { contradictsStopMark, stopFiles } from './stop-mark.js';
+import { contradictsStopMark, stopMarkPaths } from './stop-mark.js';
 import { readWalMark } from './wal-mark.js';
 
 const bootId = '6c1c7a0e-0000-4000-8000-000000000000';
@@ -78,7 +78,7 @@ function runHooks(unit: EtcdUnit, setting: string, variables: Record<string, str
   }
   sleep() { eval "$WHILE_WAITING"; }
   `;
-  writeFileSync(script, `${systemctl}${renderScript(unit)}`);
+  writeFileSync(script, `${systemctl}${renderUnitScript(unit)}`);
   const pattern = new RegExp(`^${setting}=(-?)\\+/bin/sh ${script} (\\S+)$`, 'gm');
   const hooks = [...renderDropIn(unit, script).matchAll(pattern)];
   expect(hooks).not.toEqual([]);
@@ -202,9 +202,9 @@ test("an operator can let systemd start etcd on a WAL that changed after the age
 });
 
 describe.runIf(process.platform === 'linux')('starting a stopped etcd while the agent is not running', () => {
-  /** Stops an etcd that has written past the WAL mark. `meanwhile` runs while etcd has its WAL open. */
+  /** Stops an etcd that has written past the WAL mark. `interleave` runs while etcd has its WAL open. */
   async function stopped(
-    meanwhile: (fixture: World) => unknown = () => {},
+    interleave: (fixture: World) => unknown = () => {},
     variables: Record<string, string> = {},
   ) {
     const fixture = world();
@@ -212,7 +212,7 @@ describe.runIf(process.platform === 'linux')('starting a stopped etcd while the 
     cpSync(fixture.wal(), fixture.at('older'), { recursive: true });
     fixture.write(segments[1]!, 'acknowledged');
     const open = openSync(fixture.wal(segments[1]!), 'r');
-    meanwhile(fixture);
+    interleave(fixture);
     runHooks(fixture.unit, 'ExecStop', { MAINPID: String(process.pid) });
     closeSync(open);
     runHooks(fixture.unit, 'ExecStopPost', {
@@ -244,7 +244,7 @@ describe.runIf(process.platform === 'linux')('starting a stopped etcd while the 
     cpSync(wal(), at('newest'), { recursive: true });
     cpSync(at('older'), wal(), { recursive: true });
     // The agent can write the file again just after the hook has renamed it.
-    cpSync(stopFiles(unit.diskVerifiedFile).suspended, unit.diskVerifiedFile);
+    cpSync(stopMarkPaths(unit.diskVerifiedFile).suspended, unit.diskVerifiedFile);
     expect(await contradicts(fixture)).toBe(true);
     expect(conditionBySystemd(unit)).toBe('unmet');
     runHooks(unit, 'ExecStopPost', { JOB: 'start', SERVICE_RESULT: 'exit-code' });
@@ -278,8 +278,8 @@ describe.runIf(process.platform === 'linux')('starting a stopped etcd while the 
         renameSync(at('older'), wal());
       },
     ],
-  ])('is refused if %s', async (_what, meanwhile, variables) => {
-    expect(conditionBySystemd((await stopped(meanwhile, variables)).unit)).toBe('unmet');
+  ])('is refused if %s', async (_what, interleave, variables) => {
+    expect(conditionBySystemd((await stopped(interleave, variables)).unit)).toBe('unmet');
   });
 });
 
@@ -289,7 +289,7 @@ describe.runIf(process.platform === 'linux')('the first start after a boot', () 
     const fixture = world();
     const { at } = fixture;
     const unit = { ...fixture.unit, bootPermitFile: at('boot-permit'), startedWithFile: at('started-with') };
-    const files = bootFiles(unit.diskVerifiedFile);
+    const files = bootFilePaths(unit.diskVerifiedFile);
     writeFileSync(unit.environmentFile, '');
     writeFileSync(unit.bootPermitFile, (await bootPermitText(linuxFiles, unit))!);
     writeFileSync(files.firstAttempt, '-1000\n');

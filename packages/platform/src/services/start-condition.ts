@@ -29,7 +29,7 @@ export type StartCondition =
  * Contents of the file that the agent writes after verifying etcd's data. The file becomes invalid if the host reboots
  * or the WAL is replaced.
  */
-export interface DiskVerified {
+export interface DiskVerifiedRecord {
   /** The boot ID at the time of verification. Empty if an operator created the file manually. */
   readonly bootId: string;
   /** The last known end of the WAL. Undefined if the WAL has not been read yet or an older agent wrote the file. */
@@ -41,13 +41,13 @@ export function startBlockedFile(firstStartPermitFile: string): string {
   return join(dirname(firstStartPermitFile), 'start-blocked');
 }
 
-export function diskVerifiedText({ bootId, mark }: DiskVerified): string {
+export function diskVerifiedText({ bootId, mark }: DiskVerifiedRecord): string {
   const lines = mark === undefined ? [] : [walMarkLine(mark), mark.sum ?? '', String(mark.pid ?? '')];
   return [bootId, ...lines, ''].join('\n');
 }
 
 /** Reads the disk verification file. Returns undefined if it is missing or unreadable. */
-export async function readDiskVerified(files: Files, path: string): Promise<DiskVerified | undefined> {
+export async function readDiskVerified(files: Files, path: string): Promise<DiskVerifiedRecord | undefined> {
   const text = await files.readText(path, diskVerifiedBytesMax).catch(ignoreErrors(FileError));
   if (text === undefined) return undefined;
   const [bootId = '', line = '', sum = '', pid = ''] = text.split('\n');

@@ -4,9 +4,9 @@ import { appendFileSync, existsSync, readFileSync, renameSync, rmSync, writeFile
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { linuxFiles } from '../files/linux-files.js';
-import { renderScript } from '../systemd/unit-file.js';
+import { renderUnitScript } from '../systemd/unit-file.js';
 import { temporaryDirectory } from '../testing/scratch.js';
-import { readStartedWith, recordStart, wouldStartWith } from './started-with.js';
+import { nextStartupConfig, readStartupConfig, recordStartupConfig } from './started-with.js';
 
 function world() {
   const directory = temporaryDirectory();
@@ -27,7 +27,7 @@ function world() {
 
 /** Runs the drop-in's `ExecStartPre=` as systemd would. */
 function startBySystemd(unit: ReturnType<typeof world>): void {
-  execFileSync('/bin/sh', ['-c', renderScript(unit), 'script', 'record'], { stdio: 'ignore' });
+  execFileSync('/bin/sh', ['-c', renderUnitScript(unit), 'script', 'record'], { stdio: 'ignore' });
 }
 
 test('systemd and the built-in supervisor write the same record of the binary, CA files and settings that etcd started with', async () => {
@@ -35,27 +35,27 @@ test('systemd and the built-in supervisor write the same record of the binary, C
   startBySystemd(unit);
   const bySystemd = readFileSync(unit.startedWithFile, 'utf8');
   rmSync(unit.startedWithFile);
-  await recordStart(linuxFiles, unit);
+  await recordStartupConfig(linuxFiles, unit);
   expect(readFileSync(unit.startedWithFile, 'utf8')).toBe(bySystemd);
-  const recorded = await readStartedWith(linuxFiles, unit.startedWithFile);
-  expect(recorded).toEqual(await wouldStartWith(linuxFiles, unit));
+  const recorded = await readStartupConfig(linuxFiles, unit.startedWithFile);
+  expect(recorded).toEqual(await nextStartupConfig(linuxFiles, unit));
   expect(recorded!.settings).toBe(readFileSync(unit.environmentFile, 'utf8'));
 });
 
 test('a change to the binary, a CA file or a setting since etcd started is detected', async () => {
   const unit = world();
   startBySystemd(unit);
-  const recorded = (await readStartedWith(linuxFiles, unit.startedWithFile))!;
+  const recorded = (await readStartupConfig(linuxFiles, unit.startedWithFile))!;
   writeFileSync(`${unit.binary}.new`, 'program');
   renameSync(`${unit.binary}.new`, unit.binary);
-  expect(await wouldStartWith(linuxFiles, unit)).toMatchObject({
+  expect(await nextStartupConfig(linuxFiles, unit)).toMatchObject({
     program: expect.not.stringMatching(`^${recorded.program}$`),
     trust: recorded.trust,
     settings: recorded.settings,
   });
   appendFileSync(unit.trustFiles[1]!, 'another CA');
   appendFileSync(unit.environmentFile, 'ETCD_QUOTA_BACKEND_BYTES="1"\n');
-  const now = await wouldStartWith(linuxFiles, unit);
+  const now = await nextStartupConfig(linuxFiles, unit);
   expect(now.trust).not.toBe(recorded.trust);
   expect(now.settings).not.toBe(recorded.settings);
 });
@@ -67,16 +67,16 @@ test("if etcd's CA and settings files are missing at a start, the record of what
   rmSync(unit.environmentFile);
   startBySystemd(unit);
   expect(existsSync(unit.startedWithFile)).toBe(false);
-  await recordStart(linuxFiles, unit);
-  expect(await readStartedWith(linuxFiles, unit.startedWithFile)).toBeUndefined();
+  await recordStartupConfig(linuxFiles, unit);
+  expect(await readStartupConfig(linuxFiles, unit.startedWithFile)).toBeUndefined();
 });
 
 test('a binary that was modified after the running etcd started is recorded as different from the one in use', async () => {
   const unit = world();
-  await recordStart(linuxFiles, unit, new Date(Date.now() + 60_000));
-  expect(await readStartedWith(linuxFiles, unit.startedWithFile)).toEqual(
-    await wouldStartWith(linuxFiles, unit),
+  await recordStartupConfig(linuxFiles, unit, new Date(Date.now() + 60_000));
+  expect(await readStartupConfig(linuxFiles, unit.startedWithFile)).toEqual(
+    await nextStartupConfig(linuxFiles, unit),
   );
-  await recordStart(linuxFiles, unit, new Date(0));
-  expect((await readStartedWith(linuxFiles, unit.startedWithFile))?.program).toBe('0:0');
+  await recordStartupConfig(linuxFiles, unit, new Date(0));
+  expect((await readStartupConfig(linuxFiles, unit.startedWithFile))?.program).toBe('0:0');
 });

@@ -10,7 +10,7 @@ import { createHash } from 'node:crypto';
 import type { Files } from '../files/files.js';
 import type { EtcdUnit } from './service-manager.js';
 
-export interface StartedWith {
+export interface StartupConfig {
   /** Identifies the etcd binary as `<device>:<inode>`. */
   readonly program: string;
   /** Hex SHA-256 of the concatenated CA files. */
@@ -22,21 +22,21 @@ export interface StartedWith {
 type StartFiles = Pick<EtcdUnit, 'binary' | 'environmentFile' | 'trustFiles'>;
 
 /** Returns the configuration that etcd would use if it started now. Rejects with a FileError on failure. */
-export async function wouldStartWith(files: Files, unit: StartFiles): Promise<StartedWith> {
-  const [program, settings, ...trusted] = await Promise.all([
+export async function nextStartupConfig(files: Files, unit: StartFiles): Promise<StartupConfig> {
+  const [binary, settings, ...trusted] = await Promise.all([
     files.stat(unit.binary),
     files.readText(unit.environmentFile),
     ...(unit.trustFiles ?? []).map((path) => files.readText(path)),
   ]);
   return {
-    program: program.kind === 'file' ? `${program.dev}:${program.ino}` : '',
+    program: binary.kind === 'file' ? `${binary.dev}:${binary.ino}` : '',
     trust: createHash('sha256').update(trusted.join('')).digest('hex'),
     settings,
   };
 }
 
 /** Reads the configuration that etcd was last started with. Returns undefined if the file is missing or invalid. */
-export async function readStartedWith(files: Files, path: string): Promise<StartedWith | undefined> {
+export async function readStartupConfig(files: Files, path: string): Promise<StartupConfig | undefined> {
   const text = await files.readText(path).catch(() => undefined);
   const match = /^(\d+:\d+)\n([0-9a-f]{64}) .*\n([\s\S]*)$/.exec(text ?? '');
   return match === null ? undefined : { program: match[1]!, trust: match[2]!, settings: match[3]! };
@@ -48,11 +48,11 @@ export async function readStartedWith(files: Files, path: string): Promise<Start
  * @param startedAt etcd's start time, if it is already running with the current settings. If the binary on disk changed
  * after that time, it is recorded as `0:0`. That matches no file, so the agent still sees that a restart is needed.
  */
-export async function recordStart(files: Files, unit: EtcdUnit, startedAt?: Date): Promise<void> {
+export async function recordStartupConfig(files: Files, unit: EtcdUnit, startedAt?: Date): Promise<void> {
   const { startedWithFile } = unit;
   if (startedWithFile === undefined) return;
   try {
-    const { program, trust, settings } = await wouldStartWith(files, unit);
+    const { program, trust, settings } = await nextStartupConfig(files, unit);
     const found = startedAt === undefined ? undefined : await files.stat(unit.binary);
     const isNewer = found?.kind === 'file' && (found.changedMs ?? 0) > startedAt!.getTime();
     const text = `${isNewer ? '0:0' : program}\n${trust}  -\n${settings}`;

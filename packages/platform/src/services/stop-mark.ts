@@ -8,7 +8,7 @@ import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';
 import { WalChecksum } from './wal-checksum.js';
 
-export function stopFiles(diskVerifiedFile: string) {
+export function stopMarkPaths(diskVerifiedFile: string) {
   return {
     /** One line: `<boot ID> <device>:<data directory inode> <SHA-1 of the newest segment> <its name> <all names>`. */
     mark: join(dirname(diskVerifiedFile), 'stop-mark'),
@@ -24,7 +24,8 @@ export async function contradictsStopMark(
   bootId: string,
 ): Promise<boolean> {
   // An unreadable mark proves nothing, and must not skip the caller's other WAL checks.
-  const text = (await files.readText(stopFiles(diskVerifiedFile).mark).catch(ignoreErrors(FileError))) ?? '';
+  const text =
+    (await files.readText(stopMarkPaths(diskVerifiedFile).mark).catch(ignoreErrors(FileError))) ?? '';
   const [boot, , sum, segment] = text.trim().split(' ');
   if (boot !== bootId || segment === undefined) return false;
   const path = join(walDir, segment);

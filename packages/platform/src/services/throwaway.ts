@@ -7,9 +7,9 @@
 export const oomScoreAdjust = 1000;
 
 /** A shell command that makes the shell and its children the OOM killer's first choice. */
-export const raiseOomScore = `{ echo ${oomScoreAdjust} >/proc/self/oom_score_adj; } 2>/dev/null`;
+export const raiseOomScoreCommand = `{ echo ${oomScoreAdjust} >/proc/self/oom_score_adj; } 2>/dev/null`;
 
-export interface ThrowawayUnit {
+export interface TemporaryEtcdUnit {
   /** The name of the temporary unit, which must be unique on the host. */
   readonly name: string;
   readonly binary: string;
@@ -22,7 +22,7 @@ export interface ThrowawayUnit {
   readonly logFile: string;
 }
 
-export interface Throwaway {
+export interface TemporaryEtcdProcess {
   /** Resolves with a description of how etcd exited. Never rejects. */
   readonly exited: Promise<string>;
   /**

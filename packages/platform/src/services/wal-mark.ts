@@ -64,12 +64,12 @@ export function parseWalMark(line: string): WalMark | undefined {
  */
 export async function readWalMark(
   files: Files,
-  place: WalLocation,
+  location: WalLocation,
   member: string,
   known?: WalMark,
   sum: WalChecksum = new WalChecksum(),
 ): Promise<WalMark | undefined> {
-  const walDir = walDirectory(place);
+  const walDir = walDirectory(location);
   const segments = await walSegments(files, walDir);
   for (const segment of segments.slice(-2).reverse()) {
     const path = join(walDir, segment);
@@ -78,7 +78,7 @@ export async function readWalMark(
     if (end === 0) continue;
     const offset = Math.max(0, end - markBytesMax);
     const bytes = hex(await files.readRange(path, offset, end - offset));
-    const directory = await identityOf(files, place.dataDir);
+    const directory = await identityOf(files, location.dataDir);
     return { member, directory, segment, offset, bytes, sum: await sum.upTo(files, path, offset) };
   }
   return undefined;
@@ -88,8 +88,8 @@ export async function readWalMark(
  * Whether the WAL still contains the bytes recorded in `mark`. Also returns true if etcd has since created newer
  * segments and purged the one that `mark` refers to.
  */
-export async function hasWalMark(files: Files, place: WalLocation, mark: WalMark): Promise<boolean> {
-  const walDir = walDirectory(place);
+export async function hasWalMark(files: Files, location: WalLocation, mark: WalMark): Promise<boolean> {
+  const walDir = walDirectory(location);
   const segments = await walSegments(files, walDir);
   if (segments[0] !== undefined && mark.segment < segments[0]) return true;
   if (!segments.includes(mark.segment)) return false;
@@ -104,20 +104,25 @@ export async function hasWalMark(files: Files, place: WalLocation, mark: WalMark
  */
 export async function walChecksumMatches(
   files: Files,
-  place: WalLocation,
+  location: WalLocation,
   mark: WalMark,
   sum: WalChecksum = new WalChecksum(),
 ): Promise<boolean> {
-  const walDir = walDirectory(place);
+  const walDir = walDirectory(location);
   // There is nothing to verify if no checksum was recorded or etcd has already purged the segment.
   if (mark.sum === undefined || !(await walSegments(files, walDir)).includes(mark.segment)) return true;
   return (await sum.upTo(files, join(walDir, mark.segment), mark.offset)) === mark.sum;
 }
 
 /** Whether the data directory has the device and inode recorded in `mark`, and its WAL contains the recorded bytes. */
-export async function dataDirMatchesMark(files: Files, place: WalLocation, mark: WalMark): Promise<boolean> {
+export async function dataDirMatchesMark(
+  files: Files,
+  location: WalLocation,
+  mark: WalMark,
+): Promise<boolean> {
   return (
-    (await identityOf(files, place.dataDir)) === mark.directory && (await hasWalMark(files, place, mark))
+    (await identityOf(files, location.dataDir)) === mark.directory &&
+    (await hasWalMark(files, location, mark))
   );
 }
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { readEnvironment } from './environment-file.js';
+import { parseEnvironmentFile } from './environment-file.js';
 
 test('quoted, bare and commented lines are parsed as in systemd, and the last assignment wins', () => {
   const text = [
@@ -15,7 +15,7 @@ test('quoted, bare and commented lines are parsed as in systemd, and the last as
     'ETCD_HASH="a#b" # behind the closing quote',
     'ETCD_NAME="etcd1"',
   ].join('\n');
-  expect(readEnvironment(text)).toEqual({
+  expect(parseEnvironmentFile(text)).toEqual({
     kind: 'values',
     values: {
       ETCD_NAME: 'etcd1',
@@ -33,7 +33,7 @@ test.each([
   ['ETCD_A=one \\\ntwo', 1],
   ['ETCD_A="ends escaped\\"', 1],
 ])('an unterminated value is reported with its line number: %j', (text, line) => {
-  expect(readEnvironment(text)).toEqual({ kind: 'unterminated', line });
+  expect(parseEnvironmentFile(text)).toEqual({ kind: 'unterminated', line });
 });
 
 test('any value without control characters round-trips in double quotes', () => {
@@ -44,7 +44,7 @@ test('any value without control characters round-trips in double quotes', () => 
   fc.assert(
     fc.property(value, (original) => {
       const line = `KEY="${original.replace(/["\\`$]/g, '\\$&')}"`;
-      expect(readEnvironment(line)).toEqual({ kind: 'values', values: { KEY: original } });
+      expect(parseEnvironmentFile(line)).toEqual({ kind: 'values', values: { KEY: original } });
     }),
   );
 });

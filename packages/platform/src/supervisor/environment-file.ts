@@ -12,7 +12,7 @@ export type EnvironmentParseResult =
  * Parses lines of the form `KEY=value`, `KEY="value"` or `KEY='value'`. As in systemd, comments (`#` or `;`) and lines
  * that are not assignments are ignored. The last assignment to a key wins.
  */
-export function readEnvironment(text: string): EnvironmentParseResult {
+export function parseEnvironmentFile(text: string): EnvironmentParseResult {
   const values: Record<string, string> = {};
   for (const [index, raw] of text.split('\n').entries()) {
     const assignment = /^\s*([A-Za-z_][A-Za-z0-9_]*)\s*=(.*)$/.exec(raw);

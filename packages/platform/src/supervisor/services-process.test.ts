@@ -163,8 +163,8 @@ test('a killed etcd is restarted', async () => {
     exitsInARow: 1,
     restartAt: expect.any(Date),
   });
-  const again = await until(manager, 'active');
-  expect(again.pid).not.toBe(pid);
+  const restarted = await until(manager, 'active');
+  expect(restarted.pid).not.toBe(pid);
 });
 
 test('a crash-looping etcd is restarted with backoff, and its exit code is reported', async () => {
@@ -174,8 +174,8 @@ test('a crash-looping etcd is restarted with backoff, and its exit code is repor
   await manager.start();
   await eventually(async () => starts().length === 2);
   const state = await eventually(async () => {
-    const seen = await manager.observe();
-    return seen.kind === 'restarting' && seen.exitsInARow === 2 ? seen : undefined;
+    const observed = await manager.observe();
+    return observed.kind === 'restarting' && observed.exitsInARow === 2 ? observed : undefined;
   });
   expect(state.lastExit).toEqual({ kind: 'exited', code: 3 });
   await delay(500);
@@ -507,11 +507,11 @@ test('repeatedly killing the agent at random moments never leaves two etcd proce
 
 test("an unrelated process that reuses etcd's PID is neither adopted nor killed", async () => {
   const { unit, stateFile, open, starts } = world();
-  const stranger = spawn('/bin/sleep', ['600']);
+  const unrelatedProcess = spawn('/bin/sleep', ['600']);
   onTestFinished(() => {
-    stranger.kill('SIGKILL');
+    unrelatedProcess.kill('SIGKILL');
   });
-  const found = await processIdentity(stranger.pid ?? 0);
+  const found = await processIdentity(unrelatedProcess.pid ?? 0);
   if (found.kind === 'gone') {
     throw new Error('expected the process to be running');
   }
@@ -526,7 +526,7 @@ test("an unrelated process that reuses etcd's PID is neither adopted nor killed"
   expect(state.pid).not.toBe(identity.pid);
   await eventually(async () => starts().length === 1);
   await manager.stop(5_000);
-  expect(stranger.exitCode ?? stranger.signalCode).toBeNull();
+  expect(unrelatedProcess.exitCode ?? unrelatedProcess.signalCode).toBeNull();
 });
 
 test('closing the process supervisor leaves etcd running, and etcd is no longer restarted if it exits', async () => {

@@ -30,17 +30,17 @@ import {
 import { startCondition } from '../services/start-condition.js';
 import { restartDelayMs, stableAfterMs } from './restart-delay.js';
 import {
-  findByMarker,
+  findProcessByMarker,
   type SupervisedProcess,
   spawnSupervised,
   stopSupervised,
-  watchAdopted,
+  watchAdoptedProcess,
 } from './supervised-process.js';
 import {
-  loadRecord,
+  loadSupervisionRecord,
   type SupervisedChild,
   type SupervisionRecord,
-  saveRecord,
+  saveSupervisionRecord,
 } from './supervision-record.js';
 
 export interface ProcessServicesOptions {
@@ -86,7 +86,7 @@ type Phase =
   | {
       readonly kind: 'waiting';
       readonly lastExit: ExitCause;
-      readonly againAt: Date;
+      readonly restartAt: Date;
       readonly cancel: AbortController;
     }
   | { readonly kind: 'refused'; readonly why: string };
@@ -98,7 +98,7 @@ type Phase =
  */
 export async function openProcessServices(options: ProcessServicesOptions): Promise<ServiceManager> {
   const files = options.files ?? linuxFiles;
-  const supervisor = new Supervisor(options, files, await loadRecord(files, options.stateFile));
+  const supervisor = new Supervisor(options, files, await loadSupervisionRecord(files, options.stateFile));
   await supervisor.adoptRunning();
   return supervisor;
 }
@@ -152,7 +152,7 @@ class Supervisor implements ServiceManager {
           kind: 'restarting',
           lastExit: phase.lastExit,
           exitsInARow: this.failures,
-          restartAt: phase.againAt,
+          restartAt: phase.restartAt,
         };
       case 'refused':
         return { kind: 'conditionFailed', why: phase.why };
@@ -261,7 +261,10 @@ class Supervisor implements ServiceManager {
         await this.save({ child: { kind: 'running', marker: child.marker, identity: found, startedAt } });
       }
       const { clock, closing, options } = this;
-      this.follow(watchAdopted(found, clock, options.pollMs ?? 500, closing.signal), new Date(startedAt));
+      this.follow(
+        watchAdoptedProcess(found, clock, options.pollMs ?? 500, closing.signal),
+        new Date(startedAt),
+      );
       this.logger.info(
         { pid: found.pid, by: child.kind === 'running' ? 'identity' : 'marker' },
         'resumed supervising a running etcd process',
@@ -270,8 +273,8 @@ class Supervisor implements ServiceManager {
       // etcd is not running. If the state file lists a process or says that etcd should be running (`wanted`), assume
       // that etcd exited while the agent was down. This is only a guess: `wanted` is also still set if etcd was
       // prevented from starting, or if the previous agent did see it exit.
-      const ended = this.record.wanted || child.kind !== 'none';
-      await this.setStopped(ended ? 'ended while nobody watched' : 'not running');
+      const exited = this.record.wanted || child.kind !== 'none';
+      await this.setStopped(exited ? 'ended while nobody watched' : 'not running');
     }
   }
 
@@ -282,12 +285,12 @@ class Supervisor implements ServiceManager {
       case 'running':
         return (await isSameProcess(child.identity)) ? child.identity : undefined;
       case 'starting': {
-        const found = await findByMarker(child.marker);
+        const found = await findProcessByMarker(child.marker);
         if (found !== undefined) {
           return found;
         }
         await this.clock.sleep(execGraceMs);
-        return findByMarker(child.marker);
+        return findProcessByMarker(child.marker);
       }
     }
   }
@@ -370,8 +373,8 @@ class Supervisor implements ServiceManager {
     const delayMs = Math.round(restartDelayMs(this.failures, (this.options.chance ?? Math.random)()));
     const cancel = new AbortController();
     this.logger.warn({ lastExit, delayMs, failures: this.failures }, 'etcd exited; restarting');
-    const againAt = new Date(this.clock.now().getTime() + delayMs);
-    this.setPhase({ kind: 'waiting', lastExit, againAt, cancel });
+    const restartAt = new Date(this.clock.now().getTime() + delayMs);
+    this.setPhase({ kind: 'waiting', lastExit, restartAt, cancel });
     this.clock
       .sleep(delayMs, cancel.signal)
       .then(
@@ -416,7 +419,7 @@ class Supervisor implements ServiceManager {
     if (isDeepStrictEqual(next, this.record)) {
       return;
     }
-    await saveRecord(this.files, this.options.stateFile, next);
+    await saveSupervisionRecord(this.files, this.options.stateFile, next);
     this.record = next;
   }
 

@@ -4,7 +4,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { type FileHandle, open, readdir, readFile, rename, stat } from 'node:fs/promises';
-import type { Files, Owner } from '../files/files.js';
+import type { FileOwner, Files } from '../files/files.js';
 import { lookupAccount, lookupGroup } from '../host/accounts.js';
 import type { Clock } from '../host/clock.js';
 import {
@@ -14,10 +14,10 @@ import {
   processStat,
   signalProcess,
 } from '../process/processes.js';
-import { plainEnvironment } from '../process/run-program.js';
+import { minimalEnvironment } from '../process/run-program.js';
 import { type EtcdUnit, type ExitCause, ServiceError } from '../services/service-manager.js';
-import { recordStart } from '../services/started-with.js';
-import { readEnvironment } from './environment-file.js';
+import { recordStartupConfig } from '../services/started-with.js';
+import { parseEnvironmentFile } from './environment-file.js';
 
 /**
  * The environment variable that identifies a supervised etcd process. It has no ETCD_ prefix, because etcd warns about
@@ -54,21 +54,21 @@ export async function spawnSupervised(
   const environment = await environmentOf(files, unit);
   const owner = await ownerOf(unit);
   const log = await openLog(logFile);
-  await recordStart(files, unit);
+  await recordStartupConfig(files, unit);
   try {
     const child = spawn(unit.binary, [], {
       detached: true,
       stdio: ['ignore', log?.fd ?? 'ignore', log?.fd ?? 'ignore'],
       cwd: unit.workingDirectory ?? '/',
-      env: { ...plainEnvironment, ...environment, [markerVariable]: marker },
+      env: { ...minimalEnvironment, ...environment, [markerVariable]: marker },
       ...(owner === undefined ? {} : owner),
     });
-    const ended = endOf(child);
+    const exited = waitForExit(child);
     child.unref();
     const found = child.pid === undefined ? undefined : await processIdentity(child.pid);
     return found?.kind === 'running'
-      ? { kind: 'running', process: { identity: found.identity, ended } }
-      : { kind: 'ended', cause: await ended };
+      ? { kind: 'running', process: { identity: found.identity, ended: exited } }
+      : { kind: 'ended', cause: await exited };
   } finally {
     await log?.close();
   }
@@ -78,7 +78,7 @@ export async function spawnSupervised(
  * Monitors an etcd process that a previous agent spawned. Polls until etcd exits or `signal` is aborted. The exit
  * status is not available, because etcd is not our child process.
  */
-export function watchAdopted(
+export function watchAdoptedProcess(
   identity: ProcessIdentity,
   clock: Clock,
   pollMs: number,
@@ -91,8 +91,8 @@ export function watchAdopted(
     return { kind: 'unknown' };
   };
   // If polling is aborted, leave the promise pending so that no exit is reported.
-  const ended = watch().catch(() => new Promise<ExitCause>(() => undefined));
-  return { identity, ended };
+  const exited = watch().catch(() => new Promise<ExitCause>(() => undefined));
+  return { identity, ended: exited };
 }
 
 /**
@@ -106,8 +106,8 @@ export async function stopSupervised(
 ): Promise<void> {
   const { identity } = supervised;
   const listens = deadlineMs > 0 && (await processStat(identity.pid))?.frozen !== true;
-  const polite = [['SIGTERM', deadlineMs]] as const;
-  for (const [name, waitMs] of [...(listens ? polite : []), ['SIGKILL', killGraceMs] as const]) {
+  const gracefulSignals = [['SIGTERM', deadlineMs]] as const;
+  for (const [name, waitMs] of [...(listens ? gracefulSignals : []), ['SIGKILL', killGraceMs] as const]) {
     if ((await signalProcess(identity, name)) === 'gone' || (await exitsWithin(supervised, waitMs, clock))) {
       return;
     }
@@ -122,22 +122,22 @@ async function exitsWithin(supervised: SupervisedProcess, waitMs: number, clock:
     () => false,
     () => false,
   );
-  const ended = supervised.ended.then(() => true);
-  return Promise.race([ended, late]).finally(() => waiting.abort());
+  const exited = supervised.ended.then(() => true);
+  return Promise.race([exited, late]).finally(() => waiting.abort());
 }
 
 /**
  * Finds the etcd process that has `marker` in its environment. Matches only session leaders, and skips processes that
  * the current user cannot inspect.
  */
-export async function findByMarker(marker: string): Promise<ProcessIdentity | undefined> {
-  const wanted = Buffer.from(`${markerVariable}=${marker}\0`);
+export async function findProcessByMarker(marker: string): Promise<ProcessIdentity | undefined> {
+  const markerEntry = Buffer.from(`${markerVariable}=${marker}\0`);
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name)).map(Number);
   for (const pid of pids) {
     const environment = await readFile(`/proc/${pid}/environ`).catch(() => undefined);
     // etcd's child processes inherit the marker variable. Match only the session leader, which is the process that we
     // spawned.
-    if (environment?.includes(wanted) && (await processStat(pid))?.sessionId === pid) {
+    if (environment?.includes(markerEntry) && (await processStat(pid))?.sessionId === pid) {
       const found = await processIdentity(pid);
       if (found.kind === 'running') {
         return found.identity;
@@ -147,7 +147,7 @@ export async function findByMarker(marker: string): Promise<ProcessIdentity | un
   return undefined;
 }
 
-function endOf(child: ChildProcess): Promise<ExitCause> {
+function waitForExit(child: ChildProcess): Promise<ExitCause> {
   return new Promise((resolve) => {
     child.once('error', (error) => resolve({ kind: 'notStarted', message: error.message }));
     child.once('exit', (code, signal) =>
@@ -163,7 +163,7 @@ async function environmentOf(files: Files, unit: EtcdUnit): Promise<Readonly<Rec
   } catch (error) {
     throw new ServiceError('start', `${unit.environmentFile} cannot be read`, false, error);
   }
-  const reading = readEnvironment(text);
+  const reading = parseEnvironmentFile(text);
   if (reading.kind === 'unterminated') {
     const where = `${unit.environmentFile} line ${reading.line}`;
     throw new ServiceError('start', `${where} has an unterminated quote or a line continuation`, false);
@@ -175,7 +175,7 @@ async function environmentOf(files: Files, unit: EtcdUnit): Promise<Readonly<Rec
  * Looks up the UID and GID for the etcd process. Returns undefined if the agent is not root, or if neither a user nor a
  * group is configured. etcd then runs as the current user.
  */
-async function ownerOf(unit: EtcdUnit): Promise<Owner | undefined> {
+async function ownerOf(unit: EtcdUnit): Promise<FileOwner | undefined> {
   if (process.getuid?.() !== 0 || (unit.user === undefined && unit.group === undefined)) {
     return undefined;
   }

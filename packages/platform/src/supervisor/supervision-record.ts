@@ -34,7 +34,7 @@ const recordBytesMax = 64 * 1024;
  * Reads the supervisor's state file. Returns an empty record if the file is missing, and throws a ServiceError if it is
  * invalid.
  */
-export async function loadRecord(files: Files, stateFile: string): Promise<SupervisionRecord> {
+export async function loadSupervisionRecord(files: Files, stateFile: string): Promise<SupervisionRecord> {
   let text: string;
   try {
     text = await files.readText(stateFile, recordBytesMax);
@@ -60,16 +60,20 @@ export async function loadRecord(files: Files, stateFile: string): Promise<Super
  * Returns the etcd process listed in the state file, if that process is still running. Never modifies the file, because
  * a running process manager may be using it.
  */
-export async function supervisedProcess(
+export async function findSupervisedProcess(
   files: Files,
   stateFile: string,
 ): Promise<ProcessIdentity | undefined> {
-  const { child } = await loadRecord(files, stateFile);
+  const { child } = await loadSupervisionRecord(files, stateFile);
   return child.kind === 'running' && (await isSameProcess(child.identity)) ? child.identity : undefined;
 }
 
 /** Writes the supervisor's state file and syncs it to disk. Creates the parent directory if necessary. */
-export async function saveRecord(files: Files, stateFile: string, record: SupervisionRecord): Promise<void> {
+export async function saveSupervisionRecord(
+  files: Files,
+  stateFile: string,
+  record: SupervisionRecord,
+): Promise<void> {
   try {
     if (!(await files.exists(dirname(stateFile)))) {
       await files.makeDirectory(dirname(stateFile), { mode: 0o700 });

@@ -1,8 +1,8 @@
 /** Finds and starts the units that systemd stops together with etcd.service. systemd does not start them again with it. */
 import { ServiceError } from '../services/service-manager.js';
 import { defaultUnitName } from './install-unit.js';
-import { type CallProgram, callSystemctl, callTimeoutMs, Systemctl } from './systemctl.js';
-import { relatedUnits, type ShownProperties, stopRelations } from './systemctl-show.js';
+import { type CommandRunner, callSystemctl, Systemctl, systemctlTimeoutMs } from './systemctl.js';
+import { relatedUnits, stopPropagationProperties, type UnitProperties } from './systemctl-show.js';
 
 export interface DependentUnit {
   readonly name: string;
@@ -33,15 +33,15 @@ export interface DependentUnits {
 }
 
 const properties = [
-  ...stopRelations,
+  ...stopPropagationProperties,
   ...['LoadState', 'ActiveState', 'Job', 'Type', 'NRestarts'],
   ...['ActiveEnterTimestampMonotonic', 'ActiveExitTimestampMonotonic'],
 ];
 /** A unit that stopped after an older exit of etcd may have been stopped by an operator. */
 const recentExitMs = 30_000;
 
-export function dependentUnits(call: CallProgram = callSystemctl): DependentUnits {
-  async function show(name: string): Promise<ShownProperties> {
+export function dependentUnits(call: CommandRunner = callSystemctl): DependentUnits {
+  async function show(name: string): Promise<UnitProperties> {
     const shown = await new Systemctl(name, call).show(properties);
     if (typeof shown === 'string') throw new ServiceError('list the units that depend on', shown, true);
     return shown;
@@ -50,7 +50,7 @@ export function dependentUnits(call: CallProgram = callSystemctl): DependentUnit
   return {
     async list(known = []) {
       const etcd = await show(defaultUnitName);
-      const units = new Map<string, ShownProperties>();
+      const units = new Map<string, UnitProperties>();
       // Iterating over a set also visits the elements that are added meanwhile.
       const names = new Set([...relatedUnits(etcd), ...known]);
       for (const name of names) {
@@ -68,14 +68,14 @@ export function dependentUnits(call: CallProgram = callSystemctl): DependentUnit
 
     async start(name) {
       // A crash loop of etcd may have used up the unit's start limit. This fails if the unit is not loaded.
-      await call(['reset-failed', '--no-ask-password', '--', name], callTimeoutMs);
+      await call(['reset-failed', '--no-ask-password', '--', name], systemctlTimeoutMs);
       const args = ['start', '--no-block', '--no-ask-password', '--', name];
       await new Systemctl(name, call).act(`start ${name} after`, args);
     },
   };
 }
 
-function activityOf(unit: ShownProperties, etcd: ShownProperties): Omit<DependentUnit, 'name' | 'isBound'> {
+function activityOf(unit: UnitProperties, etcd: UnitProperties): Omit<DependentUnit, 'name' | 'isBound'> {
   // hrtime reads CLOCK_MONOTONIC, as systemd does.
   const nowMs = Number(process.hrtime.bigint() / 1_000_000n);
   const exitMs = timestampMs(etcd, 'ActiveExit');
@@ -91,7 +91,7 @@ function activityOf(unit: ShownProperties, etcd: ShownProperties): Omit<Dependen
   };
 }
 
-function stateOf(unit: ShownProperties): DependentUnit['state'] {
+function stateOf(unit: UnitProperties): DependentUnit['state'] {
   if (unit.get('LoadState') === 'masked') return 'masked';
   if (Number(unit.get('Job')) > 0) return 'changing';
   if (isActive(unit)) return 'running';
@@ -99,10 +99,10 @@ function stateOf(unit: ShownProperties): DependentUnit['state'] {
   return unit.get('ActiveState') === 'inactive' ? 'stopped' : 'changing';
 }
 
-function isActive(unit: ShownProperties): boolean {
+function isActive(unit: UnitProperties): boolean {
   return ['active', 'reloading', 'refreshing'].includes(unit.get('ActiveState') ?? '');
 }
 
-function timestampMs(unit: ShownProperties, event: 'ActiveEnter' | 'ActiveExit'): number {
+function timestampMs(unit: UnitProperties, event: 'ActiveEnter' | 'ActiveExit'): number {
   return Number(unit.get(`${event}TimestampMonotonic`) ?? 0) / 1_000;
 }

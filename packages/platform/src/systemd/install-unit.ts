@@ -3,10 +3,16 @@ import { join } from 'node:path';
 import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';
 import { type EtcdUnit, ServiceError } from '../services/service-manager.js';
-import { stopFiles } from '../services/stop-mark.js';
+import { stopMarkPaths } from '../services/stop-mark.js';
 import { reloadTimeoutMs, type Systemctl } from './systemctl.js';
-import { stateProperties } from './systemctl-show.js';
-import { renderBaseUnit, renderDropIn, renderScript, startScriptName, unitFileHead } from './unit-file.js';
+import { unitStateProperties } from './systemctl-show.js';
+import {
+  renderBaseUnit,
+  renderDropIn,
+  renderUnitScript,
+  startScriptName,
+  unitFileHeader,
+} from './unit-file.js';
 import { renderSandbox, sandboxFileName } from './unit-sandbox.js';
 
 export const defaultUnitName = 'etcd.service';
@@ -37,7 +43,7 @@ export async function installUnit(
   unit: EtcdUnit,
   { name, unitDirectory, files, systemctl }: UnitInstallTarget,
 ): Promise<{ changed: boolean }> {
-  const shown = await systemctl.show(stateProperties);
+  const shown = await systemctl.show(unitStateProperties);
   if (typeof shown === 'string') {
     throw new ServiceError('install', shown, true);
   }
@@ -47,12 +53,12 @@ export async function installUnit(
   }
   const unitPath = join(unitDirectory, name);
   const dropInDirectory = `${unitPath}.d`;
-  const oursAlready = (await currentText(files, unitPath)).startsWith(unitFileHead);
-  const base = shown.get('LoadState') === 'not-found' || oursAlready;
+  const isManaged = (await currentText(files, unitPath)).startsWith(unitFileHeader);
+  const base = shown.get('LoadState') === 'not-found' || isManaged;
   // Render all files before writing any, so that an invalid path cannot leave a partial installation.
   const scriptPath = join(dropInDirectory, startScriptName);
   const dropInText = renderDropIn(unit, scriptPath);
-  const scriptText = renderScript(unit);
+  const scriptText = renderUnitScript(unit);
   const sandboxText = renderSandbox(unit);
   const unitText = renderBaseUnit(unit);
   const unitChanged = base && (await writeIfDifferent(files, unitPath, unitText));
@@ -65,7 +71,7 @@ export async function installUnit(
     (await currentText(files, dropInPath)) === dropInText &&
     (await currentText(files, scriptPath)) === scriptText;
   if (unit.diskVerifiedFile !== undefined && !isCurrent)
-    for (const path of Object.values(stopFiles(unit.diskVerifiedFile))) await files.remove(path);
+    for (const path of Object.values(stopMarkPaths(unit.diskVerifiedFile))) await files.remove(path);
   // The script comes first, because the drop-in cannot start etcd without it.
   const scriptChanged = await writeIfDifferent(files, scriptPath, scriptText);
   const dropInChanged = await writeIfDifferent(files, dropInPath, dropInText);

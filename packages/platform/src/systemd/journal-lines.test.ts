@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { orderByRun, readJournal } from './journal-lines.js';
+import { orderByInvocation, parseJournalEntries } from './journal-lines.js';
 
 const linesByRun = (text: string) =>
-  orderByRun(readJournal(text))
+  orderByInvocation(parseJournalEntries(text))
     .map((entry) => `${entry.text}\n`)
     .join('');
 

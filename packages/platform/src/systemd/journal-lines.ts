@@ -15,7 +15,7 @@ export interface JournalEntry {
 }
 
 /** Parses `journalctl -o json` output into entries, in the order that journald received them. */
-export function readJournal(journal: string): readonly JournalEntry[] {
+export function parseJournalEntries(journal: string): readonly JournalEntry[] {
   return journal
     .split('\n')
     .filter((line) => line !== '')
@@ -26,7 +26,7 @@ export function readJournal(journal: string): readonly JournalEntry[] {
  * Groups journal entries by systemd invocation. Each group is ordered as follows: systemd's start message, messages
  * that the service sent directly to journald, the service's stdout and stderr, and systemd's remaining messages.
  */
-export function orderByRun(entries: readonly JournalEntry[]): readonly JournalEntry[] {
+export function orderByInvocation(entries: readonly JournalEntry[]): readonly JournalEntry[] {
   if (entries.some(({ run }) => run === undefined)) return entries;
   const runs = new Map<string | undefined, JournalEntry[]>();
   for (const entry of entries) {
@@ -35,11 +35,11 @@ export function orderByRun(entries: readonly JournalEntry[]): readonly JournalEn
     else known.push(entry);
   }
   return [...runs.values()].flatMap((run) => {
-    const of = (way: JournalEntry['way']) => run.filter((entry) => entry.way === way);
-    const said = of('systemd');
+    const of = (source: JournalEntry['way']) => run.filter((entry) => entry.way === source);
+    const systemdEntries = of('systemd');
     // Put systemd's start message first. It may be missing if the journal excerpt begins after the service started.
-    const starts = run[0]?.way === 'systemd' ? said.slice(0, 1) : [];
-    return [...starts, ...of('sent'), ...of('output'), ...said.slice(starts.length)];
+    const starts = run[0]?.way === 'systemd' ? systemdEntries.slice(0, 1) : [];
+    return [...starts, ...of('sent'), ...of('output'), ...systemdEntries.slice(starts.length)];
   });
 }
 

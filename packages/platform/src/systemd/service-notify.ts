@@ -2,7 +2,12 @@
  * Sends readiness, watchdog, stopping and status notifications to systemd (sd_notify(3)). The caller decides when to
  * send them. Uses `systemd-notify`, because Node.js does not support Unix datagram sockets.
  */
-import { describeResult, type ProgramResult, plainEnvironment, runProgram } from '../process/run-program.js';
+import {
+  describeProgramResult,
+  minimalEnvironment,
+  type ProgramResult,
+  runProgram,
+} from '../process/run-program.js';
 
 /**
  * Timeout for systemd-notify. Must exceed the five seconds that the command may spend waiting for systemd to process
@@ -26,7 +31,7 @@ export interface NotifySettings {
 export type NotifyMessage = Readonly<Partial<Record<'READY' | 'WATCHDOG' | 'STOPPING' | 'STATUS', string>>>;
 
 /** Sends a notification to systemd. Rejects if delivery fails. */
-export type Notify = (message: NotifyMessage) => Promise<void>;
+export type ServiceNotifier = (message: NotifyMessage) => Promise<void>;
 
 /**
  * Reads the sd_notify settings from the environment. Returns undefined when not running under systemd, for example in
@@ -38,8 +43,8 @@ export function notifySettings(
 ): NotifySettings | undefined {
   const { NOTIFY_SOCKET: socket = '', WATCHDOG_USEC: limit = '', WATCHDOG_PID: watched = '' } = environment;
   if (!/^[/@]./.test(socket)) return undefined;
-  const isMine = watched === '' || Number(watched) === pid;
-  const watchdogMs = /^\d+$/.test(limit) && isMine ? Number(limit) / 1000 : 0;
+  const isForThisProcess = watched === '' || Number(watched) === pid;
+  const watchdogMs = /^\d+$/.test(limit) && isForThisProcess ? Number(limit) / 1000 : 0;
   return { socket, watchdogMs: watchdogMs > 0 ? watchdogMs : undefined };
 }
 
@@ -62,11 +67,11 @@ export function notifyArguments(message: NotifyMessage): readonly string[] {
 export function systemdNotify(
   { socket }: NotifySettings,
   run: (args: readonly string[], env: Readonly<Record<string, string>>) => Promise<ProgramResult> = runNotify,
-): Notify {
+): ServiceNotifier {
   return async (message) => {
-    const result = await run(notifyArguments(message), { ...plainEnvironment, NOTIFY_SOCKET: socket });
+    const result = await run(notifyArguments(message), { ...minimalEnvironment, NOTIFY_SOCKET: socket });
     if (result.kind !== 'exited' || result.code !== 0)
-      throw new Error(describeResult('systemd-notify', result));
+      throw new Error(describeProgramResult('systemd-notify', result));
   };
 }
 

@@ -17,8 +17,8 @@ import type { ProgramResult } from '../process/run-program.js';
 import { type EtcdUnit, observationAgeMsMax } from '../services/service-manager.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { systemdServices } from './services-systemd.js';
-import { parseShow, stateFromProperties } from './systemctl-show.js';
-import { renderBaseUnit, renderDropIn, renderScript } from './unit-file.js';
+import { parseSystemctlShow, stateFromProperties } from './systemctl-show.js';
+import { renderBaseUnit, renderDropIn, renderUnitScript } from './unit-file.js';
 import { renderSandbox } from './unit-sandbox.js';
 
 const unit: EtcdUnit = {
@@ -35,7 +35,7 @@ const exited = (stdout: string, code = 0, stderr = ''): ProgramResult => ({
   stderr,
 });
 
-function scripted(shown: () => string, answers: Record<string, ProgramResult> = {}) {
+function scripted(shown: () => string, responses: Record<string, ProgramResult> = {}) {
   const unitDirectory = temporaryDirectory();
   const calls: string[] = [];
   const services = systemdServices({
@@ -46,7 +46,7 @@ function scripted(shown: () => string, answers: Record<string, ProgramResult> = 
         return exited(shown());
       }
       calls.push(args.join(' '));
-      return answers[verb] ?? exited('');
+      return responses[verb] ?? exited('');
     },
   });
   return { services, calls, unitDirectory, at: (name: string) => join(unitDirectory, name) };
@@ -64,7 +64,7 @@ function skippingClock(): Clock {
   };
 }
 
-const stateOf = (text: string) => stateFromProperties(parseShow(text), new Date(100_000), 50_000);
+const stateOf = (text: string) => stateFromProperties(parseSystemctlShow(text), new Date(100_000), 50_000);
 const loaded = 'LoadState=loaded\n';
 
 test.each([
@@ -141,20 +141,20 @@ test('the cached state is refreshed when it expires, after a start, and when etc
   const etcd = spawn('sleep', ['60']);
   onTestFinished(() => void etcd.kill('SIGKILL'));
   const clock = skippingClock();
-  let asked = 0;
+  let queryCount = 0;
   let kind = 'active';
   const services = systemdServices({
     clock,
     async systemctl([verb]) {
-      if (verb === 'show') asked += 1;
+      if (verb === 'show') queryCount += 1;
       return exited(`${loaded}ActiveState=${kind}\nMainPID=${etcd.pid}\n`);
     },
   });
   const countQueries = async (count: number) => {
-    const before = asked;
+    const before = queryCount;
     for (let each = 0; each < count; each += 1)
       expect(await services.observeCached()).toMatchObject({ kind, pid: etcd.pid });
-    return asked - before;
+    return queryCount - before;
   };
   expect(await countQueries(3)).toBe(1);
   await clock.sleep(observationAgeMsMax);
@@ -206,7 +206,7 @@ test('installing over a distribution unit writes only drop-ins, reloads systemd 
   const script = at('etcd.service.d/etcd-agent.sh');
   expect(await services.install(unit)).toEqual({ changed: true });
   expect(readFileSync(at('etcd.service.d/zz-etcd-agent.conf'), 'utf8')).toBe(renderDropIn(unit, script));
-  expect(readFileSync(script, 'utf8')).toBe(renderScript(unit));
+  expect(readFileSync(script, 'utf8')).toBe(renderUnitScript(unit));
   expect(readFileSync(at('etcd.service.d/00-etcd-agent-sandbox.conf'), 'utf8')).toBe(renderSandbox(unit));
   expect(existsSync(at('etcd.service'))).toBe(false);
   expect(calls).toEqual(['daemon-reload --no-ask-password']);
@@ -255,8 +255,8 @@ test('an invalid path fails the installation before the unit is written', async 
 });
 
 test('a start clears an earlier failure first and does not wait for etcd to join', async () => {
-  const answers = { 'reset-failed': exited('', 1, 'Unit etcd.service not loaded.') };
-  const { services, calls } = scripted(() => loaded, answers);
+  const responses = { 'reset-failed': exited('', 1, 'Unit etcd.service not loaded.') };
+  const { services, calls } = scripted(() => loaded, responses);
   await services.start();
   expect(calls).toEqual([
     'reset-failed --no-ask-password etcd.service',
@@ -335,19 +335,19 @@ test('a restart kills the process without stopping the unit, so that systemd res
 });
 
 test('logTail returns the end of the journal within the size limit', async () => {
-  const asked: string[] = [];
+  const queryCount: string[] = [];
   const entry = (message: string) => `${JSON.stringify({ MESSAGE: message })}\n`;
-  let answer = exited(entry('panic: älter') + entry('goroutine 1'));
+  let response = exited(entry('panic: älter') + entry('goroutine 1'));
   const services = systemdServices({
     async journalctl(args) {
-      asked.push(args.join(' '));
-      return answer;
+      queryCount.push(args.join(' '));
+      return response;
     },
   });
   expect(await services.logTail(1_000)).toBe('panic: älter\ngoroutine 1\n');
   expect(await services.logTail(17)).toBe('lter\ngoroutine 1\n');
-  expect(asked[0]).toMatch(/^-u etcd.service _PID=1 -o json --all --no-pager --quiet /);
-  answer = exited('', 1, 'No journal files were opened due to insufficient permissions.');
+  expect(queryCount[0]).toMatch(/^-u etcd.service _PID=1 -o json --all --no-pager --quiet /);
+  response = exited('', 1, 'No journal files were opened due to insufficient permissions.');
   await expect(services.logTail(17)).rejects.toMatchObject({
     name: 'ServiceError',
     message: expect.stringContaining('permissions'),
@@ -427,8 +427,8 @@ test.each([
     await services.disable();
     expect(calls).toEqual(['disable --no-ask-password etcd.service']);
     // systemctl removes the symlinks itself unless the unit is masked.
-    const there = (name: string) => lstatSync(at(name), { throwIfNoEntry: false }) !== undefined;
-    expect(wants.map(there)).toEqual([bySystemctl, bySystemctl]);
-    expect(others.map(there)).toEqual([true, true]);
+    const exists = (name: string) => lstatSync(at(name), { throwIfNoEntry: false }) !== undefined;
+    expect(wants.map(exists)).toEqual([bySystemctl, bySystemctl]);
+    expect(others.map(exists)).toEqual([true, true]);
   },
 );

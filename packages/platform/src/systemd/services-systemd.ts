@@ -13,7 +13,7 @@ import {
   processIdentity,
   processStat,
 } from '../process/processes.js';
-import { describeResult } from '../process/run-program.js';
+import { describeProgramResult } from '../process/run-program.js';
 import {
   type EtcdUnit,
   observationAgeMsMax,
@@ -22,20 +22,26 @@ import {
   type ServiceState,
 } from '../services/service-manager.js';
 import { startBlockedFile } from '../services/start-condition.js';
-import { stopFiles } from '../services/stop-mark.js';
+import { stopMarkPaths } from '../services/stop-mark.js';
 import { defaultUnitDirectory, defaultUnitName, installUnit } from './install-unit.js';
-import { type CallProgram, callSystemctl, callTimeoutMs, reloadTimeoutMs, Systemctl } from './systemctl.js';
+import {
+  type CommandRunner,
+  callSystemctl,
+  reloadTimeoutMs,
+  Systemctl,
+  systemctlTimeoutMs,
+} from './systemctl.js';
 import {
   isRequestedStartPending,
-  mayBeBlocked,
+  mayBeBlockedByStartChecks,
   relatedUnits,
-  type ShownProperties,
   stateFromProperties,
-  stateProperties,
-  stopRelations,
+  stopPropagationProperties,
+  type UnitProperties,
+  unitStateProperties,
 } from './systemctl-show.js';
 import { callJournalctl, UnitJournal } from './unit-journal.js';
-import { readUnit, type UnitReading } from './unit-reading.js';
+import { type LoadedUnitConfig, readUnitConfig } from './unit-reading.js';
 
 const pollMs = 100;
 /** A process that has not exited this long after SIGKILL is considered stuck. The usual cause is a failed disk. */
@@ -61,14 +67,14 @@ export interface SystemdOptions {
   readonly files?: Files;
   readonly clock?: Clock;
   /** The function that runs systemctl. Tests override it. */
-  readonly systemctl?: CallProgram;
+  readonly systemctl?: CommandRunner;
   /** The function that runs journalctl. Tests override it. */
-  readonly journalctl?: CallProgram;
+  readonly journalctl?: CommandRunner;
 }
 
 export interface SystemdServiceManager extends ServiceManager {
   readonly kind: 'systemd';
-  readUnit(): Promise<UnitReading>;
+  readUnit(): Promise<LoadedUnitConfig>;
   /**
    * Masks the unit so that nothing can start it, not even a package installation. Fails if a local unit file with this
    * name exists.
@@ -90,7 +96,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
 
   /** The cached result of `observe`. Results are cached only while etcd is running. */
   let observed:
-    | { readonly shown: ShownProperties; readonly atMs: number; readonly process: ProcessIdentity }
+    | { readonly shown: UnitProperties; readonly atMs: number; readonly process: ProcessIdentity }
     | undefined;
 
   /**
@@ -110,7 +116,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     systemctl.act(operation, args, timeoutMs).finally(forgetObservation);
 
   // Use hrtime rather than `clock`. hrtime reads CLOCK_MONOTONIC, which systemd also uses for its timestamps.
-  const stateOf = (shown: ShownProperties) =>
+  const stateOf = (shown: UnitProperties) =>
     stateFromProperties(shown, clock.now(), Number(process.hrtime.bigint() / 1_000_000n));
 
   const observe = () => observeUnit(blockedFile);
@@ -119,16 +125,18 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   async function observeUnit(blocked?: string): Promise<ServiceState> {
     const atMs = clock.monotonicMs();
     const before = acts;
-    const shown = await systemctl.show(stateProperties);
+    const shown = await systemctl.show(unitStateProperties);
     if (typeof shown === 'string') {
       observed = undefined;
       return { kind: 'unknown', why: shown };
     }
     const state = stateOf(shown);
-    const looked = state.kind === 'active' ? await processIdentity(state.pid) : undefined;
+    const observedProcess = state.kind === 'active' ? await processIdentity(state.pid) : undefined;
     observed =
-      looked?.kind === 'running' && acts === before ? { shown, atMs, process: looked.identity } : undefined;
-    if (blocked === undefined || !mayBeBlocked(shown)) return state;
+      observedProcess?.kind === 'running' && acts === before
+        ? { shown, atMs, process: observedProcess.identity }
+        : undefined;
+    if (blocked === undefined || !mayBeBlockedByStartChecks(shown)) return state;
     const text = await files.readText(blocked).catch(() => undefined);
     if (text === undefined) return state;
     // The other lines are the next steps.
@@ -147,7 +155,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
       known !== undefined &&
       atMs - known.atMs <= observationAgeMsMax &&
       isStillRunning(known.process) &&
-      !(await looksMasked(atMs)) &&
+      !(await appearsMasked(atMs)) &&
       observed === known
     )
       return stateOf(known.shown);
@@ -156,7 +164,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   }
 
   /** Masking changes the state of a unit without affecting its process. A masked unit file is /dev/null or empty. */
-  async function looksMasked(atMs: number): Promise<boolean> {
+  async function appearsMasked(atMs: number): Promise<boolean> {
     if (atMs - maskCheckedMs < maskCheckMs) return false;
     maskCheckedMs = atMs;
     const found = await Promise.all(
@@ -194,7 +202,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   async function start(): Promise<void> {
     // Clear any failed state and reset the start rate limit. Ignore errors, because `reset-failed` fails if the unit
     // has never run.
-    await systemctl.call(['reset-failed', '--no-ask-password', name], callTimeoutMs);
+    await systemctl.call(['reset-failed', '--no-ask-password', name], systemctlTimeoutMs);
     // This releases a start that is waiting for the agent. systemd merges the two jobs.
     if (blockedFile !== undefined) await files.remove(blockedFile);
     await act('start', ['start', '--no-block', '--no-ask-password', name]);
@@ -209,7 +217,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
 
   async function withdrawVerification(): Promise<void> {
     if (markers === undefined) return;
-    const { suspended, mark } = stopFiles(markers.diskVerifiedFile);
+    const { suspended, mark } = stopMarkPaths(markers.diskVerifiedFile);
     for (const path of [markers.diskVerifiedFile, suspended, mark]) await files.remove(path);
   }
 
@@ -230,17 +238,17 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     const before = await observe();
     const pid = 'pid' in before ? before.pid : undefined;
     if (pid === undefined) return;
-    const looked = await processIdentity(pid);
-    if (looked.kind === 'gone') return;
+    const observedProcess = await processIdentity(pid);
+    if (observedProcess.kind === 'gone') return;
     // Reset systemd's start limit counter, so that earlier failures cannot block this deliberate restart.
-    await systemctl.call(['reset-failed', '--no-ask-password', name], callTimeoutMs);
-    const gone = () => endsWithin(looked.identity, killGraceMs);
-    const shown = await systemctl.show(stopRelations);
+    await systemctl.call(['reset-failed', '--no-ask-password', name], systemctlTimeoutMs);
+    const gone = () => exitsWithin(observedProcess.identity, killGraceMs);
+    const shown = await systemctl.show(stopPropagationProperties);
     if (typeof shown === 'string' || relatedUnits(shown).length === 0)
       return kill(gone).finally(forgetObservation);
     // The automatic restart after a kill would restart the dependent units too, but a pending job takes its place.
     await act('restart', ['restart', '--no-block', '--no-ask-password', withoutDependents, name]);
-    if (await endsWithin(looked.identity, stopHooksMsMax)) return;
+    if (await exitsWithin(observedProcess.identity, stopHooksMsMax)) return;
     await kill(gone, '--kill-who=main').finally(forgetObservation);
   }
 
@@ -249,22 +257,22 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     // Do not rely on the exit code: `systemctl kill` fails ("not loaded", "no main process") if the unit has just
     // exited.
     const args = ['kill', '--no-ask-password', '--signal=SIGKILL', ...options, name];
-    const killed = await systemctl.call(args, callTimeoutMs);
+    const killed = await systemctl.call(args, systemctlTimeoutMs);
     if (await gone()) {
       return;
     }
-    const complaint =
+    const killError =
       killed.kind === 'exited' && killed.code === 0
         ? ''
-        : `; ${describeResult(`systemctl ${args.join(' ')}`, killed)}`;
+        : `; ${describeProgramResult(`systemctl ${args.join(' ')}`, killed)}`;
     throw new ServiceError(
       'stop',
-      `the process did not exit within ${killGraceMs} ms of SIGKILL${complaint}`,
+      `the process did not exit within ${killGraceMs} ms of SIGKILL${killError}`,
       true,
     );
   }
 
-  async function endsWithin(process: ProcessIdentity, limitMs: number): Promise<boolean> {
+  async function exitsWithin(process: ProcessIdentity, limitMs: number): Promise<boolean> {
     return observeUntil(
       async () => !(await isSameProcess(process)),
       (isGone) => isGone,
@@ -304,7 +312,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     logTail,
     onChange: () => () => undefined,
     close: async () => undefined,
-    readUnit: () => readUnit(systemctl),
+    readUnit: () => readUnitConfig(systemctl),
     mask: () => act('mask', ['mask', '--no-ask-password', name], reloadTimeoutMs),
     unmask: () => act('unmask', ['unmask', '--no-ask-password', name], reloadTimeoutMs),
   };

@@ -6,9 +6,9 @@
  * The script must work while the agent is broken, so it needs only a POSIX shell, coreutils and grep, and writes files only
  * to the run directory. Paths are single-quoted, so the caller must reject quotes.
  */
-import { agentGraceSeconds, agentSilenceSeconds, bootFiles } from '../services/boot-files.js';
+import { agentGraceSeconds, agentUnresponsiveSeconds, bootFilePaths } from '../services/boot-files.js';
 import { startBlockedFile } from '../services/start-condition.js';
-import { stopFiles } from '../services/stop-mark.js';
+import { stopMarkPaths } from '../services/stop-mark.js';
 
 /**
  * How long a start waits for the agent if etcd has already run since the boot. systemd 239 retries a refused start, so
@@ -21,10 +21,17 @@ const bootWaitSeconds = 420;
 const reportSeconds = 15;
 
 /** The script's first argument. */
-export type StartCommand = 'wait' | 'check' | 'check-data' | 'record' | 'fallback' | 'stopping' | 'stopped';
+export type StartScriptCommand =
+  | 'wait'
+  | 'check'
+  | 'check-data'
+  | 'record'
+  | 'fallback'
+  | 'stopping'
+  | 'stopped';
 
 /** The paths that the script uses. An empty path disables the checks that need it. */
-export interface ScriptPaths {
+export interface StartScriptPaths {
   /** The account that runs etcd, or empty for root. */
   readonly user: string;
   readonly dataDir: string;
@@ -38,13 +45,13 @@ export interface ScriptPaths {
   readonly startedWithFile: string;
 }
 
-export function renderStartScript(paths: ScriptPaths): string {
+export function renderStartScript(paths: StartScriptPaths): string {
   return [variables(paths), queries, refusals, waiting, checks, stops, dispatch].join('\n');
 }
 
-function variables(paths: ScriptPaths): string {
-  const { mark, suspended } = stopFiles(paths.diskVerifiedFile);
-  const { firstAttempt, verdict, unverified } = bootFiles(paths.diskVerifiedFile);
+function variables(paths: StartScriptPaths): string {
+  const { mark, suspended } = stopMarkPaths(paths.diskVerifiedFile);
+  const { firstAttempt, verdict, unverified } = bootFilePaths(paths.diskVerifiedFile);
   const values = {
     etcd_user: paths.user,
     data_dir: paths.dataDir,
@@ -208,7 +215,7 @@ read_verdict() {
 wait_for_agent() {
     read_verdict
     silent_at=$now
-    agent_runs && silent_at=$((now + ${agentSilenceSeconds}))
+    agent_runs && silent_at=$((now + ${agentUnresponsiveSeconds}))
     report_at=$now
     until is_released; do
         read_uptime
@@ -216,7 +223,7 @@ wait_for_agent() {
             verdict=$last_verdict
             reason=$last_reason
             test "$verdict" = refuse && return 1
-            silent_at=$((now + ${agentSilenceSeconds}))
+            silent_at=$((now + ${agentUnresponsiveSeconds}))
             if test "$now" -ge "$report_at"; then
                 printf 'etcd-agent: %s\\n' "$reason"
                 test "$verdict" = wait && echo "if no other node has newer data, skip the wait: $override"
@@ -236,7 +243,7 @@ wait_at_boot() {
     read -r first <"$first_attempt"
     grace_end=$((first + ${agentGraceSeconds}))
     end=$((first + ${bootWaitSeconds}))
-    test "$end" -ge $((now + ${agentSilenceSeconds})) || end=$((now + ${agentSilenceSeconds}))
+    test "$end" -ge $((now + ${agentUnresponsiveSeconds})) || end=$((now + ${agentUnresponsiveSeconds}))
     if has_boot_permit && test "$now" -lt "$grace_end"; then
         echo "if the agent is not working in $((grace_end - now)) s, etcd starts without the verification"
         echo "if no other node has newer data, skip the wait: $override"
@@ -337,7 +344,7 @@ after_stop() {
 }
 `;
 
-const commands: Readonly<Record<StartCommand, string>> = {
+const commands: Readonly<Record<StartScriptCommand, string>> = {
   wait: 'obtain_verification',
   check: 'require_verified',
   'check-data': 'require_data; reclaim_package_home; rm -f "$blocked"',

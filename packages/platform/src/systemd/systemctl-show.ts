@@ -3,10 +3,10 @@ import { constants } from 'node:os';
 import type { ExitCause, ServiceState } from '../services/service-manager.js';
 
 /** Maps property names to values. The values of a repeated property are joined with newlines. */
-export type ShownProperties = ReadonlyMap<string, string>;
+export type UnitProperties = ReadonlyMap<string, string>;
 
 /** The properties that `stateFromProperties` reads. */
-export const stateProperties = [
+export const unitStateProperties = [
   'LoadState',
   'LoadError',
   'ActiveState',
@@ -24,7 +24,7 @@ export const stateProperties = [
 ] as const;
 
 /** Parses `Key=value` lines. */
-export function parseShow(text: string): ShownProperties {
+export function parseSystemctlShow(text: string): UnitProperties {
   const properties = new Map<string, string>();
   for (const line of text.split('\n')) {
     const equals = line.indexOf('=');
@@ -40,10 +40,19 @@ export function parseShow(text: string): ShownProperties {
 }
 
 /** The reverse dependencies along which systemd propagates a stop. Older versions omit those that they do not have. */
-export const stopRelations = ['RequiredBy', 'RequisiteOf', 'BoundBy', 'ConsistsOf', 'PropagatesStopTo'];
+export const stopPropagationProperties = [
+  'RequiredBy',
+  'RequisiteOf',
+  'BoundBy',
+  'ConsistsOf',
+  'PropagatesStopTo',
+];
 
 /** Newer versions of systemctl quote a name that contains an escape, as in `"db@15\\x2dmain.service"`. */
-export function relatedUnits(shown: ShownProperties | undefined, relations = stopRelations): string[] {
+export function relatedUnits(
+  shown: UnitProperties | undefined,
+  relations = stopPropagationProperties,
+): string[] {
   return relations
     .flatMap((relation) => shown?.get(relation)?.split(' ') ?? [])
     .filter((word) => word !== '')
@@ -55,11 +64,11 @@ export function relatedUnits(shown: ShownProperties | undefined, relations = sto
  * `now`, and is used to convert systemd's monotonic timestamps to dates.
  */
 export function stateFromProperties(
-  shown: ShownProperties,
+  shown: UnitProperties,
   now: Date,
   monotonicMsAtNow: number,
 ): ServiceState {
-  const value = (key: (typeof stateProperties)[number]) => shown.get(key) ?? '';
+  const value = (key: (typeof unitStateProperties)[number]) => shown.get(key) ?? '';
   switch (value('LoadState')) {
     case 'loaded':
       break;
@@ -92,7 +101,7 @@ export function stateFromProperties(
         : { kind: 'unknown', why: 'systemd reports the unit as active, but it has no main PID' };
     case 'activating':
       return value('SubState').startsWith('auto-restart')
-        ? { kind: 'restarting', lastExit: lastExit(shown), exitsInARow: exitsInARow }
+        ? { kind: 'restarting', lastExit: lastExit(shown), exitsInARow }
         : // Until the new process has a PID, the reported start time is that of the previous process, so omit it.
           { kind: 'activating', ...withPid, ...(pid > 0 ? started : {}), ...restarted };
     case 'deactivating':
@@ -128,17 +137,17 @@ export function stateFromProperties(
 }
 
 /** Whether the unit is running its pre-start checks, or may have failed in one of them, which also runs `ExecStopPost=`. */
-export function mayBeBlocked(shown: ShownProperties): boolean {
+export function mayBeBlockedByStartChecks(shown: UnitProperties): boolean {
   const isOver = ['failed', 'deactivating'].includes(shown.get('ActiveState') ?? '');
   return isInStartChecks(shown) || (isOver && !(Number(shown.get('MainPID')) > 0));
 }
 
 /** Whether a start that an operator, another unit or the boot requested is in its pre-start checks. */
-export function isRequestedStartPending(shown: ShownProperties): boolean {
+export function isRequestedStartPending(shown: UnitProperties): boolean {
   return isInStartChecks(shown) && shown.get('NRestarts') === '0';
 }
 
-function isInStartChecks(shown: ShownProperties): boolean {
+function isInStartChecks(shown: UnitProperties): boolean {
   return ['condition', 'start-pre'].includes(shown.get('SubState') ?? '');
 }
 
@@ -162,7 +171,7 @@ function startedAt(microseconds: number, now: Date, monotonicMsAtNow: number): {
 }
 
 /** Decodes how the main process exited. ExecMainCode is 1 for a normal exit, 2 for a signal and 3 for a core dump. */
-function lastExit(shown: ShownProperties): ExitCause {
+function lastExit(shown: UnitProperties): ExitCause {
   const status = Number(shown.get('ExecMainStatus'));
   switch (shown.get('ExecMainCode')) {
     case '1':

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { renderThrowawayUnit } from './throwaway-unit.js';
+import { renderTemporaryEtcdUnit } from './throwaway-unit.js';
 
 test('the unit of a temporary etcd inherits the limits and sandbox of etcd.service, but not its hooks, directories or environment', () => {
   const real = [
@@ -22,7 +22,7 @@ test('the unit of a temporary etcd inherits the limits and sandbox of etcd.servi
     logFile: '/run/r/log',
     environment: { ETCD_NAME: 'r' },
   };
-  const text = renderThrowawayUnit(unit, 'etcd', [real.join('\n')], ['PATH', 'ETCD_LISTEN_METRICS_URLS']);
+  const text = renderTemporaryEtcdUnit(unit, 'etcd', [real.join('\n')], ['PATH', 'ETCD_LISTEN_METRICS_URLS']);
   expect(text).toContain('LimitMEMLOCK=1G\nSystemCallFilter=~@mount  @swap\n');
   expect(text).toMatch(/^UnsetEnvironment=.* ETCD_PROXY ETCD_WAL_DIR ETCD_LISTEN_METRICS_URLS$/m);
   expect(text).not.toContain('live');

@@ -6,18 +6,18 @@
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { linuxFiles as files } from '../files/linux-files.js';
-import { describeResult } from '../process/run-program.js';
+import { describeProgramResult } from '../process/run-program.js';
 import { conflictingVariables, proxyVariables } from '../services/excluded-variables.js';
 import { type EtcdUnit, ServiceError } from '../services/service-manager.js';
-import { oomScoreAdjust, type Throwaway, type ThrowawayUnit } from '../services/throwaway.js';
+import { oomScoreAdjust, type TemporaryEtcdProcess, type TemporaryEtcdUnit } from '../services/throwaway.js';
 import { callSystemctl, reloadTimeoutMs, Systemctl } from './systemctl.js';
-import { openFilesMax, path, quoted } from './unit-file.js';
-import { readUnit } from './unit-reading.js';
+import { escapeUnitPath, openFilesMax, quoteUnitArgument } from './unit-file.js';
+import { readUnitConfig } from './unit-reading.js';
 import { renderSandbox, sandboxFileName } from './unit-sandbox.js';
 
 /** Maximum lifetime of the temporary unit. systemd stops the unit after this time, even if the agent has died. */
 const lifetimeSeconds = 120;
-const stopAgainMs = 200;
+const stopRetryMs = 200;
 
 /**
  * Matches the settings that the temporary unit copies from etcd.service: the user, resource limits and sandbox.
@@ -30,13 +30,16 @@ const inherited =
 type RealUnit = Pick<EtcdUnit, 'user' | 'dataDir'>;
 
 /** Starts a temporary etcd in its own unit. The unit has a private /var/tmp, which systemd removes when the unit stops. */
-export async function startThrowawayUnit(unit: ThrowawayUnit, real: RealUnit): Promise<Throwaway> {
+export async function startTemporaryEtcdUnit(
+  unit: TemporaryEtcdUnit,
+  real: RealUnit,
+): Promise<TemporaryEtcdProcess> {
   const service = `${unit.name}.service`;
-  const text = renderThrowawayUnit(unit, real.user, await realUnitTexts(real), Object.keys(process.env));
-  await files.writeAtomic(unitFileOf(unit.name), text, { mode: 0o644, volatile: true });
+  const text = renderTemporaryEtcdUnit(unit, real.user, await realUnitTexts(real), Object.keys(process.env));
+  await files.writeAtomic(runtimeUnitPath(unit.name), text, { mode: 0o644, volatile: true });
   // For a oneshot unit, `systemctl start` blocks until the process exits, so this promise tracks etcd's exit.
   const exited = callSystemctl(['start', '--no-ask-password', service], lifetimeSeconds * 1000).then(
-    (result) => describeResult('systemctl start', result),
+    (result) => describeProgramResult('systemctl start', result),
   );
   return {
     exited,
@@ -47,24 +50,24 @@ export async function startThrowawayUnit(unit: ThrowawayUnit, real: RealUnit): P
     async stop() {
       // Keep sending stop requests until etcd exits. A stop request has no effect if it reaches systemd before the
       // start request.
-      do await removeThrowawayUnit(unit.name);
-      while ((await Promise.race([exited, sleep(stopAgainMs)])) === undefined);
+      do await removeRuntimeUnit(unit.name);
+      while ((await Promise.race([exited, sleep(stopRetryMs)])) === undefined);
     },
   };
 }
 
 /** Stops the temporary unit and removes its unit file. Safe to call more than once. */
-export async function removeThrowawayUnit(name: string): Promise<void> {
+export async function removeRuntimeUnit(name: string): Promise<void> {
   await callSystemctl(['stop', '--no-ask-password', `${name}.service`], reloadTimeoutMs);
-  await files.remove(unitFileOf(name));
+  await files.remove(runtimeUnitPath(name));
 }
 
 /**
  * Renders the unit file for a temporary etcd.
  * @param managerVariables the names of the environment variables that systemd passes to every service
  */
-export function renderThrowawayUnit(
-  unit: ThrowawayUnit,
+export function renderTemporaryEtcdUnit(
+  unit: TemporaryEtcdUnit,
   user: string | undefined,
   realTexts: readonly string[],
   managerVariables: readonly string[],
@@ -92,11 +95,11 @@ export function renderThrowawayUnit(
     'PrivateTmp=yes',
     `OOMScoreAdjust=${oomScoreAdjust}`,
     `UnsetEnvironment=${[...new Set([...proxyVariables, ...conflictingVariables, ...foreign])].join(' ')}`,
-    `EnvironmentFile=${path('environmentFile', unit.environmentFile)}`,
+    `EnvironmentFile=${escapeUnitPath('environmentFile', unit.environmentFile)}`,
     'Type=oneshot',
-    `ExecStart=${quoted(path('binary', unit.binary))}`,
-    `ExecStopPost=-+/bin/rm -rf ${unitFileOf(unit.name)} ${quoted(path('directory', unit.directory))}`,
-    `StandardOutput=file:${path('logFile', unit.logFile)}`,
+    `ExecStart=${quoteUnitArgument(escapeUnitPath('binary', unit.binary))}`,
+    `ExecStopPost=-+/bin/rm -rf ${runtimeUnitPath(unit.name)} ${quoteUnitArgument(escapeUnitPath('directory', unit.directory))}`,
+    `StandardOutput=file:${escapeUnitPath('logFile', unit.logFile)}`,
     'StandardError=inherit',
     `TimeoutStartSec=${lifetimeSeconds}`,
     'KillSignal=SIGKILL',
@@ -110,7 +113,7 @@ export function renderThrowawayUnit(
  * rendered in memory, because it is not written to disk until the cluster is bootstrapped.
  */
 async function realUnitTexts(real: RealUnit): Promise<string[]> {
-  const unit = await readUnit(new Systemctl('etcd.service', callSystemctl));
+  const unit = await readUnitConfig(new Systemctl('etcd.service', callSystemctl));
   if (unit.kind === 'unknown') throw new ServiceError('rehearse', unit.why, true);
   const dropIns = unit.kind === 'loaded' ? unit.dropInPaths : await pendingDropIns();
   const fragment = unit.kind === 'loaded' ? [unit.fragmentPath] : [];
@@ -128,6 +131,6 @@ async function pendingDropIns(): Promise<string[]> {
   return names.filter((name) => name.endsWith('.conf')).map((name) => join(directory, name));
 }
 
-export function unitFileOf(name: string): string {
+export function runtimeUnitPath(name: string): string {
   return join('/run/systemd/system', `${name}.service`);
 }

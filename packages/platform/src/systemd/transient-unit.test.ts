@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { ProgramResult } from '../process/run-program.js';
 import { temporaryDirectory } from '../testing/scratch.js';
-import { startArguments, type TransientUnit, transientUnits } from './transient-unit.js';
+import { systemdRunArguments, type TransientUnit, transientUnits } from './transient-unit.js';
 
 const ok = (stdout = ''): ProgramResult => ({ kind: 'exited', code: 0, stdout, stderr: '' });
 const bad = (stderr: string): ProgramResult => ({ kind: 'exited', code: 1, stdout: '', stderr });
@@ -70,9 +70,9 @@ describe('a transient unit', () => {
     ]);
     expect(await units.run(unit)).toEqual({ kind: 'succeeded' });
     expect(calls).toEqual(['show', 'show', 'show', 'show', 'stop', 'reset-failed']);
-    const silent = systemd(['no answer']);
-    expect(await silent.units.run(silent.unit)).toMatchObject({ kind: 'failed', mayRun: true });
-    expect(silent.calls).toEqual(['show']);
+    const unresponsive = systemd(['no answer']);
+    expect(await unresponsive.units.run(unresponsive.unit)).toMatchObject({ kind: 'failed', mayRun: true });
+    expect(unresponsive.calls).toEqual(['show']);
   });
 
   it('left running by a previous agent is awaited and not started again', async () => {
@@ -104,7 +104,7 @@ describe('a transient unit', () => {
 
   it('gets its command line unchanged after the -- separator', () => {
     const { unit } = systemd(['']);
-    const words = startArguments(unit);
+    const words = systemdRunArguments(unit);
     expect(words.slice(words.indexOf('--') + 1)).toEqual([...unit.argv]);
     expect(words).toContain('--unit=etcd-agent-x');
     expect(words).toContain('--property=TimeoutStartSec=2');

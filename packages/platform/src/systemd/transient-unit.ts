@@ -4,9 +4,14 @@
  */
 import { readFile, rm } from 'node:fs/promises';
 import { type Clock, systemClock } from '../host/clock.js';
-import { describeResult, type ProgramResult, plainEnvironment, runProgram } from '../process/run-program.js';
+import {
+  describeProgramResult,
+  minimalEnvironment,
+  type ProgramResult,
+  runProgram,
+} from '../process/run-program.js';
 import { callSystemctl } from './systemctl.js';
-import { parseShow } from './systemctl-show.js';
+import { parseSystemctlShow } from './systemctl-show.js';
 
 const callTimeoutMs = 15_000;
 const pollMs = 250;
@@ -26,19 +31,19 @@ export interface TransientUnit {
   readonly outputFile: string;
 }
 
-export type TransientResult =
+export type TransientUnitResult =
   | { readonly kind: 'succeeded' }
   /** The run failed. `tail` is the end of the output, and `mayRun` is true if the program may still be running. */
   | { readonly kind: 'failed'; readonly why: string; readonly tail: string; readonly mayRun: boolean };
 
 export interface TransientUnits {
   /** Starts the unit unless it is already running, then waits for it to finish. Never rejects. */
-  run(unit: TransientUnit): Promise<TransientResult>;
+  run(unit: TransientUnit): Promise<TransientUnitResult>;
   /** Waits for the unit to finish or time out. Does not start the unit, and never rejects. */
   waitForEnd(name: string): Promise<void>;
 }
 
-export interface TransientOptions {
+export interface TransientUnitOptions {
   readonly clock?: Clock;
   readonly systemctl?: typeof callSystemctl;
   readonly systemdRun?: (args: readonly string[], timeoutMs: number) => Promise<ProgramResult>;
@@ -49,12 +54,12 @@ export function transientUnits({
   clock = systemClock,
   systemctl = callSystemctl,
   systemdRun = runSystemdRun,
-}: TransientOptions = {}): TransientUnits {
+}: TransientUnitOptions = {}): TransientUnits {
   return { run, waitForEnd: settle };
 
-  async function run(unit: TransientUnit): Promise<TransientResult> {
+  async function run(unit: TransientUnit): Promise<TransientUnitResult> {
     const service = `${unit.name}.service`;
-    const before = await look(service);
+    const before = await inspectUnit(service);
     // If the unit's state cannot be read, report a failure but do not stop the unit: the program may still be running.
     if (before === undefined)
       return {
@@ -63,12 +68,12 @@ export function transientUnits({
         tail: '',
         mayRun: true,
       };
-    if (!isUnderWay(before)) {
+    if (!isInProgress(before)) {
       await forget(service);
       await rm(unit.outputFile, { force: true });
-      const started = await systemdRun(startArguments(unit), callTimeoutMs);
+      const started = await systemdRun(systemdRunArguments(unit), callTimeoutMs);
       if (started.kind !== 'exited' || started.code !== 0) {
-        const why = describeResult('systemd-run', started);
+        const why = describeProgramResult('systemd-run', started);
         return { kind: 'failed', why, tail: '', mayRun: started.kind === 'timedOut' };
       }
     }
@@ -80,28 +85,28 @@ export function transientUnits({
   async function settle(name: string): Promise<void> {
     // This loop needs no deadline, because systemd enforces the unit's timeout.
     for (;;) {
-      const shown = await look(`${name}.service`);
-      if (shown !== undefined && !isUnderWay(shown)) break;
+      const shown = await inspectUnit(`${name}.service`);
+      if (shown !== undefined && !isInProgress(shown)) break;
       await clock.sleep(pollMs);
     }
     await forget(`${name}.service`);
   }
 
-  async function awaitEnd(unit: TransientUnit, service: string): Promise<TransientResult> {
+  async function awaitEnd(unit: TransientUnit, service: string): Promise<TransientUnitResult> {
     const untilMs = clock.monotonicMs() + unit.timeoutMs + graceMs;
     const [program] = unit.argv;
-    const failed = async (why: string, mayRun = false): Promise<TransientResult> => {
+    const failed = async (why: string, mayRun = false): Promise<TransientUnitResult> => {
       return { kind: 'failed', why, tail: await tailOf(unit.outputFile), mayRun };
     };
     for (;;) {
-      const shown = await look(service);
+      const shown = await inspectUnit(service);
       switch (shown?.get('ActiveState')) {
         case 'active':
           return { kind: 'succeeded' };
         case 'failed':
-          return failed(whyFailed(program, shown!));
+          return failed(failureReason(program, shown!));
         case 'inactive':
-          if (isUnderWay(shown!)) break;
+          if (isInProgress(shown!)) break;
           // The unit disappeared without a result: it was stopped externally, or systemd was re-executed.
           return failed(`${program} was stopped`);
       }
@@ -111,10 +116,10 @@ export function transientUnits({
   }
 
   /** Reads the unit's state properties. Returns undefined if systemd does not respond. */
-  async function look(service: string): Promise<ReadonlyMap<string, string> | undefined> {
+  async function inspectUnit(service: string): Promise<ReadonlyMap<string, string> | undefined> {
     const properties = 'ActiveState,Job,Result,ExecMainCode,ExecMainStatus';
     const result = await systemctl(['show', '--no-pager', '-p', properties, service], callTimeoutMs);
-    return result.kind === 'exited' && result.code === 0 ? parseShow(result.stdout) : undefined;
+    return result.kind === 'exited' && result.code === 0 ? parseSystemctlShow(result.stdout) : undefined;
   }
 
   /**
@@ -128,7 +133,13 @@ export function transientUnits({
 }
 
 /** Builds the systemd-run arguments. Exported so that a test can verify the exact command line. */
-export function startArguments({ name, argv, environment, timeoutMs, outputFile }: TransientUnit): string[] {
+export function systemdRunArguments({
+  name,
+  argv,
+  environment,
+  timeoutMs,
+  outputFile,
+}: TransientUnit): string[] {
   return [
     `--unit=${name}`,
     '--no-ask-password',
@@ -139,7 +150,7 @@ export function startArguments({ name, argv, environment, timeoutMs, outputFile 
     `--property=TimeoutStartSec=${Math.ceil(timeoutMs / 1000)}`,
     `--property=StandardOutput=file:${outputFile}`,
     `--property=StandardError=file:${outputFile}`,
-    ...Object.entries({ ...plainEnvironment, ...environment }).map(
+    ...Object.entries({ ...minimalEnvironment, ...environment }).map(
       ([key, value]) => `--setenv=${key}=${value}`,
     ),
     '--',
@@ -148,12 +159,12 @@ export function startArguments({ name, argv, environment, timeoutMs, outputFile 
 }
 
 /** True if the program is running or its start job is queued. */
-function isUnderWay(shown: ReadonlyMap<string, string>): boolean {
+function isInProgress(shown: ReadonlyMap<string, string>): boolean {
   const isQueued = Number(shown.get('Job') ?? 0) > 0;
   return shown.get('ActiveState') === 'activating' || (shown.get('ActiveState') === 'inactive' && isQueued);
 }
 
-function whyFailed(program: string, shown: ReadonlyMap<string, string>): string {
+function failureReason(program: string, shown: ReadonlyMap<string, string>): string {
   const result = shown.get('Result');
   if (result === 'timeout') return `${program} did not finish in time`;
   return result === 'exit-code'

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { runProgram } from '../process/run-program.js';
 import type { EtcdUnit } from '../services/service-manager.js';
 import { temporaryDirectory } from '../testing/scratch.js';
-import { renderBaseUnit, renderDropIn, renderScript, unitFileHead } from './unit-file.js';
+import { renderBaseUnit, renderDropIn, renderUnitScript, unitFileHeader } from './unit-file.js';
 
 const unit: EtcdUnit = {
   binary: '/usr/bin/etcd',
@@ -17,7 +17,7 @@ const unit: EtcdUnit = {
 
 test('the drop-in overrides the etcd command line, start conditions and restart policy', () => {
   const lines = renderDropIn({ ...unit, user: 'etcd', group: 'etcd' }).split('\n');
-  expect(lines[0]).toBe(unitFileHead);
+  expect(lines[0]).toBe(unitFileHeader);
   // The scripts themselves are tested in start-condition.test.ts.
   const settings = lines
     .filter((line) => /^[^#]/.test(line))
@@ -59,7 +59,7 @@ test('the drop-in overrides the etcd command line, start conditions and restart 
 test('the user is set only if given, and the start condition checks a separate WAL directory', () => {
   const text = renderDropIn({ ...unit, walDir: '/ssd/wal', workingDirectory: '/srv' });
   expect(text).not.toMatch(/^(User|Group)=/m);
-  expect(renderScript({ ...unit, walDir: '/ssd/wal' })).toContain("\nwal_dir='/ssd/wal'\n");
+  expect(renderUnitScript({ ...unit, walDir: '/ssd/wal' })).toContain("\nwal_dir='/ssd/wal'\n");
   expect(text).toContain('\nWorkingDirectory=/srv\n');
 });
 
@@ -92,7 +92,7 @@ test.each([
   ['a path with the | prefix of a triggering condition', { diskVerifiedFile: '|/run/etcd-agent/cleared' }],
   ['a user with a line feed', { user: 'etcd\nUser=root' }],
 ])('rendering the etcd drop-in fails for a setting with %s', (_what, change) => {
-  expect(() => [renderDropIn, renderScript].map((render) => render({ ...unit, ...change }))).toThrow(
+  expect(() => [renderDropIn, renderUnitScript].map((render) => render({ ...unit, ...change }))).toThrow(
     expect.objectContaining({ name: 'ServiceError' }),
   );
 });

@@ -26,15 +26,15 @@ const faulty = (run: string, goroutines: number) => [
 
 /** A fake journalctl that returns the last matching entries. */
 function journalOf(entries: readonly Readonly<Record<string, string>>[]) {
-  const asked: string[] = [];
+  const queries: string[] = [];
   const journalctl = async (args: readonly string[]): Promise<ProgramResult> => {
     const match = args.find((each) => each.startsWith('_'))?.split('=');
-    asked.push(match?.join('=') ?? 'all');
+    queries.push(match?.join('=') ?? 'all');
     const found = match === undefined ? entries : entries.filter((entry) => entry[match[0]!] === match[1]);
     const lines = found.slice(-Number(args.at(-1))).map((entry) => `${JSON.stringify(entry)}\n`);
     return { kind: 'exited', code: 0, stdout: lines.join(''), stderr: '' };
   };
-  return { asked, journal: new UnitJournal('etcd.service', journalctl) };
+  return { queries, journal: new UnitJournal('etcd.service', journalctl) };
 }
 
 test('the fatal message of each recent run is kept, however long its stack traces are', async () => {
@@ -55,10 +55,10 @@ test('a run with a long log does not crowd out the fatal messages of other runs'
 });
 
 test('the output of a finished run is read from the journal only once', async () => {
-  const { journal, asked } = journalOf([...faulty('a', 1), ...faulty('b', 1)]);
+  const { journal, queries } = journalOf([...faulty('a', 1), ...faulty('b', 1)]);
   expect(await journal.lastRuns(10_000)).toBe(await journal.lastRuns(10_000));
   const runs = ['_SYSTEMD_INVOCATION_ID=a', '_SYSTEMD_INVOCATION_ID=b'];
-  expect(asked).toEqual(['_PID=1', ...runs, '_PID=1', runs[1]]);
+  expect(queries).toEqual(['_PID=1', ...runs, '_PID=1', runs[1]]);
 });
 
 test('a journal search that times out is partial if it found lines, and fails otherwise', async () => {

@@ -4,8 +4,13 @@
  */
 
 import { textTail, withoutGoStacks } from '../log/log-tail.js';
-import { describeResult, type ProgramResult, plainEnvironment, runProgram } from '../process/run-program.js';
-import { type JournalEntry, orderByRun, readJournal } from './journal-lines.js';
+import {
+  describeProgramResult,
+  minimalEnvironment,
+  type ProgramResult,
+  runProgram,
+} from '../process/run-program.js';
+import { type JournalEntry, orderByInvocation, parseJournalEntries } from './journal-lines.js';
 
 export type Journalctl = (args: readonly string[], timeoutMs: number) => Promise<ProgramResult>;
 
@@ -27,7 +32,7 @@ const journalBytesMax = 32 * 1024 * 1024;
 
 export class UnitJournal {
   /** Cached entries of finished runs, keyed by invocation ID. */
-  private over = new Map<string, readonly JournalEntry[]>();
+  private finishedRuns = new Map<string, readonly JournalEntry[]>();
 
   constructor(
     private readonly unit: string,
@@ -44,10 +49,13 @@ export class UnitJournal {
     if (runs.length === 0) return textOf(await this.read([], runLines), bytesMax);
     const printed = new Map<string, readonly JournalEntry[]>();
     for (const run of runs)
-      printed.set(run, this.over.get(run) ?? (await this.read([`_SYSTEMD_INVOCATION_ID=${run}`], runLines)));
+      printed.set(
+        run,
+        this.finishedRuns.get(run) ?? (await this.read([`_SYSTEMD_INVOCATION_ID=${run}`], runLines)),
+      );
     // Do not cache the log of the unit's latest run, because the last lines may arrive after systemd has logged the
     // exit.
-    this.over = new Map([...printed].slice(0, -1));
+    this.finishedRuns = new Map([...printed].slice(0, -1));
     const shareBytes = Math.floor(bytesMax / runs.length);
     return runs
       .map((run) => textOf([...own.filter((entry) => entry.run === run), ...printed.get(run)!], shareBytes))
@@ -57,13 +65,14 @@ export class UnitJournal {
   private async read(matches: readonly string[], lines: number): Promise<readonly JournalEntry[]> {
     const args = ['-u', this.unit, ...matches, ...format, '-n', String(lines)];
     const result = await this.journalctl(args, callTimeoutMs);
-    if (result.kind !== 'exited' || result.code !== 0) throw new Error(describeResult('journalctl', result));
-    return withoutGoStacks(readJournal(result.stdout), ({ text }) => text);
+    if (result.kind !== 'exited' || result.code !== 0)
+      throw new Error(describeProgramResult('journalctl', result));
+    return withoutGoStacks(parseJournalEntries(result.stdout), ({ text }) => text);
   }
 }
 
 function textOf(entries: readonly JournalEntry[], bytesMax: number): string {
-  const text = orderByRun(entries)
+  const text = orderByInvocation(entries)
     .map((entry) => `${entry.text}\n`)
     .join('');
   return textTail(Buffer.from(text), bytesMax);
@@ -76,7 +85,7 @@ const format = [
 ];
 
 /** Returns the log of the unit's most recent runs. Throws if the journal cannot be read. */
-export function unitLog(unit: string, bytesMax: number): Promise<string> {
+export function readUnitLog(unit: string, bytesMax: number): Promise<string> {
   return new UnitJournal(unit, callJournalctl).lastRuns(bytesMax);
 }
 
@@ -99,10 +108,10 @@ export async function recentUnitLines(
   });
   const partial = result.kind === 'tooMuchOutput' || (result.kind === 'timedOut' && result.stdout !== '');
   if (!partial && (result.kind !== 'exited' || result.code !== 0))
-    throw new Error(describeResult('journalctl', { ...result, stdout: '' }));
+    throw new Error(describeProgramResult('journalctl', { ...result, stdout: '' }));
   return { lines: result.stdout.split('\n').reverse(), partial };
 }
 
 export function callJournalctl(args: readonly string[], timeoutMs: number): Promise<ProgramResult> {
-  return runProgram('journalctl', args, { timeoutMs, maxBytes: journalBytesMax, env: plainEnvironment });
+  return runProgram('journalctl', args, { timeoutMs, maxBytes: journalBytesMax, env: minimalEnvironment });
 }

@@ -1,9 +1,9 @@
 /** Reads a unit's configuration, source files and dependents from systemd, and makes systemd reload them. */
 import { callSystemctl, reloadTimeoutMs, Systemctl } from './systemctl.js';
-import { relatedUnits, stopRelations } from './systemctl-show.js';
+import { relatedUnits, stopPropagationProperties } from './systemctl-show.js';
 
 /** A unit's configuration as loaded by systemd, with values in `systemctl show` format. */
-export type UnitReading =
+export type LoadedUnitConfig =
   | { readonly kind: 'missing' }
   | { readonly kind: 'masked' }
   | {
@@ -24,7 +24,7 @@ export type UnitReading =
     }
   | { readonly kind: 'unknown'; readonly why: string };
 
-const readingProperties = [
+const configProperties = [
   'LoadState',
   'FragmentPath',
   'DropInPaths',
@@ -38,12 +38,12 @@ const readingProperties = [
 ] as const;
 
 /** Reads the unit's configuration from systemd. Returns `unknown` instead of throwing if that fails. */
-export async function readUnit(systemctl: Systemctl): Promise<UnitReading> {
-  const shown = await systemctl.show(readingProperties);
+export async function readUnitConfig(systemctl: Systemctl): Promise<LoadedUnitConfig> {
+  const shown = await systemctl.show(configProperties);
   if (typeof shown === 'string') {
     return { kind: 'unknown', why: shown };
   }
-  const value = (key: (typeof readingProperties)[number]) => shown.get(key) ?? '';
+  const value = (key: (typeof configProperties)[number]) => shown.get(key) ?? '';
   switch (value('LoadState')) {
     case 'not-found':
       return { kind: 'missing' };
@@ -106,7 +106,7 @@ export interface UnitRelations {
 
 /** Returns undefined if systemd does not respond. */
 export async function unitRelations(unit: string): Promise<UnitRelations | undefined> {
-  const shown = await new Systemctl(unit, callSystemctl).show(['MainPID', ...stopRelations]);
+  const shown = await new Systemctl(unit, callSystemctl).show(['MainPID', ...stopPropagationProperties]);
   if (typeof shown === 'string') return undefined;
   return {
     mainPid: Number(shown.get('MainPID') ?? 0),

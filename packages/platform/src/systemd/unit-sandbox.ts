@@ -3,7 +3,7 @@
  * drop-in that is applied first, so that operators can override them. The main drop-in (unit-file.ts) is applied last,
  * so that its start conditions always take effect.
  */
-import { isWithin } from '../files/mounts.js';
+import { isWithinDirectory } from '../files/mounts.js';
 import type { EtcdUnit } from '../services/service-manager.js';
 
 export const sandboxFileName = '00-etcd-agent-sandbox.conf';
@@ -16,7 +16,7 @@ const head = [
 ];
 
 /** Settings that apply regardless of where the data directory is. */
-export const baseSandbox: readonly string[] = [
+export const baseSandboxSettings: readonly string[] = [
   'NoNewPrivileges=yes',
   'CapabilityBoundingSet=',
   '# Protect data and keys: make new files private and disable core dumps.',
@@ -48,10 +48,10 @@ export const baseSandbox: readonly string[] = [
  * Sandbox settings and the directories that they restrict. A setting is omitted if it would block access to etcd's
  * data.
  */
-const closing = [
-  { setting: 'ProtectSystem=full', places: ['/usr', '/boot', '/efi', '/etc'] },
-  { setting: 'ProtectHome=yes', places: ['/home', '/root', '/run/user'] },
-  { setting: 'PrivateTmp=yes', places: ['/tmp', '/var/tmp'] },
+const protections = [
+  { setting: 'ProtectSystem=full', directories: ['/usr', '/boot', '/efi', '/etc'] },
+  { setting: 'ProtectHome=yes', directories: ['/home', '/root', '/run/user'] },
+  { setting: 'PrivateTmp=yes', directories: ['/tmp', '/var/tmp'] },
 ] as const;
 
 /**
@@ -65,11 +65,11 @@ export function renderSandbox({
   walDisks = [],
 }: Pick<EtcdUnit, 'dataDir' | 'walDir' | 'walDisks'>): string {
   const data = [dataDir, walDir ?? dataDir, ...walDisks];
-  const closed = closing.map(({ setting, places }) => {
-    const place = places.find((each) => data.some((path) => isWithin(path, each)));
-    return place === undefined
+  const closed = protections.map(({ setting, directories }) => {
+    const directory = directories.find((each) => data.some((path) => isWithinDirectory(path, each)));
+    return directory === undefined
       ? setting
-      : `# ${setting} is omitted because etcd stores its data in ${place}.`;
+      : `# ${setting} is omitted because etcd stores its data in ${directory}.`;
   });
-  return [...head, ...closed, ...baseSandbox, ''].join('\n');
+  return [...head, ...closed, ...baseSandboxSettings, ''].join('\n');
 }

@@ -3,37 +3,37 @@ import { constants } from 'node:fs';
 import { chmod, chown, lchown, lstat, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errnoOf } from '../files/file-error.js';
-import type { Owner } from '../files/files.js';
-import { withSafeEntry } from '../files/symlink-guard.js';
+import type { FileOwner } from '../files/files.js';
+import { withSymlinkSafeEntry } from '../files/symlink-guard.js';
 import type { ProgramUser, SharedPaths } from './temporary-program.js';
 
-export interface Loan {
+export interface PathAccessGrant {
   /** The user that has access. */
   readonly user: ProgramUser;
   /** Withdraws the access. Rejects if the directory contains anything but files and directories. */
-  reclaim(): Promise<void>;
+  revoke(): Promise<void>;
 }
 
 /** The number of runs that are reading each input file. */
 const readers = new Map<string, number>();
 
-export async function lendPaths(
+export async function grantPathAccess(
   { directory, input }: Partial<SharedPaths>,
   preferred: ProgramUser,
-): Promise<Loan> {
-  if (directory === undefined) return { user: preferred, reclaim: async () => {} };
-  const lender: Owner = await lstat(directory);
+): Promise<PathAccessGrant> {
+  if (directory === undefined) return { user: preferred, revoke: async () => {} };
+  const lender: FileOwner = await lstat(directory);
   const squashed = await squashedUser(input ?? directory, preferred);
   const user = squashed ?? preferred;
-  await withSafeEntry(directory, (entry) => transferTree(entry, user.owner, directory));
+  await withSymlinkSafeEntry(directory, (entry) => transferTree(entry, user.owner, directory));
   const lentInput = squashed === undefined ? input : undefined;
-  if (lentInput !== undefined) await lendInput(lentInput, user.owner);
+  if (lentInput !== undefined) await grantInputAccess(lentInput, user.owner);
   return {
     user,
-    async reclaim() {
+    async revoke() {
       // The file may have been deleted, and its private parent directory protects it in any case.
-      if (lentInput !== undefined) await reclaimInput(lentInput).catch(() => {});
-      await withSafeEntry(directory, (entry) => transferTree(entry, lender, directory));
+      if (lentInput !== undefined) await revokeInputAccess(lentInput).catch(() => {});
+      await withSymlinkSafeEntry(directory, (entry) => transferTree(entry, lender, directory));
     },
   };
 }
@@ -51,13 +51,13 @@ async function squashedUser(path: string, preferred: ProgramUser): Promise<Progr
   }
 }
 
-async function lendInput(path: string, { gid }: Owner): Promise<void> {
+async function grantInputAccess(path: string, { gid }: FileOwner): Promise<void> {
   await chown(path, -1, gid);
   await chmod(path, 0o640);
   readers.set(path, (readers.get(path) ?? 0) + 1);
 }
 
-async function reclaimInput(path: string): Promise<void> {
+async function revokeInputAccess(path: string): Promise<void> {
   const remaining = readers.get(path)! - 1;
   readers.set(path, remaining);
   if (remaining > 0) return;
@@ -67,7 +67,7 @@ async function reclaimInput(path: string): Promise<void> {
 }
 
 /** Makes a tree private to `owner`. It works through descriptors, because the other user could swap in a symlink. */
-async function transferTree(path: string, owner: Owner, displayPath: string = path): Promise<void> {
+async function transferTree(path: string, owner: FileOwner, displayPath: string = path): Promise<void> {
   const unexpected = (): Error => new Error(`${displayPath} is not a regular file or directory`);
   const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
   const entry = await open(path, flags).catch((error: unknown) => {

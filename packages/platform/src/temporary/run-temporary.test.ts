@@ -3,23 +3,23 @@ import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { processesWithArgument } from '../process/processes.js';
-import { plainEnvironment } from '../process/run-program.js';
+import { minimalEnvironment } from '../process/run-program.js';
 import { removeTranspiledSources, runChildProgram } from '../testing/child-program.js';
 import { eventually, temporaryDirectory } from '../testing/scratch.js';
-import { runTemporary } from './run-temporary.js';
-import type { Launcher, SharedPaths, TemporaryProgram } from './temporary-program.js';
+import { runTemporaryProgram } from './run-temporary.js';
+import type { LauncherConfig, SharedPaths, TemporaryProgram } from './temporary-program.js';
 import { parseExitStatus, renderTemporaryUnit } from './temporary-unit-file.js';
 
 afterAll(removeTranspiledSources);
 
-const launcher: Launcher = { serviceManager: 'process', runDir: '/run/etcd-agent', priority: 'normal' };
+const launcher: LauncherConfig = { serviceManager: 'process', runDir: '/run/etcd-agent', priority: 'normal' };
 
 /** The script receives the shared directory as $1 and the input as $2. */
 function shell(script: string, more: Partial<TemporaryProgram> = {}): TemporaryProgram {
   return {
     binary: '/bin/sh',
     args: ({ directory, input }) => ['-c', script, 'sh', directory, input],
-    environment: plainEnvironment,
+    environment: minimalEnvironment,
     timeoutMs: 60_000,
     ...more,
   };
@@ -31,7 +31,7 @@ test.each([
 ] as const)(
   "a program of %s priority is the OOM killer's first choice, and is nicer by %i",
   async (priority, nice) => {
-    const { stdout } = await runTemporary(
+    const { stdout } = await runTemporaryProgram(
       { ...launcher, priority },
       shell('cat /proc/self/oom_score_adj; nice'),
     );
@@ -46,7 +46,7 @@ test('a failure of the program differs from a kill, a timeout and a missing bina
     shell('sleep 600', { timeoutMs: 50 }),
     shell('', { binary: '/missing' }),
   ];
-  const results = await Promise.all(programs.map((program) => runTemporary(launcher, program)));
+  const results = await Promise.all(programs.map((program) => runTemporaryProgram(launcher, program)));
   expect(results.map(({ kind }) => kind)).toEqual(['exited', 'signalled', 'timedOut', 'notStarted']);
 });
 
@@ -67,7 +67,7 @@ test('a program does not outlive a caller that is killed', async () => {
 
 describe.skipIf(process.getuid?.() !== 0)('as another user', () => {
   const owner = { uid: 65_534, gid: 65_534 };
-  const unprivileged: Launcher = { ...launcher, user: { name: 'nobody', owner } };
+  const unprivileged: LauncherConfig = { ...launcher, user: { name: 'nobody', owner } };
 
   function privatePaths(): SharedPaths {
     const parent = temporaryDirectory();
@@ -79,7 +79,7 @@ describe.skipIf(process.getuid?.() !== 0)('as another user', () => {
 
   test('a program works below a directory that only root can enter, and cannot change its input', async () => {
     const paths = privatePaths();
-    const result = await runTemporary(
+    const result = await runTemporaryProgram(
       unprivileged,
       shell('id -u; cat "$2" >"$1/copy"; echo changed >"$2"', paths),
     );
@@ -91,16 +91,16 @@ describe.skipIf(process.getuid?.() !== 0)('as another user', () => {
   });
 
   test.each(['ln -s ../snapshot', 'mkfifo'])('a result created with %s is rejected', async (command) => {
-    await expect(runTemporary(unprivileged, shell(`${command} "$1/db"`, privatePaths()))).rejects.toThrow(
-      'scratch/db is not a regular file',
-    );
+    await expect(
+      runTemporaryProgram(unprivileged, shell(`${command} "$1/db"`, privatePaths())),
+    ).rejects.toThrow('scratch/db is not a regular file');
   });
 
   test('a hard-linked database keeps its owner', async () => {
     const { directory, input: database } = privatePaths();
     chownSync(database, owner.uid, owner.gid);
     linkSync(database, join(directory, 'db'));
-    await runTemporary(unprivileged, shell('exit 1', { directory }));
+    await runTemporaryProgram(unprivileged, shell('exit 1', { directory }));
     expect(statSync(database)).toMatchObject(owner);
   });
 });

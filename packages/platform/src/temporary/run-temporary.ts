@@ -1,10 +1,10 @@
 /** Runs a temporary program under either service manager, and lends it the files that it needs. */
 
-import { StallWatch } from '../host/process-progress.js';
+import { StallWatchdog } from '../host/process-progress.js';
 import type { ProgramResult } from '../process/run-program.js';
-import { type Loan, lendPaths } from './lend-paths.js';
+import { grantPathAccess, type PathAccessGrant } from './lend-paths.js';
 import { runAsProcess } from './temporary-process.js';
-import type { Launcher, TemporaryProgram } from './temporary-program.js';
+import type { LauncherConfig, TemporaryProgram } from './temporary-program.js';
 import { runAsUnit } from './temporary-unit.js';
 
 /**
@@ -12,33 +12,36 @@ import { runAsUnit } from './temporary-unit.js';
  * input. Rejects if an unprivileged program leaves anything but files and directories, so the caller can safely use
  * paths in the shared directory afterward.
  */
-export async function runTemporary(launcher: Launcher, program: TemporaryProgram): Promise<ProgramResult> {
+export async function runTemporaryProgram(
+  launcher: LauncherConfig,
+  program: TemporaryProgram,
+): Promise<ProgramResult> {
   const { user, serviceManager } = launcher;
   const run = serviceManager === 'systemd' ? runAsUnit : runAsProcess;
   const timeout = AbortSignal.timeout(Math.ceil(program.timeoutMs));
   const signal = AbortSignal.any(program.signal === undefined ? [timeout] : [timeout, program.signal]);
-  let loan: Loan | undefined;
+  let loan: PathAccessGrant | undefined;
   let result: ProgramResult;
   try {
-    if (user !== undefined) loan = await lendPaths(program, user);
+    if (user !== undefined) loan = await grantPathAccess(program, user);
     result = await run({ ...launcher, ...(loan && { user: loan.user }) }, program, signal);
   } catch (error) {
     const { code = 'UNKNOWN', message } = error as NodeJS.ErrnoException;
     result = { kind: 'notStarted', code, message, stdout: '', stderr: '' };
   }
-  await loan?.reclaim();
+  await loan?.revoke();
   if (result.kind === 'exited' || !timeout.aborted) return result;
   return { kind: 'timedOut', timeoutMs: program.timeoutMs, stdout: result.stdout, stderr: result.stderr };
 }
 
-/** Like `runTemporary`, but also kills the program if it stops making progress. */
-export async function runWhileProgressing(
-  launcher: Launcher,
+/** Like `runTemporaryProgram`, but also kills the program if it stops making progress. */
+export async function runWithStallTimeout(
+  launcher: LauncherConfig,
   program: Omit<TemporaryProgram, 'signal' | 'watch'>,
-  watch: StallWatch = new StallWatch(),
+  watch: StallWatchdog = new StallWatchdog(),
 ): Promise<ProgramResult> {
   const stalled = new AbortController();
-  const run = runTemporary(launcher, { ...program, watch, signal: stalled.signal });
+  const run = runTemporaryProgram(launcher, { ...program, watch, signal: stalled.signal });
   const result = await watch.during(run, () => stalled.abort());
   if (result.kind === 'exited' || !stalled.signal.aborted) return result;
   return {

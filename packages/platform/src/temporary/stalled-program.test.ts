@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { StallWatch } from '../host/process-progress.js';
-import { runWhileProgressing } from './run-temporary.js';
+import { StallWatchdog } from '../host/process-progress.js';
+import { runWithStallTimeout } from './run-temporary.js';
 
 const run = (script: string) =>
-  runWhileProgressing(
+  runWithStallTimeout(
     { serviceManager: 'process', runDir: '/nonexistent', priority: 'normal' },
     { binary: process.execPath, args: () => ['-e', script], environment: {}, timeoutMs: 3_600_000 },
-    new StallWatch(3_000),
+    new StallWatchdog(3_000),
   );
 
 test('a frozen program is killed long before its timeout, and a working one outlasts the stall limit', async () => {

@@ -2,19 +2,19 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type FileHandle, open, realpath } from 'node:fs/promises';
-import { killGroup, type ProgramResult } from '../process/run-program.js';
-import { raiseOomScore } from '../services/throwaway.js';
+import { killProcessGroup, type ProgramResult } from '../process/run-program.js';
+import { raiseOomScoreCommand } from '../services/throwaway.js';
 import {
-  type Launcher,
+  type LauncherConfig,
   lowPriority,
   outputBytesMax,
-  type Priority,
+  type ProcessPriority,
   type TemporaryProgram,
 } from './temporary-program.js';
 
-const scripts: Readonly<Record<Priority, string>> = {
-  normal: `${raiseOomScore}; exec "$@"`,
-  low: `${raiseOomScore}; ionice -c 2 -n ${lowPriority.ioLevel} -p $$ 2>/dev/null; exec nice -n ${lowPriority.nice} "$@"`,
+const scripts: Readonly<Record<ProcessPriority, string>> = {
+  normal: `${raiseOomScoreCommand}; exec "$@"`,
+  low: `${raiseOomScoreCommand}; ionice -c 2 -n ${lowPriority.ioLevel} -p $$ 2>/dev/null; exec nice -n ${lowPriority.nice} "$@"`,
 };
 /** Kills the process group $1 when stdin closes, which the kernel does even if the caller is killed with SIGKILL. */
 const watcherScript = 'read -r line; kill -9 "-$1"';
@@ -23,7 +23,7 @@ const execFailures: readonly number[] = [126, 127];
 const firstSharedDescriptor = 3;
 
 export async function runAsProcess(
-  { user, priority }: Launcher,
+  { user, priority }: LauncherConfig,
   program: TemporaryProgram,
   signal: AbortSignal,
 ): Promise<ProgramResult> {
@@ -62,7 +62,7 @@ async function supervise(child: ChildProcess, signal: AbortSignal): Promise<Prog
       output[name] = (output[name] + text).slice(-outputBytesMax);
     });
   const abort = (): void => {
-    killGroup(child.pid);
+    killProcessGroup(child.pid);
     // A grandchild that left the process group could keep the pipes open indefinitely.
     child.stdout!.destroy();
     child.stderr!.destroy();
@@ -71,7 +71,7 @@ async function supervise(child: ChildProcess, signal: AbortSignal): Promise<Prog
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,
   }).on('error', abort);
-  child.once('exit', () => killGroup(child.pid));
+  child.once('exit', () => killProcessGroup(child.pid));
   if (signal.aborted) abort();
   signal.addEventListener('abort', abort);
   const [code, killedBy] = (await once(child, 'close')) as [number, NodeJS.Signals | null];

@@ -1,24 +1,24 @@
 /** Describes a run of etcd or one of its tools that is not the member: it is unprivileged, and may be killed at any time. */
 
-import type { Owner } from '../files/files.js';
-import type { StallWatch } from '../host/process-progress.js';
+import type { FileOwner } from '../files/files.js';
+import type { StallWatchdog } from '../host/process-progress.js';
 
 /** `low` is for scheduled work. Work that an operator or a stopped member waits for is `normal`. */
-export type Priority = 'normal' | 'low';
+export type ProcessPriority = 'normal' | 'low';
 
 export interface ProgramUser {
   readonly name: string;
-  readonly owner: Owner;
+  readonly owner: FileOwner;
 }
 
 /** How this host runs temporary programs. It is plain JSON, so that it can be sent to a worker process. */
-export interface Launcher {
+export interface LauncherConfig {
   readonly serviceManager: 'systemd' | 'process';
   /** A volatile directory that every user can enter. */
   readonly runDir: string;
   /** If omitted, programs run as the caller's user. */
   readonly user?: ProgramUser;
-  readonly priority: Priority;
+  readonly priority: ProcessPriority;
 }
 
 /** The paths that a program can use even if its user cannot enter their parent directories. */
@@ -36,7 +36,7 @@ export interface TemporaryProgram extends Partial<SharedPaths> {
   readonly environment: Readonly<Record<string, string>>;
   readonly timeoutMs: number;
   /** Under systemd, the program is recognized by a `--data-dir` in the shared directory. */
-  readonly watch?: StallWatch;
+  readonly watch?: StallWatchdog;
   /** Kills the program when aborted. */
   readonly signal?: AbortSignal;
 }

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import type { ProgramResult } from '../process/run-program.js';
 import { proxyVariables } from '../services/excluded-variables.js';
 import { oomScoreAdjust } from '../services/throwaway.js';
-import { unitFileOf } from '../systemd/throwaway-unit.js';
-import { path } from '../systemd/unit-file.js';
-import { baseSandbox } from '../systemd/unit-sandbox.js';
-import { type Launcher, lowPriority, type TemporaryProgram } from './temporary-program.js';
+import { runtimeUnitPath } from '../systemd/throwaway-unit.js';
+import { escapeUnitPath } from '../systemd/unit-file.js';
+import { baseSandboxSettings } from '../systemd/unit-sandbox.js';
+import { type LauncherConfig, lowPriority, type TemporaryProgram } from './temporary-program.js';
 
 /** The caller enforces the timeout. systemd does so this much later, in case the caller is gone. */
 const graceSeconds = 30;
@@ -24,11 +24,11 @@ const lowPrioritySettings: readonly string[] = [
 ];
 
 /** The files of one run. `directory` and `input` are the mount points of the shared paths. */
-export type UnitPaths = Readonly<
+export type TemporaryUnitPaths = Readonly<
   Record<'root' | 'directory' | 'input' | 'stdout' | 'stderr' | 'status', string>
 >;
 
-export function unitPaths(runDir: string, name: string): UnitPaths {
+export function temporaryUnitPaths(runDir: string, name: string): TemporaryUnitPaths {
   const root = join(runDir, name);
   return {
     root,
@@ -43,11 +43,11 @@ export function unitPaths(runDir: string, name: string): UnitPaths {
 /** @param managerVariables the names of the environment variables that systemd passes to every service */
 export function renderTemporaryUnit(
   name: string,
-  { runDir, user, priority }: Launcher,
+  { runDir, user, priority }: LauncherConfig,
   { binary, args, environment, timeoutMs, directory, input }: TemporaryProgram,
   managerVariables: readonly string[],
 ): string {
-  const paths = unitPaths(runDir, name);
+  const paths = temporaryUnitPaths(runDir, name);
   const foreign = managerVariables.filter(
     (each) => /^ETCD\w+$/.test(each) && environment[each] === undefined,
   );
@@ -59,7 +59,7 @@ export function renderTemporaryUnit(
     '[Service]',
     'Type=oneshot',
     ...(user === undefined ? [] : [`User=${user.name}`]),
-    ...baseSandbox,
+    ...baseSandboxSettings,
     // PrivateTmp= is omitted, because it cannot be set up on a full root file system.
     'ProtectSystem=strict',
     'ProtectHome=read-only',
@@ -71,9 +71,9 @@ export function renderTemporaryUnit(
     `UnsetEnvironment=${[...proxyVariables, ...foreign].join(' ')}`,
     // The caller reports failures, so the dash keeps them from also appearing as failed units.
     `ExecStart=${commandLine([`-${binary}`, ...args(paths)])}`,
-    `ExecStopPost=-+/bin/sh -c ${commandLine([recordExit, 'sh', paths.status, unitFileOf(name)])}`,
-    `StandardOutput=file:${path('runDir', paths.stdout)}`,
-    `StandardError=file:${path('runDir', paths.stderr)}`,
+    `ExecStopPost=-+/bin/sh -c ${commandLine([recordExit, 'sh', paths.status, runtimeUnitPath(name)])}`,
+    `StandardOutput=file:${escapeUnitPath('runDir', paths.stdout)}`,
+    `StandardError=file:${escapeUnitPath('runDir', paths.stderr)}`,
     `TimeoutStartSec=${Math.ceil(timeoutMs / 1000) + graceSeconds}`,
     'KillSignal=SIGKILL',
     '',

@@ -8,11 +8,16 @@ import { chmod, mkdir, realpath, rm, stat, truncate, writeFile } from 'node:fs/p
 import { setTimeout as sleep } from 'node:timers/promises';
 import { linuxFiles as files } from '../files/linux-files.js';
 import { processesWithArgument } from '../process/processes.js';
-import { describeResult, type ProgramResult } from '../process/run-program.js';
+import { describeProgramResult, type ProgramResult } from '../process/run-program.js';
 import { callSystemctl, reloadTimeoutMs } from '../systemd/systemctl.js';
-import { removeThrowawayUnit, unitFileOf } from '../systemd/throwaway-unit.js';
-import { type Launcher, outputBytesMax, type TemporaryProgram } from './temporary-program.js';
-import { parseExitStatus, renderTemporaryUnit, type UnitPaths, unitPaths } from './temporary-unit-file.js';
+import { removeRuntimeUnit, runtimeUnitPath } from '../systemd/throwaway-unit.js';
+import { type LauncherConfig, outputBytesMax, type TemporaryProgram } from './temporary-program.js';
+import {
+  parseExitStatus,
+  renderTemporaryUnit,
+  type TemporaryUnitPaths,
+  temporaryUnitPaths,
+} from './temporary-unit-file.js';
 
 /** The caller's PID follows the prefix. etcd-agent.service stops all such units when the agent exits. */
 const prefix = 'etcd-temporary-';
@@ -24,12 +29,12 @@ const startsMax = 3;
 const unitNotFoundCode = 5;
 
 export async function runAsUnit(
-  launcher: Launcher,
+  launcher: LauncherConfig,
   program: TemporaryProgram,
   signal: AbortSignal,
 ): Promise<ProgramResult> {
   const name = `${prefix}${process.pid}-${randomBytes(4).toString('hex')}`;
-  const paths = unitPaths(launcher.runDir, name);
+  const paths = temporaryUnitPaths(launcher.runDir, name);
   const resolved: TemporaryProgram = {
     ...program,
     ...(program.directory !== undefined && { directory: await realpath(program.directory) }),
@@ -43,13 +48,13 @@ export async function runAsUnit(
     await createFiles(paths);
     const job = await supervise(name, paths, startUnit(name, text, program.timeoutMs), signal);
     // If systemctl was killed or its job was canceled, the program may still be running.
-    if (job.kind !== 'exited' || job.code !== 0) await removeThrowawayUnit(name);
+    if (job.kind !== 'exited' || job.code !== 0) await removeRuntimeUnit(name);
     const output = { stdout: await tailOf(paths.stdout), stderr: await tailOf(paths.stderr) };
     const result = parseExitStatus(await files.readText(paths.status), output);
-    const message = `${name}.service recorded no exit status (${describeResult('systemctl start', job)})`;
+    const message = `${name}.service recorded no exit status (${describeProgramResult('systemctl start', job)})`;
     return result ?? { kind: 'notStarted', code: 'UNKNOWN', message, ...output };
   } finally {
-    await rm(unitFileOf(name), { force: true });
+    await rm(runtimeUnitPath(name), { force: true });
     await rm(paths.root, { recursive: true, force: true });
   }
 }
@@ -60,12 +65,19 @@ export async function removeAbandonedUnits(runDir: string): Promise<void> {
     if (!name.startsWith(prefix)) continue;
     const caller = Number.parseInt(name.slice(prefix.length), 10);
     if (await files.exists(`/proc/${caller}`)) continue;
-    await removeThrowawayUnit(name);
-    await files.removeTree(unitPaths(runDir, name).root);
+    await removeRuntimeUnit(name);
+    await files.removeTree(temporaryUnitPaths(runDir, name).root);
   }
 }
 
-async function createFiles({ root, directory, input, stdout, stderr, status }: UnitPaths): Promise<void> {
+async function createFiles({
+  root,
+  directory,
+  input,
+  stdout,
+  stderr,
+  status,
+}: TemporaryUnitPaths): Promise<void> {
   await mkdir(directory, { recursive: true });
   await chmod(root, 0o755);
   for (const path of [input, stdout, stderr, status]) await writeFile(path, '', { mode: 0o600 });
@@ -74,7 +86,7 @@ async function createFiles({ root, directory, input, stdout, stderr, status }: U
 /** Resolves when the program exits, because `systemctl start` waits for a oneshot unit. */
 async function startUnit(name: string, text: string, timeoutMs: number): Promise<ProgramResult> {
   for (let starts = 1; ; starts += 1) {
-    await files.writeAtomic(unitFileOf(name), text, { mode: 0o644, volatile: true });
+    await files.writeAtomic(runtimeUnitPath(name), text, { mode: 0o644, volatile: true });
     const job = await callSystemctl(
       ['start', '--no-ask-password', `${name}.service`],
       timeoutMs + reloadTimeoutMs,
@@ -85,7 +97,7 @@ async function startUnit(name: string, text: string, timeoutMs: number): Promise
 
 async function supervise(
   name: string,
-  { stdout, stderr }: UnitPaths,
+  { stdout, stderr }: TemporaryUnitPaths,
   job: Promise<ProgramResult>,
   signal: AbortSignal,
 ): Promise<ProgramResult> {
@@ -94,7 +106,7 @@ async function supervise(
   job.then(finish, finish);
   while (!finished.signal.aborted) {
     // The stop is repeated, because it has no effect if it reaches systemd before the start.
-    if (signal.aborted) await removeThrowawayUnit(name);
+    if (signal.aborted) await removeRuntimeUnit(name);
     await Promise.allSettled([limitOutput(stdout), limitOutput(stderr)]);
     await sleep(pollMs, undefined, { signal: finished.signal }).catch(() => {});
   }

@@ -28,7 +28,7 @@ export function runChildProgram(body: string, args: readonly string[] = []): Chi
   writeFileSync(program, body);
   const child = spawn(process.execPath, [program, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  const ended = once(child, 'exit');
+  const exited = once(child, 'exit');
   onTestFinished(() => {
     child.kill('SIGKILL');
   });
@@ -44,7 +44,7 @@ export function runChildProgram(body: string, args: readonly string[] = []): Chi
     },
     async kill() {
       child.kill('SIGKILL');
-      await ended;
+      await exited;
     },
   };
 }

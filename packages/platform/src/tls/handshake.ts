@@ -24,7 +24,7 @@ const anyName = { checkServerIdentity: () => undefined };
  * Tests a server or client certificate chain with a TLS handshake over loopback. The verifying side trusts only `ca`.
  * Returns OpenSSL's error message if the chain is rejected. `both` tests the two roles in one handshake.
  */
-export async function opensslRejection(
+export async function opensslHandshakeError(
   { cert, key }: TlsIdentity,
   role: TlsRole | 'both',
   ca: string,
@@ -68,7 +68,7 @@ export async function opensslRejection(
  * a full request, because in TLS 1.3 the client does not learn that its certificate was rejected until after the
  * handshake.
  */
-export function requestRejection(
+export function mutualTlsRequestError(
   url: string,
   { cert, key }: TlsIdentity,
   ca: string,

@@ -7,7 +7,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import type { TlsIdentity } from './handshake.js';
 
-export interface Presentation {
+export interface ChainTestServer {
   readonly port: number;
   /** Whether the client accepted each chain. Resolves once every chain has been either accepted or rejected. */
   readonly accepted: Promise<boolean[]>;
@@ -15,10 +15,10 @@ export interface Presentation {
 }
 
 /** Starts a TLS server that cycles through `identities`, one per connection. Rejects if it cannot listen on `address`. */
-export async function presentChains(
+export async function startChainTestServer(
   address: string,
   identities: readonly TlsIdentity[],
-): Promise<Presentation> {
+): Promise<ChainTestServer> {
   const servers = identities.map(({ cert, key }) => createTlsServer({ cert, key }));
   const verdicts = servers.map(
     (server) =>

@@ -65,7 +65,7 @@ export async function handshakeError(
   return (await probeTls(hostname.replace(/^\[|\]$/g, ''), Number(port || 443), credentials)).error;
 }
 
-export interface AnonymousProbe {
+export interface AnonymousTlsProbe {
   /** The server's certificate as PEM. It is not verified. */
   readonly certificate: string | undefined;
   readonly clientCertificate: 'required' | 'notRequired' | 'unknown';
@@ -76,7 +76,7 @@ export interface AnonymousProbe {
  *
  * Sends `GET /version` without credentials. Never rejects.
  */
-export function probeAnonymous(host: string, port: number, timeoutMs: number): Promise<AnonymousProbe> {
+export function probeAnonymousTls(host: string, port: number, timeoutMs: number): Promise<AnonymousTlsProbe> {
   return new Promise((resolve) => {
     const socket = connect({
       host,
@@ -85,7 +85,7 @@ export function probeAnonymous(host: string, port: number, timeoutMs: number): P
       ...(isIP(host) === 0 ? { servername: host } : {}),
     });
     let certificate: string | undefined;
-    const finish = (clientCertificate: AnonymousProbe['clientCertificate']) => {
+    const finish = (clientCertificate: AnonymousTlsProbe['clientCertificate']) => {
       clearTimeout(timer);
       resolve({ certificate, clientCertificate });
       socket.destroy();

@@ -1,9 +1,16 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { callerRole, type Identity, identityOf, identityRoles, identityUri, nameSchema } from './identity.js';
+import {
+  type CertificateIdentity,
+  callerRole,
+  identityFromUris,
+  identityRoles,
+  identityUri,
+  nameSchema,
+} from './identity.js';
 
 const names = fc.stringMatching(/^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/);
-const identities: fc.Arbitrary<Identity> = fc.record({
+const identities: fc.Arbitrary<CertificateIdentity> = fc.record({
   cluster: names,
   role: fc.constantFrom(...identityRoles),
   name: names,
@@ -18,17 +25,17 @@ describe('the identity in a certificate', () => {
         identities,
         fc.array(fc.constantFrom('https://example.org/', 'urn:uuid:1', 'spiffe://prod/agent')),
         (identity, others) => {
-          expect(identityOf([...others, identityUri(identity)])).toEqual(identity);
+          expect(identityFromUris([...others, identityUri(identity)])).toEqual(identity);
         },
       ),
     );
   });
 
   it('is rejected as ambiguous if there are two etcd-agent URIs', () => {
-    expect(identityOf([agent, coordinator])).toBeUndefined();
-    expect(identityOf([agent, agent])).toBeUndefined();
-    expect(identityOf([agent, 'ETCD-AGENT://prod/coordinator/main'])).toBeUndefined();
-    expect(identityOf([agent, 'etcd-agent://nonsense'])).toBeUndefined();
+    expect(identityFromUris([agent, coordinator])).toBeUndefined();
+    expect(identityFromUris([agent, agent])).toBeUndefined();
+    expect(identityFromUris([agent, 'ETCD-AGENT://prod/coordinator/main'])).toBeUndefined();
+    expect(identityFromUris([agent, 'etcd-agent://nonsense'])).toBeUndefined();
   });
 
   it('is parsed only from its exact canonical URI', () => {
@@ -39,12 +46,12 @@ describe('the identity in a certificate', () => {
           fc.string().map((rest) => `etcd-agent://${rest}`),
         ),
         (uri) => {
-          const identity = identityOf([uri]);
+          const identity = identityFromUris([uri]);
           if (identity !== undefined) expect(identityUri(identity)).toBe(uri);
         },
       ),
     );
-    expect(identityOf([])).toBeUndefined();
+    expect(identityFromUris([])).toBeUndefined();
   });
 
   it.each([
@@ -69,7 +76,7 @@ describe('the identity in a certificate', () => {
     'etcd-agent://prod/agent/étcd0',
     ' etcd-agent://prod/agent/etcd0',
   ])('%j is rejected', (uri) => {
-    expect(identityOf([uri])).toBeUndefined();
+    expect(identityFromUris([uri])).toBeUndefined();
   });
 
   it('cannot be created with an invalid cluster or node name', () => {
@@ -99,15 +106,15 @@ describe('the identity in a certificate', () => {
 
 describe("the caller's role", () => {
   it('comes from its certificate, and only within the same cluster', () => {
-    expect(callerRole(identityOf([coordinator]), 'prod')).toBe('coordinator');
-    expect(callerRole(identityOf([agent]), 'prod')).toBe('peer');
-    expect(callerRole(identityOf([coordinator]), 'test')).toBeUndefined();
-    expect(callerRole(identityOf([coordinator]), 'PROD')).toBeUndefined();
+    expect(callerRole(identityFromUris([coordinator]), 'prod')).toBe('coordinator');
+    expect(callerRole(identityFromUris([agent]), 'prod')).toBe('peer');
+    expect(callerRole(identityFromUris([coordinator]), 'test')).toBeUndefined();
+    expect(callerRole(identityFromUris([coordinator]), 'PROD')).toBeUndefined();
     expect(callerRole(undefined, 'prod')).toBeUndefined();
-    expect(callerRole(identityOf(['etcd-agent://prod/monitor/etcd0']), 'prod')).toBeUndefined();
+    expect(callerRole(identityFromUris(['etcd-agent://prod/monitor/etcd0']), 'prod')).toBeUndefined();
   });
 
   it('is peer, not coordinator, for an agent whose node name is coordinator', () => {
-    expect(callerRole(identityOf(['etcd-agent://prod/agent/coordinator']), 'prod')).toBe('peer');
+    expect(callerRole(identityFromUris(['etcd-agent://prod/agent/coordinator']), 'prod')).toBe('peer');
   });
 });

@@ -21,7 +21,7 @@ const callerRoles: Readonly<Record<IdentityRole, CallerRole | undefined>> = {
 };
 
 /** The identity encoded in a certificate from the agent CA. */
-export interface Identity {
+export interface CertificateIdentity {
   readonly cluster: string;
   readonly role: IdentityRole;
   readonly name: string;
@@ -38,7 +38,7 @@ export const nameSchema = z
 const scheme = 'etcd-agent://';
 
 /** Returns `etcd-agent://<cluster>/<role>/<name>`. Throws a RangeError if a name is invalid. */
-export function identityUri({ cluster, role, name }: Identity): string {
+export function identityUri({ cluster, role, name }: CertificateIdentity): string {
   for (const part of [cluster, name]) {
     if (!nameSchema.safeParse(part).success)
       throw new RangeError(`${JSON.stringify(part)} is not a valid name`);
@@ -50,11 +50,11 @@ export function identityUri({ cluster, role, name }: Identity): string {
  * Extracts the identity from a certificate's URI SANs. Requires exactly one `etcd-agent://` URI, so that a certificate
  * cannot claim multiple identities.
  */
-export function identityOf(uris: readonly string[]): Identity | undefined {
+export function identityFromUris(uris: readonly string[]): CertificateIdentity | undefined {
   // URI schemes are case-insensitive (RFC 3986 section 3.1), so ignore case when counting identity URIs. To be
   // accepted, the single identity URI must still have a lowercase scheme.
-  const ours = uris.filter((uri) => uri.toLowerCase().startsWith(scheme));
-  const [only, ...rest] = ours;
+  const identityUris = uris.filter((uri) => uri.toLowerCase().startsWith(scheme));
+  const [only, ...rest] = identityUris;
   if (only === undefined || rest.length > 0 || !only.startsWith(scheme)) return undefined;
   const [cluster, role, name, ...more] = only.slice(scheme.length).split('/');
   if (cluster === undefined || role === undefined || name === undefined || more.length > 0) return undefined;
@@ -64,7 +64,10 @@ export function identityOf(uris: readonly string[]): Identity | undefined {
 }
 
 /** Returns the caller's role in `cluster`, or undefined if the certificate grants none. A monitor may call nothing. */
-export function callerRole(identity: Identity | undefined, cluster: string): CallerRole | undefined {
+export function callerRole(
+  identity: CertificateIdentity | undefined,
+  cluster: string,
+): CallerRole | undefined {
   if (identity === undefined || identity.cluster !== cluster) return undefined;
   return callerRoles[identity.role];
 }

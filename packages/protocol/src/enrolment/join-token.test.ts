@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { sampleToken } from '../testing/samples.js';
-import { decodeToken, encodeToken, type JoinToken } from './join-token.js';
+import { decodeJoinToken, encodeJoinToken, type JoinToken } from './join-token.js';
 
 const tokens: fc.Arbitrary<JoinToken> = fc.record({
   id: fc.uuid({ version: 4 }),
@@ -15,13 +15,13 @@ const tokens: fc.Arbitrary<JoinToken> = fc.record({
     .date({ min: new Date('2020-01-01'), max: new Date('2200-01-01'), noInvalidDate: true })
     .map((date) => date.toISOString()),
 });
-const line = encodeToken(sampleToken);
+const line = encodeJoinToken(sampleToken);
 
 describe('a join token', () => {
   it('round-trips, ignoring surrounding whitespace', () => {
     fc.assert(
       fc.property(tokens, fc.constantFrom('', '\n', '\r\n', ' \t'), (token, space) => {
-        expect(decodeToken(space + encodeToken(token) + space)).toEqual({ kind: 'ok', token });
+        expect(decodeJoinToken(space + encodeJoinToken(token) + space)).toEqual({ kind: 'ok', token });
       }),
     );
   });
@@ -29,14 +29,14 @@ describe('a join token', () => {
   it('is a single line that needs no shell quoting', () => {
     fc.assert(
       fc.property(tokens, (token) => {
-        expect(encodeToken(token)).toMatch(/^[A-Za-z0-9._-]+$/);
+        expect(encodeJoinToken(token)).toMatch(/^[A-Za-z0-9._-]+$/);
       }),
     );
   });
 
   it('is rejected if it is truncated at any point', () => {
     for (let length = 0; length < line.length; length += 1) {
-      expect(decodeToken(line.slice(0, length)).kind, `${length} characters`).toBe('malformed');
+      expect(decodeJoinToken(line.slice(0, length)).kind, `${length} characters`).toBe('malformed');
     }
   });
 
@@ -45,26 +45,26 @@ describe('a join token', () => {
     fc.assert(
       fc.property(fc.nat(line.length - 1), letters, fc.constantFrom(0, 1), (at, letter, cut) => {
         const altered = line.slice(0, at) + letter + line.slice(at + cut);
-        if (altered !== line) expect(decodeToken(altered).kind).toBe('malformed');
+        if (altered !== line) expect(decodeJoinToken(altered).kind).toBe('malformed');
       }),
     );
   });
 
   it('that is malformed gets an explanation that does not quote the secret', () => {
-    expect(decodeToken(' \n')).toEqual({ kind: 'malformed', why: 'the file is empty' });
-    expect(decodeToken('-----BEGIN CERTIFICATE-----')).toMatchObject({
+    expect(decodeJoinToken(' \n')).toEqual({ kind: 'malformed', why: 'the file is empty' });
+    expect(decodeJoinToken('-----BEGIN CERTIFICATE-----')).toMatchObject({
       why: expect.stringContaining('does not begin with etcd-agent-join-v1.'),
     });
     const broken = `${line.slice(0, 40)}\n${line.slice(40)}`;
-    expect(decodeToken(broken)).toMatchObject({ why: expect.stringContaining('whitespace') });
+    expect(decodeJoinToken(broken)).toMatchObject({ why: expect.stringContaining('whitespace') });
     for (const text of [broken, line.slice(0, -1), `x${line}`, `${line}x`]) {
-      expect(JSON.stringify(decodeToken(text))).not.toContain(line.slice(30, 50));
+      expect(JSON.stringify(decodeJoinToken(text))).not.toContain(line.slice(30, 50));
     }
   });
 
   it('cannot be encoded from invalid fields', () => {
-    expect(() => encodeToken({ ...sampleToken, secret: 'short' })).toThrow();
-    expect(() => encodeToken({ ...sampleToken, node: '../etcd0' })).toThrow();
-    expect(() => encodeToken({ ...sampleToken, expiresAt: 'tomorrow' })).toThrow();
+    expect(() => encodeJoinToken({ ...sampleToken, secret: 'short' })).toThrow();
+    expect(() => encodeJoinToken({ ...sampleToken, node: '../etcd0' })).toThrow();
+    expect(() => encodeJoinToken({ ...sampleToken, expiresAt: 'tomorrow' })).toThrow();
   });
 });

@@ -23,9 +23,9 @@ export const joinTokenSchema = z.strictObject({
 export type JoinToken = z.infer<typeof joinTokenSchema>;
 
 /** Encodes the token as one line of text, with a checksum to catch copying errors. */
-export function encodeToken(token: JoinToken): string {
+export function encodeJoinToken(token: JoinToken): string {
   const body = Buffer.from(JSON.stringify(joinTokenSchema.parse(token))).toString('base64url');
-  return `${prefix}${body}.${checkOf(body)}`;
+  return `${prefix}${body}.${checksumOf(body)}`;
 }
 
 export type TokenParseResult =
@@ -36,14 +36,14 @@ export type TokenParseResult =
  * Decodes a join token, ignoring surrounding whitespace. Error messages never include the input, because it may contain
  * the secret.
  */
-export function decodeToken(text: string): TokenParseResult {
+export function decodeJoinToken(text: string): TokenParseResult {
   const line = text.trim();
   if (line === '') return { kind: 'malformed', why: 'the file is empty' };
   if (!line.startsWith(prefix)) return { kind: 'malformed', why: `it does not begin with ${prefix}` };
   if (/\s/.test(line))
     return { kind: 'malformed', why: 'it contains whitespace and may have been split across two lines' };
   const [body, check, ...rest] = line.slice(prefix.length).split('.');
-  if (body === undefined || check !== checkOf(body) || rest.length > 0) {
+  if (body === undefined || check !== checksumOf(body) || rest.length > 0) {
     return { kind: 'malformed', why: 'it is truncated or altered' };
   }
   const parsed = joinTokenSchema.safeParse(jsonIn(body));
@@ -62,6 +62,6 @@ function jsonIn(body: string): unknown {
 
 // Computes the join token's checksum, which catches typos and is not a security measure. Without it, a typo would show
 // up during enrolment as a misleading error about a mismatched CA or secret.
-function checkOf(body: string): string {
+function checksumOf(body: string): string {
   return createHash('sha256').update(body).digest('hex').slice(0, 8);
 }

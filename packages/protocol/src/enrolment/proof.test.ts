@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { sampleToken } from '../testing/samples.js';
-import { agentProof, coordinatorProof, enrolmentKey, exporterBytes, proofsEqual } from './proof.js';
+import { agentProof, coordinatorProof, enrolmentKey, proofsEqual, tlsExporterBytes } from './proof.js';
 
 const context = { cluster: 'prod', node: 'etcd0' };
 const caHash = 'ab'.repeat(32);
 const publicKeyHash = 'cd'.repeat(32);
-const exporter = new Uint8Array(exporterBytes).fill(7);
+const exporter = new Uint8Array(tlsExporterBytes).fill(7);
 const key = enrolmentKey(sampleToken.secret, exporter);
 const hashes = fc.stringMatching(/^[0-9a-f]{64}$/);
 const names = fc.stringMatching(/^[a-z0-9]{1,8}$/);
@@ -14,7 +14,7 @@ const names = fc.stringMatching(/^[a-z0-9]{1,8}$/);
 describe('the enrolment key', () => {
   it('is the same on both sides of a connection and differs between connections', () => {
     expect(enrolmentKey(sampleToken.secret, exporter)).toEqual(key);
-    const bytes = fc.uint8Array({ minLength: exporterBytes, maxLength: exporterBytes });
+    const bytes = fc.uint8Array({ minLength: tlsExporterBytes, maxLength: tlsExporterBytes });
     fc.assert(
       fc.property(bytes, bytes, (left, right) => {
         const equal = Buffer.from(left).equals(right);
@@ -46,7 +46,7 @@ describe('the HMAC proof that a party knows the join token', () => {
   });
 
   it('relayed from another connection does not match', () => {
-    const relayed = enrolmentKey(sampleToken.secret, new Uint8Array(exporterBytes).fill(8));
+    const relayed = enrolmentKey(sampleToken.secret, new Uint8Array(tlsExporterBytes).fill(8));
     expect(
       proofsEqual(coordinatorProof(relayed, context, caHash), coordinatorProof(key, context, caHash)),
     ).toBe(false);
@@ -60,7 +60,7 @@ describe('the HMAC proof that a party knows the join token', () => {
     ['agent', agentProof],
   ] as const)(
     'from the %s changes with the cluster name, the node name and the hash of the CA or public key',
-    (_who, proof) => {
+    (_role, proof) => {
       const inputs = fc.tuple(names, names, hashes);
       fc.assert(
         fc.property(inputs, inputs, (left, right) => {

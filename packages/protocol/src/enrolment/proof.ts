@@ -7,13 +7,13 @@
 import { createHmac, hkdfSync, timingSafeEqual } from 'node:crypto';
 
 /** The label that each side uses to export keying material from its TLS socket. */
-export const exporterLabel = 'EXPORTER-etcd-agent-enrolment-v1';
+export const tlsExporterLabel = 'EXPORTER-etcd-agent-enrolment-v1';
 /** The number of bytes of keying material to export from the TLS connection. */
-export const exporterBytes = 32;
+export const tlsExporterBytes = 32;
 
 const info = 'etcd-agent enrolment v1';
 
-export interface ProofContext {
+export interface EnrolmentProofContext {
   readonly cluster: string;
   readonly node: string;
 }
@@ -25,7 +25,8 @@ export interface ProofContext {
 export function enrolmentKey(secret: string, exporter: Uint8Array): Uint8Array {
   const secretBytes = Buffer.from(secret, 'base64url');
   if (secretBytes.length !== 16) throw new RangeError('the join token secret has the wrong length');
-  if (exporter.length !== exporterBytes) throw new RangeError('the TLS exporter value has the wrong length');
+  if (exporter.length !== tlsExporterBytes)
+    throw new RangeError('the TLS exporter value has the wrong length');
   return new Uint8Array(hkdfSync('sha256', secretBytes, exporter, info, 32));
 }
 
@@ -33,7 +34,11 @@ export function enrolmentKey(secret: string, exporter: Uint8Array): Uint8Array {
  * Computes the HMAC that proves the coordinator knows the join token's secret. The HMAC also covers the cluster name,
  * node name and agent CA. The coordinator sends its proof before the agent does.
  */
-export function coordinatorProof(key: Uint8Array, context: ProofContext, agentCaSha256: string): string {
+export function coordinatorProof(
+  key: Uint8Array,
+  context: EnrolmentProofContext,
+  agentCaSha256: string,
+): string {
   return hmac(key, ['coordinator', context.cluster, context.node, agentCaSha256]);
 }
 
@@ -41,7 +46,7 @@ export function coordinatorProof(key: Uint8Array, context: ProofContext, agentCa
  * Computes the HMAC that proves the agent knows the join token's secret. The agent sends this HMAC in response to the
  * coordinator's proof. The HMAC also covers the public key in the agent's CSR (as the hex SHA-256 of the SPKI).
  */
-export function agentProof(key: Uint8Array, context: ProofContext, publicKeySha256: string): string {
+export function agentProof(key: Uint8Array, context: EnrolmentProofContext, publicKeySha256: string): string {
   return hmac(key, ['agent', context.cluster, context.node, publicKeySha256]);
 }
 

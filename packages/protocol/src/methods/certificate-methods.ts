@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { defineMethods, pemSchema } from '../rpc/method-table.js';
 import { revocationsSchema } from '../schemas/certificates.js';
-import { pieceSchema } from '../schemas/pieces.js';
+import { fileChunkSchema } from '../schemas/pieces.js';
 import { sha256Schema } from '../schemas/scalars.js';
 import { existingMemberSchema, existingTlsSchema } from '../schemas/spec/adoption.js';
 import { rehearsalResultSchema } from '../schemas/spec/rehearsal.js';
@@ -142,7 +142,7 @@ export const certificateMethods = defineMethods({
    */
   'pki.revoked': {
     roles: ['coordinator'],
-    params: z.strictObject({ etcd: pieceSchema.shape.data, peer: pieceSchema.shape.data }),
+    params: z.strictObject({ etcd: fileChunkSchema.shape.data, peer: fileChunkSchema.shape.data }),
     result: z.strictObject({}),
   },
   /**

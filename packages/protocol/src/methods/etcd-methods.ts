@@ -1,10 +1,10 @@
 /** RPC methods for controlling the local etcd. */
 import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
-import { etcdChoiceSchema } from '../schemas/host/etcd-install.js';
+import { etcdBinarySelectorSchema } from '../schemas/host/etcd-install.js';
 import { plaintextConnectionsSchema } from '../schemas/host/plaintext.js';
 import { reportedMemberSchema } from '../schemas/member/disk-report.js';
-import { guardViewSchema } from '../schemas/member/healing.js';
+import { guardResultViewSchema } from '../schemas/member/healing.js';
 import { dataDirSchema } from '../schemas/member/node-observation.js';
 import { etcdOptionsSchema } from '../schemas/spec/member-spec.js';
 
@@ -45,7 +45,7 @@ export const etcdMethods = defineMethods({
        * with `forLater`. If this field is set, even an unresponsive member is restarted, because a different binary may
        * fix the problem.
        */
-      program: etcdChoiceSchema.optional(),
+      program: etcdBinarySelectorSchema.optional(),
       /** If true, reboot the host instead of restarting only etcd. */
       host: z.literal(true).optional(),
       /**
@@ -54,7 +54,7 @@ export const etcdMethods = defineMethods({
        */
       repair: z.literal(true).optional(),
     }),
-    result: z.strictObject({ guards: z.array(guardViewSchema).max(20), restarted: z.boolean() }),
+    result: z.strictObject({ guards: z.array(guardResultViewSchema).max(20), restarted: z.boolean() }),
   },
   /**
    * Reports the status of the latest change to etcd's settings or binary:
@@ -118,7 +118,7 @@ export const etcdMethods = defineMethods({
    */
   'etcd.tryOptions': {
     roles: ['coordinator'],
-    params: z.strictObject({ options: etcdOptionsSchema, program: etcdChoiceSchema.optional() }),
+    params: z.strictObject({ options: etcdOptionsSchema, program: etcdBinarySelectorSchema.optional() }),
     result: z.strictObject({ problems: z.array(z.string().max(500)).max(50) }),
   },
   /**

@@ -6,9 +6,9 @@ import { diskReportSchema } from '../schemas/member/disk-report.js';
 import {
   agentEventSchema,
   eventsPageMax,
-  guardViewSchema,
+  guardResultViewSchema,
+  healingPauseSchema,
   healStatusSchema,
-  pauseSchema,
   peerViewSchema,
 } from '../schemas/member/healing.js';
 import { hexIdSchema } from '../schemas/scalars.js';
@@ -21,7 +21,7 @@ export const healingMethods = defineMethods({
    * Pauses automatic repairs for a limited time. A repair in progress still completes if it has already removed the old
    * member. The pause persists across agent restarts.
    */
-  'heal.pause': { roles: ['coordinator'], params: pauseSchema, result: z.strictObject({}) },
+  'heal.pause': { roles: ['coordinator'], params: healingPauseSchema, result: z.strictObject({}) },
   'heal.resume': {
     roles: ['coordinator'],
     params: z.strictObject({ by: z.string().min(1).max(200) }),
@@ -50,7 +50,7 @@ export const healingMethods = defineMethods({
   'member.remove': {
     roles: ['coordinator'],
     params: z.strictObject({ memberId: hexIdSchema, dryRun: z.boolean(), by: z.string().min(1).max(200) }),
-    result: z.strictObject({ guards: z.array(guardViewSchema).max(20), removed: z.boolean() }),
+    result: z.strictObject({ guards: z.array(guardResultViewSchema).max(20), removed: z.boolean() }),
   },
   /**
    * Asks the agent to replace the local etcd member, even if the member is healthy. The same safety checks apply as for
@@ -60,7 +60,7 @@ export const healingMethods = defineMethods({
     roles: ['coordinator'],
     params: z.strictObject({ dryRun: z.boolean(), by: z.string().min(1).max(200) }),
     result: z.strictObject({
-      guards: z.array(guardViewSchema).max(20),
+      guards: z.array(guardResultViewSchema).max(20),
       steps: z.array(z.string()).max(20),
       accepted: z.boolean(),
     }),

@@ -1,7 +1,7 @@
 /** RPC methods for the key history and the log archive. They require agent level 10, unless noted. */
 
 import * as z from 'zod';
-import { limits } from '../rpc/limits.js';
+import { rpcLimits } from '../rpc/limits.js';
 import { defineMethods } from '../rpc/method-table.js';
 import { instantSchema, sha256Schema } from '../schemas/scalars.js';
 import { snapshotNameSchema, storedSnapshotSchema, storedSnapshotsMax } from '../schemas/spec/snapshots.js';
@@ -14,7 +14,7 @@ export const historyLimits = {
   valueBytesMax: 4096,
   uploadedRangesMax: 16,
   /** Bounds a replay that makes progress. A stalled one fails much sooner. */
-  replayMsMax: limits.dataRequestMsMax,
+  replayMsMax: rpcLimits.dataRequestMsMax,
 } as const;
 
 /** Revisions, raft indexes and times in milliseconds stay far below 2^53. */
@@ -22,7 +22,7 @@ const count = z.int().min(0);
 const historySchema = z.string().regex(/^[0-9a-f-]{53}$/);
 
 /** Identifies a cluster between two restores. Revisions and raft indexes are comparable only within one history. */
-export function historyOf(cluster: { readonly bootstrapId: string; readonly clusterId: string }): string {
+export function historyIdOf(cluster: { readonly bootstrapId: string; readonly clusterId: string }): string {
   return `${cluster.bootstrapId}-${cluster.clusterId}`;
 }
 
@@ -58,7 +58,7 @@ export function isArchiveUnrestorable(problem: ArchiveStatus['problem']): boolea
 const momentSchema = z.strictObject({ revision: count, at: instantSchema });
 
 /** A base snapshot, and the end of the unbroken log that follows it. */
-const recoverableSchema = z.strictObject({
+const recoverableRangeSchema = z.strictObject({
   history: historySchema,
   name: snapshotNameSchema,
   sha256: sha256Schema,
@@ -67,11 +67,11 @@ const recoverableSchema = z.strictObject({
   /** If the log continues after a gap, the newest revision in it. */
   afterGap: count.nullable(),
 });
-export type Recoverable = z.infer<typeof recoverableSchema>;
+export type RecoverableRange = z.infer<typeof recoverableRangeSchema>;
 
 const sampleSchema = z.strictObject({ atMs: count, revision: count, minIndex: count, maxIndex: count });
 
-/** See `resolveTime` in the etcd package. */
+/** See `resolveTimeToRevision` in the etcd package. */
 const timeResolutionSchema = z.union([
   z.strictObject({ kind: z.literal('resolved'), sample: sampleSchema }),
   z.strictObject({ kind: z.literal('ambiguous') }),
@@ -86,10 +86,10 @@ const timeResolutionSchema = z.union([
 const replayTargetSchema = z.union([z.literal('end'), z.strictObject({ revision: count, index: count })]);
 export type ReplayTarget = z.infer<typeof replayTargetSchema>;
 
-/** Bytes as escaped by `keyText`. */
+/** Bytes as escaped by `formatKey`. */
 const escaped = z.string().regex(/^\P{Cc}*$/u);
 
-/** See `Cascade` in the etcd package. The strings are unescaped keys in latin1. */
+/** See `DeletionCascade` in the etcd package. The strings are unescaped keys in latin1. */
 const cascadeSchema = z.strictObject({
   target: z.strictObject({ root: z.string(), kind: z.enum(['namespace', 'crd']), name: z.string() }),
   isComplete: z.boolean(),
@@ -98,7 +98,7 @@ const cascadeSchema = z.strictObject({
   directories: z.array(z.string()).optional(),
   presumedDependents: z.array(z.string()).optional(),
 });
-export type CascadeSummary = z.infer<typeof cascadeSchema>;
+export type CascadeDeleteSummary = z.infer<typeof cascadeSchema>;
 
 const keyChangeSchema = z.strictObject({
   /** The first revision, and the last one of a mass delete that took several requests. */
@@ -122,7 +122,7 @@ const keyChangeSchema = z.strictObject({
 });
 export type KeyChange = z.infer<typeof keyChangeSchema>;
 
-const keyLogSchema = z.strictObject({
+const keyChangeLogSchema = z.strictObject({
   /** Oldest first. */
   changes: z.array(keyChangeSchema).max(historyLimits.changesMax),
   /** Whether older changes were omitted because of the limit. */
@@ -130,7 +130,7 @@ const keyLogSchema = z.strictObject({
   /** Set if the search stopped early, because this host has no history up to and including that revision. */
   historyAfter: z.strictObject({ revision: count, at: instantSchema.nullable() }).nullable(),
 });
-export type KeyLog = z.infer<typeof keyLogSchema>;
+export type KeyChangeLog = z.infer<typeof keyChangeLogSchema>;
 
 const logQuerySchema = z.strictObject({
   prefix: z.base64().max(2 * historyLimits.keyBytesMax),
@@ -159,7 +159,7 @@ export const historyMethods = defineMethods({
   'history.ranges': {
     roles: ['coordinator'],
     params: z.strictObject({}),
-    result: z.strictObject({ ranges: z.array(recoverableSchema).max(storedSnapshotsMax) }),
+    result: z.strictObject({ ranges: z.array(recoverableRangeSchema).max(storedSnapshotsMax) }),
   },
   /** Finds the revision that was current at a time, by this host's clock. */
   'history.resolve': {
@@ -171,7 +171,7 @@ export const historyMethods = defineMethods({
   'history.log': {
     roles: ['coordinator'],
     params: logQuerySchema,
-    result: keyLogSchema,
+    result: keyChangeLogSchema,
   },
   /** Supersedes `history.log` at level 11. */
   'history.changes': {
@@ -185,7 +185,7 @@ export const historyMethods = defineMethods({
         .optional(),
     }),
     /** `compacted` is the oldest revision that the member has, or null if the history is not the member's. */
-    result: keyLogSchema.extend({
+    result: keyChangeLogSchema.extend({
       compacted: count.nullable(),
       /** Whether routine Kubernetes changes were left out. */
       omitsRoutine: z.boolean().optional(),

@@ -6,7 +6,7 @@ import {
   etcdInstallationSchema,
   installResultSchema,
 } from '../schemas/host/etcd-install.js';
-import { pieceSchema, receivedSchema } from '../schemas/pieces.js';
+import { bytesReceivedSchema, fileChunkSchema } from '../schemas/pieces.js';
 import { sha256Schema } from '../schemas/scalars.js';
 
 /** If set, the uploaded etcd is installed alongside the running one and is activated only by a later `etcd.restart`. */
@@ -27,10 +27,10 @@ export const installMethods = defineMethods({
       bytes: z.int().min(1).max(etcdFileBytesMax),
       forLater: forLaterSchema,
     }),
-    result: receivedSchema,
+    result: bytesReceivedSchema,
   },
   /** Appends a chunk to the upload and syncs it to disk before responding. A chunk with the wrong offset is ignored. */
-  'install.piece': { roles: ['coordinator'], params: pieceSchema, result: receivedSchema },
+  'install.piece': { roles: ['coordinator'], params: fileChunkSchema, result: bytesReceivedSchema },
   /** Verifies the uploaded release, then extracts and activates the etcd, etcdctl and etcdutl binaries. Idempotent. */
   'install.file': {
     roles: ['coordinator'],

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
 import { uint64Schema } from '../schemas/scalars.js';
 
-export const loadLimits = {
+export const loadReportLimits = {
   /** The number of rows per table. */
   rowsMax: 50,
   sampleMsMax: 5 * 60_000,
@@ -14,13 +14,13 @@ export const loadLimits = {
   userBytesMax: 256,
 } as const;
 
-/** Bytes as escaped by `keyText`, which at most quadruples the length. */
+/** Bytes as escaped by `formatKey`, which at most quadruples the length. */
 const escaped = z
   .string()
-  .max(4 * loadLimits.keyBytesMax)
+  .max(4 * loadReportLimits.keyBytesMax)
   .regex(/^\P{Cc}*$/u);
 const count = z.int().min(0);
-const limit = z.int().min(1).max(loadLimits.rowsMax);
+const limit = z.int().min(1).max(loadReportLimits.rowsMax);
 
 /** `writes` and `bytes` cover the recent WAL, which includes the sample. */
 const amounts = { writes: count, bytes: count, sampledWrites: count, sampledBytes: count };
@@ -39,7 +39,7 @@ const rankingSchema = z.strictObject({
         approximate: z.boolean(),
       }),
     )
-    .max(loadLimits.rowsMax),
+    .max(loadReportLimits.rowsMax),
   /** True if there were too many names to track, so names with a negligible share were dropped. */
   overflowed: z.boolean(),
 });
@@ -81,7 +81,7 @@ export const readLoadSchema = z.strictObject({
         slowestMs: count,
       }),
     )
-    .max(loadLimits.rowsMax),
+    .max(loadReportLimits.rowsMax),
   /** True if the log is so large that only its end was read. */
   partial: z.boolean(),
   logLevel: escaped,
@@ -92,7 +92,7 @@ export const loadMethods = defineMethods({
   /** Counts the writes in the member's recent WAL, and then follows the WAL for `sampleMs`. */
   'load.writes': {
     roles: ['coordinator'],
-    params: z.strictObject({ sampleMs: z.int().min(1).max(loadLimits.sampleMsMax), limit }),
+    params: z.strictObject({ sampleMs: z.int().min(1).max(loadReportLimits.sampleMsMax), limit }),
     result: writeLoadSchema,
   },
   /** Summarizes the slow and large reads that the member logged in the last `periodMs`. */

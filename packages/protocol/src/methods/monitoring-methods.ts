@@ -2,12 +2,12 @@
 import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
 import { revocationsSchema } from '../schemas/certificates.js';
-import { memberLatencySchema, transferClaimSchema } from '../schemas/member/latency.js';
+import { leaderTransferClaimSchema, memberLatencySchema } from '../schemas/member/latency.js';
 import { instantSchema } from '../schemas/scalars.js';
 import {
-  deliveryResultSchema,
   peerDeliveriesSchema,
   webhookConfigSchema,
+  webhookDeliveryResultSchema,
   webhookStatusSchema,
 } from '../schemas/spec/webhook.js';
 
@@ -20,7 +20,7 @@ export const monitoringMethods = defineMethods({
   },
   'webhook.status': { roles: ['coordinator'], params: z.strictObject({}), result: webhookStatusSchema },
   /** Posts a test message to the stored URL, without retrying. */
-  'webhook.test': { roles: ['coordinator'], params: z.strictObject({}), result: deliveryResultSchema },
+  'webhook.test': { roles: ['coordinator'], params: z.strictObject({}), result: webhookDeliveryResultSchema },
   /** Returns the agent's recent webhook deliveries. Older agents lack this method. */
   'peer.deliveries': { roles: ['peer'], params: z.strictObject({}), result: peerDeliveriesSchema },
   /** Returns the agent's time and the serial numbers in its client revocation list. Used by peers that serve metrics. */
@@ -37,8 +37,8 @@ export const monitoringMethods = defineMethods({
    */
   'peer.claimTransfer': {
     roles: ['peer'],
-    params: z.strictObject({ term: transferClaimSchema.shape.term }),
-    result: transferClaimSchema,
+    params: z.strictObject({ term: leaderTransferClaimSchema.shape.term }),
+    result: leaderTransferClaimSchema,
   },
   /**
    * Announces that an operator's command is changing the cluster, so that alerts can stay silent for `forMs`. Calling

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
 import { defineMethods } from '../rpc/method-table.js';
-import { dependentViewSchema } from '../schemas/host/dependent-units.js';
+import { dependentUnitViewSchema } from '../schemas/host/dependent-units.js';
 import { nodeObservationSchema } from '../schemas/member/node-observation.js';
 import { instantSchema } from '../schemas/scalars.js';
 import { memberSpecSchema } from '../schemas/spec/member-spec.js';
@@ -61,7 +61,7 @@ export const nodeMethods = defineMethods({
   'node.dependents': {
     roles: ['coordinator'],
     params: z.strictObject({}),
-    result: z.strictObject({ units: z.array(dependentViewSchema) }),
+    result: z.strictObject({ units: z.array(dependentUnitViewSchema) }),
   },
   /** Stores the etcd user and password with which the agent logs in if etcd denies a call. Null removes them. */
   'login.set': { roles: ['coordinator'], params: etcdLoginSchema, result: z.strictObject({}) },

@@ -1,7 +1,7 @@
 /** RPC methods for restores and recoveries. */
 import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
-import { etcdChoiceSchema } from '../schemas/host/etcd-install.js';
+import { etcdBinarySelectorSchema } from '../schemas/host/etcd-install.js';
 import { operationViewSchema } from '../schemas/spec/operation.js';
 
 export const operationMethods = defineMethods({
@@ -48,7 +48,7 @@ export const operationMethods = defineMethods({
   /** Selects the etcd binary to use for the rest of the operation and for all later starts. */
   'operation.useEtcd': {
     roles: ['coordinator'],
-    params: z.strictObject({ operation: z.uuid(), program: etcdChoiceSchema }),
+    params: z.strictObject({ operation: z.uuid(), program: etcdBinarySelectorSchema }),
     result: z.strictObject({ version: z.string() }),
   },
   /** Starts etcd on the restored data. Fails if the data directory was not restored by the given operation. */

@@ -1,20 +1,20 @@
 /** RPC methods for the checks that precede a change. */
 import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
-import { etcdChoiceSchema } from '../schemas/host/etcd-install.js';
-import { securityFactsSchema, securityQuerySchema } from '../schemas/host/host-security.js';
+import { etcdBinarySelectorSchema } from '../schemas/host/etcd-install.js';
+import { hostSecurityFactsSchema, hostSecurityQuerySchema } from '../schemas/host/host-security.js';
 import {
   dnsReportSchema,
   preflightBeginSchema,
   preflightFactsSchema,
-  probeNonce,
+  probeNonceSchema,
   probeResultSchema,
   probeTargetSchema,
   walDirectoriesSchema,
   walFactsSchema,
 } from '../schemas/host/preflight.js';
 import {
-  hostCheckSchema,
+  hostCheckResultSchema,
   rehearsalResultSchema,
   rehearsedSettingsSchema,
 } from '../schemas/spec/rehearsal.js';
@@ -27,7 +27,7 @@ export const preflightMethods = defineMethods({
   'preflight.begin': { roles: ['coordinator'], params: preflightBeginSchema, result: preflightFactsSchema },
   'preflight.probe': {
     roles: ['coordinator'],
-    params: z.strictObject({ nonce: probeNonce, targets: z.array(probeTargetSchema).max(64) }),
+    params: z.strictObject({ nonce: probeNonceSchema, targets: z.array(probeTargetSchema).max(64) }),
     result: z.strictObject({ results: z.array(probeResultSchema).max(64) }),
   },
   /** Resolves DNS names on this host. */
@@ -43,7 +43,11 @@ export const preflightMethods = defineMethods({
     result: walFactsSchema,
   },
   /** Inspects SELinux, fapolicyd, firewalld and FIPS mode. Changes nothing. */
-  'preflight.security': { roles: ['coordinator'], params: securityQuerySchema, result: securityFactsSchema },
+  'preflight.security': {
+    roles: ['coordinator'],
+    params: hostSecurityQuerySchema,
+    result: hostSecurityFactsSchema,
+  },
   /**
    * Validates the configuration that the agent would load at its next start. `changed` lists the settings whose valid
    * value differs from the running one.
@@ -60,13 +64,16 @@ export const preflightMethods = defineMethods({
    */
   'rehearsal.checkHost': {
     roles: ['coordinator'],
-    params: z.strictObject({ settings: rehearsedSettingsSchema, nonce: probeNonce }),
-    result: hostCheckSchema,
+    params: z.strictObject({ settings: rehearsedSettingsSchema, nonce: probeNonceSchema }),
+    result: hostCheckResultSchema,
   },
   /** Tests the settings by starting a temporary etcd with them. `program` defaults to the installed etcd. */
   'rehearsal.run': {
     roles: ['coordinator'],
-    params: z.strictObject({ settings: rehearsedSettingsSchema, program: etcdChoiceSchema.optional() }),
+    params: z.strictObject({
+      settings: rehearsedSettingsSchema,
+      program: etcdBinarySelectorSchema.optional(),
+    }),
     result: rehearsalResultSchema,
   },
 });

@@ -1,11 +1,11 @@
 /** RPC methods for snapshots and their uploads. */
 import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
-import { etcdChoiceSchema } from '../schemas/host/etcd-install.js';
-import { binaryPieceSchema, pieceSchema, receivedSchema } from '../schemas/pieces.js';
+import { etcdBinarySelectorSchema } from '../schemas/host/etcd-install.js';
+import { binaryChunkSchema, bytesReceivedSchema, fileChunkSchema } from '../schemas/pieces.js';
 import { sha256Schema } from '../schemas/scalars.js';
 import {
-  destinationCheckSchema,
+  s3DestinationCheckSchema,
   uploadConfigSchema,
   uploadResultSchema,
   uploadStatusSchema,
@@ -41,15 +41,15 @@ export const snapshotMethods = defineMethods({
   'snapshot.begin': {
     roles: ['coordinator'],
     params: announcedSnapshot,
-    result: receivedSchema,
+    result: bytesReceivedSchema,
   },
-  'snapshot.piece': { roles: ['coordinator'], params: pieceSchema, result: receivedSchema },
+  'snapshot.piece': { roles: ['coordinator'], params: fileChunkSchema, result: bytesReceivedSchema },
   /**
    * Like `snapshot.begin`, and confirms that the agent accepts `snapshot.binaryPiece`. An older agent closes the
    * connection if it receives a binary frame.
    */
-  'snapshot.beginBinary': { roles: ['coordinator'], params: announcedSnapshot, result: receivedSchema },
-  'snapshot.binaryPiece': { roles: ['coordinator'], params: binaryPieceSchema, result: receivedSchema },
+  'snapshot.beginBinary': { roles: ['coordinator'], params: announcedSnapshot, result: bytesReceivedSchema },
+  'snapshot.binaryPiece': { roles: ['coordinator'], params: binaryChunkSchema, result: bytesReceivedSchema },
   /**
    * Verifies a snapshot's SHA-256 hash and its embedded checksum. A newly uploaded snapshot is then added to the host's
    * stored snapshots. If `trial` is set, also runs a test restore in a temporary directory and reads the data back
@@ -66,7 +66,7 @@ export const snapshotMethods = defineMethods({
    */
   'snapshot.verifyWith': {
     roles: ['coordinator'],
-    params: z.strictObject({ sha256: sha256Schema, program: etcdChoiceSchema }),
+    params: z.strictObject({ sha256: sha256Schema, program: etcdBinarySelectorSchema }),
     result: storedSnapshotSchema,
   },
   /**
@@ -99,12 +99,12 @@ export const snapshotMethods = defineMethods({
   'snapshot.read': {
     roles: ['coordinator'],
     params: z.strictObject({ sha256: sha256Schema, offset: z.int().min(0) }),
-    result: z.strictObject({ bytes: z.int().min(1), piece: pieceSchema }),
+    result: z.strictObject({ bytes: z.int().min(1), piece: fileChunkSchema }),
   },
   'snapshot.readBinary': {
     roles: ['coordinator'],
     params: z.strictObject({ sha256: sha256Schema, offset: z.int().min(0) }),
-    result: z.strictObject({ bytes: z.int().min(1), attachment: binaryPieceSchema.shape.attachment }),
+    result: z.strictObject({ bytes: z.int().min(1), attachment: binaryChunkSchema.shape.attachment }),
   },
   /**
    * Deletes a snapshot that a coordinator uploaded to this host. Does not apply to scheduled snapshots, which the agent
@@ -120,7 +120,7 @@ export const snapshotMethods = defineMethods({
     roles: ['coordinator'],
     /** `log` also tests the prefix of the log archive, and requires agent level 10. */
     params: z.strictObject({ config: uploadConfigSchema, log: z.literal(true).optional() }),
-    result: destinationCheckSchema,
+    result: s3DestinationCheckSchema,
   },
   /** Stores the destination and its credentials. Ignored unless the spec has `s3`. No method returns the credentials. */
   's3.configure': {

@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeMessage, encodeMessage, type Message } from './codec.js';
-import { limits } from './limits.js';
+import { decodeMessage, encodeMessage, type RpcMessage } from './codec.js';
+import { rpcLimits } from './limits.js';
 
 // Normalize values through JSON, which turns -0 into 0, for example.
 const json = fc.jsonValue().map((value) => JSON.parse(JSON.stringify(value)) as unknown);
 const id = fc.nat();
 const text = fc.string({ maxLength: 200 });
-const messages: fc.Arbitrary<Message> = fc.oneof(
+const messages: fc.Arbitrary<RpcMessage> = fc.oneof(
   fc.record({
     kind: fc.constant('request' as const),
     id,
@@ -51,14 +51,14 @@ describe('a message', () => {
   });
 
   it('cannot be encoded if it exceeds the frame size limit', () => {
-    const result = 'x'.repeat(limits.frameBytesMax);
+    const result = 'x'.repeat(rpcLimits.frameBytesMax);
     expect(() => encodeMessage({ kind: 'result', id: 1, result })).toThrow(RangeError);
   });
 
   it('is measured in bytes, not characters, against the frame size limit', () => {
     const frame = (letters: number) => JSON.stringify({ jsonrpc: '2.0', id: 1, result: 'é'.repeat(letters) });
     expect(decodeMessage(frame(1000))).toBeDefined();
-    expect(decodeMessage(frame(limits.frameBytesMax / 2))).toBeUndefined();
+    expect(decodeMessage(frame(rpcLimits.frameBytesMax / 2))).toBeUndefined();
   });
 });
 

@@ -1,9 +1,9 @@
 /** Encodes and decodes the subset of JSON-RPC 2.0 that this protocol uses: integer IDs, no batches and no notifications. */
 import * as z from 'zod';
-import { limits } from './limits.js';
+import { rpcLimits } from './limits.js';
 
 const envelope = { jsonrpc: z.literal('2.0'), id: z.int().min(0) };
-const errorText = z.string().max(limits.messageCharsMax);
+const errorText = z.string().max(rpcLimits.messageCharsMax);
 
 const request = z.strictObject({
   ...envelope,
@@ -26,19 +26,19 @@ const messageSchema = z.union([
   result.transform(({ jsonrpc: _, ...rest }) => ({ kind: 'result' as const, ...rest })),
   failure.transform(({ jsonrpc: _, ...rest }) => ({ kind: 'failure' as const, ...rest })),
 ]);
-export type Message = z.infer<typeof messageSchema>;
+export type RpcMessage = z.infer<typeof messageSchema>;
 
 /** Encodes a message as one frame. Throws a RangeError if it exceeds the frame size limit. */
-export function encodeMessage({ kind: _, ...body }: Message): string {
+export function encodeMessage({ kind: _, ...body }: RpcMessage): string {
   const text = JSON.stringify({ jsonrpc: '2.0', ...body });
-  if (Buffer.byteLength(text) > limits.frameBytesMax)
+  if (Buffer.byteLength(text) > rpcLimits.frameBytesMax)
     throw new RangeError('message exceeds the maximum frame size');
   return text;
 }
 
 /** Decodes a frame, or returns undefined if it is not a valid message. Never throws. */
-export function decodeMessage(text: string, attachment?: Uint8Array): Message | undefined {
-  if (Buffer.byteLength(text) > limits.frameBytesMax) return undefined;
+export function decodeMessage(text: string, attachment?: Uint8Array): RpcMessage | undefined {
+  if (Buffer.byteLength(text) > rpcLimits.frameBytesMax) return undefined;
   let body: unknown;
   try {
     body = JSON.parse(text);

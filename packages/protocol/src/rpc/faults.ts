@@ -2,10 +2,10 @@
  * RPC errors that are sent to the caller. Each Fault has a kind and an optional hint for the operator. The kind
  * determines whether the call can be retried. Stack traces and underlying errors are never sent.
  */
-import { limits } from './limits.js';
+import { rpcLimits } from './limits.js';
 
 /** JSON-RPC error codes: the five standard codes, followed by our own. */
-export const faultCodes = {
+export const rpcFaultCodes = {
   malformed: -32700,
   invalidRequest: -32600,
   unknownMethod: -32601,
@@ -22,10 +22,10 @@ export const faultCodes = {
   /** The operation failed on the host, for example because of an I/O error, a permission error or a missing binary. */
   failed: 4005,
 } as const;
-export type FaultKind = keyof typeof faultCodes;
+export type RpcFaultKind = keyof typeof rpcFaultCodes;
 
-const kindsByCode = new Map<number, FaultKind>(
-  Object.entries(faultCodes).map(([kind, code]) => [code, kind as FaultKind]),
+const kindsByCode = new Map<number, RpcFaultKind>(
+  Object.entries(rpcFaultCodes).map(([kind, code]) => [code, kind as RpcFaultKind]),
 );
 
 /**
@@ -41,14 +41,14 @@ export class Fault extends Error {
   readonly hint: string | undefined;
 
   constructor(
-    readonly kind: FaultKind,
+    readonly kind: RpcFaultKind,
     message: string,
     hint?: string,
     options?: ErrorOptions,
   ) {
     // Truncate the message and hint so that they never exceed the protocol's length limit.
-    super(message.slice(0, limits.messageCharsMax), options);
-    this.hint = hint?.slice(0, limits.messageCharsMax);
+    super(message.slice(0, rpcLimits.messageCharsMax), options);
+    this.hint = hint?.slice(0, rpcLimits.messageCharsMax);
   }
 
   get retryable(): boolean {
@@ -56,7 +56,7 @@ export class Fault extends Error {
   }
 
   get code(): number {
-    return faultCodes[this.kind];
+    return rpcFaultCodes[this.kind];
   }
 
   /** Builds a fault from an error response. Unknown codes map to `internal`. */

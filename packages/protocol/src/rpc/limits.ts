@@ -1,5 +1,5 @@
 /** Size, time and concurrency limits for connections to an agent. */
-export const limits = {
+export const rpcLimits = {
   /**
    * Maximum size of a WebSocket message. The limit is chosen to fit a full `events.read` response. A spec is much
    * smaller: under 64 KiB for seven nodes, including PEM chains.

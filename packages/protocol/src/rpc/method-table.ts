@@ -1,7 +1,7 @@
 /** The structure of an RPC method table and the types derived from it. */
 import * as z from 'zod';
 import type { CallerRole } from '../enrolment/identity.js';
-import { limits } from './limits.js';
+import { rpcLimits } from './limits.js';
 
 interface MethodDefinition {
   readonly roles: readonly CallerRole[];
@@ -15,13 +15,13 @@ export function defineMethods<T extends MethodTable>(table: T): T {
   return table;
 }
 
-export type Params<T extends MethodTable, M extends keyof T> = z.infer<T[M]['params']>;
-export type ResultOf<T extends MethodTable, M extends keyof T> = z.infer<T[M]['result']>;
+export type RpcParams<T extends MethodTable, M extends keyof T> = z.infer<T[M]['params']>;
+export type RpcResult<T extends MethodTable, M extends keyof T> = z.infer<T[M]['result']>;
 
 /** The handlers for a method table. A missing handler is a compile error. */
-export type Handlers<T extends MethodTable, Context> = {
-  readonly [M in keyof T]: (params: Params<T, M>, context: Context) => Promise<ResultOf<T, M>>;
+export type RpcHandlers<T extends MethodTable, Context> = {
+  readonly [M in keyof T]: (params: RpcParams<T, M>, context: Context) => Promise<RpcResult<T, M>>;
 };
 
 /** PEM text, with a size limit that is enforced before parsing. */
-export const pemSchema = z.string().min(1).max(limits.requestPemBytesMax).startsWith('-----BEGIN ');
+export const pemSchema = z.string().min(1).max(rpcLimits.requestPemBytesMax).startsWith('-----BEGIN ');

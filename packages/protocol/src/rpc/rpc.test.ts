@@ -6,10 +6,10 @@ import type { CallerRole } from '../enrolment/identity.js';
 import { agentMethods } from '../methods.js';
 import { channelPair } from '../testing/channel-pair.js';
 import { encodeMessage } from './codec.js';
-import { Fault, faultCodes, LinkError } from './faults.js';
-import { closeCodes, limits } from './limits.js';
-import { defineMethods, type Handlers } from './method-table.js';
-import { type PeerTimers, rpcClient, type ServeEvents, serveRpc } from './rpc.js';
+import { Fault, LinkError, rpcFaultCodes } from './faults.js';
+import { closeCodes, rpcLimits } from './limits.js';
+import { defineMethods, type RpcHandlers } from './method-table.js';
+import { type RpcServerEvents, type RpcTimers, rpcClient, serveRpc } from './rpc.js';
 
 const table = defineMethods({
   'echo.text': {
@@ -22,7 +22,7 @@ const table = defineMethods({
 type Table = typeof table;
 
 /** Timers that the test fires manually. */
-class ManualTimers implements PeerTimers {
+class ManualTimers implements RpcTimers {
   private readonly waiting = new Set<{ ms: number; fire: () => void }>();
   start(ms: number, fire: () => void) {
     const timer = { ms, fire };
@@ -42,8 +42,8 @@ class ManualTimers implements PeerTimers {
 
 interface Setup {
   readonly role?: CallerRole;
-  readonly handlers?: Partial<Handlers<Table, undefined>>;
-  readonly events?: ServeEvents;
+  readonly handlers?: Partial<RpcHandlers<Table, undefined>>;
+  readonly events?: RpcServerEvents;
 }
 
 function link({ role = 'coordinator', handlers = {}, events = {} }: Setup = {}) {
@@ -51,7 +51,10 @@ function link({ role = 'coordinator', handlers = {}, events = {} }: Setup = {}) 
   const timers = new ManualTimers();
   const stop = vi.fn(async () => ({}));
   const caller = rpcClient(near, table, timers);
-  const own: Handlers<Table, undefined> = { 'echo.text': async ({ text }) => ({ text }), 'etcd.stop': stop };
+  const own: RpcHandlers<Table, undefined> = {
+    'echo.text': async ({ text }) => ({ text }),
+    'etcd.stop': stop,
+  };
   serveRpc(far, table, role, { ...own, ...handlers }, undefined, events);
   return { near, far, timers, stop, caller };
 }
@@ -74,7 +77,7 @@ describe('a call', () => {
     });
     const calls = ['a', 'b', 'c'].map((text) => caller.call('echo.text', { text }));
     await settled();
-    for (const answer of release.reverse()) answer();
+    for (const respond of release.reverse()) respond();
     await expect(Promise.all(calls)).resolves.toEqual([{ text: 'a' }, { text: 'b' }, { text: 'c' }]);
   });
 
@@ -96,7 +99,7 @@ describe('a call', () => {
     });
     await expect(caller.call('etcd.stop', {})).rejects.toMatchObject({
       kind: 'failed',
-      message: 'x'.repeat(limits.messageCharsMax),
+      message: 'x'.repeat(rpcLimits.messageCharsMax),
     });
     expect(near.closed).toBeUndefined();
   });
@@ -118,7 +121,7 @@ describe('a call', () => {
 
   it('larger than a frame is not sent and leaks no timer', async () => {
     const { caller, near, timers } = link();
-    await expect(caller.call('echo.text', { text: 'x'.repeat(limits.frameBytesMax) })).rejects.toThrow(
+    await expect(caller.call('echo.text', { text: 'x'.repeat(rpcLimits.frameBytesMax) })).rejects.toThrow(
       RangeError,
     );
     expect(near.sent).toEqual([]);
@@ -139,16 +142,16 @@ describe('a call', () => {
   });
 
   it('times out without a response, and the late response is ignored', async () => {
-    let answer = () => {};
+    let respond = () => {};
     const { caller, timers, near } = link({
-      handlers: { 'etcd.stop': () => new Promise((resolve) => (answer = () => resolve({}))) },
+      handlers: { 'etcd.stop': () => new Promise((resolve) => (respond = () => resolve({}))) },
     });
     const call = caller.call('etcd.stop', {}, 1_000);
     await settled();
     timers.advance(999);
     timers.advance(1_000);
     await expect(call).rejects.toMatchObject({ name: 'LinkError', kind: 'timeout' });
-    answer();
+    respond();
     await settled();
     expect(near.closed).toBeUndefined();
     await expect(caller.call('echo.text', { text: 'next' })).resolves.toEqual({ text: 'next' });
@@ -177,11 +180,11 @@ describe('a call', () => {
     const { caller, near } = link({
       handlers: { 'etcd.stop': () => new Promise((resolve) => release.push(() => resolve({}))) },
     });
-    const calls = Array.from({ length: limits.requestsInFlightMax }, () => caller.call('etcd.stop', {}));
+    const calls = Array.from({ length: rpcLimits.requestsInFlightMax }, () => caller.call('etcd.stop', {}));
     await expect(caller.call('etcd.stop', {})).rejects.toMatchObject({ kind: 'overloaded' });
     await settled();
-    expect(near.sent).toHaveLength(limits.requestsInFlightMax);
-    for (const answer of release) answer();
+    expect(near.sent).toHaveLength(rpcLimits.requestsInFlightMax);
+    for (const respond of release) respond();
     await Promise.all(calls);
     await expect(caller.call('echo.text', { text: 'a' })).resolves.toEqual({ text: 'a' });
   });
@@ -245,7 +248,7 @@ describe('the RPC server', () => {
     const { near, far } = link({ events: { onRefused } });
     near.send(JSON.stringify({ jsonrpc: '2.0', id: 1, method, params: {} }));
     await settled();
-    expect(JSON.parse(far.sent[0]!)).toMatchObject({ id: 1, error: { code: faultCodes.unknownMethod } });
+    expect(JSON.parse(far.sent[0]!)).toMatchObject({ id: 1, error: { code: rpcFaultCodes.unknownMethod } });
     expect(onRefused).toHaveBeenCalledWith(method, 'unknownMethod');
     expect(far.closed).toBeUndefined();
   });
@@ -257,12 +260,12 @@ describe('the RPC server', () => {
     await settled();
     const [first, second] = far.sent.map((frame) => JSON.parse(frame));
     expect(first.error).toMatchObject({
-      code: faultCodes.invalidParams,
+      code: rpcFaultCodes.invalidParams,
       message: expect.stringContaining('text:'),
     });
     expect(first.error.message).toContain('extra');
     expect(far.sent.join()).not.toMatch(/31337|hunter2/);
-    expect(second.error.code).toBe(faultCodes.invalidParams);
+    expect(second.error.code).toBe(rpcFaultCodes.invalidParams);
     expect(stop).not.toHaveBeenCalled();
   });
 
@@ -289,7 +292,7 @@ describe('the RPC server', () => {
   it('returns an internal fault if a result is larger than a frame', async () => {
     const onError = vi.fn();
     const { caller } = link({
-      handlers: { 'echo.text': async () => ({ text: 'x'.repeat(limits.frameBytesMax) }) },
+      handlers: { 'echo.text': async () => ({ text: 'x'.repeat(rpcLimits.frameBytesMax) }) },
       events: { onError },
     });
     await expect(caller.call('echo.text', { text: '' })).rejects.toMatchObject({ kind: 'internal' });
@@ -303,16 +306,19 @@ describe('the RPC server', () => {
       handlers: { 'etcd.stop': () => new Promise((resolve) => release.push(() => resolve({}))) },
       events: { onRefused },
     });
-    const ask = (id: number) =>
+    const sendRequest = (id: number) =>
       near.send(encodeMessage({ kind: 'request', id, method: 'etcd.stop', params: {} }));
-    for (let id = 0; id < limits.requestsInFlightMax + 2; id += 1) ask(id);
+    for (let id = 0; id < rpcLimits.requestsInFlightMax + 2; id += 1) sendRequest(id);
     await settled();
-    expect(far.sent.map((frame) => JSON.parse(frame).error.code)).toEqual([faultCodes.busy, faultCodes.busy]);
-    expect(release).toHaveLength(limits.requestsInFlightMax);
+    expect(far.sent.map((frame) => JSON.parse(frame).error.code)).toEqual([
+      rpcFaultCodes.busy,
+      rpcFaultCodes.busy,
+    ]);
+    expect(release).toHaveLength(rpcLimits.requestsInFlightMax);
     expect(onRefused).toHaveBeenCalledTimes(2);
-    for (const answer of release.splice(0)) answer();
+    for (const respond of release.splice(0)) respond();
     await settled();
-    ask(99);
+    sendRequest(99);
     await settled();
     expect(release).toHaveLength(1);
   });
@@ -332,15 +338,15 @@ describe('the RPC server', () => {
   });
 
   it('sends no response if the link closed while the handler was running', async () => {
-    let answer = () => {};
+    let respond = () => {};
     const { near, far, caller } = link({
-      handlers: { 'etcd.stop': () => new Promise((resolve) => (answer = () => resolve({}))) },
+      handlers: { 'etcd.stop': () => new Promise((resolve) => (respond = () => resolve({}))) },
     });
     const call = caller.call('etcd.stop', {}).catch(() => {});
     await settled();
     near.close(closeCodes.normal, '');
     await call;
-    answer();
+    respond();
     await settled();
     expect(far.sent).toEqual([]);
   });

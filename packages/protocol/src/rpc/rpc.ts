@@ -3,10 +3,10 @@
  * table, and limit the number of in-flight requests. Every call has a timeout.
  */
 import type { CallerRole } from '../enrolment/identity.js';
-import { decodeMessage, encodeMessage, type Message } from './codec.js';
+import { decodeMessage, encodeMessage, type RpcMessage } from './codec.js';
 import { Fault, LinkError } from './faults.js';
-import { closeCodes, limits } from './limits.js';
-import type { Handlers, MethodTable, Params, ResultOf } from './method-table.js';
+import { closeCodes, rpcLimits } from './limits.js';
+import type { MethodTable, RpcHandlers, RpcParams, RpcResult } from './method-table.js';
 
 /** A typed client for the RPC methods defined in `T`. */
 export interface RpcClient<T extends MethodTable> {
@@ -19,13 +19,13 @@ export interface RpcClient<T extends MethodTable> {
    */
   call<M extends keyof T & string>(
     method: M,
-    params: Params<T, M>,
+    params: RpcParams<T, M>,
     timeoutMs?: number,
-  ): Promise<ResultOf<T, M>>;
+  ): Promise<RpcResult<T, M>>;
 }
 
 /** Server callbacks for rejected requests and unexpected errors. Each error is reported once. */
-export interface ServeEvents {
+export interface RpcServerEvents {
   onRefused?(
     method: string,
     kind: 'malformed' | 'unknownMethod' | 'invalidParams' | 'unauthorised' | 'busy',
@@ -34,11 +34,11 @@ export interface ServeEvents {
 }
 
 /** Timers are injected so that simulated time can drive timeouts. */
-export interface PeerTimers {
+export interface RpcTimers {
   start(ms: number, fire: () => void): { cancel(): void };
 }
 
-const systemTimers: PeerTimers = {
+const systemTimers: RpcTimers = {
   start(ms, fire) {
     const timer = setTimeout(fire, ms);
     timer.unref();
@@ -46,16 +46,16 @@ const systemTimers: PeerTimers = {
   },
 };
 
-type Request = Extract<Message, { kind: 'request' }>;
-type Answer = Exclude<Message, Request>;
+type Request = Extract<RpcMessage, { kind: 'request' }>;
+type RpcResponse = Exclude<RpcMessage, Request>;
 
 /** Creates a client. Once the channel closes, all pending and future calls reject with a LinkError. */
 export function rpcClient<T extends MethodTable>(
-  channel: Channel,
+  channel: RpcChannel,
   table: T,
   timers = systemTimers,
 ): RpcClient<T> {
-  const open = new Map<number, { settle: (answer: Answer) => void; fail: (error: Error) => void }>();
+  const open = new Map<number, { settle: (response: RpcResponse) => void; fail: (error: Error) => void }>();
   let nextId = 1;
   let closed: LinkError | undefined;
 
@@ -82,16 +82,16 @@ export function rpcClient<T extends MethodTable>(
   }
 
   return {
-    async call(method, params, timeoutMs = limits.requestMsDefault) {
+    async call(method, params, timeoutMs = rpcLimits.requestMsDefault) {
       const definition = table[method]!;
       const { attachment, ...checked } = definition.params.parse(params) as { attachment?: Uint8Array };
       if (closed !== undefined) throw closed;
-      if (open.size >= limits.requestsInFlightMax) {
+      if (open.size >= rpcLimits.requestsInFlightMax) {
         throw new LinkError('overloaded', `${open.size} requests are already in flight`);
       }
       const id = nextId++;
       const frame = encodeMessage({ kind: 'request', id, method, params: checked });
-      const answer = await new Promise<Answer>((resolve, reject) => {
+      const response = await new Promise<RpcResponse>((resolve, reject) => {
         const timer = timers.start(timeoutMs, () => finish(() => reject(timeout(method, timeoutMs))));
         const finish = (act: () => void) => {
           timer.cancel();
@@ -104,10 +104,10 @@ export function rpcClient<T extends MethodTable>(
         });
         channel.send(frame, attachment);
       });
-      if (answer.kind === 'failure') {
-        throw Fault.fromWire(answer.error.code, answer.error.message, answer.error.data?.hint);
+      if (response.kind === 'failure') {
+        throw Fault.fromWire(response.error.code, response.error.message, response.error.data?.hint);
       }
-      const result = definition.result.safeParse(answer.result);
+      const result = definition.result.safeParse(response.result);
       if (!result.success) {
         const why = `invalid response to ${method}: ${problems(result.error)}`;
         throw new Fault('internal', why, versionHint);
@@ -119,29 +119,29 @@ export function rpcClient<T extends MethodTable>(
 
 /** Serves requests from a caller that has already been authenticated as `role`. */
 export function serveRpc<T extends MethodTable, Context>(
-  channel: Channel,
+  channel: RpcChannel,
   table: T,
   role: CallerRole,
-  handlers: Handlers<T, Context>,
+  handlers: RpcHandlers<T, Context>,
   context: Context,
-  events: ServeEvents = {},
+  events: RpcServerEvents = {},
 ): void {
   let inFlight = 0;
   // Ignore frames that arrive after a close was requested.
-  let ended = false;
+  let isClosed = false;
   channel.onClose(() => {
-    ended = true;
+    isClosed = true;
   });
   channel.onFrame((text, attachment) => {
-    if (ended) return;
+    if (isClosed) return;
     const message = decodeMessage(text, attachment);
     if (message?.kind !== 'request') {
-      ended = true;
+      isClosed = true;
       events.onRefused?.('?', 'malformed');
       channel.close(closeCodes.malformed, 'not a JSON-RPC 2.0 request');
       return;
     }
-    if (inFlight >= limits.requestsInFlightMax) {
+    if (inFlight >= rpcLimits.requestsInFlightMax) {
       events.onRefused?.(message.method, 'busy');
       reply(message.id, new Fault('busy', `${inFlight} requests are already in flight`));
       return;
@@ -154,7 +154,7 @@ export function serveRpc<T extends MethodTable, Context>(
   async function serve({ id, method, params }: Request): Promise<void> {
     inFlight += 1;
     try {
-      const result = await answer(method, params);
+      const result = await response(method, params);
       const { attachment, ...fields } = (result ?? {}) as { attachment?: Uint8Array };
       channel.send(encodeMessage({ kind: 'result', id, result: attachment ? fields : result }), attachment);
     } catch (error) {
@@ -164,7 +164,7 @@ export function serveRpc<T extends MethodTable, Context>(
     }
   }
 
-  async function answer(method: string, params: unknown): Promise<unknown> {
+  async function response(method: string, params: unknown): Promise<unknown> {
     const definition = Object.hasOwn(table, method) ? table[method] : undefined;
     if (definition === undefined) {
       events.onRefused?.(method, 'unknownMethod');
@@ -215,7 +215,7 @@ function problems(error: { issues: readonly { path: readonly PropertyKey[]; mess
  * The interface for sending and receiving frames. Production uses a WebSocket over mutual TLS; tests and the simulator
  * provide their own implementations.
  */
-export interface Channel {
+export interface RpcChannel {
   /**
    * Queues one frame. Never throws; the channel closes if it cannot send. A parameter or result field named `attachment` travels
    * as raw bytes alongside the JSON text.

@@ -6,31 +6,31 @@ import { sha256Schema } from './scalars.js';
  * Chunk size before base64 encoding. A chunk must be small enough to fit in one WebSocket message and to be synced to a
  * slow disk before the RPC times out.
  */
-export const pieceBytesMax = 1024 * 1024;
+export const fileChunkBytesMax = 1024 * 1024;
 
-const pieceBase64 = z
+const chunkBase64 = z
   .string()
-  .max(Math.ceil(pieceBytesMax / 3) * 4)
+  .max(Math.ceil(fileChunkBytesMax / 3) * 4)
   .regex(/^[A-Za-z0-9+/]*={0,2}$/, 'is not base64');
 
 /** A file chunk that starts at `offset`. `sha256` identifies the file. */
-export const pieceSchema = z.strictObject({
+export const fileChunkSchema = z.strictObject({
   sha256: sha256Schema,
   offset: z.int().min(0),
-  data: pieceBase64,
+  data: chunkBase64,
 });
-export type Piece = z.infer<typeof pieceSchema>;
+export type FileChunk = z.infer<typeof fileChunkSchema>;
 
 /** A chunk that is sent as raw bytes, which takes much less CPU time than base64 in JSON. */
-export const binaryPieceSchema = z.strictObject({
+export const binaryChunkSchema = z.strictObject({
   sha256: sha256Schema,
   offset: z.int().min(0),
   attachment: z.custom<Uint8Array>(
-    (value) => value instanceof Uint8Array && value.length <= pieceBytesMax,
-    `must be at most ${pieceBytesMax} raw bytes`,
+    (value) => value instanceof Uint8Array && value.length <= fileChunkBytesMax,
+    `must be at most ${fileChunkBytesMax} raw bytes`,
   ),
 });
-export type BinaryPiece = z.infer<typeof binaryPieceSchema>;
+export type BinaryChunk = z.infer<typeof binaryChunkSchema>;
 
 /** The number of bytes received so far. The next chunk must start at this offset. */
-export const receivedSchema = z.strictObject({ received: z.int().min(0) });
+export const bytesReceivedSchema = z.strictObject({ received: z.int().min(0) });

@@ -2,9 +2,9 @@
  * A connected pair of in-memory channels for RPC tests. Frames are delivered in order in a later microtask. Latency,
  * loss and link limits are not simulated.
  */
-import type { Channel } from '../rpc/rpc.js';
+import type { RpcChannel } from '../rpc/rpc.js';
 
-export interface TestChannel extends Channel {
+export interface TestChannel extends RpcChannel {
   /** Every frame this end has sent. */
   readonly sent: readonly string[];
   /** The close code and reason, regardless of which side closed the channel. */

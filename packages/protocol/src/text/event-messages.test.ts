@@ -1,18 +1,18 @@
 import { expect, test } from 'vitest';
 import {
   formatGuardReasons,
+  formatStepMessage,
   isRefusalMessage,
   parseStepMessage,
   refusedByGuardsMessage,
   refusedRequestMessage,
-  stepMessage,
   withoutGuardNames,
 } from './event-messages.js';
 
 const failed = [{ guard: 'quorum', ok: false, reason: '1 of 3 voters are healthy' }];
 
 test('a step message keeps the format of earlier releases and can be read back', () => {
-  const message = stepMessage('startEtcd', 'exit: 1\nsee the log');
+  const message = formatStepMessage('startEtcd', 'exit: 1\nsee the log');
   expect(message).toBe('startEtcd: exit: 1\nsee the log');
   expect(parseStepMessage(message)).toEqual({ step: 'startEtcd', detail: 'exit: 1\nsee the log' });
   expect(parseStepMessage('startEtcd')).toEqual({ step: 'startEtcd', detail: '' });

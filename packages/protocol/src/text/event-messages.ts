@@ -2,11 +2,11 @@
  * Writes and reads the event messages that have a structure. An event has no field for its step or for a refusal, and
  * agents keep the events that earlier releases recorded, so these formats are part of the wire protocol.
  */
-import type { GuardView } from '../schemas/member/healing.js';
+import type { GuardResultView } from '../schemas/member/healing.js';
 import { waitCauses } from '../schemas/member/waits.js';
 
 /** The message about a healing step. If there is no detail, the message is the step's name alone. */
-export function stepMessage(step: string, detail: string): string {
+export function formatStepMessage(step: string, detail: string): string {
   return `${step}: ${detail}`;
 }
 
@@ -17,10 +17,10 @@ export function parseStepMessage(message: string): { readonly step: string; read
 }
 
 /** Precedes the list of an application's key prefixes, which ends its message. Support bundles omit the list. */
-export const prefixListIntro = 'by live data, without history: ';
+export const keyPrefixListLabel = 'by live data, without history: ';
 
 /** Lists safety checks, as in `quorum: 1 of 3 ...; paused: ...`. */
-export function formatGuardReasons(guards: readonly GuardView[]): string {
+export function formatGuardReasons(guards: readonly GuardResultView[]): string {
   return guards.map(({ guard, reason }) => `${guard}: ${reason}`).join('; ');
 }
 
@@ -36,7 +36,7 @@ export function refusedRequestMessage(by: string, why: string): string {
 }
 
 /** `what` must not contain a colon. */
-export function refusedByGuardsMessage(what: string, by: string, failed: readonly GuardView[]): string {
+export function refusedByGuardsMessage(what: string, by: string, failed: readonly GuardResultView[]): string {
   return `${what} (requested by ${by}): ${formatGuardReasons(failed)}`;
 }
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { sizeText, timeText } from './quantities.js';
+import { formatBytes, formatDuration } from './quantities.js';
 
 it.each([
   [0, '0 B'],
@@ -9,7 +9,7 @@ it.each([
   [160 * 1024 ** 2, '160 MiB'],
   [8 * 1024 ** 3, '8.00 GiB'],
 ])('formats %d bytes as %s', (bytes, text) => {
-  expect(sizeText(bytes)).toBe(text);
+  expect(formatBytes(bytes)).toBe(text);
 });
 
 it.each([
@@ -21,5 +21,5 @@ it.each([
   [86_400_000, '24 h'],
   [7 * 86_400_000, '7 days'],
 ])('formats %d ms as %s', (ms, text) => {
-  expect(timeText(ms)).toBe(text);
+  expect(formatDuration(ms)).toBe(text);
 });

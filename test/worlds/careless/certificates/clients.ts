@@ -2,30 +2,36 @@
 import { cpSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { sleep } from '../../../support/index.js';
-import type { Inspector, Serving } from '../inspector.js';
-import type { Site } from '../site.js';
-import { type Attempt, type Client, gatewayUser, type Tool, tools } from './connect.js';
+import type { ClusterInspector, ServingMember } from '../inspector.js';
+import type { TestSite } from '../site.js';
+import {
+  type ClientTool,
+  type ConnectionAttempt,
+  clientTools,
+  type DeployedClient,
+  gatewayUser,
+} from './connect.js';
 
 const pauseMs = 300;
 const attemptsMax = 10;
-const toolNames = Object.keys(tools) as Tool[];
+const toolNames = Object.keys(clientTools) as ClientTool[];
 
-export class Clients {
+export class TlsClients {
   /** Must be able to connect at any moment. */
-  valid: Client[] = [];
+  valid: DeployedClient[] = [];
   /** Revoked, or issued by a CA that is no longer trusted. */
-  readonly denied: Client[] = [];
+  readonly denied: DeployedClient[] = [];
   /** Successful connections. */
   connections = 0;
   private serial = 0;
 
   constructor(
-    private readonly site: Site,
-    private readonly inspector: Inspector,
+    private readonly site: TestSite,
+    private readonly inspector: ClusterInspector,
   ) {}
 
   /** Copies the output of `certs client`. */
-  deploy(name: string, caFile?: string): Client {
+  deploy(name: string, caFile?: string): DeployedClient {
     const dir = join(this.site.cluster.dir, 'deployed', `${name}-${this.serial++}`);
     cpSync(join(this.site.cluster.dir, name), dir, { recursive: true });
     const client = { name, dir, caFile: caFile ?? join(dir, 'ca.pem') };
@@ -37,7 +43,7 @@ export class Clients {
   }
 
   /** A leaked copy of the operator's files. */
-  async copyOperator(): Promise<Client> {
+  async copyOperator(): Promise<DeployedClient> {
     const { cluster } = this.site;
     const variables = await cluster.etcdctlVariables();
     for (const [variable, file] of Object.entries({
@@ -52,7 +58,7 @@ export class Clients {
   }
 
   /** Stops checking these clients. */
-  release(clients: readonly Client[]): void {
+  release(clients: readonly DeployedClient[]): void {
     this.valid = this.valid.filter((client) => !clients.includes(client));
   }
 
@@ -62,8 +68,8 @@ export class Clients {
     const rejections: string[] = [];
     let isRunning = pairs.length > 0;
     const loops = toolNames.map(async (tool) => {
-      for (let turn = this.serial; isRunning; turn++) {
-        const [client, member] = pairs[turn % pairs.length]!;
+      for (let iteration = this.serial; isRunning; iteration++) {
+        const [client, member] = pairs[iteration % pairs.length]!;
         const { result, output } = await this.connect(tool, client, member, 2);
         if (result === 'rejected') rejections.push(output);
         if (isRunning) await sleep(pauseMs);
@@ -115,16 +121,21 @@ export class Clients {
       throw new Error(`authentication should be ${isOn ? 'on' : 'off'}: ${output}`);
   }
 
-  private pairs(clients: readonly Client[]): [Client, Serving][] {
+  private pairs(clients: readonly DeployedClient[]): [DeployedClient, ServingMember][] {
     return clients.flatMap((client) =>
-      this.inspector.members.map((member): [Client, Serving] => [client, member]),
+      this.inspector.members.map((member): [DeployedClient, ServingMember] => [client, member]),
     );
   }
 
-  private async connect(tool: Tool, client: Client, member: Serving, seconds: number): Promise<Attempt> {
+  private async connect(
+    tool: ClientTool,
+    client: DeployedClient,
+    member: ServingMember,
+    seconds: number,
+  ): Promise<ConnectionAttempt> {
     const key = `w/${tool}/${this.serial++}`;
     const { etcdctl } = this.site.cluster.binaries;
-    const { result, output } = await tools[tool]({ client, member, etcdctl, key, seconds });
+    const { result, output } = await clientTools[tool]({ client, member, etcdctl, key, seconds });
     if (result === 'written') this.inspector.acknowledged.push(key);
     if (result === 'written' || result === 'connected') this.connections += 1;
     return { result, output: `${tool} as ${basename(client.dir)} on ${member.node.name}: ${output}` };

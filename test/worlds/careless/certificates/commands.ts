@@ -1,46 +1,46 @@
 /** The table of certificate and authentication commands, with the effect that each must have on the clients. */
 import { etcdctl } from '../../loopback/etcd-access.js';
 import type { SimChance } from '../../simulated/chance.js';
-import { type Client, gatewayUser, password } from './connect.js';
-import { createHierarchy } from './hierarchy.js';
-import type { Operator } from './operator.js';
+import { type DeployedClient, gatewayUser, password } from './connect.js';
+import { createCaHierarchy } from './hierarchy.js';
+import type { CertificateOperator } from './operator.js';
 
 /** The test's own record of the cluster. */
-export interface Model {
+export interface ExpectedPkiState {
   /** The company CAs in the topology. */
   cas: object;
   /** Set from the start of a rotation of the etcd CA until `--finish` or `--abort`. */
-  previous?: { readonly cas: object; readonly clients: readonly Client[] } | undefined;
+  previous?: { readonly cas: object; readonly clients: readonly DeployedClient[] } | undefined;
   auth: 'no users' | 'on' | 'off';
 }
 
-export interface Command {
+export interface CertificateCommand {
   /** Without `--yes`. */
   readonly args: readonly string[];
   readonly mustBeRefused?: true;
   /** Clients that may lose access once the command starts, and must have lost it after `complete`. */
-  readonly denies?: readonly Client[];
+  readonly denies?: readonly DeployedClient[];
   /** The operator's remaining steps. */
   complete?(): Promise<unknown>;
 }
 
 interface Draft {
-  readonly operator: Operator;
-  readonly model: Model;
+  readonly operator: CertificateOperator;
+  readonly model: ExpectedPkiState;
   readonly chance: SimChance;
 }
 
 interface Row {
   /** The weights outside a rotation and while the previous and new CAs overlap. */
   readonly weights: readonly [number, number];
-  draw(draft: Draft): Command | Promise<Command>;
+  draw(draft: Draft): CertificateCommand | Promise<CertificateCommand>;
 }
 
 const applications = ['app', gatewayUser];
 const rotateCa = ['certs', 'rotate-ca'];
 const restartPending = ['restart', '--pending', '--yes'];
 
-export const commands: Readonly<Record<string, Row>> = {
+export const certificateCommands: Readonly<Record<string, Row>> = {
   renew: {
     weights: [2, 2],
     draw: ({ chance }) => ({ args: ['certs', 'renew', ...chance.pick([[], [], ['--due'], ['etcd1']])] }),
@@ -52,33 +52,33 @@ export const commands: Readonly<Record<string, Row>> = {
   },
   stolen: { weights: [3, 0], draw: stolen },
   finish: { weights: [0, 4], draw: finish },
-  abort: { weights: [0, 3], draw: abort },
+  abort: { weights: [0, 3], draw: abortRotationCommand },
   revoke: { weights: [2, 2], draw: revoke },
   auth: { weights: [2, 2], draw: auth },
   mistake: { weights: [1, 1], draw: mistake },
 };
 
-async function rotate(draft: Draft): Promise<Command> {
+async function rotate(draft: Draft): Promise<CertificateCommand> {
   const { operator, model, chance } = draft;
   model.previous = { cas: model.cas, clients: [...operator.clients.valid] };
   await chooseSuccessor(draft);
   return { args: [...rotateCa, ...chance.pick([[], [], ['etcd']])], complete: () => issueAll(operator) };
 }
 
-async function stolen(draft: Draft): Promise<Command> {
+async function stolen(draft: Draft): Promise<CertificateCommand> {
   const { operator } = draft;
   await chooseSuccessor(draft);
   const denies = [...operator.clients.valid, await operator.clients.copyOperator()];
   return { args: [...rotateCa, '--stolen'], denies, complete: () => issueAll(operator) };
 }
 
-function finish({ operator, model }: Draft): Command {
+function finish({ operator, model }: Draft): CertificateCommand {
   const denies = model.previous!.clients;
   model.previous = undefined;
   return { args: [...rotateCa, '--finish'], denies, complete: () => operator.must(restartPending) };
 }
 
-export function abort({ operator, model, chance }: Draft): Command {
+export function abortRotationCommand({ operator, model, chance }: Draft): CertificateCommand {
   const { clients } = operator;
   const previous = model.previous!;
   // Certificates from the abandoned CA are not guaranteed to work or to fail.
@@ -94,7 +94,7 @@ export function abort({ operator, model, chance }: Draft): Command {
   };
 }
 
-async function revoke({ operator, chance }: Draft): Promise<Command> {
+async function revoke({ operator, chance }: Draft): Promise<CertificateCommand> {
   const { clients } = operator;
   if (chance.happens(0.3))
     return { args: ['certs', 'revoke', '--operator'], denies: [await clients.copyOperator()] };
@@ -103,7 +103,7 @@ async function revoke({ operator, chance }: Draft): Promise<Command> {
   return { args: ['certs', 'revoke', name], denies, complete: () => operator.issue(name) };
 }
 
-async function auth({ operator, model }: Draft): Promise<Command> {
+async function auth({ operator, model }: Draft): Promise<CertificateCommand> {
   const { cluster } = operator.site;
   if (model.auth === 'no users') {
     if (await operator.attempt(['auth', 'enable', '--yes']))
@@ -119,7 +119,7 @@ async function auth({ operator, model }: Draft): Promise<Command> {
   return { args: ['auth', model.auth === 'on' ? 'enable' : 'disable'] };
 }
 
-function mistake({ model, chance }: Draft): Command {
+function mistake({ model, chance }: Draft): CertificateCommand {
   const outOfOrder =
     model.previous === undefined ? ['rotate-ca --finish', 'rotate-ca --abort'] : ['rotate-ca'];
   const typos = ['rotate-ca --finish --abort', 'rotate-ca ectd', 'revoke ap', 'renew etcd'];
@@ -133,11 +133,11 @@ function mistake({ model, chance }: Draft): Command {
 async function chooseSuccessor({ operator, model, chance }: Draft): Promise<void> {
   const shape = { depth: chance.int(1, 3), traits: [] };
   model.cas = chance.happens(0.5)
-    ? { etcdCa: (await createHierarchy(operator.site.cluster.dir, shape)).setting }
+    ? { etcdCa: (await createCaHierarchy(operator.site.cluster.dir, shape)).setting }
     : {};
   await operator.must(operator.nameCas(model.cas));
 }
 
-async function issueAll(operator: Operator): Promise<void> {
+async function issueAll(operator: CertificateOperator): Promise<void> {
   for (const name of applications) await operator.issue(name);
 }

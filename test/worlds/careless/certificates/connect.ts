@@ -1,24 +1,24 @@
 /** One write over a new connection, with etcdctl (Go, gRPC) or curl (OpenSSL, the JSON gateway). */
 import { join } from 'node:path';
 import { runProgram } from '../../../support/index.js';
-import type { Serving } from '../inspector.js';
+import type { ServingMember } from '../inspector.js';
 
 /** A deployed copy of the files of `certs client`. */
-export interface Client {
+export interface DeployedClient {
   readonly name: string;
   readonly dir: string;
   readonly caFile: string;
 }
 
 interface Request {
-  readonly client: Client;
-  readonly member: Serving;
+  readonly client: DeployedClient;
+  readonly member: ServingMember;
   readonly etcdctl: string;
   readonly key: string;
   readonly seconds: number;
 }
 
-export interface Attempt {
+export interface ConnectionAttempt {
   /** `connected`: TLS succeeded, but this client cannot log in with this tool. `unavailable` includes a closed connection. */
   readonly result: 'written' | 'connected' | 'rejected' | 'unavailable';
   readonly output: string;
@@ -27,12 +27,12 @@ export interface Attempt {
 export const password = 'secret';
 /** The application that has no common name and logs in with a password. */
 export const gatewayUser = 'patroni';
-export const tools = { etcdctl: withEtcdctl, curl: withCurl };
-export type Tool = keyof typeof tools;
+export const clientTools = { etcdctl: withEtcdctl, curl: withCurl };
+export type ClientTool = keyof typeof clientTools;
 
 const rejection = /x509:|tls: (?!use of closed)|alert|curl: \((58|60|77)\)|permission denied/;
 
-async function withEtcdctl({ client, member, etcdctl, key, seconds }: Request): Promise<Attempt> {
+async function withEtcdctl({ client, member, etcdctl, key, seconds }: Request): Promise<ConnectionAttempt> {
   const env = {
     ETCDCTL_API: '3',
     ETCDCTL_ENDPOINTS: member.clientURL,
@@ -50,7 +50,7 @@ async function withEtcdctl({ client, member, etcdctl, key, seconds }: Request): 
   );
 }
 
-async function withCurl({ client, member, key, seconds }: Request): Promise<Attempt> {
+async function withCurl({ client, member, key, seconds }: Request): Promise<ConnectionAttempt> {
   const post = async (path: string, body: object, ...more: string[]) => {
     const { stdout, stderr } = await runProgram('curl', [
       ...['-qsS', '--max-time', String(seconds), '--cacert', client.caFile],
@@ -75,7 +75,7 @@ async function withCurl({ client, member, key, seconds }: Request): Promise<Atte
   );
 }
 
-function attempt(output: string, isWritten: boolean, isConnected: boolean): Attempt {
+function attempt(output: string, isWritten: boolean, isConnected: boolean): ConnectionAttempt {
   const failure = rejection.test(output) ? 'rejected' : 'unavailable';
   return { result: isWritten ? 'written' : isConnected ? 'connected' : failure, output: output.trim() };
 }

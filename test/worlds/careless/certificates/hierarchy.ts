@@ -3,56 +3,60 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SimChance } from '../../simulated/chance.js';
 import { type Ca, type CaSpec, createCa, createSigner, openssl } from './openssl.js';
-import { type Delivery, ordinaryTraits, unusualTraits } from './traits.js';
+import { type CaDeliveryOptions, ordinaryCaTraits, unusualCaTraits } from './traits.js';
 
-export interface Shape {
+export interface CaHierarchySpec {
   /** The number of CAs to create. */
   readonly depth: number;
   /** Level 0 is the topmost of them. */
   readonly traits: readonly { readonly name: string; readonly level: number }[];
 }
 
-export interface Hierarchy {
+export interface CaHierarchy {
   readonly root: Ca;
   /** The value of `pki.etcdCa` or `pki.peerCa`. */
   readonly setting: object;
 }
 
-export const plainShape: Shape = { depth: 2, traits: [] };
+export const plainHierarchySpec: CaHierarchySpec = { depth: 2, traits: [] };
 
 /**
  * Every third seed is ordinary. The others cycle through the unusual traits, one each, so that no defect masks another.
  */
-export function drawShape(seed: number, chance: SimChance): Shape {
+export function randomHierarchySpec(seed: number, chance: SimChance): CaHierarchySpec {
   const depth = chance.pick([1, 2, 2, 2, 3, 3, 4]);
-  const names = chance.shuffled(Object.keys(ordinaryTraits)).slice(0, chance.int(2, 5));
-  const unusual = Object.keys(unusualTraits);
+  const names = chance.shuffled(Object.keys(ordinaryCaTraits)).slice(0, chance.int(2, 5));
+  const unusual = Object.keys(unusualCaTraits);
   if (seed % 3 !== 0) names.push(unusual[(seed - Math.ceil(seed / 3)) % unusual.length]!);
   return { depth, traits: names.map((name) => ({ name, level: chance.int(0, depth - 1) })) };
 }
 
-export function unusualTraitOf({ traits }: Shape): string | undefined {
-  return traits.find(({ name }) => name in unusualTraits)?.name;
+export function unusualTraitOf({ traits }: CaHierarchySpec): string | undefined {
+  return traits.find(({ name }) => name in unusualCaTraits)?.name;
 }
 
-export function describeShape({ depth, traits }: Shape): string {
+export function describeHierarchySpec({ depth, traits }: CaHierarchySpec): string {
   return [`depth ${depth}`, ...traits.map(({ name, level }) => `${name} @${level}`)].join(', ');
 }
 
 /** Creates the CAs in a new directory inside `parent`, below `root` if there is one. */
-export async function createHierarchy(
+export async function createCaHierarchy(
   parent: string,
-  { depth, traits }: Shape,
+  { depth, traits }: CaHierarchySpec,
   root?: Ca,
-): Promise<Hierarchy> {
+): Promise<CaHierarchy> {
   const dir = mkdtempSync(join(parent, 'company-'));
-  const delivery: Delivery = { encode: (pems) => pems.join(''), keyCommand: 'pkey -in key.pem' };
+  const delivery: CaDeliveryOptions = { encode: (pems) => pems.join(''), keyCommand: 'pkey -in key.pem' };
   const chain = root === undefined ? [] : [root];
   const specs = Array.from({ length: depth }, (_, level) =>
     plainSpec(`Level ${chain.length + level} CA ${dir.slice(-6)}`),
   );
   for (const { name, level } of traits)
-    (ordinaryTraits[name] ?? unusualTraits[name])!({ ca: specs[level]!, below: depth - 1 - level, delivery });
+    (ordinaryCaTraits[name] ?? unusualCaTraits[name])!({
+      ca: specs[level]!,
+      below: depth - 1 - level,
+      delivery,
+    });
   for (const [level, spec] of specs.entries())
     chain.unshift(await createCa(join(dir, String(level)), spec, chain[0]));
   const signing = chain[0]!;

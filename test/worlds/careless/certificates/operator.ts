@@ -2,25 +2,30 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { sleep } from '../../../support/index.js';
-import type { Disturbed } from '../disturbances.js';
-import { Inspector } from '../inspector.js';
-import { claimsNoChange, differences, expectOrderlyExit, expectUnchanged } from '../outcome-checks.js';
-import type { Site } from '../site.js';
-import { Clients } from './clients.js';
+import type { DisturbedCommandResult } from '../disturbances.js';
+import { ClusterInspector } from '../inspector.js';
+import {
+  claimsNoChange,
+  configurationDifferences,
+  expectOrderlyExit,
+  expectUnchanged,
+} from '../outcome-checks.js';
+import type { TestSite } from '../site.js';
+import { TlsClients } from './clients.js';
 import { gatewayUser } from './connect.js';
 
-export type Checked = Disturbed & { readonly changes: readonly string[] };
+export type CheckedOutcome = DisturbedCommandResult & { readonly changes: readonly string[] };
 
 /** ECDSA keys, because they are quick to generate. */
 const pkiWith = (cas: object) => ({ key: { algo: 'ecdsa', size: 256 }, ...cas });
 
-export class Operator {
-  readonly inspector: Inspector;
-  readonly clients: Clients;
+export class CertificateOperator {
+  readonly inspector: ClusterInspector;
+  readonly clients: TlsClients;
 
-  constructor(readonly site: Site) {
-    this.inspector = new Inspector(site);
-    this.clients = new Clients(site, this.inspector);
+  constructor(readonly site: TestSite) {
+    this.inspector = new ClusterInspector(site);
+    this.clients = new TlsClients(site, this.inspector);
   }
 
   /** Undefined unless a rotation is in progress. */
@@ -58,7 +63,7 @@ export class Operator {
   }
 
   /** Runs a command while the clients connect. `start` replaces the undisturbed run. */
-  async run(args: readonly string[], start?: () => Promise<Disturbed>): Promise<Checked> {
+  async run(args: readonly string[], start?: () => Promise<DisturbedCommandResult>): Promise<CheckedOutcome> {
     const { inspector, clients } = this;
     const before = inspector.configuration();
     const runAndSettle = async () => {
@@ -76,7 +81,7 @@ export class Operator {
     const result = await (locksOut || args.includes('--dry-run')
       ? checked()
       : inspector.whileStreaming(checked));
-    const changes = differences(before, inspector.configuration(), result.wiped?.name);
+    const changes = configurationDifferences(before, inspector.configuration(), result.wiped?.name);
     if (claimsNoChange(args, result)) expectUnchanged(changes);
     if (changes.length > 0) await clients.expectAccepted();
     return { ...result, changes };
@@ -121,7 +126,10 @@ export class Operator {
     throw new Error('status reports a problem');
   }
 
-  private async logged(args: readonly string[], start?: () => Promise<Disturbed>): Promise<Disturbed> {
+  private async logged(
+    args: readonly string[],
+    start?: () => Promise<DisturbedCommandResult>,
+  ): Promise<DisturbedCommandResult> {
     this.site.log(`$ coordinator ${args.join(' ')}`);
     const result = (await start?.()) ?? { outcome: await this.site.run(args) };
     this.site.logOutcome(result.outcome);

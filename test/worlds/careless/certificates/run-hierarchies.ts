@@ -1,33 +1,33 @@
 /** Tries one CA hierarchy per seed. Each must work for all clients, or be refused with nothing changed. */
 import type { EtcdVersion } from '../../../support/index.js';
 import { SimChance } from '../../simulated/chance.js';
-import { Site } from '../site.js';
-import { drawRow } from '../values.js';
-import { describeShape, drawShape, unusualTraitOf } from './hierarchy.js';
-import { Operator } from './operator.js';
-import { routes, type Verdict } from './routes.js';
+import { TestSite } from '../site.js';
+import { pickWeighted } from '../values.js';
+import { describeHierarchySpec, randomHierarchySpec, unusualTraitOf } from './hierarchy.js';
+import { CertificateOperator } from './operator.js';
+import { type CaWorkflowResult, caWorkflows } from './routes.js';
 
-export interface HierarchyResult {
+export interface CaHierarchyResult {
   readonly description: string;
   readonly route: string;
   readonly kind: 'ordinary' | 'unusual';
-  readonly verdict: Verdict | 'failed';
+  readonly verdict: CaWorkflowResult | 'failed';
   readonly connections: number;
   readonly failure?: string;
 }
 
-function drawTrial(seed: number) {
+function randomTestCase(seed: number) {
   const chance = new SimChance(`hierarchy/${seed}`);
-  const [route, { run }] = drawRow(chance, routes);
+  const [route, { run }] = pickWeighted(chance, caWorkflows);
   // A peer CA needs peers, and its rotation has no overlap to abort.
   const size = route !== 'abort' && chance.happens(0.25) ? 3 : 1;
   const role = size > 1 && chance.happens(0.5) ? 'peerCa' : 'etcdCa';
-  return { route, run, size, role, shape: drawShape(seed, chance.stream('shape')) } as const;
+  return { route, run, size, role, shape: randomHierarchySpec(seed, chance.stream('shape')) } as const;
 }
 
-export class HierarchyRunner {
+export class CaHierarchyRunner {
   /** The cluster that the `abort` route reuses. */
-  private shared: Operator | undefined;
+  private shared: CertificateOperator | undefined;
   private transcript: string[] = [];
 
   constructor(
@@ -35,16 +35,16 @@ export class HierarchyRunner {
     private readonly onLine?: (line: string) => void,
   ) {}
 
-  async run(seed: number, version: EtcdVersion): Promise<HierarchyResult> {
-    const { route, run, ...trial } = drawTrial(seed);
-    const description = `${route}, ${trial.role}, ${trial.size} x etcd ${version}, ${describeShape(trial.shape)}`;
-    const kind = unusualTraitOf(trial.shape) === undefined ? 'ordinary' : 'unusual';
+  async run(seed: number, version: EtcdVersion): Promise<CaHierarchyResult> {
+    const { route, run, ...testCase } = randomTestCase(seed);
+    const description = `${route}, ${testCase.role}, ${testCase.size} x etcd ${version}, ${describeHierarchySpec(testCase.shape)}`;
+    const kind = unusualTraitOf(testCase.shape) === undefined ? 'ordinary' : 'unusual';
     this.transcript = [];
     const operator = await this.operatorFor(route, version);
     const { site, clients, inspector } = operator;
     clients.connections = 0;
     try {
-      const verdict = await run({ operator, ...trial });
+      const verdict = await run({ operator, ...testCase });
       if (kind === 'ordinary' && verdict !== 'works') throw new Error(`an ordinary hierarchy was ${verdict}`);
       await clients.expectAccepted();
       await inspector.expectNoLostWrite();
@@ -70,14 +70,14 @@ export class HierarchyRunner {
     this.shared = undefined;
   }
 
-  private async operatorFor(route: string, version: EtcdVersion): Promise<Operator> {
+  private async operatorFor(route: string, version: EtcdVersion): Promise<CertificateOperator> {
     const log = (line: string) => {
       this.transcript.push(line);
       this.onLine?.(line);
     };
-    if (route !== 'abort') return new Operator(await Site.create(version, log));
+    if (route !== 'abort') return new CertificateOperator(await TestSite.create(version, log));
     if (this.shared?.inspector.members[0]?.version !== version) await this.close();
-    this.shared ??= new Operator(await Site.create(version, log));
+    this.shared ??= new CertificateOperator(await TestSite.create(version, log));
     return this.shared;
   }
 }

@@ -1,14 +1,19 @@
 /** One careless operator on three nodes: draws a certificate command, disturbs it, and then resumes or aborts it. */
 import type { SimChance } from '../../simulated/chance.js';
-import { disturbances } from '../disturbances.js';
-import type { Inspector } from '../inspector.js';
+import { commandDisturbances } from '../disturbances.js';
+import type { ClusterInspector } from '../inspector.js';
 import type { CommandResult } from '../session.js';
-import type { Site } from '../site.js';
-import { StateCopies } from '../state-copies.js';
-import { drawRow } from '../values.js';
-import { abort, type Command, commands, type Model } from './commands.js';
+import type { TestSite } from '../site.js';
+import { StateDirCopies } from '../state-copies.js';
+import { pickWeighted } from '../values.js';
+import {
+  abortRotationCommand,
+  type CertificateCommand,
+  certificateCommands,
+  type ExpectedPkiState,
+} from './commands.js';
 import { gatewayUser } from './connect.js';
-import { type Checked, Operator } from './operator.js';
+import { CertificateOperator, type CheckedOutcome } from './operator.js';
 
 const disturbanceWeights = {
   undisturbed: { weight: 2 },
@@ -18,12 +23,12 @@ const disturbanceWeights = {
 };
 
 export class CertificateSession {
-  readonly inspector: Inspector;
-  private readonly operator: Operator;
-  private readonly model: Model = { cas: {}, auth: 'no users' };
+  readonly inspector: ClusterInspector;
+  private readonly operator: CertificateOperator;
+  private readonly model: ExpectedPkiState = { cas: {}, auth: 'no users' };
 
-  constructor(private readonly site: Site) {
-    this.operator = new Operator(site);
+  constructor(private readonly site: TestSite) {
+    this.operator = new CertificateOperator(site);
     this.inspector = this.operator.inspector;
   }
 
@@ -36,11 +41,11 @@ export class CertificateSession {
   async next(chance: SimChance): Promise<CommandResult> {
     const { operator, model } = this;
     const { version } = this.inspector.members[0]!;
-    const rows = Object.entries(commands).map(
+    const rows = Object.entries(certificateCommands).map(
       ([name, { weights, draw }]) =>
         [name, { draw, weight: weights[model.previous === undefined ? 0 : 1] }] as const,
     );
-    const [name, { draw }] = drawRow(chance, Object.fromEntries(rows));
+    const [name, { draw }] = pickWeighted(chance, Object.fromEntries(rows));
     const draft = { operator, model, chance: chance.stream('command') };
     let command = await draw(draft);
     const { args } = command;
@@ -54,7 +59,7 @@ export class CertificateSession {
     operator.clients.release(command.denies ?? []);
     const stage = operator.stage;
     const { outcome, effect, changes } = await this.disturb(
-      drawRow(chance, disturbanceWeights)[0],
+      pickWeighted(chance, disturbanceWeights)[0],
       args,
       chance,
     );
@@ -66,15 +71,18 @@ export class CertificateSession {
       if (chance.happens(0.4) && name !== 'stolen') await operator.run(['certs', 'renew', '--due']);
       const aborts = chance.happens(0.4) && name === 'rotate' && operator.stage !== stage;
       this.site.log(`${aborts ? 'aborting' : 'resuming'} at stage ${operator.stage ?? 'none'}`);
-      if (aborts) command = abort(draft);
+      if (aborts) command = abortRotationCommand(draft);
       if (aborts || !isComplete) await operator.must(confirmed(command.args));
     }
     await this.conclude(command, chance);
-    const ending = outcome.code === 0 ? 'done' : changes.length > 0 ? 'stopped' : 'refused';
-    return { version, command: name, effect, outcome: effect === 'killed' ? effect : ending };
+    const resultKind = outcome.code === 0 ? 'done' : changes.length > 0 ? 'stopped' : 'refused';
+    return { version, command: name, effect, outcome: effect === 'killed' ? effect : resultKind };
   }
 
-  private async conclude({ denies: bars = [], complete }: Command, chance: SimChance): Promise<void> {
+  private async conclude(
+    { denies: bars = [], complete }: CertificateCommand,
+    chance: SimChance,
+  ): Promise<void> {
     const { operator, inspector, model } = this;
     const { clients } = operator;
     await complete?.();
@@ -91,19 +99,19 @@ export class CertificateSession {
     await operator.expectHealthy();
   }
 
-  private disturb(name: string, args: readonly string[], chance: SimChance): Promise<Checked> {
+  private disturb(name: string, args: readonly string[], chance: SimChance): Promise<CheckedOutcome> {
     const { site, inspector } = this;
     const restarts = args.includes('rotate-ca') && !args.includes('--finish') && !args.includes('--abort');
     site.log(`next command: ${name}`);
     return this.operator.run(args, () =>
-      disturbances[name]!.run({
+      commandDisturbances[name]!.run({
         site,
         args,
         confirmed: confirmed(args),
         progressLines: restarts ? 16 : 6,
         chance: chance.stream(name),
         members: inspector.members.map(({ node }) => node),
-        states: new StateCopies(site.cluster),
+        states: new StateDirCopies(site.cluster),
       }),
     );
   }

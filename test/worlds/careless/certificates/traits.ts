@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import type { CaSpec } from './openssl.js';
 
 /** How the operator hands the hierarchy to the coordinator. */
-export interface Delivery {
+export interface CaDeliveryOptions {
   /** The contents of the `cert` file, from the PEM certificates with the signing CA first. */
   encode(chain: readonly string[]): string | Buffer;
   /** The openssl command that writes the `key` file. */
@@ -13,7 +13,7 @@ export interface Delivery {
 }
 
 /** `below` is the number of CAs below `ca`. */
-type Trait = (draft: { ca: CaSpec; below: number; delivery: Delivery }) => unknown;
+type Trait = (draft: { ca: CaSpec; below: number; delivery: CaDeliveryOptions }) => unknown;
 
 const spec =
   (values: Partial<CaSpec>): Trait =>
@@ -24,11 +24,11 @@ const extension =
   ({ ca }) =>
     Object.assign(ca.extensions, values);
 const delivered =
-  (values: Partial<Delivery>): Trait =>
+  (values: Partial<CaDeliveryOptions>): Trait =>
   ({ delivery }) =>
     Object.assign(delivery, values);
 const keyFile = (keyCommand: string) => delivered({ keyCommand, signerUsages: undefined });
-const encoded = (encode: Delivery['encode']) => delivered({ encode });
+const encoded = (encode: CaDeliveryOptions['encode']) => delivered({ encode });
 const subject =
   (edit: (text: string) => string, stringMask = 'utf8only'): Trait =>
   ({ ca }) =>
@@ -41,7 +41,7 @@ const pathLength =
     });
 
 /** Common in companies. Any combination must be accepted. */
-export const ordinaryTraits: Readonly<Record<string, Trait>> = {
+export const ordinaryCaTraits: Readonly<Record<string, Trait>> = {
   'RSA 2048': spec({ key: 'RSA:2048' }),
   'RSA 3072': spec({ key: 'RSA:3072' }),
   'P-384': spec({ key: 'EC:P-384' }),
@@ -70,7 +70,7 @@ export const ordinaryTraits: Readonly<Record<string, Trait>> = {
 };
 
 /** Rare or broken. The coordinator may refuse them; if it accepts one, the real clients decide whether it was right. */
-export const unusualTraits: Readonly<Record<string, Trait>> = {
+export const unusualCaTraits: Readonly<Record<string, Trait>> = {
   'RSA 1024': spec({ key: 'RSA:1024' }),
   'RSA-PSS key': spec({ key: 'RSA-PSS:2048' }),
   'RSA-PSS signature': spec({ key: 'RSA:2048', isPss: true }),

@@ -1,12 +1,12 @@
 /** The archive worker's external dependencies. worker.ts supplies the real ones, and the simulation its own. */
 
 import type { Clock, Files } from '@etcd-agent/platform';
-import type { WorkerConfig } from '../../uploads/credentials.js';
+import type { UploadWorkerConfig } from '../../uploads/credentials.js';
 
 export interface ArchiveHost {
   readonly clock: Clock;
   readonly files: Files;
-  readonly openBucket: (config: WorkerConfig, cluster: string) => Promise<LogBucket>;
+  readonly openBucket: (config: UploadWorkerConfig, cluster: string) => Promise<LogBucket>;
 }
 
 /** One cluster's log in a bucket. */

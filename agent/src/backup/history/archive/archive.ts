@@ -1,12 +1,12 @@
 /** Runs the rounds of one history's archive: prune, follow the WAL, upload. */
 import type { ArchiveHost } from './archive-host.js';
 import { readTimeline } from './layout.js';
-import type { Round, RoundResult } from './round.js';
+import type { ArchiveRound, ArchiveRoundResult } from './round.js';
 import { SegmentStore } from './segment-store.js';
 import { SegmentUploader } from './segment-uploader.js';
 import { WalFollower } from './wal-follower.js';
 
-export class Archive {
+export class WalArchive {
   private uploader: SegmentUploader | undefined;
 
   private constructor(
@@ -17,8 +17,8 @@ export class Archive {
 
   static async open(
     host: ArchiveHost,
-    { logDir, timelineDir, history, bases, applied, samples }: Round,
-  ): Promise<Archive> {
+    { logDir, timelineDir, history, bases, applied, samples }: ArchiveRound,
+  ): Promise<WalArchive> {
     const store = await SegmentStore.open(host, logDir, history);
     const after =
       store.current.at(-1)?.last ?? bases.find((base) => base.history === history)?.index ?? applied.index;
@@ -26,10 +26,14 @@ export class Archive {
       ({ atMs }) => atMs < (samples[0]?.atMs ?? Number.POSITIVE_INFINITY),
     );
     const first = recorded.findLastIndex(({ maxIndex }) => maxIndex <= after);
-    return new Archive(host, store, new WalFollower(host, store, after, recorded.slice(Math.max(0, first))));
+    return new WalArchive(
+      host,
+      store,
+      new WalFollower(host, store, after, recorded.slice(Math.max(0, first))),
+    );
   }
 
-  async run(round: Round): Promise<RoundResult> {
+  async run(round: ArchiveRound): Promise<ArchiveRoundResult> {
     const { store, follower } = this;
     await store.prune(round.bases);
     const problem = await follower.follow(round).then(
@@ -42,7 +46,7 @@ export class Archive {
     return {
       ...uploads,
       archivedIndex: follower.archivedIndex,
-      unbrokenAfter: store.unbrokenAfter(follower.after),
+      unbrokenAfter: store.contiguousAfter(follower.after),
       storedBytes: store.bytes,
       hasUnwritten: follower.hasUnwritten,
       problem: problem ?? uploads.problem,
@@ -50,7 +54,7 @@ export class Archive {
     };
   }
 
-  private async upload(round: Round): ReturnType<SegmentUploader['advance']> {
+  private async upload(round: ArchiveRound): ReturnType<SegmentUploader['advance']> {
     if (round.upload === undefined) return { upload: null, uploadLagMs: null, problem: null };
     this.uploader ??= await SegmentUploader.open(this.host, this.store, round, round.upload.destination);
     return this.uploader.advance(round.upload);

@@ -7,18 +7,18 @@
  */
 import { dirname, join } from 'node:path';
 import {
-  decodeSamples,
+  decodeRevisionSamples,
   decodeSegment,
+  type LogSegment,
   parseSegmentName,
   type RevisionSample,
-  type Segment,
   type SegmentName,
   segmentName,
 } from '@etcd-agent/etcd';
 import { type Clock, type FileError, type Files, linuxFiles, systemClock } from '@etcd-agent/platform';
 
 /** A snapshot from which the log can be replayed. */
-export interface Base {
+export interface BaseSnapshot {
   readonly history: string;
   /** The snapshot contains the effect of every raft entry up to this one. */
   readonly index: number;
@@ -35,7 +35,7 @@ export function segmentPath(logDir: string, history: string, name: SegmentName):
 
 /** Other directories are not ours, and are never deleted. */
 export async function listHistories(logDir: string, files: Files): Promise<string[]> {
-  return (await namesIn(logDir, files)).filter((name) => /^[0-9a-f-]{36}-[0-9a-f]{16}$/.test(name));
+  return (await listDirectory(logDir, files)).filter((name) => /^[0-9a-f-]{36}-[0-9a-f]{16}$/.test(name));
 }
 
 export async function listSegments(
@@ -43,7 +43,7 @@ export async function listSegments(
   history: string,
   files: Files = linuxFiles,
 ): Promise<SegmentName[]> {
-  return (await namesIn(join(logDir, history), files)).flatMap(
+  return (await listDirectory(join(logDir, history), files)).flatMap(
     (name) => parseSegmentName(name, '.log') ?? [],
   );
 }
@@ -53,10 +53,10 @@ export async function* readSegments(
   history: string,
   names: readonly SegmentName[],
   files: Files = linuxFiles,
-): AsyncGenerator<Segment> {
+): AsyncGenerator<LogSegment> {
   for (const name of names) {
     const path = segmentPath(logDir, history, name);
-    yield decodeSegment(await readWhole(path, files), path, { ...name, history });
+    yield decodeSegment(await readFileBytes(path, files), path, { ...name, history });
   }
 }
 
@@ -80,15 +80,15 @@ export async function readTimeline(
     ),
   );
   const nowMs = clock.now().getTime();
-  return texts.flatMap(decodeSamples).filter(({ atMs }) => atMs <= nowMs);
+  return texts.flatMap(decodeRevisionSamples).filter(({ atMs }) => atMs <= nowMs);
 }
 
 /** Returns the sorted names in a directory, which may be missing. */
-export function namesIn(directory: string, files: Files): Promise<readonly string[]> {
+export function listDirectory(directory: string, files: Files): Promise<readonly string[]> {
   return files.list(directory).catch(ifMissing<string[]>([]));
 }
 
-export function readWhole(path: string, files: Files): Promise<Uint8Array> {
+export function readFileBytes(path: string, files: Files): Promise<Uint8Array> {
   return files.readRange(path, 0, Number.POSITIVE_INFINITY);
 }
 

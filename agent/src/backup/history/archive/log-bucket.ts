@@ -2,13 +2,13 @@
 
 import { buffer } from 'node:stream/consumers';
 import { claimOwnership, encrypt, foreignOwnerProblem, logPrefix } from '@etcd-agent/offsite';
-import type { WorkerConfig } from '../../uploads/credentials.js';
+import type { UploadWorkerConfig } from '../../uploads/credentials.js';
 import { openBucket } from '../../uploads/open-bucket.js';
 import type { LogBucket } from './archive-host.js';
 
 const limits = { connectMs: 5_000, idleMs: 10_000, attempts: 1 } as const;
 
-export function openLogBucket(config: WorkerConfig, cluster: string): LogBucket {
+export function openLogBucket(config: UploadWorkerConfig, cluster: string): LogBucket {
   const bucket = openBucket(config, limits);
   return {
     async claim() {

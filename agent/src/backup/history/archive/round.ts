@@ -2,10 +2,10 @@
 
 import type { IndexRange, RevisionSample } from '@etcd-agent/etcd';
 import type { ArchiveStatus } from '@etcd-agent/protocol';
-import type { WorkerConfig } from '../../uploads/credentials.js';
-import type { Base } from './layout.js';
+import type { UploadWorkerConfig } from '../../uploads/credentials.js';
+import type { BaseSnapshot } from './layout.js';
 
-export interface Round {
+export interface ArchiveRound {
   /** These four stay the same for the life of a worker. */
   readonly logDir: string;
   readonly timelineDir: string;
@@ -20,14 +20,14 @@ export interface Round {
   readonly isSampling: boolean;
   /** Completes a segment even if it is not due. */
   readonly flush: boolean;
-  readonly bases: readonly Base[];
+  readonly bases: readonly BaseSnapshot[];
   /** The archive pauses if less disk space than this is free. */
   readonly floorBytes: number;
   readonly upload: UploadRound | undefined;
 }
 
 export interface UploadRound {
-  readonly config: WorkerConfig;
+  readonly config: UploadWorkerConfig;
   readonly cluster: string;
   readonly destination: string;
   readonly delayMs: number;
@@ -35,7 +35,7 @@ export interface UploadRound {
   readonly confirmed: readonly IndexRange[];
 }
 
-export interface RoundResult {
+export interface ArchiveRoundResult {
   /** Every entry up to this index is archived or lost in a gap. */
   readonly archivedIndex: number;
   /** The archive has no gap after this index. */

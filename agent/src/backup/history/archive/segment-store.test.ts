@@ -52,7 +52,7 @@ it('segments are kept from the oldest snapshot of their history onward', async (
   expect(await remaining()).toEqual(['20,30', '10,20,30']);
   await store.prune([base(current, 19), base(current, 25)]);
   expect(await remaining()).toEqual(['', '20,30']);
-  expect([store.unbrokenAfter(30), store.unbrokenAfter(35)]).toEqual([10, 35]);
+  expect([store.contiguousAfter(30), store.contiguousAfter(35)]).toEqual([10, 35]);
 });
 
 it('low disk space pauses the archive without deleting a segment', async () => {
@@ -68,12 +68,12 @@ it('a temporary lack of file descriptors leaves no gap in the archive', async ()
   const segment = store.current[1]!;
   failNextRead('EMFILE');
   await expect(store.read(segment)).rejects.toThrow('EMFILE');
-  expect(store.unbrokenAfter(30)).toBe(0);
+  expect(store.contiguousAfter(30)).toBe(0);
   expect(await store.read(segment)).toBeDefined();
 });
 
 it.each(['ENOENT', 'EIO'])('a segment that fails with %s becomes a gap', async (code) => {
   failNextRead(code);
   expect(await store.read(store.current[1]!)).toBeUndefined();
-  expect(store.unbrokenAfter(30)).toBe(20);
+  expect(store.contiguousAfter(30)).toBe(20);
 });

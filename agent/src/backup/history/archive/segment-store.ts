@@ -3,14 +3,21 @@ import { join } from 'node:path';
 import {
   encodeSegment,
   isSegmentIntact,
+  type LogSegment,
   mergeRanges,
-  type Segment,
   type SegmentName,
 } from '@etcd-agent/etcd';
 import { FileError } from '@etcd-agent/platform';
-import { sizeText } from '@etcd-agent/protocol';
+import { formatBytes } from '@etcd-agent/protocol';
 import type { ArchiveHost } from './archive-host.js';
-import { type Base, ensureDirectory, listHistories, listSegments, readWhole, segmentPath } from './layout.js';
+import {
+  type BaseSnapshot,
+  ensureDirectory,
+  listHistories,
+  listSegments,
+  readFileBytes,
+  segmentPath,
+} from './layout.js';
 
 export interface StoredSegment extends SegmentName {
   readonly history: string;
@@ -62,7 +69,7 @@ export class SegmentStore {
    * Throws a transient error, such as EMFILE, so that the upload is retried.
    */
   async read(segment: StoredSegment): Promise<Uint8Array | undefined> {
-    const data = await readWhole(this.pathOf(segment), this.host.files).catch((error: unknown) => {
+    const data = await readFileBytes(this.pathOf(segment), this.host.files).catch((error: unknown) => {
       if (error instanceof FileError && !error.retryable) return undefined;
       throw error;
     });
@@ -80,11 +87,11 @@ export class SegmentStore {
   }
 
   /** Returns the index from which the segments lead to `index` without a gap. */
-  unbrokenAfter(index: number): number {
+  contiguousAfter(index: number): number {
     return this.current.at(-1)?.last === index ? Math.max(this.gapIndex, this.current[0]!.after) : index;
   }
 
-  async write(segment: Segment): Promise<void> {
+  async write(segment: LogSegment): Promise<void> {
     const { history, after, last } = segment;
     const { revision, atMs } = segment.samples.at(-1) ?? this.current.at(-1) ?? { revision: 0, atMs: 0 };
     const data = encodeSegment(segment);
@@ -101,13 +108,13 @@ export class SegmentStore {
     await ensureDirectory(join(this.logDir, history), files);
     // The fixed name avoids listing the directory, which has thousands of files.
     await files.writeAtomic(this.pathOf(stored), data, { mode: 0o600, temporaryName: 'part' });
-    this.gapIndex = this.unbrokenAfter(after);
+    this.gapIndex = this.contiguousAfter(after);
     this.current.push(stored);
     this.bytes += stored.bytes;
   }
 
   /** Deletes the segments that precede every snapshot of their history. */
-  async prune(bases: readonly Base[]): Promise<void> {
+  async prune(bases: readonly BaseSnapshot[]): Promise<void> {
     const names = bases.map(({ name }) => name).join();
     if (names === this.prunedFor) return;
     const isNeeded = ({ history, last }: StoredSegment) =>
@@ -127,7 +134,7 @@ export class SegmentStore {
     const freeBytes = await this.host.files.freeBytes(this.logDir);
     if (freeBytes < floorBytes)
       throw new Error(
-        `${this.logDir} has ${sizeText(freeBytes)} free, but etcd and minFreeBytes need ${sizeText(floorBytes)}`,
+        `${this.logDir} has ${formatBytes(freeBytes)} free, but etcd and minFreeBytes need ${formatBytes(floorBytes)}`,
       );
   }
 

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { parseSegmentName } from '@etcd-agent/etcd';
-import { generateIdentity } from '@etcd-agent/offsite';
+import { generateAgeIdentity } from '@etcd-agent/offsite';
 import type { UploadConfig } from '@etcd-agent/protocol';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { UploadRound } from './round.js';
@@ -15,7 +15,7 @@ import { SegmentUploader } from './segment-uploader.js';
 import { linuxArchiveHost } from './worker.js';
 
 const history = `${'0'.repeat(36)}-${'0'.repeat(16)}`;
-const patiently = { timeout: 60_000 };
+const longTimeout = { timeout: 60_000 };
 
 /** Starts an uploader on three segments that a previous worker wrote. */
 async function withBacklog() {
@@ -39,7 +39,7 @@ async function withBacklog() {
   const config = {
     settings: { endpoint, bucket: 'bucket', prefix: '', region: 'us-east-1' },
     credentials: { accessKeyId: 'id', secretAccessKey: 'secret' },
-    recipients: [(await generateIdentity()).recipient],
+    recipients: [(await generateAgeIdentity()).recipient],
     owner: 'owner',
   } as UploadConfig;
   const uploader = await SegmentUploader.open(
@@ -57,13 +57,13 @@ test('after an outage, a successor uploads the backlog without a WAL, and report
   const { bucket, advance } = await withBacklog();
   let hasTakenOver = false;
   bucket.isDown = true;
-  await vi.waitUntil(async () => (await advance({ delayMs: 1 })).problem, patiently);
+  await vi.waitUntil(async () => (await advance({ delayMs: 1 })).problem, longTimeout);
   bucket.isDown = false;
   await vi.waitUntil(async () => {
     const { upload, uploadLagMs } = await advance({ delayMs: 1 });
     hasTakenOver ||= upload!.isActive;
     return uploadLagMs === null;
-  }, patiently);
+  }, longTimeout);
   expect([bucket.received, hasTakenOver]).toEqual([[10, 20, 30], true]);
   expect(await advance({ delayMs: 1 })).toMatchObject({ problem: null, upload: { isActive: false } });
 });
@@ -73,7 +73,7 @@ test('an agent waits for its turn, and then skips the segments that a peer has u
   expect((await advance({ delayMs: 3_600_000 })).upload?.isActive).toBe(false);
   await vi.waitUntil(
     async () => (await advance({ confirmed: [{ after: 0, last: 15 }] })).uploadLagMs === null,
-    patiently,
+    longTimeout,
   );
   expect(bucket.received).toEqual([20, 30]);
 });

@@ -6,8 +6,8 @@ import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import * as z from 'zod';
 import { StateFile } from '../../../host/state/state-file.js';
 import type { ArchiveHost } from './archive-host.js';
-import { mergeUploaded } from './plan/upload-turn.js';
-import type { Round, RoundResult, UploadRound } from './round.js';
+import { mergeUploadedRanges } from './plan/upload-turn.js';
+import type { ArchiveRound, ArchiveRoundResult, UploadRound } from './round.js';
 import type { SegmentStore, StoredSegment } from './segment-store.js';
 
 const progressSchema = z.object({
@@ -40,7 +40,7 @@ export class SegmentUploader {
   static async open(
     host: ArchiveHost,
     store: SegmentStore,
-    { logDir, history, bases }: Pick<Round, 'logDir' | 'history' | 'bases'>,
+    { logDir, history, bases }: Pick<ArchiveRound, 'logDir' | 'history' | 'bases'>,
     destination: string,
   ): Promise<SegmentUploader> {
     const file = new StateFile(host.files, join(logDir, history, 'uploads.json'), {
@@ -58,7 +58,7 @@ export class SegmentUploader {
   }
 
   /** Starts an upload if it is this agent's turn. */
-  async advance(round: UploadRound): Promise<Pick<RoundResult, 'upload' | 'uploadLagMs' | 'problem'>> {
+  async advance(round: UploadRound): Promise<Pick<ArchiveRoundResult, 'upload' | 'uploadLagMs' | 'problem'>> {
     this.confirm(round.confirmed);
     // The round's delay is based on the previous report, so it says nothing about a more recent takeover.
     if (round.delayMs > 0 && this.wasActive) this.isActive = false;
@@ -91,7 +91,7 @@ export class SegmentUploader {
   }
 
   private confirm(ranges: readonly IndexRange[]): void {
-    this.progress.ranges = mergeUploaded([...this.progress.ranges, ...ranges]);
+    this.progress.ranges = mergeUploadedRanges([...this.progress.ranges, ...ranges]);
   }
 
   private async uploadAll(round: UploadRound): Promise<void> {

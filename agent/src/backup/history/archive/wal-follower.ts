@@ -5,15 +5,15 @@ import {
   type RaftEntry,
   type RevisionSample,
   readWalMetadata,
-  segmentsFrom,
   WalEntryReader,
   type WalFiles,
   walHeadBytes,
+  walSegmentsFrom,
 } from '@etcd-agent/etcd';
 import { collectGarbage } from '@etcd-agent/platform';
 import { walFiles } from '../../../member/data/wal-files.js';
 import type { ArchiveHost } from './archive-host.js';
-import type { Round } from './round.js';
+import type { ArchiveRound } from './round.js';
 import type { SegmentStore } from './segment-store.js';
 
 const segmentMs = 5_000;
@@ -48,7 +48,7 @@ export class WalFollower {
     return this.entries.length > 0;
   }
 
-  async follow(round: Round): Promise<void> {
+  async follow(round: ArchiveRound): Promise<void> {
     this.samples = [...this.samples, ...round.samples].slice(-samplesMax);
     await this.store.requireSpace(round.floorBytes);
     try {
@@ -64,14 +64,14 @@ export class WalFollower {
     await this.complete(round, round.isSampling ? sampled : this.readIndex);
   }
 
-  private async read(round: Round): Promise<void> {
+  private async read(round: ArchiveRound): Promise<void> {
     const files = walFiles(round.walDir, this.host.files);
     const owner = await ownerOf(files, round);
     // The reader's checksum chain rejects another WAL, but not before it has read a first record.
     let isNew = this.wal?.owner !== owner;
     if (isNew) {
       const names = await files.segments();
-      const first = segmentsFrom(names, String(this.readIndex))[0] ?? names[0]!;
+      const first = walSegmentsFrom(names, String(this.readIndex))[0] ?? names[0]!;
       this.wal = { owner, reader: new WalEntryReader(files, first) };
     }
     const { reader } = this.wal!;
@@ -96,7 +96,7 @@ export class WalFollower {
     );
   }
 
-  private async take(round: Round, entries: readonly RaftEntry[]): Promise<void> {
+  private async take(round: ArchiveRound, entries: readonly RaftEntry[]): Promise<void> {
     for (const entry of entries) {
       const { index, data } = entry;
       if (index <= this.readIndex) continue;
@@ -119,7 +119,7 @@ export class WalFollower {
   }
 
   /** Writes the entries up to `index` as a segment, unless there are none. */
-  private async complete({ history, floorBytes }: Round, index: number): Promise<void> {
+  private async complete({ history, floorBytes }: ArchiveRound, index: number): Promise<void> {
     const entries = this.entries.filter((entry) => entry.index <= index);
     // Ending at an archived entry makes the last segments of all hosts end at the same index.
     const last = entries.at(-1)?.index;
@@ -136,7 +136,7 @@ export class WalFollower {
 }
 
 /** Identifies the WAL by its path and member. Throws if it belongs to another cluster. */
-async function ownerOf(files: WalFiles, { walDir, clusterId }: Round): Promise<string> {
+async function ownerOf(files: WalFiles, { walDir, clusterId }: ArchiveRound): Promise<string> {
   const newest = (await files.segments()).at(-1);
   const head = newest === undefined ? undefined : readWalMetadata(await files.read(newest, 0, walHeadBytes));
   if (head?.kind !== 'ok' || head.clusterId !== clusterId)

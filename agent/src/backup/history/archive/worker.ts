@@ -2,9 +2,9 @@
 
 import { linuxFiles, systemClock } from '@etcd-agent/platform';
 import { enableOptimizer, serveRequests } from '../../../host/worker-process.js';
-import { Archive } from './archive.js';
+import { WalArchive } from './archive.js';
 import type { ArchiveHost } from './archive-host.js';
-import type { Round } from './round.js';
+import type { ArchiveRound } from './round.js';
 
 export const linuxArchiveHost: ArchiveHost = {
   clock: systemClock,
@@ -15,9 +15,9 @@ export const linuxArchiveHost: ArchiveHost = {
 export function runArchiveWorker(): void {
   // The priority is not lowered, because the archive must keep up with a busy member.
   enableOptimizer();
-  let archive: Archive | undefined;
-  serveRequests(async (round: Round) => {
-    archive ??= await Archive.open(linuxArchiveHost, round);
+  let archive: WalArchive | undefined;
+  serveRequests(async (round: ArchiveRound) => {
+    archive ??= await WalArchive.open(linuxArchiveHost, round);
     return archive.run(round);
   });
 }

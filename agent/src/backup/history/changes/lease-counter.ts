@@ -4,12 +4,12 @@
  */
 import {
   compareKeys,
-  connectKeys,
+  connectKeyClient,
+  decodeLatin1,
   type EtcdConnection,
   EtcdError,
   type KeyClient,
   keyAfter,
-  latin1,
   pageBytesMax,
   type ReadAt,
   type StoredChange,
@@ -65,8 +65,8 @@ export class LeaseCounter {
     if (this.requestsLeft <= 0) return undefined;
     const keys = await this.deletedKeys(revision);
     if (keys.length === 0 || keys.length > keysMax) return undefined;
-    const deleted = new Set(keys.map(latin1));
-    this.client ??= await connectKeys({ ...this.member!, answerBytesMax: pageBytesMax });
+    const deleted = new Set(keys.map(decodeLatin1));
+    this.client ??= await connectKeyClient({ ...this.member!, responseBytesMax: pageBytesMax });
     let count = 0;
     try {
       for (let at = 0; at < keys.length; at += pageKeys) {
@@ -75,7 +75,7 @@ export class LeaseCounter {
         this.requestsLeft -= 1;
         // etcd 3.7 reports leases only together with values.
         const page = await this.client.pageWithValues(range, pageKeys, String(revision - 1));
-        const found = page.keys.filter(({ key }) => deleted.has(latin1(key)));
+        const found = page.keys.filter(({ key }) => deleted.has(decodeLatin1(key)));
         if (found.length < part.length) return undefined;
         count += found.filter(({ lease }) => lease !== '0').length;
       }

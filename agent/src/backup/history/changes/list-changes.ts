@@ -5,39 +5,39 @@ import {
   allocatedBytes,
   applicationKeyRanges,
   compactedRevision,
+  contiguousSegmentsAfter,
+  decodeLatin1,
   type EtcdConnection,
   isCompaction,
   isInRange,
   type KeyRange,
   kubernetes,
   type LogEntry,
-  latin1,
+  type LogSegment,
   logExtent,
   prefixRange,
   type ReadAt,
   type RevisionSample,
   readRaftRequest,
-  type Segment,
+  revisionSamplesAround,
   type SegmentName,
   type StoredChange,
-  samplesAround,
   scanStoredChanges,
-  unbrokenAfter,
   WalEntryReader,
 } from '@etcd-agent/etcd';
 import { withFileReader } from '@etcd-agent/platform';
-import type { AgentMethods, KeyChange, Params, ResultOf } from '@etcd-agent/protocol';
+import type { AgentMethods, KeyChange, RpcParams, RpcResult } from '@etcd-agent/protocol';
 import { walFiles } from '../../../member/data/wal-files.js';
 import { walPathOf } from '../../../member/data/wal-links.js';
-import { type Base, listSegments, readSegments, readTimeline } from '../archive/layout.js';
-import { type ReplayOptions, replay } from '../replay/replay.js';
+import { type BaseSnapshot, listSegments, readSegments, readTimeline } from '../archive/layout.js';
+import { type ReplayOptions, replayLog } from '../replay/replay.js';
 import { LeaseCounter } from './lease-counter.js';
-import { Authors } from './plan/authors.js';
-import { describeCascade, withCascades } from './plan/cascade-rows.js';
-import { ChangeList, describeRow } from './plan/change-list.js';
-import { isApart } from './plan/delete-run.js';
+import { ChangeAuthors } from './plan/authors.js';
+import { describeCascadingDelete, withCascadingDeletes } from './plan/cascade-rows.js';
+import { ChangeList, describeChangeRow } from './plan/change-list.js';
+import { areRevisionsFarApart } from './plan/delete-run.js';
 
-export interface ChangesJob extends Params<AgentMethods, 'history.changes'> {
+export interface ListChangesJob extends RpcParams<AgentMethods, 'history.changes'> {
   /** Lists Kubernetes changes like any others, for older coordinators. */
   readonly isUnfiltered?: boolean;
   readonly history: string;
@@ -47,7 +47,7 @@ export interface ChangesJob extends Params<AgentMethods, 'history.changes'> {
   readonly logDir: string;
   readonly timelineDir: string;
   /** If set, the search continues in the archive. */
-  readonly archive?: { readonly options: ReplayOptions; readonly bases: readonly Base[] };
+  readonly archive?: { readonly options: ReplayOptions; readonly bases: readonly BaseSnapshot[] };
 }
 
 interface Bounds {
@@ -64,7 +64,7 @@ interface Listing {
 /** A worker's result must stay below 1 MiB. */
 const resultBytesMax = 900 * 1024;
 
-export async function listChanges(job: ChangesJob): Promise<ResultOf<AgentMethods, 'history.changes'>> {
+export async function listChanges(job: ListChangesJob): Promise<RpcResult<AgentMethods, 'history.changes'>> {
   const { deletion } = job;
   const [samples, segments] = await Promise.all([
     readTimeline(job.timelineDir, job.history),
@@ -75,8 +75,8 @@ export async function listChanges(job: ChangesJob): Promise<ResultOf<AgentMethod
   const ranges = applicationKeyRanges([prefixRange(prefix)]);
   const list = new ChangeList(job.limit, samples);
   const filter = new kubernetes.LogFilter(
-    latin1(prefix),
-    (...pair) => isApart(samples, ...pair),
+    decodeLatin1(prefix),
+    (...pair) => areRevisionsFarApart(samples, ...pair),
     deletion?.root,
   );
   const floor = await scanFiles(job, segments, { after, until }, async (readAt, last, member) => {
@@ -93,17 +93,17 @@ export async function listChanges(job: ChangesJob): Promise<ResultOf<AgentMethod
       : Math.min(last, await compactedRevision(readAt));
   });
 
-  const authors = new Authors(list.finish(), samples);
+  const authors = new ChangeAuthors(list.finish(), samples);
   if (deletion === undefined) await readRequests(job, segments, authors);
   const { rows, more } = list.summarize(authors);
   const cascades = deletion ? [filter.find(deletion.revision) ?? []].flat() : filter.listedCascades();
-  const described = withCascades(
-    rows.map((row) => describeRow(row, prefix.length, job.values)),
-    cascades.map((cascade) => describeCascade(cascade, deletion !== undefined)),
+  const described = withCascadingDeletes(
+    rows.map((row) => describeChangeRow(row, prefix.length, job.values)),
+    cascades.map((cascade) => describeCascadingDelete(cascade, deletion !== undefined)),
     more,
   );
   const timeOf = (revision: number) => {
-    const before = samplesAround(samples, revision)?.[0];
+    const before = revisionSamplesAround(samples, revision)?.[0];
     return before === undefined ? null : new Date(before.atMs).toISOString();
   };
   const changes: KeyChange[] = [];
@@ -124,7 +124,7 @@ export async function listChanges(job: ChangesJob): Promise<ResultOf<AgentMethod
 
 /** Scans ever older files, for as long as `scan` returns the revision up to which changes are still needed. */
 async function scanFiles(
-  { dataDir, member, logDir, history, archive }: ChangesJob,
+  { dataDir, member, logDir, history, archive }: ListChangesJob,
   segments: readonly SegmentName[],
   { after, until }: Bounds,
   scan: (readAt: ReadAt, until: number, member?: EtcdConnection) => Promise<number | undefined>,
@@ -135,12 +135,12 @@ async function scanFiles(
       : await withFileReader(databaseIn(dataDir), (readAt) => scan(readAt, until, member));
   for (const base of archive?.bases.toReversed() ?? []) {
     if (floor === undefined || floor <= after) break;
-    const chain = unbrokenAfter(segments, base.index);
+    const chain = contiguousSegmentsAfter(segments, base.index);
     let path = base.file;
     if (base.revision < floor) {
       if ((chain.at(-1)?.revision ?? 0) < floor) break;
       const log = withoutCompactions(readSegments(logDir, history, chain));
-      ({ path } = await replay(archive!.options, base, log, { revision: floor, index: 0 }));
+      ({ path } = await replayLog(archive!.options, base, log, { revision: floor, index: 0 }));
     }
     floor = await withFileReader(path, (readAt) => scan(readAt, floor!));
   }
@@ -151,12 +151,12 @@ function databaseIn(dataDir: string): string {
   return join(dataDir, 'member', 'snap', 'db');
 }
 
-function archiveEnd(bases: readonly Base[], segments: readonly SegmentName[]): number {
+function archiveEnd(bases: readonly BaseSnapshot[], segments: readonly SegmentName[]): number {
   return Math.max(...bases.map((base) => logExtent(segments, base.index, base).until.revision));
 }
 
 /** Rounds both times outward, so that no change between them is missed. Revision 1 is the empty database. */
-function revisionBounds({ since, until }: ChangesJob, samples: readonly RevisionSample[]): Bounds {
+function revisionBounds({ since, until }: ListChangesJob, samples: readonly RevisionSample[]): Bounds {
   const from =
     since &&
     ('revision' in since ? since.revision - 1 : samples.findLast(({ atMs }) => atMs <= since.atMs)?.revision);
@@ -187,16 +187,16 @@ async function addChanges(
   }).finally(() => leases.close());
 }
 
-async function* withoutCompactions(segments: AsyncIterable<Segment>): AsyncGenerator<Segment> {
+async function* withoutCompactions(segments: AsyncIterable<LogSegment>): AsyncGenerator<LogSegment> {
   for await (const segment of segments)
     yield { ...segment, entries: segment.entries.filter(({ data }) => !isCompaction(data)) };
 }
 
 /** A file that is damaged or was just purged only leaves some users unknown. */
 async function readRequests(
-  { dataDir, logDir, history }: ChangesJob,
+  { dataDir, logDir, history }: ListChangesJob,
   segments: readonly SegmentName[],
-  authors: Authors,
+  authors: ChangeAuthors,
 ): Promise<void> {
   const add = ({ index, data }: LogEntry) => {
     if (!authors.needs({ after: index - 1, last: index })) return;

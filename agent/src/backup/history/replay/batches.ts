@@ -1,8 +1,8 @@
 /** Sends raft entries to a follower in batches, and tracks the revision that they can reach. */
 import type { AppendedEntry } from '@etcd-agent/etcd';
-import type { Follower } from './follower.js';
+import type { ReplayFollower } from './follower.js';
 
-export type Sink = Pick<Follower, 'append' | 'waitUntilApplied' | 'revision'>;
+export type Sink = Pick<ReplayFollower, 'append' | 'waitUntilApplied' | 'revision'>;
 
 const batchEntriesMax = 5_000;
 const batchBytesMax = 4 * 1024 ** 2;

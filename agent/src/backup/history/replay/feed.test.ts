@@ -1,14 +1,14 @@
-import type { AppendedEntry, Segment } from '@etcd-agent/etcd';
+import type { AppendedEntry, LogSegment } from '@etcd-agent/etcd';
 import type { ReplayTarget } from '@etcd-agent/protocol';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { feed } from './feed.js';
+import { feedLogEntries } from './feed.js';
 
 /** In a log, 1 is an entry that creates a revision and 0 is one that does not. Indexes start at 1. */
 const revisionAt = (log: readonly number[], index: number) =>
   log.slice(0, index).reduce((sum, each) => sum + each, 1);
 
-function segment(log: readonly number[], after: number, last: number, source = log): Segment {
+function segment(log: readonly number[], after: number, last: number, source = log): LogSegment {
   const sample = (index: number) => ({
     atMs: 0,
     revision: revisionAt(source, index),
@@ -21,7 +21,7 @@ function segment(log: readonly number[], after: number, last: number, source = l
   return { history: '', after, last, entries, samples: [after, last - 1, last].map(sample) };
 }
 
-async function run(segments: readonly Segment[], target: ReplayTarget) {
+async function run(segments: readonly LogSegment[], target: ReplayTarget) {
   const fed: number[] = [];
   let applied = 0;
   let batches = 0;
@@ -38,7 +38,7 @@ async function run(segments: readonly Segment[], target: ReplayTarget) {
   const stream = (async function* () {
     yield* segments;
   })();
-  return { revision: await feed(sink, 0, stream, target), fed, batches };
+  return { revision: await feedLogEntries(sink, 0, stream, target), fed, batches };
 }
 
 it('stops at the entry that creates the target revision, however the segments overlap', async () => {
@@ -73,7 +73,7 @@ it('feeds thousands of rejected writes before the target in a few batches', asyn
 const source = [1, 1, 0, 1, 1, 1, 1, 1];
 const replayedAs = (log: number[]) => [segment(log, 0, 4, source), segment(log, 4, 8, source)];
 
-it.each<[string, Segment[], ReplayTarget, string]>([
+it.each<[string, LogSegment[], ReplayTarget, string]>([
   ['a gap', [segment(source, 0, 3), segment(source, 4, 8)], 'end', 'raft entries 4 to 4 are missing'],
   ['a log that ends early', [segment(source, 0, 4)], { revision: 6, index: 0 }, 'revision 4 instead of 6'],
   ['a lost write', replayedAs(source.with(0, 0)), { revision: 6, index: 0 }, 'diverged'],

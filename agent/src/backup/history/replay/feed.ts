@@ -1,5 +1,5 @@
 /** Feeds archived entries to a follower, stops exactly at the target and checks the result against the samples. */
-import type { RevisionSample, Segment } from '@etcd-agent/etcd';
+import type { LogSegment, RevisionSample } from '@etcd-agent/etcd';
 import type { ReplayTarget } from '@etcd-agent/protocol';
 import { Batches, type Sink } from './batches.js';
 
@@ -12,10 +12,10 @@ const checkedSamples = 2;
  * Returns the revision that was reached. Throws at a gap, or if the revisions differ from the source's.
  * @param baseIndex the last entry that the follower's snapshot contains
  */
-export async function feed(
+export async function feedLogEntries(
   sink: Sink,
   baseIndex: number,
-  segments: AsyncIterable<Segment>,
+  segments: AsyncIterable<LogSegment>,
   target: ReplayTarget,
 ): Promise<number> {
   const position = target === 'end' ? { revision: Number.POSITIVE_INFINITY, index: 0 } : target;
@@ -43,7 +43,7 @@ class Feeder {
   ) {}
 
   /** Feeds the segment's new entries, up to the target. Returns true if the target is reached. */
-  async feedSegment(segment: Segment): Promise<boolean> {
+  async feedSegment(segment: LogSegment): Promise<boolean> {
     if (segment.after > this.fedIndex)
       throw new Error(`the log has a gap: raft entries ${this.fedIndex + 1} to ${segment.after} are missing`);
     this.samples = segment.samples;
@@ -101,13 +101,13 @@ class Feeder {
 }
 
 /** Entries up to this index cannot pass the target. Without it, rejected writes would be fed one at a time. */
-function lastSafeIndex({ samples }: Segment, target: Position): number {
+function lastSafeIndex({ samples }: LogSegment, target: Position): number {
   const lastEarlier = samples.findLast(({ revision }) => revision < target.revision);
   return Math.max(target.index, lastEarlier?.minIndex ?? 0);
 }
 
 /** Returns the raft indexes at which to verify the revision. Only a segment that reaches the target has any. */
-function checkpointIndexes({ samples }: Segment, target: Position): number[] {
+function checkpointIndexes({ samples }: LogSegment, target: Position): number[] {
   const earlier = samples.filter(({ revision }) => revision < target.revision);
   if (earlier.length === samples.length) return [];
   return earlier.slice(-checkedSamples).flatMap(({ minIndex, maxIndex }) => [minIndex, maxIndex]);

@@ -13,30 +13,30 @@ import {
   type AppendedEntry,
   bootstrapMemberId,
   clusterIdOf,
-  encodeAppend,
+  encodeRaftAppend,
   isAtLeast,
-  isRemovedIn,
+  isMemberRemoved,
   lastTransaction,
   type MemberId,
+  memberRemovalEntry,
   type ReadAt,
   readCompaction,
-  removalEntry,
   replayMemberName,
 } from '@etcd-agent/etcd';
-import { freeLoopbackPorts, type Launcher, linuxFiles, systemClock } from '@etcd-agent/platform';
-import type { RestoreProgram } from '../../../member/binary/restore-program.js';
-import { restoreWith } from '../../snapshots/restore-snapshot.js';
+import { freeLoopbackPorts, type LauncherConfig, linuxFiles, systemClock } from '@etcd-agent/platform';
+import type { RestoreTool } from '../../../member/binary/restore-program.js';
+import { runRestoreTool } from '../../snapshots/restore-snapshot.js';
 import {
   createCredentials,
   startTemporaryEtcd,
   type TemporaryEtcd,
   temporaryDataDir,
 } from '../../snapshots/temporary-etcd.js';
-import { quotaBytes } from '../../snapshots/test-restore.js';
+import { temporaryQuotaBytes } from '../../snapshots/test-restore.js';
 
-export interface FollowerOptions {
-  readonly launcher: Launcher;
-  readonly program: RestoreProgram;
+export interface ReplayFollowerOptions {
+  readonly launcher: LauncherConfig;
+  readonly program: RestoreTool;
   /** A scratch directory, which is emptied first. */
   readonly directory: string;
   /** The cluster's timings, which determine the minimum TTL of a lease. */
@@ -55,20 +55,20 @@ const startsMax = 3;
 /** A restored log has one entry per member, in term 1. */
 const restored = { index: 3, term: 1 };
 
-export class Follower {
+export class ReplayFollower {
   private previous = restored;
   private isSaved = false;
   private readonly readAt: ReadAt = (offset, length) => linuxFiles.readRange(this.path, offset, length);
 
   private constructor(
-    private readonly options: FollowerOptions,
+    private readonly options: ReplayFollowerOptions,
     private readonly etcd: TemporaryEtcd,
     private readonly metricsURL: string,
     private readonly agent: Agent,
     private readonly ids: readonly [own: MemberId, leader: MemberId, marker: MemberId],
   ) {}
 
-  static async start(options: FollowerOptions, snapshot: string): Promise<Follower> {
+  static async start(options: ReplayFollowerOptions, snapshot: string): Promise<ReplayFollower> {
     const { launcher, program, directory } = options;
     await linuxFiles.removeTree(directory);
     await linuxFiles.makeDirectory(directory, { mode: 0o700 });
@@ -85,7 +85,7 @@ export class Follower {
       MemberId,
       MemberId,
     ];
-    await restoreWith(linuxFiles, launcher, program, {
+    await runRestoreTool(linuxFiles, launcher, program, {
       ...initialCluster[0]!,
       file: snapshot,
       dataDir,
@@ -105,10 +105,10 @@ export class Follower {
         name,
         directory,
         launcher,
-        quotaBytes,
+        quotaBytes: temporaryQuotaBytes,
         extraFlags,
       });
-      const follower = new Follower(
+      const follower = new ReplayFollower(
         options,
         etcd,
         metricsURL,
@@ -135,7 +135,7 @@ export class Follower {
     await this.etcd.whileProgressing(
       this.send(
         `${this.etcd.peerURL}/raft`,
-        encodeAppend({ from: ids[1], to: ids[0], term, previous, entries }),
+        encodeRaftAppend({ from: ids[1], to: ids[0], term, previous, entries }),
       ),
     );
     this.previous = { index: previous.index + entries.length, term };
@@ -199,8 +199,8 @@ export class Follower {
   private async save(): Promise<void> {
     if (this.isSaved) return;
     // Removing a member is a last write that is visible in the file and touches no key.
-    await this.append([removalEntry(this.ids[2])]);
-    await this.waitFor('save its database', () => isRemovedIn(this.readAt, this.ids[2]));
+    await this.append([memberRemovalEntry(this.ids[2])]);
+    await this.waitFor('save its database', () => isMemberRemoved(this.readAt, this.ids[2]));
     this.isSaved = true;
   }
 
@@ -224,9 +224,11 @@ export class Follower {
     });
     sent.on('timeout', () => sent.destroy()).on('error', () => {});
     const [response] = (await once(sent.end(body), 'response')) as [IncomingMessage];
-    const answer = await text(response);
-    if (response.statusCode! < 300) return answer;
-    throw new Error(`the temporary etcd responded with HTTP ${response.statusCode}: ${answer.slice(0, 200)}`);
+    const responseBody = await text(response);
+    if (response.statusCode! < 300) return responseBody;
+    throw new Error(
+      `the temporary etcd responded with HTTP ${response.statusCode}: ${responseBody.slice(0, 200)}`,
+    );
   }
 
   private waitFor(what: string, isDone: () => Promise<boolean>): Promise<void> {
@@ -245,7 +247,7 @@ export class Follower {
 }
 
 function flagsOf(
-  { program, heartbeatInterval, electionTimeout }: FollowerOptions,
+  { program, heartbeatInterval, electionTimeout }: ReplayFollowerOptions,
   metricsURL: string,
 ): string[] {
   return [

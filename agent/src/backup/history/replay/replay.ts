@@ -3,22 +3,22 @@ import { open, truncate } from 'node:fs/promises';
 import {
   allocatedBytes,
   decodeSegment,
+  type LogSegment,
   readCompaction,
-  type Segment,
   segmentBytesMax,
 } from '@etcd-agent/etcd';
 import { appendAt, collectGarbage, linuxFiles, sha256OfFile } from '@etcd-agent/platform';
-import { type ReplayTarget, sizeText } from '@etcd-agent/protocol';
-import type { Base } from '../archive/layout.js';
+import { formatBytes, type ReplayTarget } from '@etcd-agent/protocol';
+import type { BaseSnapshot } from '../archive/layout.js';
 import { defragment } from './defragment.js';
-import { feed } from './feed.js';
-import { Follower, type FollowerOptions } from './follower.js';
+import { feedLogEntries } from './feed.js';
+import { ReplayFollower, type ReplayFollowerOptions } from './follower.js';
 
 const largeSegmentBytes = 2 * 1024 ** 2;
 /** Less free space than this share of the file is not worth a copy of the database. */
 const freeShareMin = 0.05;
 
-export interface ReplayOptions extends FollowerOptions {
+export interface ReplayOptions extends ReplayFollowerOptions {
   /** The replay fails before the free disk space falls below this. */
   readonly reserveBytes: number;
   /** Set if the result may be restored. It is then defragmented if it takes more than half of this quota. */
@@ -26,16 +26,16 @@ export interface ReplayOptions extends FollowerOptions {
 }
 
 /** Returns the path of the resulting database, which is in the scratch directory. */
-export async function replay(
+export async function replayLog(
   options: ReplayOptions,
-  base: Pick<Base, 'file' | 'index'>,
-  segments: AsyncIterable<Segment>,
+  base: Pick<BaseSnapshot, 'file' | 'index'>,
+  segments: AsyncIterable<LogSegment>,
   target: ReplayTarget,
 ): Promise<{ readonly path: string; readonly revision: number }> {
   await requireSpace(options, await linuxFiles.usedBytes(base.file));
-  const follower = await Follower.start(options, base.file);
+  const follower = await ReplayFollower.start(options, base.file);
   try {
-    const revision = await feed(follower, base.index, withinResources(options, segments), target);
+    const revision = await feedLogEntries(follower, base.index, withinResources(options, segments), target);
     const shrinks = await shouldShrink(options, follower, base.file);
     const path = await follower.finish();
     if (shrinks) await defragment(options, path);
@@ -53,7 +53,7 @@ export async function convertToSnapshot(path: string): Promise<void> {
 }
 
 /** Reads the segments that a coordinator sent. Each follows its 32-bit length, and a length of zero ends the file. */
-export async function* readUploadedSegments(path: string, history: string): AsyncGenerator<Segment> {
+export async function* readUploadedSegments(path: string, history: string): AsyncGenerator<LogSegment> {
   const file = await open(path);
   const read = async (bytes: number) =>
     (await file.read(Buffer.alloc(Math.min(bytes, segmentBytesMax)))).buffer;
@@ -67,7 +67,7 @@ export async function* readUploadedSegments(path: string, history: string): Asyn
 
 async function shouldShrink(
   { directory, reserveBytes, quotaBytes }: ReplayOptions,
-  follower: Follower,
+  follower: ReplayFollower,
   baseFile: string,
 ): Promise<boolean> {
   if (quotaBytes === undefined || (await follower.sizeBytes()) <= quotaBytes / 2) return false;
@@ -81,8 +81,8 @@ async function shouldShrink(
 
 async function* withinResources(
   options: ReplayOptions,
-  segments: AsyncIterable<Segment>,
-): AsyncGenerator<Segment> {
+  segments: AsyncIterable<LogSegment>,
+): AsyncGenerator<LogSegment> {
   for await (const segment of segments) {
     await requireSpace(options, 0);
     yield segment;
@@ -94,6 +94,6 @@ async function requireSpace({ directory, reserveBytes }: ReplayOptions, bytes: n
   const freeBytes = await linuxFiles.freeBytes(directory);
   if (freeBytes < reserveBytes + bytes)
     throw new Error(
-      `${directory} has ${sizeText(freeBytes)} free, but the replay and etcd need more than ${sizeText(reserveBytes + bytes)}; free up disk space there`,
+      `${directory} has ${formatBytes(freeBytes)} free, but the replay and etcd need more than ${formatBytes(reserveBytes + bytes)}; free up disk space there`,
     );
 }

@@ -3,22 +3,22 @@ import { writeSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import {
   compactedRevision,
+  decodeLatin1,
   extractKeys,
   kubernetes,
-  latin1,
   type ReadAt,
   scanStoredChanges,
 } from '@etcd-agent/etcd';
 import { withFileReader } from '@etcd-agent/platform';
-import type { AgentMethods, Params } from '@etcd-agent/protocol';
+import type { AgentMethods, RpcParams } from '@etcd-agent/protocol';
 
-export type KeySelection = Params<AgentMethods, 'history.replayKeys'>['keys'];
+export type KeySelection = RpcParams<AgentMethods, 'history.replayKeys'>['keys'];
 
 /** Bounds the memory. A larger delete is selected only by its prefix. */
 const deletedKeysMax = 200_000;
 
 /** At worst, the copy takes etcd's reserve of disk space for a moment. */
-export async function reduceToKeys(path: string, selection: KeySelection): Promise<void> {
+export async function keepSelectedKeys(path: string, selection: KeySelection): Promise<void> {
   const prefix = Buffer.from(selection.prefix, 'base64');
   const copy = await open(`${path}.part`, 'wx', 0o600);
   const writeAt = (offset: number, bytes: Uint8Array): void => {
@@ -28,7 +28,7 @@ export async function reduceToKeys(path: string, selection: KeySelection): Promi
   await withFileReader(path, async (readAt) => {
     const deleted = await deletedKeys(readAt, selection.deletedAfter);
     const isSelected = (key: Uint8Array): boolean =>
-      prefix.every((byte, at) => key[at] === byte) && (deleted?.has(latin1(key)) ?? true);
+      prefix.every((byte, at) => key[at] === byte) && (deleted?.has(decodeLatin1(key)) ?? true);
     await extractKeys(readAt, isSelected, writeAt);
   }).finally(() => copy.close());
   await rename(`${path}.part`, path);
@@ -40,7 +40,8 @@ async function deletedKeys(readAt: ReadAt, after: number | undefined): Promise<S
   const keys = new Set<string>();
   await scanStoredChanges(readAt, Number.MAX_SAFE_INTEGER, async ({ revision, operation, key, value }) => {
     if (revision <= after) return false;
-    if (operation === 'delete' || kubernetes.markedMsOf(value) !== undefined) keys.add(latin1(key));
+    if (operation === 'delete' || kubernetes.deletionTimestampMsOf(value) !== undefined)
+      keys.add(decodeLatin1(key));
     return keys.size <= deletedKeysMax;
   });
   return keys.size <= deletedKeysMax ? keys : undefined;

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { isCausedByData } from './exit-cause.js';
+import { isExitCausedByData } from './exit-cause.js';
 
 test.each([
   ['panic: invalid page type', true],
   ['open db: permission denied', false],
   ['fatal error: runtime: out of memory', false],
 ])('an exit with "%s" counts against the snapshot: %s', (stderr, expected) => {
-  expect(isCausedByData({ kind: 'exited', code: 2, stdout: '', stderr })).toBe(expected);
+  expect(isExitCausedByData({ kind: 'exited', code: 2, stdout: '', stderr })).toBe(expected);
 });
 
 test('a killed program does not count against the snapshot', () => {
-  expect(isCausedByData({ kind: 'signalled', signal: 'SIGKILL', stdout: '', stderr: '' })).toBe(false);
+  expect(isExitCausedByData({ kind: 'signalled', signal: 'SIGKILL', stdout: '', stderr: '' })).toBe(false);
 });

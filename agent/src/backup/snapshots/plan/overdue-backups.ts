@@ -2,7 +2,7 @@
 import { isBackupOverdue, snapshotGracePeriods } from '@etcd-agent/protocol';
 import type { ObservedState } from '../../../heal/plan/observed-state.js';
 
-export interface OwnSnapshots {
+export interface LocalSnapshotFacts {
   readonly everyMs: number;
   /** The time since this node's spec last changed. */
   readonly unchangedMs: number;
@@ -14,7 +14,7 @@ export interface OwnSnapshots {
 /** `newestMs` is the age of the newest snapshot on any reachable agent, and is infinite if there is none. */
 export function assessSnapshots(
   { peers, me }: Pick<ObservedState, 'peers' | 'me'>,
-  { everyMs, unchangedMs, ageMs, isFailing }: OwnSnapshots,
+  { everyMs, unchangedMs, ageMs, isFailing }: LocalSnapshotFacts,
 ): { readonly newestMs: number; readonly isRecent: boolean; readonly isOverdue: boolean } {
   const graceMs = snapshotGracePeriods * everyMs;
   const ages = peers

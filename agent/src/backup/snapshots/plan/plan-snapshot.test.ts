@@ -1,19 +1,27 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { type Candidate, planSnapshot, type SnapshotSituation } from './plan-snapshot.js';
+import { planSnapshot, type SnapshotCandidate, type SnapshotPlanInput } from './plan-snapshot.js';
 
 const hourMs = 3_600_000;
 const policy = { everyMs: 6 * hourMs, keep: 8, maxAgeMs: 240 * hourMs, minFreeBytes: 1024 ** 3 };
-const node = (name: string, hours: number | null, more: Partial<Candidate> = {}): Candidate => ({
+const node = (
+  name: string,
+  hours: number | null,
+  more: Partial<SnapshotCandidate> = {},
+): SnapshotCandidate => ({
   node: name,
   ageMs: hours === null ? null : hours * hourMs,
   leads: false,
   eligible: true,
   ...more,
 });
-const situation = (me: Candidate, peers: Candidate[], more: Partial<SnapshotSituation> = {}) => ({
+const situation = (
+  localNode: SnapshotCandidate,
+  peers: SnapshotCandidate[],
+  more: Partial<SnapshotPlanInput> = {},
+) => ({
   policy,
-  me,
+  localNode,
   peers,
   freeBytes: 100 * 1024 ** 3,
   dbSizeBytes: 1024 ** 3,
@@ -25,7 +33,7 @@ const situation = (me: Candidate, peers: Candidate[], more: Partial<SnapshotSitu
   ...more,
 });
 
-it.each<[string, SnapshotSituation, RegExp]>([
+it.each<[string, SnapshotPlanInput, RegExp]>([
   ['a peer has a recent one', situation(node('b', 30), [node('a', 2)]), /the next is due in 4 h/],
   [
     'the log has a gap',
@@ -110,10 +118,10 @@ it.each<[string, SnapshotSituation, RegExp]>([
     situation(node('a', null), [], { watchedMs: 5_000 }),
     /monitored the cluster for only 5 s/,
   ],
-])('an agent decides whether to take a scheduled snapshot or wait if %s', (_what, given, said) => {
+])('an agent decides whether to take a scheduled snapshot or wait if %s', (_what, given, expected) => {
   const decision = planSnapshot(given);
   const mark = decision.kind === 'take' ? 'take' : decision.notable ? 'notable' : 'wait';
-  expect(`${mark}: ${decision.why}`).toMatch(said);
+  expect(`${mark}: ${decision.why}`).toMatch(expected);
 });
 
 it('exactly one agent takes a snapshot when it is due, and every agent would if it were an hour overdue', () => {
@@ -127,18 +135,21 @@ it('exactly one agent takes a snapshot when it is due, and every agent would if 
   fc.assert(
     fc.property(candidates, fc.nat(4), (drawn, leader) => {
       const all = drawn.map(({ node: name, ageMs }, at) => node(name, ageMs, { leads: at === leader }));
-      const takers = (lateMs: number) =>
-        all.filter((me) => {
-          const late = (each: Candidate) => ({
+      const snapshottingNodes = (lateMs: number) =>
+        all.filter((localNode) => {
+          const late = (each: SnapshotCandidate) => ({
             ...each,
             ageMs: each.ageMs === null ? null : each.ageMs + lateMs,
           });
-          const peers = all.filter((each) => each !== me).map(late);
-          return planSnapshot(situation(late(me), peers, { watchedMs: 10_000 + lateMs })).kind === 'take';
+          const peers = all.filter((each) => each !== localNode).map(late);
+          return (
+            planSnapshot(situation(late(localNode), peers, { watchedMs: 10_000 + lateMs })).kind === 'take'
+          );
         });
       const least = Math.min(...all.map(({ ageMs }) => ageMs ?? Number.POSITIVE_INFINITY));
-      if (least === 6 * hourMs || least === Number.POSITIVE_INFINITY) expect(takers(0).length).toBe(1);
-      expect(takers(hourMs).length).toBe(all.length);
+      if (least === 6 * hourMs || least === Number.POSITIVE_INFINITY)
+        expect(snapshottingNodes(0).length).toBe(1);
+      expect(snapshottingNodes(hourMs).length).toBe(all.length);
     }),
   );
 });

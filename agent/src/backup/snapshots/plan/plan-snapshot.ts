@@ -6,18 +6,18 @@
  * delay proportional to their rank. If two agents still try at the same time, a lock in etcd lets only one proceed.
  */
 import {
+  formatBytes,
+  formatDuration,
   type SnapshotPolicy,
   type StoredSnapshot,
-  sizeText,
   snapshotReserveBytes,
-  timeText,
 } from '@etcd-agent/protocol';
 
 /**
  * An agent that could take a snapshot. `ageMs` is the age of its newest verified snapshot since the last restore, or
  * null if it has none.
  */
-export interface Candidate {
+export interface SnapshotCandidate {
   readonly node: string;
   readonly ageMs: number | null;
   /**
@@ -29,11 +29,11 @@ export interface Candidate {
   readonly eligible: boolean;
 }
 
-export interface SnapshotSituation {
+export interface SnapshotPlanInput {
   readonly policy: SnapshotPolicy;
-  readonly me: Candidate;
+  readonly localNode: SnapshotCandidate;
   /** The other agents that are currently reachable. */
-  readonly peers: readonly Candidate[];
+  readonly peers: readonly SnapshotCandidate[];
   readonly freeBytes: number;
   /** The size of the history that the disk budget would delete for a snapshot. */
   readonly reclaimableBytes?: number;
@@ -76,52 +76,55 @@ const retryMsMin = 30_000;
 const retryMsMax = 60 * 60_000;
 const notEligible = 'this node cannot serve linearizable reads, or a repair or operation is in progress';
 
-export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
-  const { policy, me, peers, historyAgeMs, isRestored } = situation;
-  const newest = [me, ...peers.filter(({ ageMs }) => ageMs !== null && ageMs <= historyAgeMs)]
+export function planSnapshot(situation: SnapshotPlanInput): SnapshotDecision {
+  const { policy, localNode, peers, historyAgeMs, isRestored } = situation;
+  const newest = [localNode, ...peers.filter(({ ageMs }) => ageMs !== null && ageMs <= historyAgeMs)]
     .filter(({ ageMs }) => ageMs !== null)
-    .reduce<Candidate | undefined>((a, b) => (a === undefined || b.ageMs! < a.ageMs! ? b : a), undefined);
+    .reduce<SnapshotCandidate | undefined>(
+      (a, b) => (a === undefined || b.ageMs! < a.ageMs! ? b : a),
+      undefined,
+    );
   const dueMs = newest === undefined ? Number.POSITIVE_INFINITY : newest.ageMs! - policy.everyMs;
   const needsBase = isBaseDue(situation);
   if (dueMs < 0 && !needsBase && !situation.isMisdated)
     return wait(
-      `the latest snapshot is ${timeText(newest!.ageMs!)} old (${newest!.node}); the next is due in ${timeText(-dueMs)}`,
+      `the latest snapshot is ${formatDuration(newest!.ageMs!)} old (${newest!.node}); the next is due in ${formatDuration(-dueMs)}`,
     );
-  if (!me.eligible) return wait(notEligible);
+  if (!localNode.eligible) return wait(notEligible);
   if (situation.watchedMs < watchMsMin)
     return wait(
-      `this agent has monitored the cluster for only ${timeText(situation.watchedMs)}; ${timeText(watchMsMin)} is required before it takes a snapshot`,
+      `this agent has monitored the cluster for only ${formatDuration(situation.watchedMs)}; ${formatDuration(watchMsMin)} is required before it takes a snapshot`,
     );
   const retryMs = Math.min(retryMsMin * 2 ** situation.failures, retryMsMax, policy.everyMs);
   if (situation.failures > 0 && situation.failedAgoMs < retryMs)
     return wait(
-      `the last attempt failed ${timeText(situation.failedAgoMs)} ago; the retry delay is ${timeText(retryMs)}`,
+      `the last attempt failed ${formatDuration(situation.failedAgoMs)} ago; the retry delay is ${formatDuration(retryMs)}`,
     );
   const shortage = spaceShortage(situation);
   if (shortage !== undefined) return wait(shortage, true);
   if (needsBase) return { kind: 'take', why: 'the archived log on this host has no snapshot to start from' };
   if (situation.isMisdated)
     return { kind: 'take', why: "the clock was set back after this host's newest snapshot" };
-  const before = peers.filter((peer) => peer.eligible && ranksBefore(peer, me, policy));
+  const before = peers.filter((peer) => peer.eligible && ranksBefore(peer, localNode, policy));
   const slotMs = newest === undefined && isRestored ? 0 : policy.everyMs / precedenceShare;
-  const turnMs = Math.min(Math.max(slotMs, precedenceMsMin), precedenceMsMax) * before.length;
+  const precedenceMs = Math.min(Math.max(slotMs, precedenceMsMin), precedenceMsMax) * before.length;
   // If there are no snapshots yet, the first one is due once the agent has monitored the cluster for `watchMsMin`.
   const lateMs = newest === undefined ? situation.watchedMs - watchMsMin : dueMs;
-  if (lateMs < turnMs)
+  if (lateMs < precedenceMs)
     return wait(
-      `waiting for ${before.map(({ node }) => node).join(', ')} to take the snapshot; this node takes over in ${timeText(turnMs - lateMs)}`,
+      `waiting for ${before.map(({ node }) => node).join(', ')} to take the snapshot; this node takes over in ${formatDuration(precedenceMs - lateMs)}`,
     );
   const age =
     newest === undefined
       ? `no snapshot exists ${isRestored ? 'since the last restore' : 'yet'}`
-      : `the latest snapshot is ${timeText(newest.ageMs!)} old (${newest.node})`;
-  return { kind: 'take', why: `${age}; the interval is ${timeText(policy.everyMs)}` };
+      : `the latest snapshot is ${formatDuration(newest.ageMs!)} old (${newest.node})`;
+  return { kind: 'take', why: `${age}; the interval is ${formatDuration(policy.everyMs)}` };
 }
 
 /** Decides on a snapshot that an operator requested. Only the conditions that protect the member apply. */
-export function planRequestedSnapshot(situation: SnapshotSituation): SnapshotDecision {
-  const obstacle = situation.me.eligible ? spaceShortage(situation) : notEligible;
-  return obstacle === undefined ? { kind: 'take', why: 'requested by an operator' } : wait(obstacle);
+export function planRequestedSnapshot(situation: SnapshotPlanInput): SnapshotDecision {
+  const blocker = situation.localNode.eligible ? spaceShortage(situation) : notEligible;
+  return blocker === undefined ? { kind: 'take', why: 'requested by an operator' } : wait(blocker);
 }
 
 /**
@@ -133,10 +136,10 @@ export function supersededSnapshots(stored: readonly StoredSnapshot[]): StoredSn
 }
 
 /** Backs off if gaps recur, because frequent snapshots would push the older ones out of the retention. */
-function isBaseDue({ missingBase, me, policy }: SnapshotSituation): boolean {
+function isBaseDue({ missingBase, localNode, policy }: SnapshotPlanInput): boolean {
   if (missingBase === undefined) return false;
   const delayMs = Math.min(retryMsMin * (4 ** missingBase.attempts - 1), policy.everyMs / 2);
-  return me.ageMs === null || me.ageMs >= delayMs;
+  return localNode.ageMs === null || localNode.ageMs >= delayMs;
 }
 
 export function spaceShortage({
@@ -145,20 +148,20 @@ export function spaceShortage({
   dbSizeBytes,
   supersededBytes = 0,
   reclaimableBytes = 0,
-}: Pick<SnapshotSituation, 'policy' | 'freeBytes' | 'dbSizeBytes' | 'supersededBytes' | 'reclaimableBytes'>):
+}: Pick<SnapshotPlanInput, 'policy' | 'freeBytes' | 'dbSizeBytes' | 'supersededBytes' | 'reclaimableBytes'>):
   | string
   | undefined {
-  const wanted =
+  const requiredBytes =
     snapshotReserveBytes(dbSizeBytes, policy.minFreeBytes) - Math.min(dbSizeBytes, supersededBytes);
-  if (freeBytes + reclaimableBytes >= wanted) return undefined;
-  return `the snapshot directory has ${sizeText(freeBytes)} free, but a snapshot, its test restore and minFreeBytes require ${sizeText(wanted)}`;
+  if (freeBytes + reclaimableBytes >= requiredBytes) return undefined;
+  return `the snapshot directory has ${formatBytes(freeBytes)} free, but a snapshot, its test restore and minFreeBytes require ${formatBytes(requiredBytes)}`;
 }
 
 /**
  * Returns true if `a` ranks ahead of `b` for taking the next snapshot. Followers come before the leader. Among
  * followers, the one that has gone longest without a snapshot comes first. Ties are broken by node name.
  */
-function ranksBefore(a: Candidate, b: Candidate, { continuous }: SnapshotPolicy): boolean {
+function ranksBefore(a: SnapshotCandidate, b: SnapshotCandidate, { continuous }: SnapshotPolicy): boolean {
   // A leader that never took its turn could never prune its archived log.
   if (a.leads !== b.leads && !continuous) return b.leads;
   const ageA = a.ageMs ?? Number.POSITIVE_INFINITY;

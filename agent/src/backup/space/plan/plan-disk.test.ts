@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type DiskNeeds, planDisk, type Retention } from './plan-disk.js';
+import { type FreeSpaceRequirements, planDiskCleanup, type RetentionClass } from './plan-disk.js';
 
 const GiB = 1024 ** 3;
-const item = (name: string, retention: Retention, size: number, ageMs = 0) => ({
+const item = (name: string, retention: RetentionClass, size: number, ageMs = 0) => ({
   name,
   retention,
   bytes: size * GiB,
@@ -21,8 +21,8 @@ const needs = {
   snapshotBytes: 17 * GiB,
   isSnapshotStarting: false,
 };
-const removed = (free: number, change: Partial<DiskNeeds> = {}, items = stored) =>
-  planDisk(free * GiB, items, { ...needs, ...change })
+const removed = (free: number, change: Partial<FreeSpaceRequirements> = {}, items = stored) =>
+  planDiskCleanup(free * GiB, items, { ...needs, ...change })
     .remove.map(({ name }) => name)
     .join(' ');
 

@@ -4,7 +4,7 @@
  */
 import { etcdReserveBytes } from '@etcd-agent/protocol';
 
-export type Retention =
+export type RetentionClass =
   /** The newest verified snapshot, and the quarantines of the latest repair and of restores. */
   | 'protected'
   /** A file that a running command needs. It counts as free space, so that it does not displace any history. */
@@ -16,13 +16,13 @@ export type Retention =
   | 'newestLog';
 
 export interface DiskItem {
-  readonly retention: Retention;
+  readonly retention: RetentionClass;
   readonly bytes: number;
   readonly ageMs: number;
 }
 
 /** Each figure is free space, and is 0 if the file system is not used for that purpose. */
-export interface DiskNeeds {
+export interface FreeSpaceRequirements {
   readonly etcdBytes: number;
   readonly archiveBytes: number;
   readonly snapshotBytes: number;
@@ -32,19 +32,19 @@ export interface DiskNeeds {
   readonly isClusterDown?: boolean;
 }
 
-export interface DiskPlan<Item> {
+export interface DiskCleanupPlan<Item> {
   /** In the order of deletion. */
   readonly remove: readonly Item[];
   /** The space that could still be freed for a snapshot. */
   readonly reclaimableBytes: number;
 }
 
-export function planDisk<Item extends DiskItem>(
+export function planDiskCleanup<Item extends DiskItem>(
   freeBytes: number,
   items: readonly Item[],
-  { etcdBytes, archiveBytes, snapshotBytes, isSnapshotStarting, isClusterDown }: DiskNeeds,
-): DiskPlan<Item> {
-  const select = (retention: Retention) =>
+  { etcdBytes, archiveBytes, snapshotBytes, isSnapshotStarting, isClusterDown }: FreeSpaceRequirements,
+): DiskCleanupPlan<Item> {
+  const select = (retention: RetentionClass) =>
     items.filter((item) => item.retention === retention).sort((a, b) => b.ageMs - a.ageMs);
   const remove = select('expired');
   const history = [...select('abandoned'), ...select('history')];

@@ -9,7 +9,7 @@ export interface SnapshotSpace {
 }
 
 /** Estimates how many snapshots of the current size fit. Returns null if the configured number does. */
-export function shortRetention(
+export function retentionShortfall(
   policy: SnapshotPolicy,
   { directory, dbSizeBytes, availableBytes, logBytesPerSnapshot }: SnapshotSpace,
 ): DiskBudgetView['shortRetention'] {

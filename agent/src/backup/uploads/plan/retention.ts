@@ -15,7 +15,7 @@ export interface RemoteSnapshot {
 }
 
 /** The age at which an unfinished multipart upload is aborted. It exceeds the time limit of a 16 GiB upload. */
-export const abandonedMs = 3 * 24 * 3_600_000;
+export const abandonedUploadMs = 3 * 24 * 3_600_000;
 
 /**
  * Returns the names to delete, oldest first. A snapshot is deleted only if all of these are true:

@@ -15,7 +15,7 @@ export function isUnixSocket(url: string): boolean {
  * Parses a listen URL into a TCP host and port. Returns undefined if etcd would be unable to listen on the URL. A valid
  * URL has an IP address or localhost as its host, an explicit port, and no path.
  */
-export function endpointOf(url: string): EndpointAddress | undefined {
+export function parseEndpoint(url: string): EndpointAddress | undefined {
   const [, host, port] = /^https?:\/\/(localhost|\d+(?:\.\d+){3}|\[[\da-fA-F:.]+\]):(\d+)$/.exec(url) ?? [];
   if (host === undefined || !URL.canParse(url)) return undefined;
   const canonical = new URL(url).hostname.replace(/^\[|\]$/g, '');
@@ -26,10 +26,12 @@ export function endpointOf(url: string): EndpointAddress | undefined {
  * Returns true if two listen addresses conflict. A wildcard address conflicts with any IPv4 or IPv6 address on the same
  * port, because Go opens a dual-stack socket.
  */
-export function overlap(a: EndpointAddress, b: EndpointAddress): boolean {
-  return a.port !== 0 && a.port === b.port && (a.host === b.host || isWildcard(a) || isWildcard(b));
+export function endpointsOverlap(a: EndpointAddress, b: EndpointAddress): boolean {
+  return (
+    a.port !== 0 && a.port === b.port && (a.host === b.host || isWildcardAddress(a) || isWildcardAddress(b))
+  );
 }
 
-export function isWildcard({ host }: EndpointAddress): boolean {
+export function isWildcardAddress({ host }: EndpointAddress): boolean {
   return host === '0.0.0.0' || host === '::';
 }

@@ -1,13 +1,13 @@
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import type { RehearsedSettings } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
-import { throwawayConf } from './throwaway-settings.js';
+import { rehearsalConf } from './throwaway-settings.js';
 
 function conf(edit: Partial<RehearsedSettings>): string {
   const client = ['https://192.0.2.1:2379'];
   const peer = ['https://192.0.2.1:2380'];
   const tls = { certFile: '/run/r/cert', keyFile: '/run/r/key', trustedCaFile: '/run/r/ca' };
-  return throwawayConf(
+  return rehearsalConf(
     {
       dataDir: '/live',
       listenClientURLs: client,

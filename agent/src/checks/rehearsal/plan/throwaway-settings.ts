@@ -3,7 +3,7 @@
  * peers.
  */
 import {
-  checkSettings,
+  checkEtcdConfSettings,
   EtcdConfError,
   type EtcdConfSettings,
   type EtcdVersion,
@@ -13,16 +13,16 @@ import {
 import type { RehearsedSettings } from '@etcd-agent/protocol';
 import { metricsOption, splitURLs } from './listeners.js';
 
-export interface Isolation extends Pick<EtcdConfSettings, 'name' | 'dataDir' | 'client' | 'peer'> {
+export interface IsolationSettings extends Pick<EtcdConfSettings, 'name' | 'dataDir' | 'client' | 'peer'> {
   readonly clientPort: number;
   readonly peerPort: number;
 }
 
 /** Renders etcd.conf for the throwaway etcd. Throws EtcdConfError if the settings are invalid. */
-export function throwawayConf(
+export function rehearsalConf(
   // Omit `walDir`, so that the throwaway etcd keeps its WAL in its own data directory.
   { walDir: _, ...real }: RehearsedSettings,
-  { clientPort, peerPort, ...own }: Isolation,
+  { clientPort, peerPort, ...own }: IsolationSettings,
   version: EtcdVersion,
 ): string {
   const clientURLs = [`https://127.0.0.1:${clientPort}`];
@@ -40,7 +40,7 @@ export function throwawayConf(
     options: isolatedOptions(real.options ?? {}, peerPort),
   } as EtcdConfSettings;
   // Validate the original settings first, because the code below overrides the timeouts with shorter ones.
-  const problems = checkSettings(settings);
+  const problems = checkEtcdConfSettings(settings);
   if (problems.length > 0) throw new EtcdConfError(problems);
   const conf = renderEtcdConf({ ...settings, heartbeatInterval: 10, electionTimeout: 50 }, version);
   // Force etcd 3.3 to log to stderr, because under systemd it would otherwise log to the journal.

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Observation } from '../cluster/observe-cluster.js';
+import type { ClusterObservation } from '../cluster/observe-cluster.js';
 import { AlarmReader } from './alarm-reader.js';
 
 /** Observes a member once a second, and returns the seconds at which the alarms were requested. */
@@ -12,7 +12,7 @@ async function pollTimes(version: string, errors: string[], seconds: number): Pr
       return [];
     };
     const endpoints = [{ admin: { alarms }, list: [], status: { version, errors } }];
-    await reader.read({ endpoints } as unknown as Observation, second * 1_000);
+    await reader.read({ endpoints } as unknown as ClusterObservation, second * 1_000);
   }
   return times;
 }

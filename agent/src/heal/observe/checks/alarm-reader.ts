@@ -4,7 +4,7 @@
  */
 import type { Alarm } from '@etcd-agent/etcd';
 import { timers } from '@etcd-agent/protocol';
-import { type Observation, readAlarms } from '../cluster/observe-cluster.js';
+import { type ClusterObservation, readAlarms } from '../cluster/observe-cluster.js';
 
 /** Polling interval while an alarm is active. Kept short so that the agent quickly detects when the alarm clears. */
 const activeMs = 3_000;
@@ -12,14 +12,14 @@ const activeMs = 3_000;
 export class AlarmReader {
   private last: { readonly atMs: number; readonly alarms: readonly Alarm[] } | undefined;
 
-  async read({ endpoints }: Observation, nowMs: number): Promise<readonly Alarm[]> {
+  async read({ endpoints }: ClusterObservation, nowMs: number): Promise<readonly Alarm[]> {
     const isActive = endpoints.some(
       ({ status }) => status?.errors.some((text) => text.includes('alarm:')) === true,
     );
-    const isUntold = endpoints.some(
+    const statusOmitsAlarms = endpoints.some(
       ({ status }) => status !== undefined && /^3\.[0-3]\./.test(status.version),
     );
-    if (!isActive && !isUntold) {
+    if (!isActive && !statusOmitsAlarms) {
       this.last = undefined;
       return [];
     }

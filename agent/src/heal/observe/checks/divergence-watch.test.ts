@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { linuxFiles } from '@etcd-agent/platform';
 import { expect, onTestFinished, test } from 'vitest';
-import { cluster, id, observed } from '../../plan/testdata/observed-states.js';
+import { cluster, observed, testMemberId } from '../../plan/testdata/observed-states.js';
 import { DivergenceWatch } from './divergence-watch.js';
 
 function setUp(version = '3.5.30', isAuthEnabled = true) {
@@ -19,7 +19,7 @@ function setUp(version = '3.5.30', isAuthEnabled = true) {
   async function poll({ isAlarmed = false, revisions = [7, 7, 7], hashesMatch = false }) {
     nowMs += 60_000;
     const endpoints = revisions.map((revision, at) => {
-      const status = { memberId: id(at), version, isLearner: false, revision: `${revision}` };
+      const status = { memberId: testMemberId(at), version, isLearner: false, revision: `${revision}` };
       const admin = {
         linearizableRead: async () => {},
         status: async () => status,
@@ -27,11 +27,11 @@ function setUp(version = '3.5.30', isAuthEnabled = true) {
       };
       return { node: `etcd${at}`, status, admin };
     });
-    const alarms = isAlarmed ? [{ type: 'NOSPACE', memberId: id(0) }] : [];
+    const alarms = isAlarmed ? [{ type: 'NOSPACE', memberId: testMemberId(0) }] : [];
     const input = {
       ...observed({ cluster: cluster([0, 1, 2], [0, 1, 2], { alarms }) }),
       observation: { endpoints } as never,
-      anew: false,
+      refresh: false,
       matchedMs: hashesMatch ? nowMs : Number.NEGATIVE_INFINITY,
     };
     await watch.observe(input);

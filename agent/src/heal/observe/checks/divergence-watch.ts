@@ -10,9 +10,9 @@ import {
   type MemberStatus,
 } from '@etcd-agent/etcd';
 import type { AgentHost } from '../../../host/agent-host.js';
-import { optionalText } from '../../../host/optional-text.js';
+import { readOptionalText } from '../../../host/optional-text.js';
 import type { DivergenceFacts, ObservedState } from '../../plan/observed-state.js';
-import type { Observation } from '../cluster/observe-cluster.js';
+import type { ClusterObservation } from '../cluster/observe-cluster.js';
 
 /** Intervals between revision comparisons, with and without a reason to expect a difference. */
 const suspectMs = 3_000;
@@ -27,8 +27,8 @@ interface Voter {
 }
 
 interface Poll extends Pick<ObservedState, 'cluster' | 'me' | 'hashes'> {
-  readonly observation: Observation;
-  readonly anew: boolean;
+  readonly observation: ClusterObservation;
+  readonly refresh: boolean;
   /** See `KeyComparison.matchedMs`. */
   readonly matchedMs: number;
 }
@@ -54,7 +54,7 @@ export class DivergenceWatch {
         : [],
     );
     if (this.difference?.ids.some((id) => !cluster.inSomeList.includes(id))) this.difference = undefined;
-    if (poll.anew) this.auth = undefined;
+    if (poll.refresh) this.auth = undefined;
     const isAffected = voters.some(({ status }) => alarmSkipsPermissions(status.version));
     const isAlarmed = cluster.alarms.some(({ type }) => type === 'NOSPACE');
     const skipsPermissions = isAffected && isAlarmed && (await this.isAuthEnabled(voters));
@@ -74,7 +74,7 @@ export class DivergenceWatch {
     const { files, paths, log } = this.host;
     if (this.unverifiedId === undefined) {
       // Any read failure counts as a recorded alarm, which is the safe assumption.
-      const text = await optionalText(files, paths.uncheckedAlarm).catch(() => me.clusterId);
+      const text = await readOptionalText(files, paths.uncheckedAlarm).catch(() => me.clusterId);
       this.storedId = text?.trim() ?? '';
       this.unverifiedId = this.storedId;
     }

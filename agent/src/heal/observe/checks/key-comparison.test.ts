@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest';
-import { cluster, id, observed } from '../../plan/testdata/observed-states.js';
+import { cluster, observed, testMemberId } from '../../plan/testdata/observed-states.js';
 import { KeyComparison } from './key-comparison.js';
 
 const nodes = [0, 1, 2];
 const status = (at: number) => ({
-  memberId: id(at),
+  memberId: testMemberId(at),
   version: '3.5.30',
   dbSizeBytes: 20_480,
   revision: '7',
@@ -57,7 +57,10 @@ test('an agent restart does not trigger a key hash comparison of members that we
 test("if two members' key hashes differ, all members are compared twice to identify the divergent one", async () => {
   const { poll } = fakeComparison(['aab', 'aab', 'aab']);
   poll();
-  await vi.waitFor(() => expect(poll()).toEqual({ kind: 'differ', others: [id(2)], agreeing: 2 }), 60_000);
+  await vi.waitFor(
+    () => expect(poll()).toEqual({ kind: 'differ', others: [testMemberId(2)], agreeing: 2 }),
+    60_000,
+  );
   // That member was replaced.
   expect(poll({ cluster: cluster([0, 1, 3], [0, 1, 3]) })).toEqual({ kind: 'notAsked' });
 });

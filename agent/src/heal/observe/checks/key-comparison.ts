@@ -7,12 +7,12 @@
  */
 
 import type { EtcdAdmin, MemberId } from '@etcd-agent/etcd';
-import { workMsFor } from '@etcd-agent/etcd';
+import { extraTimeoutMsForSize } from '@etcd-agent/etcd';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { HashFacts } from '../../plan/observed-state.js';
-import { type ComparedMembers, pairToCompare } from '../../plan/pair-to-compare.js';
+import { type HashComparisonInput, hashComparisonPair } from '../../plan/pair-to-compare.js';
 import type { Credentials } from '../cluster/etcd-clients.js';
-import { type MemberHash, type Observation, readHashes } from '../cluster/observe-cluster.js';
+import { type ClusterObservation, type MemberHash, readHashes } from '../cluster/observe-cluster.js';
 import { deriveHashFacts } from '../derive-state.js';
 
 /** Timeout for computing one member's keyspace hash, before the time for its size. */
@@ -28,7 +28,7 @@ const alarmedMs = 5_000;
  */
 const retryMs = 60_000;
 /** Delay before rechecking a mismatch. Hashes can differ simply because one member has not finished compacting. */
-const againMs = 5_000;
+const repeatMs = 5_000;
 
 export class KeyComparison {
   /** The start time of the last comparison in which the local member matched a peer. */
@@ -40,14 +40,14 @@ export class KeyComparison {
    * When the last comparison finished. Initialized to the agent's start time, so that restarting the agent does not
    * trigger a comparison.
    */
-  private endedMs: number;
+  private finishedMs: number;
   private notBeforeMs = Number.NEGATIVE_INFINITY;
   private running = false;
   /** Receives the result of the next conclusive comparison, if one was requested. */
   private onResult: ((result: 'equal' | 'different') => void) | undefined;
 
   constructor(private readonly host: Pick<AgentHost, 'clock' | 'connectEtcd' | 'log'>) {
-    this.endedMs = this.nowMs;
+    this.finishedMs = this.nowMs;
   }
 
   /** Compares the local member with a peer as soon as both are healthy, whatever the size of the database. */
@@ -58,8 +58,12 @@ export class KeyComparison {
   }
 
   /** Returns the latest result, and starts a background comparison if one is due. */
-  observe(seen: ComparedMembers, observation: Observation, credentials: Credentials | undefined): HashFacts {
-    const { cluster, own } = seen;
+  observe(
+    observed: HashComparisonInput,
+    observation: ClusterObservation,
+    credentials: Credentials | undefined,
+  ): HashFacts {
+    const { cluster, own } = observed;
     if (cluster.kind === 'unknown' || credentials === undefined) return nothingKnown;
     const alarms = cluster.alarms.filter(({ type }) => type === 'CORRUPT').map(({ memberId }) => memberId);
     const about = `${own.kind === 'answers' ? own.memberId : ''} ${alarms.sort()}`;
@@ -71,14 +75,14 @@ export class KeyComparison {
     const read = (ids: readonly MemberId[]) => this.read(ids, observation, credentials);
     const compareAll = async () => deriveHashFacts(await read(voters), voters.length);
     if (alarms.length > 0) {
-      if (this.nowMs - this.endedMs >= alarmedMs) void this.begin(compareAll);
+      if (this.nowMs - this.finishedMs >= alarmedMs) void this.begin(compareAll);
       return this.facts;
     }
     const statuses = observation.endpoints.flatMap(({ status }) => status ?? []);
     const pair =
       this.onResult === undefined
-        ? pairToCompare(seen, statuses, this.nowMs - this.endedMs)
-        : pairToCompare(seen, statuses, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
+        ? hashComparisonPair(observed, statuses, this.nowMs - this.finishedMs)
+        : hashComparisonPair(observed, statuses, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
     if (pair !== undefined)
       void this.begin(async () => {
         const startedMs = this.nowMs;
@@ -89,7 +93,7 @@ export class KeyComparison {
           return nothingKnown;
         }
         const first = await compareAll();
-        await this.host.clock.sleep(againMs);
+        await this.host.clock.sleep(repeatMs);
         const second = await compareAll();
         return JSON.stringify(first) === JSON.stringify(second) ? second : undefined;
       });
@@ -106,7 +110,7 @@ export class KeyComparison {
     });
     this.running = false;
     if (facts === undefined) this.notBeforeMs = this.nowMs + retryMs;
-    else this.endedMs = this.nowMs;
+    else this.finishedMs = this.nowMs;
     if (about === this.about) this.facts = facts ?? nothingKnown;
     if (facts === undefined || onResult === undefined) return;
     this.onResult = undefined;
@@ -119,21 +123,21 @@ export class KeyComparison {
    */
   private async read(
     ids: readonly MemberId[],
-    observation: Observation,
+    observation: ClusterObservation,
     credentials: Credentials,
   ): Promise<readonly MemberHash[] | Error> {
     const opened: EtcdAdmin[] = [];
     try {
-      const asked = observation.endpoints.filter(
+      const queried = observation.endpoints.filter(
         ({ status }) => status !== undefined && ids.includes(status.memberId),
       );
       const endpoints = await Promise.all(
-        asked.map(async (each) => {
+        queried.map(async (each) => {
           const { endpoint } = each.admin!;
           const admin = await this.host.connectEtcd({
             endpoint,
             ...credentials,
-            deadlineMs: hashMsMin + workMsFor(each.status!.dbSizeBytes),
+            deadlineMs: hashMsMin + extraTimeoutMsForSize(each.status!.dbSizeBytes),
           });
           opened.push(admin);
           return { ...each, admin };

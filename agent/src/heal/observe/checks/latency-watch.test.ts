@@ -1,17 +1,17 @@
 /** Drives the sampler with an imitated etcd, one poll every 5 s, and checks the verdict. */
-import type { Vitals } from '@etcd-agent/etcd';
+import type { LatencyMetrics } from '@etcd-agent/etcd';
 import { healingPolicySchema, type MemberLatency } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
 import type { AgentHost } from '../../../host/agent-host.js';
-import { slowMember } from '../../plan/latency/slow-rules.js';
-import { id, latency, observed } from '../../plan/testdata/observed-states.js';
-import { LatencyWatch, type Poll } from './latency-watch.js';
+import { slowMemberRule } from '../../plan/latency/slow-rules.js';
+import { latency, observed, testMemberId } from '../../plan/testdata/observed-states.js';
+import { type LatencyPoll, LatencyWatch } from './latency-watch.js';
 
 const normal = {
   pid: 100 as number | undefined,
   isLeader: true,
   /** If false, every request times out. */
-  answers: true,
+  responds: true,
   writesPerSecond: 10,
   syncMs: 2,
   commitMs: 4,
@@ -35,7 +35,11 @@ function member() {
   let waitedMs = 0;
   const calls = { vitals: 0, peers: 0 };
   const timing = () => ({ seconds: 0, count: 0 });
-  const totals = { sync: timing(), commit: timing(), roundTrips: { [id(0)]: timing(), [id(1)]: timing() } };
+  const totals = {
+    sync: timing(),
+    commit: timing(),
+    roundTrips: { [testMemberId(0)]: timing(), [testMemberId(1)]: timing() },
+  };
   const counters = { appliedIndex: 1, walBytes: 0, sentBytes: 0, cpuSeconds: 0 };
   const host = {
     clock: { monotonicMs: () => nowMs },
@@ -44,7 +48,7 @@ function member() {
       pressure: async () => ({ kind: 'known', someAvg10: now.pressure }),
       cpuWaitMs: async () => waitedMs,
     },
-    async readVitals(): Promise<Vitals> {
+    async readLatencyMetrics(): Promise<LatencyMetrics> {
       calls.vitals += 1;
       return structuredClone({ ...totals, ...counters, isLeader: now.isLeader, pendingProposals: 0 });
     },
@@ -62,11 +66,11 @@ function member() {
   };
   const poll = () => {
     const status = {
-      memberId: id(2),
-      leader: id(now.isLeader ? 2 : 0),
+      memberId: testMemberId(2),
+      leader: testMemberId(now.isLeader ? 2 : 0),
       raftIndex: `${counters.appliedIndex}`,
     };
-    const own = now.answers
+    const own = now.responds
       ? { status, list: [], responseMs: now.responseMs, readMs: now.readMs }
       : { responseMs: 2_000, readMs: 2_000 };
     const agents = [0, 1, 2].map((node) => ({ name: `etcd${node}` }));
@@ -85,10 +89,10 @@ function member() {
           node: `etcd${at}`,
           kind: 'up',
           tookMs,
-          view: { memberId: id(at) },
+          view: { memberId: testMemberId(at) },
         })),
       },
-    } as unknown as Poll;
+    } as unknown as LatencyPoll;
   };
   /** Every verdict that was given. */
   const verdicts: NonNullable<MemberLatency['slow']>[] = [];
@@ -100,7 +104,7 @@ function member() {
       waitedMs += now.cpuWait * 5_000;
       add(totals.sync, writes, now.syncMs);
       add(totals.commit, writes, now.commitMs);
-      for (const at of [0, 1]) add(totals.roundTrips[id(at)]!, 1, now.etcdRoundTripsMs[at]!);
+      for (const at of [0, 1]) add(totals.roundTrips[testMemberId(at)]!, 1, now.etcdRoundTripsMs[at]!);
       counters.appliedIndex += writes;
       counters.walBytes += writes * now.bytesPerWrite;
       counters.sentBytes += now.sentBytesPerSecond * 5;
@@ -124,7 +128,7 @@ describe('a member that stays slow is reported within 45 s, with the cause and t
     ['a slow data disk with a fast WAL disk', { commitMs: 900 }, 'disk', 'a database commit takes 900 ms'],
     [
       'a disk so slow that requests time out',
-      { answers: false, syncMs: 2_000 },
+      { responds: false, syncMs: 2_000 },
       'disk',
       'a WAL sync takes 2000 ms',
     ],
@@ -200,7 +204,7 @@ describe('a member that stays slow is reported within 45 s, with the cause and t
     expect((await run(25, conditions)).slow).toBeNull();
     const own = await run(20, conditions);
     expect(own.slow).toMatchObject({ cause, figure });
-    expect(slowMember(observed({ latency: { own, peers: [], progressAgeMs: 0 } }))).toMatchObject({
+    expect(slowMemberRule(observed({ latency: { own, peers: [], progressAgeMs: 0 } }))).toMatchObject({
       blocks: false,
       waiting: { rule: 'slowMember', reason: expect.stringContaining(figure), evidence: { cause } },
     });
@@ -236,7 +240,7 @@ describe('no verdict is given', () => {
     ["to a leader whose reads wait for its followers' disks", { readMs: 400, peers: [slowPeer, slowPeer] }],
     ["to a member because of one peer's link", { agentRoundTripsMs: [1, 400], etcdRoundTripsMs: [1, 400] }],
     ["because of etcd's outdated round-trip times", { etcdRoundTripsMs: [400, 400] }],
-    ['to a member without a quorum, or a hung one', { answers: false, writesPerSecond: 0 }],
+    ['to a member without a quorum, or a hung one', { responds: false, writesPerSecond: 0 }],
     [
       'to a busy member that keeps up',
       { writesPerSecond: 9_000, cpuUsed: 2, cpuWait: 3, syncMs: 40, readMs: 80 },

@@ -6,32 +6,32 @@ import { type MemberLatency, type MemberSpec, timers } from '@etcd-agent/protoco
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
 import {
-  judgeLatency,
+  evaluateLatency,
   type LatencyHistory,
-  latestFigures,
-  ownDelayMs,
-  type SlowVerdict,
+  latestLatencyFigures,
+  localDelayMs,
+  type SlowMemberVerdict,
 } from '../../plan/latency/judge-latency.js';
 import {
-  type Counters,
   causesSlowReads,
-  counterFigures,
-  defaultSlowMs,
-  exceedsLimit,
-  type FigureName,
+  defaultSlowThresholdMs,
+  exceedsLatencyLimit,
   hasProgressed,
+  type LatencyCounters,
+  type LatencyFigureName,
+  type LatencySample,
   meanMs,
   nextRoundTrip,
   type PeerLatency,
   quorumRoundTripMs,
   type ReportedRoundTrip,
-  type Sample,
+  sampleFromCounters,
   singleReadMs,
 } from '../../plan/latency/measure.js';
-import { withReading } from '../../plan/latency/readings.js';
+import { appendReading } from '../../plan/latency/readings.js';
 import type { LatencyFacts } from '../../plan/observed-state.js';
 import { type Credentials, observeTimeoutMs } from '../cluster/etcd-clients.js';
-import type { EndpointObservation, Observation } from '../cluster/observe-cluster.js';
+import type { ClusterObservation, EndpointObservation } from '../cluster/observe-cluster.js';
 
 /** Just below the interval of an idle healing loop. */
 const sampleMs = 4_500;
@@ -42,11 +42,11 @@ const countersTimeoutMs = 10_000;
 /** How long a member counts as working after its counters last advanced. */
 const workingMs = 20_000;
 
-export interface Poll {
+export interface LatencyPoll {
   readonly spec: MemberSpec;
   readonly identity: StoredIdentity;
   readonly credentials: Credentials | undefined;
-  readonly observation: Observation;
+  readonly observation: ClusterObservation;
   /** Undefined while the member is expected to be slow or down, for example during a defragmentation. */
   readonly pid: number | undefined;
 }
@@ -54,7 +54,7 @@ export interface Poll {
 /** Everything known about one etcd process. */
 class Watched {
   history: LatencyHistory = {};
-  counters: Counters | undefined;
+  counters: LatencyCounters | undefined;
   /** The raft index that the last sample with counters saw. */
   countedIndex: string | undefined;
   readonly roundTrips = new Map<string, ReportedRoundTrip>();
@@ -64,17 +64,17 @@ class Watched {
   isLeader = false;
   isResponding = true;
   peers: readonly PeerLatency[] = [];
-  verdict: SlowVerdict | undefined;
+  verdict: SlowMemberVerdict | undefined;
 
   constructor(
     readonly pid: number | undefined,
     readonly sinceMs: number,
   ) {}
 
-  add(sample: Sample, atMs: number): void {
-    for (const [name, value] of Object.entries(sample) as [FigureName, number | undefined][])
+  add(sample: LatencySample, atMs: number): void {
+    for (const [name, value] of Object.entries(sample) as [LatencyFigureName, number | undefined][])
       if (value !== undefined)
-        this.history = { ...this.history, [name]: withReading(this.history[name] ?? [], { atMs, value }) };
+        this.history = { ...this.history, [name]: appendReading(this.history[name] ?? [], { atMs, value }) };
   }
 
   isWorking(nowMs: number): boolean {
@@ -92,7 +92,7 @@ export class LatencyWatch {
   ) {}
 
   /** Starts a sample if one is due, and returns what earlier samples have found. */
-  observe(poll: Poll): LatencyFacts {
+  observe(poll: LatencyPoll): LatencyFacts {
     if (poll.pid !== this.watched.pid) this.watched = new Watched(poll.pid, this.nowMs);
     const { watched, nowMs } = this;
     const own = poll.observation.endpoints.find(({ node }) => node === poll.spec.node);
@@ -119,8 +119,8 @@ export class LatencyWatch {
     const isAlive = watched.pid !== undefined && (watched.isResponding || watched.isWorking(nowMs));
     return {
       isLeader: watched.isLeader,
-      figures: latestFigures(history, nowMs),
-      delayMs: isAlive && nowMs - watched.sinceMs >= timers.sustainedMs ? ownDelayMs(history, nowMs) : null,
+      figures: latestLatencyFigures(history, nowMs),
+      delayMs: isAlive && nowMs - watched.sinceMs >= timers.sustainedMs ? localDelayMs(history, nowMs) : null,
       slow:
         verdict === undefined || !isAlive
           ? null
@@ -133,17 +133,17 @@ export class LatencyWatch {
     };
   }
 
-  private async sample(watched: Watched, own: EndpointObservation, poll: Poll): Promise<void> {
+  private async sample(watched: Watched, own: EndpointObservation, poll: LatencyPoll): Promise<void> {
     const { spec, observation } = poll;
-    const slowMs = spec.healing.slowMs ?? defaultSlowMs;
+    const slowMs = spec.healing.slowMs ?? defaultSlowThresholdMs;
     const atMs = this.nowMs;
-    const looksSlow =
+    const appearsSlow =
       watched.verdict !== undefined ||
       Math.max(own.responseMs ?? 0, own.readMs ?? 0) >= slowMs ||
-      exceedsLimit(latestFigures(watched.history, atMs), slowMs);
+      exceedsLatencyLimit(latestLatencyFigures(watched.history, atMs), slowMs);
     const [peers] = await Promise.all([
-      looksSlow ? this.askPeers(poll) : [],
-      this.readCounters(watched, own, poll, looksSlow),
+      appearsSlow ? this.queryPeers(poll) : [],
+      this.readCounters(watched, own, poll, appearsSlow),
     ]);
     watched.peers = peers;
     // A request that failed shows slowness only if the member is otherwise working.
@@ -165,39 +165,39 @@ export class LatencyWatch {
     const ownReadMs = readMs && (causesSlowReads(watched.isLeader, peers, slowMs) ? readMs : 0);
     watched.add({ responseMs, readMs, roundTripMs, ownReadMs }, atMs);
     const previous = watched.verdict;
-    watched.verdict = judgeLatency(watched.history, slowMs, previous, this.nowMs);
+    watched.verdict = evaluateLatency(watched.history, slowMs, previous, this.nowMs);
     if ((previous === undefined) !== (watched.verdict === undefined)) this.onChange();
   }
 
   private async readCounters(
     watched: Watched,
     own: EndpointObservation,
-    { credentials, pid }: Poll,
-    looksSlow: boolean,
+    { credentials, pid }: LatencyPoll,
+    appearsSlow: boolean,
   ): Promise<void> {
-    const { machine, readVitals } = this.host;
+    const { machine, readLatencyMetrics } = this.host;
     const before = watched.counters;
     const index = own.status?.raftIndex;
-    if (!looksSlow && before !== undefined && this.nowMs - before.atMs < countersMs) return;
+    if (!appearsSlow && before !== undefined && this.nowMs - before.atMs < countersMs) return;
     const [cpu, io] = await Promise.all([machine.pressure('cpu'), machine.pressure('io')]);
     const percent = (pressure: typeof cpu) => (pressure.kind === 'known' ? pressure.someAvg10 : undefined);
     watched.add({ cpuPressure: percent(cpu), ioPressure: percent(io) }, this.nowMs);
-    if (!looksSlow && index !== undefined && index === watched.countedIndex) {
+    if (!appearsSlow && index !== undefined && index === watched.countedIndex) {
       watched.counters = before && { ...before, atMs: this.nowMs, cpuWaitMs: undefined };
       watched.add({ writesPerSecond: 0, pendingProposals: 0 }, this.nowMs);
       return;
     }
     if (credentials === undefined || own.admin === undefined || pid === undefined) return;
     const { endpoint } = own.admin;
-    const vitals = await readVitals({ endpoint, ...credentials, deadlineMs: countersTimeoutMs });
-    if (vitals === undefined) return;
-    const cpuWaitMs = looksSlow ? await machine.cpuWaitMs(pid) : undefined;
-    const after = { ...vitals, atMs: this.nowMs, cpuWaitMs };
+    const metrics = await readLatencyMetrics({ endpoint, ...credentials, deadlineMs: countersTimeoutMs });
+    if (metrics === undefined) return;
+    const cpuWaitMs = appearsSlow ? await machine.cpuWaitMs(pid) : undefined;
+    const after = { ...metrics, atMs: this.nowMs, cpuWaitMs };
     watched.counters = after;
     watched.countedIndex = index;
-    watched.isLeader = vitals.isLeader;
+    watched.isLeader = metrics.isLeader;
     if (before === undefined) return;
-    watched.add(counterFigures(before, after), after.atMs);
+    watched.add(sampleFromCounters(before, after), after.atMs);
     if (hasProgressed(before, after)) watched.progressedAtMs = after.atMs;
     for (const [id, timing] of Object.entries(after.roundTrips)) {
       const ms = meanMs(before.roundTrips[id], timing);
@@ -205,11 +205,11 @@ export class LatencyWatch {
     }
   }
 
-  async askPeers({ spec, identity, observation }: Poll): Promise<readonly PeerLatency[]> {
+  async queryPeers({ spec, identity, observation }: LatencyPoll): Promise<readonly PeerLatency[]> {
     const up = spec.agents.filter(({ name }) =>
       observation.peers.some(({ node, kind }) => node === name && kind === 'up'),
     );
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       up.map(async (peer) => {
         const latency = await this.host.peers
           .latency(peer, identity, observeTimeoutMs)
@@ -217,7 +217,7 @@ export class LatencyWatch {
         return latency === undefined ? [] : [{ node: peer.name, latency }];
       }),
     );
-    return answers.flat();
+    return responses.flat();
   }
 
   private get nowMs(): number {

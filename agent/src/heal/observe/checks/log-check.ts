@@ -8,7 +8,7 @@ import type { AgentHost } from '../../../host/agent-host.js';
 import type { WalTracker } from '../../../member/data/wal-tracker.js';
 import type { DiskCheck } from '../../plan/observed-state.js';
 import type { ObservationHistory } from '../cluster/observation-history.js';
-import type { Observation } from '../cluster/observe-cluster.js';
+import type { ClusterObservation } from '../cluster/observe-cluster.js';
 import { deriveDiskCheck } from '../derive-state.js';
 import { readWalEndPosition, type WalEndPosition } from '../local/local-facts.js';
 
@@ -17,7 +17,7 @@ export interface CheckedWalEnd extends WalEndPosition {
   readonly isCut: boolean;
 }
 
-export class LogCheck {
+export class WalCheck {
   private last: (CheckedWalEnd & { readonly atMs: number }) | undefined;
 
   constructor(
@@ -47,7 +47,7 @@ export class LogCheck {
     this.last = undefined;
   }
 
-  facts(memberId: string, observation: Pick<Observation, 'peers'>, nowMs: number): DiskCheck {
+  facts(memberId: string, observation: Pick<ClusterObservation, 'peers'>, nowMs: number): DiskCheck {
     const { last } = this;
     if (last === undefined) return { kind: 'notChecked' };
     return deriveDiskCheck(

@@ -6,7 +6,7 @@ import { BoltError, isAtLeast, parseEtcdVersion } from '@etcd-agent/etcd';
 import { FileError } from '@etcd-agent/platform';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { readDatabase } from '../../../member/data/read-database.js';
-import type { ClusterFacts, RowFacts } from '../../plan/observed-state.js';
+import type { ClusterFacts, MemberRecordFacts } from '../../plan/observed-state.js';
 
 /**
  * How often to check the member records in etcd's database. They can change after a membership change or an etcd
@@ -21,10 +21,10 @@ const writtenMs = 1_000;
  */
 const writesMax = 12;
 
-const right: RowFacts = { kind: 'notWrong' };
+const right: MemberRecordFacts = { kind: 'notWrong' };
 
-export class MemberRows {
-  private last: { readonly atMs: number; readonly of: string; readonly facts: RowFacts } | undefined;
+export class MemberRecordCheck {
+  private last: { readonly atMs: number; readonly of: string; readonly facts: MemberRecordFacts } | undefined;
   private writes = 0;
   private writtenAtMs = Number.NEGATIVE_INFINITY;
 
@@ -38,8 +38,8 @@ export class MemberRows {
     dataDir: string,
     version: string | undefined,
     cluster: ClusterFacts,
-    anew: boolean,
-  ): Promise<RowFacts> {
+    refresh: boolean,
+  ): Promise<MemberRecordFacts> {
     const nowMs = this.host.clock.monotonicMs();
     const parsed = version === undefined ? undefined : parseEtcdVersion(version);
     if (parsed?.major !== 3 || parsed.minor !== 5 || cluster.kind === 'unknown') return right;
@@ -47,7 +47,7 @@ export class MemberRows {
     const of = cluster.members.map(({ id, role }) => `${id} ${role}`).join();
     const { last } = this;
     const isKept = last?.facts.kind === 'notWrong' && last.of === of && nowMs - last.atMs < readMs;
-    if (isKept && !anew) return right;
+    if (isKept && !refresh) return right;
     const facts = await this.read(dataDir, cluster, isAtLeast(parsed, '3.5.30'));
     this.last = { atMs: nowMs, of, facts };
     if (facts.kind === 'notWrong') this.writes = 0;
@@ -64,16 +64,16 @@ export class MemberRows {
     dataDir: string,
     { members }: Extract<ClusterFacts, { kind: 'known' }>,
     writesRows: boolean,
-  ): Promise<RowFacts> {
+  ): Promise<MemberRecordFacts> {
     try {
       const rows = (await readDatabase(this.host, dataDir)).members;
       const voters = new Set(members.filter(({ role }) => role === 'voter').map(({ id }) => id));
       const learners = rows.filter(({ id, role }) => role === 'learner' && voters.has(id));
-      const former = rows.filter((row) => !members.some(({ id }) => id === row.id));
-      if (learners.length + former.length === 0) return right;
+      const stale = rows.filter((row) => !members.some(({ id }) => id === row.id));
+      if (learners.length + stale.length === 0) return right;
       const ids = (of: typeof rows) => of.map(({ id }) => id);
       const writes = writesRows && this.writes < writesMax;
-      return { kind: 'wrong', learners: ids(learners), former: ids(former), writes };
+      return { kind: 'wrong', learners: ids(learners), former: ids(stale), writes };
     } catch (error) {
       if (error instanceof FileError || error instanceof BoltError) return { kind: 'unreadable' };
       throw error;

@@ -3,9 +3,9 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import { clientCredentials } from '../../../certificates/client-certificate.js';
 import { asCompletePems, storedPems } from '../../../certificates/stored-pems.js';
 import type { AgentHost } from '../../../host/agent-host.js';
-import type { FilesFacts } from '../../plan/observed-state.js';
+import type { ConfigFileFacts } from '../../plan/observed-state.js';
 import type { Credentials } from '../cluster/etcd-clients.js';
-import { certificatesExpiry, filesFacts } from '../local/local-facts.js';
+import { certificatesExpiry, configFileFacts } from '../local/local-facts.js';
 
 /**
  * How often to check etcd's certificates and configuration file. A long interval is safe, because the files rarely
@@ -13,23 +13,23 @@ import { certificatesExpiry, filesFacts } from '../local/local-facts.js';
  */
 const readEveryMs = 10_000;
 
-export interface ReadFiles {
+export interface NodeFilesObservation {
   readonly atMs: number;
   /** Cache key: the spec generation and member ID at the time the files were checked. */
   readonly of: string;
   readonly credentials: Credentials | undefined;
-  readonly files: FilesFacts;
+  readonly files: ConfigFileFacts;
   readonly certificatesExpiry: Date | undefined;
 }
 
-export class NodeFiles {
-  private last: ReadFiles | undefined;
+export class NodeFilesReader {
+  private last: NodeFilesObservation | undefined;
 
   forget(): void {
     this.last = undefined;
   }
 
-  async read(host: AgentHost, spec: MemberSpec, nowMs: number): Promise<ReadFiles> {
+  async read(host: AgentHost, spec: MemberSpec, nowMs: number): Promise<NodeFilesObservation> {
     const { last } = this;
     // Always reload the credentials, because the members may reject the old certificate after a renewal.
     const credentials = await clientCredentials(host);
@@ -42,7 +42,7 @@ export class NodeFiles {
       atMs: nowMs,
       of,
       credentials,
-      files: await filesFacts(host, spec, pems),
+      files: await configFileFacts(host, spec, pems),
       certificatesExpiry: certificatesExpiry(pems),
     };
     return this.last;

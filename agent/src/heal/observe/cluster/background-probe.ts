@@ -18,7 +18,7 @@ export class BackgroundProbe {
 
   constructor(
     private readonly clock: Pick<Clock, 'sleep'>,
-    private readonly onAnswer: () => void,
+    private readonly onResponse: () => void,
   ) {}
 
   /** Records why the latest request to etcd failed. Pass undefined if the request succeeded. */
@@ -32,20 +32,20 @@ export class BackgroundProbe {
    * returns undefined, and the caller should query etcd normally. If the probe succeeds after the wait has ended,
    * normal queries resume on the next poll.
    */
-  async silence(admin: EtcdAdmin): Promise<string | undefined> {
+  async unresponsiveReason(admin: EtcdAdmin): Promise<string | undefined> {
     if (this.why === undefined) return undefined;
-    this.open ??= this.ask(admin);
+    this.open ??= this.probe(admin);
     const moment = new AbortController();
     const late = this.clock.sleep(momentMs, moment.signal).then(
       () => false,
       () => false,
     );
-    const answers = await Promise.race([this.open, late]);
+    const responds = await Promise.race([this.open, late]);
     moment.abort();
-    return answers ? undefined : this.why;
+    return responds ? undefined : this.why;
   }
 
-  private async ask(admin: EtcdAdmin): Promise<boolean> {
+  private async probe(admin: EtcdAdmin): Promise<boolean> {
     try {
       await admin.status();
     } catch (error) {
@@ -58,7 +58,7 @@ export class BackgroundProbe {
       this.open = undefined;
     }
     this.why = undefined;
-    this.onAnswer();
+    this.onResponse();
     return true;
   }
 }

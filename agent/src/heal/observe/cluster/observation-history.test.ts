@@ -1,12 +1,12 @@
 import type { MemberId, MemberStatus } from '@etcd-agent/etcd';
 import { describe, expect, it } from 'vitest';
 import { ObservationHistory } from './observation-history.js';
-import type { Observation } from './observe-cluster.js';
+import type { ClusterObservation } from './observe-cluster.js';
 
 const memberId = '8e9e05c52164694d' as MemberId;
 
 /** An observation of a single member at `index`. Omit `index` for an unreachable member. */
-function observation(index?: number, { reads = true } = {}): Observation {
+function observation(index?: number, { reads = true } = {}): ClusterObservation {
   const status =
     index === undefined ? undefined : { memberId, raftTerm: '2', raftAppliedIndex: String(index) };
   return {
@@ -27,8 +27,12 @@ function observation(index?: number, { reads = true } = {}): Observation {
 }
 
 /** Adds an observation with zero duration. */
-function addObservation(observationHistory: ObservationHistory, seen: Observation, nowMs: number): void {
-  observationHistory.add(seen, nowMs, nowMs);
+function addObservation(
+  observationHistory: ObservationHistory,
+  observation: ClusterObservation,
+  nowMs: number,
+): void {
+  observationHistory.add(observation, nowMs, nowMs);
 }
 
 it('the duration of a condition, such as an unresponsive etcd, counts from its first observation or a known earlier start', () => {

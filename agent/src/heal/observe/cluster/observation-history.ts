@@ -3,8 +3,8 @@
  * long each condition has been true, and each member's highest raft position. The healing loop also saves the raft
  * positions to disk.
  */
-import type { RememberedPosition } from '../../../host/state/memory.js';
-import type { EndpointObservation, Observation } from './observe-cluster.js';
+import type { StoredRaftPosition } from '../../../host/state/memory.js';
+import type { ClusterObservation, EndpointObservation } from './observe-cluster.js';
 
 type AgentState = 'up' | 'silent' | 'unknown';
 type EtcdState = 'healthy' | 'unhealthy' | 'silent' | 'unknown';
@@ -28,16 +28,16 @@ export class ObservationHistory {
    */
   private readonly lastReported = new Map<
     string,
-    { readonly position: RememberedPosition; readonly untilMs: number }
+    { readonly position: StoredRaftPosition; readonly untilMs: number }
   >();
-  private readonly settled: Map<string, RememberedPosition>;
+  private readonly settled: Map<string, StoredRaftPosition>;
 
-  constructor(known: readonly RememberedPosition[]) {
+  constructor(known: readonly StoredRaftPosition[]) {
     this.settled = new Map(known.map((position) => [position.memberId, position]));
   }
 
   /** Records a cluster observation that started at `fromMs` and finished at `nowMs`. */
-  add({ endpoints, peers }: Observation, nowMs: number, fromMs: number): void {
+  add({ endpoints, peers }: ClusterObservation, nowMs: number, fromMs: number): void {
     for (const endpoint of endpoints) {
       this.note(endpoint.node, 'etcd', etcdState(endpoint), nowMs);
       this.notePosition(endpoint, fromMs, nowMs);
@@ -46,11 +46,11 @@ export class ObservationHistory {
   }
 
   /** When the conditions were last evaluated. */
-  private lookedMs = Number.NEGATIVE_INFINITY;
+  private observedMs = Number.NEGATIVE_INFINITY;
 
   /** Returns true if the conditions have not been evaluated recently, in which case a change may have been missed. */
   hasGap(nowMs: number): boolean {
-    return nowMs - this.lookedMs > gapMsMax;
+    return nowMs - this.observedMs > gapMsMax;
   }
 
   /**
@@ -64,7 +64,7 @@ export class ObservationHistory {
   ): Readonly<Record<string, number>> {
     const hasGap = this.hasGap(nowMs);
     if (hasGap) this.since.clear();
-    this.lookedMs = nowMs;
+    this.observedMs = nowMs;
     for (const known of [...this.since.keys()]) if (!names.includes(known)) this.since.delete(known);
     // If the agent itself was stalled, ignore the start times in `fromMs`. Otherwise, the stall would be counted as an
     // etcd outage.
@@ -75,30 +75,30 @@ export class ObservationHistory {
   }
 
   of(node: string, nowMs: number) {
-    const seen = this.nodes.get(node);
+    const history = this.nodes.get(node);
     return {
       node,
-      agent: seen?.agent ?? ('unknown' as const),
-      agentForMs: seen === undefined ? 0 : Math.round(nowMs - seen.agentSinceMs),
-      etcd: seen?.etcd ?? ('unknown' as const),
-      etcdForMs: seen === undefined ? 0 : Math.round(nowMs - seen.etcdSinceMs),
+      agent: history?.agent ?? ('unknown' as const),
+      agentForMs: history === undefined ? 0 : Math.round(nowMs - history.agentSinceMs),
+      etcd: history?.etcd ?? ('unknown' as const),
+      etcdForMs: history === undefined ? 0 : Math.round(nowMs - history.etcdSinceMs),
     };
   }
 
-  positions(): readonly RememberedPosition[] {
+  positions(): readonly StoredRaftPosition[] {
     return [...this.settled.values()];
   }
 
   private note(node: string, part: 'agent' | 'etcd', state: AgentState | EtcdState, nowMs: number): void {
-    const seen: NodeHistory = this.nodes.get(node) ?? {
+    const history: NodeHistory = this.nodes.get(node) ?? {
       agent: 'unknown',
       agentSinceMs: nowMs,
       etcd: 'unknown',
       etcdSinceMs: nowMs,
     };
-    this.nodes.set(node, seen);
-    if (seen[part] === state) return;
-    Object.assign(seen, { [part]: state, [`${part}SinceMs`]: nowMs });
+    this.nodes.set(node, history);
+    if (history[part] === state) return;
+    Object.assign(history, { [part]: state, [`${part}SinceMs`]: nowMs });
   }
 
   private notePosition({ status, list }: EndpointObservation, fromMs: number, untilMs: number): void {
@@ -115,7 +115,7 @@ export class ObservationHistory {
       this.settle(before.position);
   }
 
-  private settle({ memberId, term, index }: RememberedPosition): void {
+  private settle({ memberId, term, index }: StoredRaftPosition): void {
     const known = this.settled.get(memberId);
     this.settled.delete(memberId);
     this.settled.set(memberId, {

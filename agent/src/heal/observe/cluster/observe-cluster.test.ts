@@ -6,9 +6,9 @@ import { BackgroundProbe } from './background-probe.js';
 import { type ObservationOptions, observeCluster } from './observe-cluster.js';
 
 test('a slow etcd is not treated as unresponsive after it starts', async () => {
-  const delayed = async <T>(answer: T) => {
+  const delayed = async <T>(response: T) => {
     await systemClock.sleep(200);
-    return answer;
+    return response;
   };
   const admin = {
     status: () => delayed({ memberId: 'a1' }),

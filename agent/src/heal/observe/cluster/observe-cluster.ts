@@ -6,7 +6,7 @@ import {
   type Alarm,
   type EtcdAdmin,
   EtcdError,
-  hashAt,
+  hashAtRevision,
   type Member,
   type MemberId,
   type MemberStatus,
@@ -43,7 +43,7 @@ export type PeerObservation = { readonly node: string } & (
   | { readonly kind: 'silent'; readonly why: string }
 );
 
-export interface Observation {
+export interface ClusterObservation {
   readonly light: boolean;
   readonly endpoints: readonly EndpointObservation[];
   readonly peers: readonly PeerObservation[];
@@ -69,19 +69,22 @@ export interface ObservationOptions {
   readonly light: boolean;
 }
 
-export async function observeCluster(host: AgentHost, options: ObservationOptions): Promise<Observation> {
+export async function observeCluster(
+  host: AgentHost,
+  options: ObservationOptions,
+): Promise<ClusterObservation> {
   const { spec } = options;
   // The local member is timed first. A read on a follower would wait for a stalled leader to run, and so hide the stall.
   const ownFirst = [...spec.agents].sort(
     (a, b) => Number(b.name === spec.node) - Number(a.name === spec.node),
   );
-  const lookAtEtcds = () =>
-    inTurnOrAtOnce(options.light, options.light ? ownFirst : spec.agents, ({ name, clientURLs }) =>
+  const observeEndpoints = () =>
+    mapAsync(options.light, options.light ? ownFirst : spec.agents, ({ name, clientURLs }) =>
       observeAnyOf(name, name === spec.node ? [options.ownEndpoint] : clientURLs, options, host),
     );
   const [endpoints, peers] = options.light
-    ? [await lookAtEtcds(), await observePeers(host, options)]
-    : await Promise.all([lookAtEtcds(), observePeers(host, options)]);
+    ? [await observeEndpoints(), await observePeers(host, options)]
+    : await Promise.all([observeEndpoints(), observePeers(host, options)]);
   const ownList = endpoints.find(({ node }) => node === spec.node)?.list;
   return {
     light: options.light,
@@ -98,7 +101,7 @@ export function observePeers(
   { spec, identity, light }: Pick<ObservationOptions, 'spec' | 'identity' | 'light'>,
 ): Promise<readonly PeerObservation[]> {
   const others = spec.agents.filter(({ name }) => name !== spec.node);
-  return inTurnOrAtOnce(light, others, async (peer): Promise<PeerObservation> => {
+  return mapAsync(light, others, async (peer): Promise<PeerObservation> => {
     try {
       const [view, tookMs] = await timed(host, () => host.peers.view(peer, identity, observeTimeoutMs));
       return { node: peer.name, kind: 'up', view, tookMs };
@@ -111,18 +114,18 @@ export function observePeers(
 type Timer = Pick<AgentHost, 'clock' | 'machine'>;
 
 /** Excludes the time in which the agent itself waited for a CPU, which says nothing about etcd. */
-async function timed<T>({ clock, machine }: Timer, ask: () => Promise<T>): Promise<[T, number]> {
+async function timed<T>({ clock, machine }: Timer, query: () => Promise<T>): Promise<[T, number]> {
   const nowMs = () => clock.monotonicMs() - machine.ownCpuWaitMs();
   const fromMs = nowMs();
-  return [await ask(), Math.max(0, nowMs() - fromMs)];
+  return [await query(), Math.max(0, nowMs() - fromMs)];
 }
 
-async function inTurnOrAtOnce<T, R>(
-  inTurn: boolean,
+async function mapAsync<T, R>(
+  sequential: boolean,
   all: readonly T[],
   act: (one: T) => Promise<R>,
 ): Promise<readonly R[]> {
-  if (!inTurn) return Promise.all(all.map(act));
+  if (!sequential) return Promise.all(all.map(act));
   const done: R[] = [];
   for (const one of all) done.push(await act(one));
   return done;
@@ -138,10 +141,10 @@ async function observeAnyOf(
   options: ObservationOptions,
   host: Timer,
 ): Promise<EndpointObservation> {
-  const seen = await observeEndpoint(node, first!, options, host);
-  if (others.length === 0 || seen.status !== undefined) return seen;
+  const observation = await observeEndpoint(node, first!, options, host);
+  if (others.length === 0 || observation.status !== undefined) return observation;
   const elsewhere = await observeAnyOf(node, others, options, host);
-  return elsewhere.status === undefined ? seen : elsewhere;
+  return elsewhere.status === undefined ? observation : elsewhere;
 }
 
 async function observeEndpoint(
@@ -151,7 +154,7 @@ async function observeEndpoint(
   host: Timer,
 ): Promise<EndpointObservation> {
   const { credentials, clients, question, spec, locally, ownRuns, light } = options;
-  const unseen = {
+  const unobserved = {
     node,
     admin: undefined,
     status: undefined,
@@ -159,18 +162,18 @@ async function observeEndpoint(
     local: undefined,
     permitted: undefined,
   };
-  if (credentials === undefined) return { ...unseen, why: 'this node has no etcd certificate' };
+  if (credentials === undefined) return { ...unobserved, why: 'this node has no etcd certificate' };
   const isOwn = node === spec.node;
   if (isOwn && !ownRuns) {
     question.note('etcd has only just started');
-    return { ...unseen, why: 'etcd is not running' };
+    return { ...unobserved, why: 'etcd is not running' };
   }
   const failures = new Set<string>();
   let refused = false;
   let timedOut = false;
-  const orFailure = async <T>(asked: Promise<T>): Promise<T | undefined> => {
+  const orFailure = async <T>(request: Promise<T>): Promise<T | undefined> => {
     try {
-      return await asked;
+      return await request;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       refused ||= error.kind === 'permissionDenied';
@@ -180,14 +183,14 @@ async function observeEndpoint(
     }
   };
   const admin = await orFailure(clients.at(endpoint, credentials));
-  if (admin === undefined) return { ...unseen, why: [...failures].join('; ') };
-  const silence = isOwn ? await question.silence(admin) : undefined;
-  if (silence !== undefined)
+  if (admin === undefined) return { ...unobserved, why: [...failures].join('; ') };
+  const unresponsiveReason = isOwn ? await question.unresponsiveReason(admin) : undefined;
+  if (unresponsiveReason !== undefined)
     return {
-      ...unseen,
+      ...unobserved,
       admin,
       timedOut: question.timedOut,
-      why: shortened(silence),
+      why: shortened(unresponsiveReason),
       responseMs: observeTimeoutMs,
     };
   if (light && !isOwn) {
@@ -197,7 +200,7 @@ async function observeEndpoint(
     ]);
     const permitted = refused ? false : read?.permitted;
     return {
-      ...unseen,
+      ...unobserved,
       admin,
       status,
       reads: read !== undefined,
@@ -281,20 +284,22 @@ export interface MemberHash {
 export async function readHashes(
   endpoints: readonly EndpointObservation[],
 ): Promise<readonly MemberHash[] | Error> {
-  const seen = endpoints.filter(
+  const observation = endpoints.filter(
     (each): each is EndpointObservation & { admin: EtcdAdmin; status: MemberStatus } =>
       each.admin !== undefined && each.status !== undefined,
   );
-  const minors = new Set(seen.map(({ status }) => status.version.split('.').slice(0, 2).join('.')));
+  const minors = new Set(observation.map(({ status }) => status.version.split('.').slice(0, 2).join('.')));
   if (minors.size > 1)
     return new Error(`cannot compare hashes across etcd versions ${[...minors].join(', ')}`);
-  const [revision] = seen.map(({ status }) => BigInt(status.revision)).sort((a, b) => (a < b ? -1 : 1));
+  const [revision] = observation
+    .map(({ status }) => BigInt(status.revision))
+    .sort((a, b) => (a < b ? -1 : 1));
   if (revision === undefined) return new Error('no voter is responding');
   try {
     const read = await Promise.all(
-      seen.map(async ({ admin, status }) => ({
+      observation.map(async ({ admin, status }) => ({
         id: status.memberId,
-        ...(await hashAt(admin, String(revision))),
+        ...(await hashAtRevision(admin, String(revision))),
       })),
     );
     if (new Set(read.map(({ compactRevision }) => compactRevision)).size > 1)

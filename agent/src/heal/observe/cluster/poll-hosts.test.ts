@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { AgentHost } from '../../../host/agent-host.js';
-import { PollHosts } from './poll-hosts.js';
+import { HostReadCache } from './poll-hosts.js';
 
 function world() {
   const state = { nowMs: 0, id: 'first', stats: 0 };
@@ -9,7 +9,7 @@ function world() {
     files: { stat: async () => ({ kind: 'file', size: ++state.stats }) },
     machine: { fileSystemOf: async () => ({ id: state.id, mountPoint: '/' }) },
   };
-  const hosts = new PollHosts(host as unknown as AgentHost);
+  const hosts = new HostReadCache(host as unknown as AgentHost);
   const idIn = async (isLight: boolean) => (await hosts.forPoll(isLight).machine.fileSystemOf('/data')).id;
   return { state, hosts, idIn };
 }

@@ -1,13 +1,13 @@
 /** Provides the view of the host that one poll of the healing loop reads from. */
-import type { FileSystemView } from '@etcd-agent/platform';
+import type { FileSystemInfo } from '@etcd-agent/platform';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { type ReadCache, withReadCache, withSingleStat } from '../../../host/cached-files.js';
 
 const mountAgeMsMax = 60_000;
 
-export class PollHosts {
+export class HostReadCache {
   private readonly reads: ReadCache = new Map();
-  private readonly mounts = new Map<string, { readonly view: FileSystemView; readonly atMs: number }>();
+  private readonly mounts = new Map<string, { readonly view: FileSystemInfo; readonly atMs: number }>();
 
   constructor(private readonly host: AgentHost) {}
 
@@ -29,7 +29,7 @@ export class PollHosts {
     };
   }
 
-  private async recentFileSystemOf(path: string): Promise<FileSystemView> {
+  private async recentFileSystemOf(path: string): Promise<FileSystemInfo> {
     const atMs = this.host.clock.monotonicMs();
     const known = this.mounts.get(path);
     if (known !== undefined && atMs - known.atMs < mountAgeMsMax) return known.view;

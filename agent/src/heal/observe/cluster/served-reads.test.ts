@@ -1,7 +1,7 @@
 import type { MemberStatus } from '@etcd-agent/etcd';
 import { describe, expect, it } from 'vitest';
 import type { EndpointObservation } from './observe-cluster.js';
-import { ServedReads } from './served-reads.js';
+import { ServedReadTracker } from './served-reads.js';
 
 const memberId = '8e9e05c52164694d';
 
@@ -25,7 +25,7 @@ const at = (ms: number) => new Date(ms).toISOString();
 
 describe("the agent's record of the last linearizable read that the local etcd served", () => {
   it("has the read's start time and the raft index from the next poll, once another poll sees the same etcd process", () => {
-    const served = new ServedReads(undefined);
+    const served = new ServedReadTracker(undefined);
     served.add(own(5, true), 7, from(1_000));
     served.add(own(9, true), 7, from(2_000));
     expect(served.last()).toBeUndefined();
@@ -39,7 +39,7 @@ describe("the agent's record of the last linearizable read that the local etcd s
   });
 
   it('omits a read if etcd restarted right after it, because the new process may have lost entries', () => {
-    const served = new ServedReads(undefined);
+    const served = new ServedReadTracker(undefined);
     served.add(own(5, true), 7, from(1_000));
     served.add(own(3, false), 8, from(2_000));
     served.add(own(3, false), 8, from(3_000));
@@ -48,7 +48,7 @@ describe("the agent's record of the last linearizable read that the local etcd s
   });
 
   it('omits a read if etcd exited before a later poll confirmed its raft index', () => {
-    const served = new ServedReads(undefined);
+    const served = new ServedReadTracker(undefined);
     served.add(own(5, true), 7, from(1_000));
     served.add(own(3, false), 7, from(2_000));
     served.add(own(3, false), 8, from(3_000));
@@ -56,7 +56,7 @@ describe("the agent's record of the last linearizable read that the local etcd s
   });
 
   it('omits a read if the only other polls started before that read finished', () => {
-    const served = new ServedReads(undefined);
+    const served = new ServedReadTracker(undefined);
     served.add(own(9, true), 7, from(1_000));
     served.add(own(8, false), 7, from(1_050));
     served.add(own(8, false), 7, from(1_060));
@@ -66,7 +66,7 @@ describe("the agent's record of the last linearizable read that the local etcd s
 
   it('survives an agent restart until a newer read is observed', () => {
     const known = { memberId, at: at(1), index: '4' };
-    const served = new ServedReads(known);
+    const served = new ServedReadTracker(known);
     served.add(own(undefined, false), undefined, from(1_000));
     expect(served.last()).toBe(known);
   });

@@ -8,7 +8,7 @@
  */
 import type { EndpointObservation } from './observe-cluster.js';
 
-export interface Served {
+export interface ServedRead {
   readonly memberId: string;
   /** Start time of the linearizable read, according to this node's clock. */
   readonly at: string;
@@ -29,11 +29,11 @@ interface Read {
   readonly untilMs: number;
 }
 
-export class ServedReads {
+export class ServedReadTracker {
   private read: Read | undefined;
-  private placed: (Read & { readonly index: string }) | undefined;
+  private indexedRead: (Read & { readonly index: string }) | undefined;
 
-  constructor(private known: Served | undefined) {}
+  constructor(private known: ServedRead | undefined) {}
 
   /**
    * Records the result of polling the local etcd. `pid` is etcd's PID at the start of the poll, or undefined if etcd
@@ -44,23 +44,27 @@ export class ServedReads {
     pid: number | undefined,
     { at, fromMs, untilMs }: ObservationTimes,
   ): void {
-    if (pid === undefined || this.placed?.pid !== pid) this.placed = undefined;
+    if (pid === undefined || this.indexedRead?.pid !== pid) this.indexedRead = undefined;
     // Polls can overlap, so use this result only if its poll started after the previous poll finished.
-    if (this.placed !== undefined && fromMs >= this.placed.untilMs) {
-      this.known = { memberId: this.placed.memberId, at: this.placed.at, index: this.placed.index };
-      this.placed = undefined;
+    if (this.indexedRead !== undefined && fromMs >= this.indexedRead.untilMs) {
+      this.known = {
+        memberId: this.indexedRead.memberId,
+        at: this.indexedRead.at,
+        index: this.indexedRead.index,
+      };
+      this.indexedRead = undefined;
     }
     const status = own?.status;
     if (status === undefined || pid === undefined) return;
     const { memberId, raftAppliedIndex, raftIndex } = status;
     if (this.read?.memberId === memberId && fromMs >= this.read.untilMs) {
       const index = raftAppliedIndex === '0' ? raftIndex : raftAppliedIndex;
-      this.placed = { ...this.read, index, untilMs };
+      this.indexedRead = { ...this.read, index, untilMs };
     }
     if (own?.list !== undefined) this.read = { memberId, at: at.toISOString(), pid, untilMs };
   }
 
-  last(): Served | undefined {
+  last(): ServedRead | undefined {
     return this.known;
   }
 }

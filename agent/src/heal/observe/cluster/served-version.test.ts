@@ -6,7 +6,7 @@ import { linuxFiles } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { expect, it, onTestFinished } from 'vitest';
 import type { AgentHost } from '../../../host/agent-host.js';
-import { ServedVersion } from './served-version.js';
+import { LastServedVersion } from './served-version.js';
 
 const spec = (clusterId = 'c1') => ({ cluster: { clusterId } }) as MemberSpec;
 
@@ -17,7 +17,7 @@ it.each([
   ['3.5.30', undefined, undefined],
 ])(
   'after etcd %s has run, even a restarted agent refuses the installed version %s only if it skips a minor version',
-  async (last, installed, objection) => {
+  async (last, installed, blocker) => {
     const directory = mkdtempSync(join(tmpdir(), 'served-version-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));
     const host = {
@@ -25,12 +25,12 @@ it.each([
       paths: { servedVersion: join(directory, 'served-version') },
       installedEtcd: async () => installed,
     } as unknown as AgentHost;
-    expect(await new ServedVersion(host).objection(spec())).toBeUndefined();
-    await new ServedVersion(host).note(last, spec());
-    const found = await new ServedVersion(host).objection(spec());
-    if (objection === undefined) expect(found).toBeUndefined();
-    else expect(found).toMatch(objection);
+    expect(await new LastServedVersion(host).blocker(spec())).toBeUndefined();
+    await new LastServedVersion(host).note(last, spec());
+    const found = await new LastServedVersion(host).blocker(spec());
+    if (blocker === undefined) expect(found).toBeUndefined();
+    else expect(found).toMatch(blocker);
     // A cluster restored from a snapshot has data written by the new version.
-    expect(await new ServedVersion(host).objection(spec('restored'))).toBeUndefined();
+    expect(await new LastServedVersion(host).blocker(spec('restored'))).toBeUndefined();
   },
 );

@@ -5,9 +5,9 @@
 import { parseEtcdVersion, skipsMinor } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
-import { optionalText } from '../../../host/optional-text.js';
+import { readOptionalText } from '../../../host/optional-text.js';
 
-export class ServedVersion {
+export class LastServedVersion {
   private known: string | undefined;
 
   constructor(private readonly host: Pick<AgentHost, 'files' | 'paths' | 'installedEtcd'>) {}
@@ -22,21 +22,21 @@ export class ServedVersion {
   }
 
   /**
-   * Returns an error message if starting etcd version `wanted` (by default, the installed version) would skip a minor
+   * Returns an error message if starting etcd version `desired` (by default, the installed version) would skip a minor
    * version. The check passes if either the new or the previous version is unknown.
    */
-  async objection({ cluster }: MemberSpec, wanted?: string): Promise<string | undefined> {
+  async blocker({ cluster }: MemberSpec, desired?: string): Promise<string | undefined> {
     const [version = '', clusterId] = (await this.read()).split(' ');
     const last = parseEtcdVersion(version);
-    const next = parseEtcdVersion(wanted ?? (await this.host.installedEtcd()) ?? '');
+    const next = parseEtcdVersion(desired ?? (await this.host.installedEtcd()) ?? '');
     if (clusterId !== cluster.clusterId || last === undefined || next === undefined) return undefined;
     return skipsMinor(last, next)
-      ? `etcd ${next.text} is ${wanted === undefined ? 'installed' : 'requested'}, but this node last ran etcd ${last.text}; minor versions cannot be skipped`
+      ? `etcd ${next.text} is ${desired === undefined ? 'installed' : 'requested'}, but this node last ran etcd ${last.text}; minor versions cannot be skipped`
       : undefined;
   }
 
   private async read(): Promise<string> {
-    this.known ??= (await optionalText(this.host.files, this.host.paths.servedVersion))?.trim() ?? '';
+    this.known ??= (await readOptionalText(this.host.files, this.host.paths.servedVersion))?.trim() ?? '';
     return this.known;
   }
 }

@@ -1,6 +1,6 @@
 import { FileError } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
-import { exitFacts, findDatabaseReadError, tailOfLog } from './local-facts.js';
+import { exitFacts, findDatabaseReadError, readEtcdLogTail } from './local-facts.js';
 
 /** The journal output of etcd 3.4 when it starts at the given second and fails on a damaged WAL. */
 const damaged = (second: number) =>
@@ -14,16 +14,19 @@ const damaged = (second: number) =>
 
 const hostWith = (logText: string) =>
   ({ services: { logTail: async () => logText }, log: { warn() {} } }) as unknown as Parameters<
-    typeof tailOfLog
+    typeof readEtcdLogTail
   >[0];
 
 test('corruption exits are counted from zero after a repair, even if the error message is identical', async () => {
   const first = damaged(10) + damaged(11) + damaged(12);
   expect(await exitFacts(hostWith(first), '')).toMatchObject({ corruptInARow: 3, code: 'walCrc' });
-  const previousTail = await tailOfLog(hostWith(first));
+  const previousTail = await readEtcdLogTail(hostWith(first));
   expect(await exitFacts(hostWith(first), previousTail)).toMatchObject({ corruptInARow: 0 });
-  const again = first + damaged(20) + damaged(21);
-  expect(await exitFacts(hostWith(again), previousTail)).toMatchObject({ corruptInARow: 2, code: 'walCrc' });
+  const repeated = first + damaged(20) + damaged(21);
+  expect(await exitFacts(hostWith(repeated), previousTail)).toMatchObject({
+    corruptInARow: 2,
+    code: 'walCrc',
+  });
 });
 
 test('the count of unexplained etcd exits includes unrecognized errors and corruption, and an exit for a full disk resets it', async () => {
@@ -41,9 +44,9 @@ test('the count of unexplained etcd exits includes unrecognized errors and corru
 });
 
 test('all etcd exits in the log are counted if the log lines saved at the last repair are no longer in it', async () => {
-  const previousTail = await tailOfLog(hostWith(damaged(10)));
+  const previousTail = await readEtcdLogTail(hostWith(damaged(10)));
   expect(await exitFacts(hostWith(damaged(20)), previousTail)).toMatchObject({ corruptInARow: 1 });
-  expect(await tailOfLog(hostWith('panic: somewhere\n'))).toBe('');
+  expect(await readEtcdLogTail(hostWith('panic: somewhere\n'))).toBe('');
 });
 
 test('findDatabaseReadError reads the whole database file and reports an I/O error', async () => {

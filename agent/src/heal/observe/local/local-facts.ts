@@ -15,48 +15,48 @@ import {
 } from '@etcd-agent/etcd';
 import { keyMatches, readCertificate } from '@etcd-agent/pki';
 import { FileError, type Files, ignoreErrors, type ServiceState } from '@etcd-agent/platform';
-import type { MemberSpec, Position } from '@etcd-agent/protocol';
+import type { MemberSpec, RaftPositionView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { memoizeByText } from '../../../host/memoize-by-text.js';
-import type { HealMemory } from '../../../host/state/memory.js';
+import type { StoredHealState } from '../../../host/state/memory.js';
 import type { DataDirRecord } from '../../../host/state/store.js';
 import { damagedFiles, type NodePems } from '../../../member/config/etcd-files.js';
-import { isContent, readWal } from '../../../member/data/data-dir.js';
+import { isDataEntry, readWal } from '../../../member/data/data-dir.js';
 import { compareFileSystems, unmountedWalDisk } from '../../../member/data/file-systems.js';
 import { readDatabase } from '../../../member/data/read-database.js';
-import { viewService } from '../../../member/service/view-service.js';
+import { summarizeService } from '../../../member/service/view-service.js';
 import type {
+  ConfigFileFacts,
   CrashFacts,
-  DataFacts,
+  DataDirFacts,
   ExitFacts,
-  FilesFacts,
   LocalNodeFacts,
   ServiceFacts,
 } from '../../plan/observed-state.js';
 
 /** Maximum number of bytes to read from the end of the etcd log. Must be large enough to span several etcd restarts. */
-const lastWordsBytesMax = 1024 * 1024;
+const logTailBytesMax = 1024 * 1024;
 const walChunkBytes = 1024 * 1024;
 const databaseChunkBytes = 4 * 1024 * 1024;
 
-export async function dataFacts(
+export async function dataDirFacts(
   { files, machine }: Pick<AgentHost, 'files' | 'machine'>,
   { etcd, cluster: { bootstrapId } }: MemberSpec,
   record: DataDirRecord | undefined,
-  memory: HealMemory,
+  memory: StoredHealState,
   inRepair: boolean,
-): Promise<DataFacts> {
-  const begunHere =
+): Promise<DataDirFacts> {
+  const initializedHere =
     inRepair ||
     memory.member?.bootstrapId === bootstrapId ||
     (record?.bootstrapId === bootstrapId && record.stage === 'begun');
   const { dataDir, walDir } = etcd;
-  const unseen = {
+  const unobserved = {
     content: false,
     dir: undefined,
     wal: { kind: 'none' },
-    begun: begunHere,
-    begunHere,
+    begun: initializedHere,
+    begunHere: initializedHere,
     begunForOther: false,
     busy: '',
     nameCame: false,
@@ -74,21 +74,21 @@ export async function dataFacts(
           }),
     };
     const status = await files.stat(dataDir);
-    if (status.kind === 'missing') return { ...unseen, kind: 'missing', why: '', ...disks };
+    if (status.kind === 'missing') return { ...unobserved, kind: 'missing', why: '', ...disks };
     if (status.kind !== 'directory')
-      return { ...unseen, kind: 'unknown', why: `${dataDir} is ${status.kind}`, ...disks };
+      return { ...unobserved, kind: 'unknown', why: `${dataDir} is ${status.kind}`, ...disks };
     const wal = await readWal(files, join(dataDir, 'member', 'wal'));
     return {
       kind: 'directory',
       why: '',
-      content: (await files.list(dataDir)).some(isContent),
+      content: (await files.list(dataDir)).some(isDataEntry),
       dir: { dev: status.dev, ino: status.ino },
       wal:
         wal.kind === 'present'
           ? { kind: 'present', clusterId: wal.clusterId as never, memberId: wal.memberId as never }
           : wal,
-      begun: begunHere,
-      begunHere,
+      begun: initializedHere,
+      begunHere: initializedHere,
       // Compare only the inode, because device numbers can change across reboots.
       begunForOther:
         record?.stage === 'claimed' &&
@@ -100,7 +100,7 @@ export async function dataFacts(
       ...disks,
     };
   } catch (error) {
-    return { ...unseen, kind: 'unknown', why: (error as Error).message, fileSystem: 'neverSeen' };
+    return { ...unobserved, kind: 'unknown', why: (error as Error).message, fileSystem: 'neverSeen' };
   }
 }
 
@@ -113,7 +113,7 @@ export function serviceFacts(
   },
 ): ServiceFacts {
   const startedAt = 'startedAt' in state ? state.startedAt?.getTime() : undefined;
-  const { kind, detail = '' } = viewService(state);
+  const { kind, detail = '' } = summarizeService(state);
   return {
     kind,
     // Only systemd can disable a service. With the `process` service manager, "disabled" just means that this agent
@@ -147,7 +147,7 @@ const cannotExecute = 203;
 export function crashFacts(state: ServiceState, now: Date): CrashFacts | undefined {
   if (state.kind !== 'restarting' && state.kind !== 'failed') return undefined;
   const { lastExit, exitsInARow } = state;
-  const againAt = state.kind === 'restarting' ? state.restartAt : undefined;
+  const restartAt = state.kind === 'restarting' ? state.restartAt : undefined;
   const code = lastExit.kind === 'exited' ? lastExit.code : undefined;
   return {
     inARow: Math.max(1, exitsInARow),
@@ -157,7 +157,7 @@ export function crashFacts(state: ServiceState, now: Date): CrashFacts | undefin
         : code === cannotExecute
           ? 'the etcd binary is missing or cannot be executed'
           : undefined,
-    againInMs: againAt === undefined ? undefined : Math.max(0, againAt.getTime() - now.getTime()),
+    againInMs: restartAt === undefined ? undefined : Math.max(0, restartAt.getTime() - now.getTime()),
   };
 }
 
@@ -198,14 +198,14 @@ export interface LoggedExits extends ExitFacts {
 export async function exitFacts(
   host: Pick<AgentHost, 'services' | 'log'>,
   /**
-   * The end of the etcd log (see `tailOfLog`) as of the most recent quarantine or completed repair. Log lines up to
+   * The end of the etcd log (see `readEtcdLogTail`) as of the most recent quarantine or completed repair. Log lines up to
    * that point refer to the old data and are ignored.
    */
-  former: string,
+  previous: string,
 ): Promise<LoggedExits> {
-  const words = await lastWords(host);
-  const from = former === '' ? -1 : words.lastIndexOf(former);
-  const runs = classifyExits(from < 0 ? words : words.slice(from + former.length)).runs.toReversed();
+  const words = await readRawLogTail(host);
+  const from = previous === '' ? -1 : words.lastIndexOf(previous);
+  const runs = classifyExits(from < 0 ? words : words.slice(from + previous.length)).runs.toReversed();
   const [last] = runs;
   if (last === undefined) return { ...noExits, unexplained: 0, logMark: '' };
   const isCorrupt = (run: ProcessExit) => run.kind === 'known' && isCorruption(run.code);
@@ -228,15 +228,15 @@ function countWhile<T>(list: readonly T[], blocks: (one: T) => boolean): number 
  * Returns a marker for the current position in the etcd log: the text from the last timestamped line onward, or '' if
  * there is no such line. The timestamp makes the marker unique even if etcd logs the same error repeatedly.
  */
-export async function tailOfLog(host: Pick<AgentHost, 'services' | 'log'>): Promise<string> {
-  const words = await lastWords(host);
+export async function readEtcdLogTail(host: Pick<AgentHost, 'services' | 'log'>): Promise<string> {
+  const words = await readRawLogTail(host);
   const last = [...words.matchAll(/^(\d{4}-\d\d-\d\d \d\d:|\{.*"ts":")/gm)].at(-1);
   return last === undefined ? '' : words.slice(last.index);
 }
 
-async function lastWords({ services, log }: Pick<AgentHost, 'services' | 'log'>): Promise<string> {
+async function readRawLogTail({ services, log }: Pick<AgentHost, 'services' | 'log'>): Promise<string> {
   try {
-    return await services.logTail(lastWordsBytesMax);
+    return await services.logTail(logTailBytesMax);
   } catch (error) {
     log.warn({ err: error }, 'cannot read the etcd log');
     return '';
@@ -280,7 +280,7 @@ export interface WalEndPosition {
    * The last valid position in the WAL. etcd may truncate a damaged WAL at this point. Undefined if no entry precedes
    * the damage.
    */
-  readonly position: Position | undefined;
+  readonly position: RaftPositionView | undefined;
   readonly damaged?: true;
   readonly why: string;
 }
@@ -289,11 +289,11 @@ export interface WalEndPosition {
 export async function walTail({ files }: Pick<AgentHost, 'files'>, dataDir: string): Promise<WalTail> {
   const directory = join(dataDir, 'member', 'wal');
   const segments = (await files.list(directory)).filter(isWalSegment).slice(-2);
-  return (await readSegments({ files }, directory, segments)).end();
+  return (await readWalSegments({ files }, directory, segments)).end();
 }
 
 /** Reads consecutive WAL segments and returns the reader that parsed them. */
-export async function readSegments(
+export async function readWalSegments(
   { files }: Pick<AgentHost, 'files'>,
   directory: string,
   segments: readonly string[],
@@ -340,11 +340,11 @@ export async function readWalEndPosition(
  * Checks that the files in `/etc/etcd` match the agent's stored copies. `pems` is undefined if any stored certificate
  * or key is missing.
  */
-export async function filesFacts(
+export async function configFileFacts(
   host: AgentHost,
   spec: MemberSpec,
   pems: NodePems | undefined,
-): Promise<FilesFacts> {
+): Promise<ConfigFileFacts> {
   if (pems === undefined)
     return {
       kind: 'lost',
@@ -373,8 +373,8 @@ const notAfterMs = memoizeByText((pem) => readCertificate(pem).notAfter.getTime(
  */
 export function certificatesExpiry(pems: NodePems | undefined): Date | undefined {
   if (pems === undefined) return undefined;
-  const ends = [pems.etcd, pems.peer].map(notAfterMs);
-  return new Date(Math.min(...ends));
+  const expiries = [pems.etcd, pems.peer].map(notAfterMs);
+  return new Date(Math.min(...expiries));
 }
 
 export function certificateFacts(end: Date | undefined, now: Date): LocalNodeFacts['certificate'] {

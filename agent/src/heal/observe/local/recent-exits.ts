@@ -13,7 +13,7 @@ import {
   findDatabaseReadError,
   type LoggedExits,
   noExits,
-  tailOfLog,
+  readEtcdLogTail,
   walTail,
 } from './local-facts.js';
 
@@ -25,9 +25,9 @@ const exitsMs = 1_000;
  */
 const lastExitMs = 200;
 /** How long to keep polling the etcd log after etcd fails. No further output is expected after this time. */
-const lastWordsMs = 5_000;
+const logTailMs = 5_000;
 /** Delay before rescanning the data files if the last scan found no problem but etcd keeps exiting. */
-const searchAgainMs = 10 * 60_000;
+const searchIntervalMs = 10 * 60_000;
 
 /** A background scan of etcd's data files. */
 interface Reading {
@@ -37,14 +37,14 @@ interface Reading {
 }
 
 export class RecentExits {
-  private said: LoggedExits = nothingSaid;
+  private logged: LoggedExits = noLoggedExits;
   private atMs = Number.NEGATIVE_INFINITY;
   /** `exitId` identifies the latest etcd exit. `explainedId` identifies the latest exit whose log output has been read. */
   private exitId = '';
   private explainedId = '';
   private startedMs = Number.NEGATIVE_INFINITY;
   /** The tail of the etcd log, saved each time the agent quarantines data or completes a repair. */
-  private formerTail = '';
+  private previousTail = '';
   /** The background scans for read errors (`disk`) and for corruption (`damage`). */
   private disk: Reading | undefined;
   private damage: Reading | undefined;
@@ -58,32 +58,32 @@ export class RecentExits {
   async observe(dataDir: string, { kind, forMs }: ServiceFacts, exitId: string): Promise<void> {
     const ageMs = this.nowMs - this.atMs;
     // Stop polling the log shortly after etcd fails, because nothing more is logged while etcd is down.
-    const endedMs = Math.max(this.nowMs - forMs, this.startedMs);
-    const isNew = kind === 'failed' && this.atMs < endedMs + lastWordsMs;
+    const exitedMs = Math.max(this.nowMs - forMs, this.startedMs);
+    const isNew = kind === 'failed' && this.atMs < exitedMs + logTailMs;
     const isNextExit = (kind === 'restarting' || kind === 'failed') && exitId !== this.exitId;
     if (isNextExit || (kind === 'restarting' && ageMs >= exitsMs) || (isNew && ageMs >= lastExitMs))
       await this.readLog(exitId);
-    const { code, corruptInARow, unexplained } = this.said;
+    const { code, corruptInARow, unexplained } = this.logged;
     if (code === 'boltFault') this.disk ??= this.read(() => findDatabaseReadError(this.host.files, dataDir));
     if (corruptInARow >= corruptExitsMin || unexplained < corruptExitsMin) return;
-    const isOld = this.damage?.result !== undefined && this.nowMs - this.damage.atMs > searchAgainMs;
+    const isOld = this.damage?.result !== undefined && this.nowMs - this.damage.atMs > searchIntervalMs;
     if (this.damage === undefined || isOld) this.damage = this.read(() => findDamage(this.host, dataDir));
   }
 
   facts(): ExitFacts {
-    const { unexplained, logMark: _, ...logged } = this.said;
+    const { unexplained, logMark: _, ...logged } = this.logged;
     // If the logged cause belongs to an earlier exit, ignore it. The exception is corruption, which persists across
     // restarts.
-    const ends = this.explainedId === this.exitId || logged.corruptInARow > 0 ? logged : noExits;
-    const failing = ends.code === 'boltFault' ? this.disk?.result?.found : undefined;
+    const exits = this.explainedId === this.exitId || logged.corruptInARow > 0 ? logged : noExits;
+    const failing = exits.code === 'boltFault' ? this.disk?.result?.found : undefined;
     // Report a failing disk as an I/O error rather than as corruption. Otherwise, the agent would rebuild the member on
     // the same bad disk.
     if (failing !== undefined) return { corruptInARow: 0, code: 'ioError', text: failing };
-    if (ends.code === 'boltFault' && this.disk?.result === undefined)
-      return { ...ends, corruptInARow: Math.min(ends.corruptInARow, corruptExitsMin - 1) };
+    if (exits.code === 'boltFault' && this.disk?.result === undefined)
+      return { ...exits, corruptInARow: Math.min(exits.corruptInARow, corruptExitsMin - 1) };
     const found = this.damage?.result?.found;
-    return found === undefined || ends.corruptInARow >= corruptExitsMin || unexplained < corruptExitsMin
-      ? ends
+    return found === undefined || exits.corruptInARow >= corruptExitsMin || unexplained < corruptExitsMin
+      ? exits
       : { corruptInARow: unexplained, code: 'foundDamaged', text: found };
   }
 
@@ -93,7 +93,7 @@ export class RecentExits {
 
   /** Clears the history of etcd exits. Call this once etcd is serving requests again. */
   forget(): void {
-    this.said = nothingSaid;
+    this.logged = noLoggedExits;
     this.disk = undefined;
     this.damage = undefined;
   }
@@ -103,7 +103,7 @@ export class RecentExits {
    * to the old data.
    */
   async forgetData(): Promise<void> {
-    this.formerTail = (await tailOfLog(this.host)) || this.formerTail;
+    this.previousTail = (await readEtcdLogTail(this.host)) || this.previousTail;
     this.atMs = this.nowMs;
     this.forget();
   }
@@ -112,13 +112,13 @@ export class RecentExits {
     const isFirstRead = exitId !== this.exitId;
     this.exitId = exitId;
     this.atMs = this.nowMs;
-    const logged = await exitFacts(this.host, this.formerTail);
+    const logged = await exitFacts(this.host, this.previousTail);
     // Discard the result if the log does not include the latest exit yet. Also keep the exit reason that was already
     // found if the log shows only that etcd has restarted since then.
-    const isBehind = isFirstRead && logged.logMark === this.said.logMark;
-    const isAhead = exitId === this.explainedId && logged.text === '' && this.said.corruptInARow === 0;
+    const isBehind = isFirstRead && logged.logMark === this.logged.logMark;
+    const isAhead = exitId === this.explainedId && logged.text === '' && this.logged.corruptInARow === 0;
     if (isBehind || isAhead || exitId !== this.exitId) return;
-    this.said = logged;
+    this.logged = logged;
     this.explainedId = exitId;
   }
 
@@ -140,7 +140,7 @@ export class RecentExits {
   }
 }
 
-const nothingSaid: LoggedExits = { ...noExits, unexplained: 0, logMark: '' };
+const noLoggedExits: LoggedExits = { ...noExits, unexplained: 0, logMark: '' };
 
 /**
  * Scan timeout, long enough to read 8 GiB from a typical disk. If the scan times out, the files are not reported as
@@ -177,9 +177,9 @@ async function damageOfLog(host: Pick<AgentHost, 'files'>, dataDir: string): Pro
   const first = await walTail(host, dataDir);
   if (first.kind === 'position') return undefined;
   // Read the WAL again, because etcd may have restarted and written to it during the first read.
-  const again = await walTail(host, dataDir);
-  if (again.kind === 'empty') return first.kind === 'empty' ? 'its WAL is empty' : undefined;
-  return again.kind === 'corrupt' && first.kind === 'corrupt' && again.why === first.why
-    ? `its WAL is damaged: ${again.why}`
+  const reread = await walTail(host, dataDir);
+  if (reread.kind === 'empty') return first.kind === 'empty' ? 'its WAL is empty' : undefined;
+  return reread.kind === 'corrupt' && first.kind === 'corrupt' && reread.why === first.why
+    ? `its WAL is damaged: ${reread.why}`
     : undefined;
 }

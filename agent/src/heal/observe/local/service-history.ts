@@ -3,12 +3,12 @@ import type { MemberId } from '@etcd-agent/etcd';
 import type { ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
-import type { CrashFacts, ExitFacts, OwnEtcd, ServiceFacts } from '../../plan/observed-state.js';
+import type { CrashFacts, ExitFacts, LocalEtcdState, ServiceFacts } from '../../plan/observed-state.js';
 import { crashFacts, noCrashes, serviceFacts } from './local-facts.js';
 import { RecentExits } from './recent-exits.js';
 
 /** A start counts as successful once etcd has been up for this long and is responding. */
-const lastingMs = 60_000;
+const stableUptimeMs = 60_000;
 
 /** How long a crash is reported. */
 export const recentCrashMs = 10 * 60_000;
@@ -18,9 +18,9 @@ export class ServiceHistory {
     | { readonly kind: string; readonly pid: number | undefined; readonly sinceMs: number }
     | undefined;
   private failedStarts = 0;
-  private vainRestarts = 0;
+  private ineffectiveRestarts = 0;
   /** The member ID that the local etcd last reported. */
-  private answeredAs: MemberId | undefined;
+  private reportedMemberId: MemberId | undefined;
   private crashes = noCrashes;
   /** When this agent noticed each recent crash. Unlike `crashes`, this survives a recovery. */
   private crashTimes: number[] = [];
@@ -45,8 +45,8 @@ export class ServiceHistory {
     const service = serviceFacts(state, services, {
       forMs: nowMs - this.state.sinceMs,
       failedStarts: this.failedStarts,
-      vainRestarts: this.vainRestarts,
-      hasAnswered: this.answeredAs === memberId,
+      vainRestarts: this.ineffectiveRestarts,
+      hasAnswered: this.reportedMemberId === memberId,
       wallMs: clock.now().getTime(),
     });
     const crashes = crashFacts(state, clock.now());
@@ -57,29 +57,29 @@ export class ServiceHistory {
     return { ...service, hasServed: wasReady || (pid !== undefined && pid === this.servingPid) };
   }
 
-  /** Clears the failure history once etcd is healthy or has been running for longer than `lastingMs`. */
-  noteAnswer(own: OwnEtcd, service: ServiceFacts): void {
+  /** Clears the failure history once etcd is healthy or has been running for longer than `stableUptimeMs`. */
+  noteResponse(own: LocalEtcdState, service: ServiceFacts): void {
     const isActive = service.kind === 'active';
     if (own.kind === 'answers') {
-      this.vainRestarts = 0;
-      this.answeredAs = own.memberId;
+      this.ineffectiveRestarts = 0;
+      this.reportedMemberId = own.memberId;
       this.servingPid = this.state?.pid ?? this.servingPid;
-      if (isActive && service.forMs > lastingMs) this.failedStarts = 0;
+      if (isActive && service.forMs > stableUptimeMs) this.failedStarts = 0;
     }
-    if ((own.kind === 'answers' && own.healthy) || (isActive && service.upMs > lastingMs)) {
+    if ((own.kind === 'answers' && own.healthy) || (isActive && service.upMs > stableUptimeMs)) {
       this.recentExits.forget();
       this.crashes = noCrashes;
     }
     if (service.kind === 'inactive') this.crashes = noCrashes;
   }
 
-  ends(): { readonly exits: ExitFacts; readonly crashes: CrashFacts } {
+  exitsAndCrashes(): { readonly exits: ExitFacts; readonly crashes: CrashFacts } {
     return { exits: this.recentExits.facts(), crashes: { ...this.crashes, recent: this.crashTimes.length } };
   }
 
   /**
    * Records an attempt to start etcd. For backoff purposes, the attempt counts as a failure until etcd has stayed up
-   * for `lastingMs`.
+   * for `stableUptimeMs`.
    */
   noteStart(): void {
     this.failedStarts += 1;
@@ -88,7 +88,7 @@ export class ServiceHistory {
 
   /** Records that an unresponsive etcd was restarted. */
   noteRestart(): void {
-    this.vainRestarts += 1;
+    this.ineffectiveRestarts += 1;
   }
 
   forgetData(): Promise<void> {

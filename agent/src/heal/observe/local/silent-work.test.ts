@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import type { AgentHost } from '../../../host/agent-host.js';
-import { SilentWork } from './silent-work.js';
+import { BusyEtcdDetector } from './silent-work.js';
 
 /** Returns the last second at which a silent etcd counted as working, or 0. */
-async function excusedUntil(size: number, activityAt: (second: number) => object) {
+async function toleratedUntil(size: number, activityAt: (second: number) => object) {
   let second = 0;
-  const work = new SilentWork({
+  const work = new BusyEtcdDetector({
     clock: { monotonicMs: () => second * 1_000 },
     files: { stat: async () => ({ kind: 'file', size }) },
     machine: { processActivity: async () => ({ cpuMs: 9e6, majorFaults: 7, ...activityAt(second) }) },
@@ -17,16 +17,16 @@ async function excusedUntil(size: number, activityAt: (second: number) => object
 const GiB = 1024 ** 3;
 
 test('an etcd that computes or reads is left alone until it has made no progress for the hang timeout', async () => {
-  expect(await excusedUntil(8 * GiB, (second) => ({ cpuMs: Math.min(second, 900) * 500 }))).toBe(929);
-  expect(await excusedUntil(8 * GiB, (second) => ({ majorFaults: Math.min(second, 900) }))).toBe(929);
+  expect(await toleratedUntil(8 * GiB, (second) => ({ cpuMs: Math.min(second, 900) * 500 }))).toBe(929);
+  expect(await toleratedUntil(8 * GiB, (second) => ({ majorFaults: Math.min(second, 900) }))).toBe(929);
 });
 
 test('a frozen or deadlocked etcd gets no extra time, whatever its size', async () => {
-  expect(await excusedUntil(8 * GiB, () => ({}))).toBe(0);
-  expect(await excusedUntil(8 * GiB, (second) => ({ cpuMs: second * 50 }))).toBe(0);
+  expect(await toleratedUntil(8 * GiB, () => ({}))).toBe(0);
+  expect(await toleratedUntil(8 * GiB, (second) => ({ cpuMs: second * 50 }))).toBe(0);
 });
 
 test('an endless loop gets ten minutes per GiB', async () => {
-  expect(await excusedUntil(GiB, (second) => ({ cpuMs: second * 1_000 }))).toBe(599);
-  expect(await excusedUntil(GiB / 1_024, (second) => ({ cpuMs: second * 1_000 }))).toBe(0);
+  expect(await toleratedUntil(GiB, (second) => ({ cpuMs: second * 1_000 }))).toBe(599);
+  expect(await toleratedUntil(GiB / 1_024, (second) => ({ cpuMs: second * 1_000 }))).toBe(0);
 });

@@ -1,13 +1,13 @@
 /** Distinguishes an unresponsive etcd that is loading or compacting from a frozen one. */
-import { workMsFor } from '@etcd-agent/etcd';
+import { extraTimeoutMsForSize } from '@etcd-agent/etcd';
 import { ActivityTracker } from '@etcd-agent/platform';
 import type { AgentHost } from '../../../host/agent-host.js';
-import { databaseOf } from '../../../member/data/read-database.js';
+import { databasePath } from '../../../member/data/read-database.js';
 
-export const silentWorkText = 'etcd is loading or compacting it';
+export const busyEtcdText = 'etcd is loading or compacting it';
 
-export class SilentWork {
-  private silence:
+export class BusyEtcdDetector {
+  private unresponsivePeriod:
     | { readonly pid: number; readonly sinceMs: number; readonly tracker: ActivityTracker }
     | undefined;
 
@@ -22,13 +22,13 @@ export class SilentWork {
     const { clock, files, machine } = this.host;
     const activity = pid === undefined ? undefined : await machine.processActivity(pid);
     const nowMs = clock.monotonicMs();
-    if (pid !== this.silence?.pid) this.silence = undefined;
+    if (pid !== this.unresponsivePeriod?.pid) this.unresponsivePeriod = undefined;
     if (pid === undefined || activity === undefined) return false;
-    this.silence ??= { pid, sinceMs: nowMs, tracker: new ActivityTracker() };
-    const { tracker, sinceMs } = this.silence;
+    this.unresponsivePeriod ??= { pid, sinceMs: nowMs, tracker: new ActivityTracker() };
+    const { tracker, sinceMs } = this.unresponsivePeriod;
     tracker.add(activity, nowMs);
     if (nowMs - tracker.progressMs >= hangMs) return false;
-    const database = await files.stat(databaseOf(dataDir));
-    return database.kind === 'file' && nowMs - sinceMs < workMsFor(database.size);
+    const database = await files.stat(databasePath(dataDir));
+    return database.kind === 'file' && nowMs - sinceMs < extraTimeoutMsForSize(database.size);
   }
 }

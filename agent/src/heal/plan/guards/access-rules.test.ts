@@ -1,10 +1,10 @@
 /** Tests healing when authentication is enabled and the agent's etcd user does not exist. */
 import { describe, expect, it } from 'vitest';
-import { conditions } from '../conditions.js';
+import { activeConditions } from '../conditions.js';
 import type { ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
-import { cluster, journal, observed, stopped, wiped } from '../testdata/observed-states.js';
-import { stepOf, waits } from '../testdata/plan-assertions.js';
+import { cluster, journal, observed, stoppedState, wipedState } from '../testdata/observed-states.js';
+import { expectWaiting, plannedStep } from '../testdata/plan-assertions.js';
 
 const access = { kind: 'refused', user: 'etcd', why: 'it may not read' } as const;
 const rulesOf = (state: ObservedState) => planHeal(state).waiting.map(({ rule }) => rule);
@@ -16,21 +16,21 @@ describe('while etcd denies the agent access', () => {
   });
 
   it('no repair starts, because it could not remove the old member', () => {
-    expect(stepOf(wiped())).toMatchObject({ kind: 'beginRepair' });
-    waits(wiped({ access }), /access: .* denies access.*user etcd/);
+    expect(plannedStep(wipedState())).toMatchObject({ kind: 'beginRepair' });
+    expectWaiting(wipedState({ access }), /access: .* denies access.*user etcd/);
     // Peers must not rely on a rejoin that cannot happen.
-    expect(planHeal(wiped({ access })).intent).toBe('none');
+    expect(planHeal(wipedState({ access })).intent).toBe('none');
   });
 
   it('a repair in progress does not remove, add or promote a member', () => {
     const gone = cluster([0, 1], [0, 1]);
     for (const state of [
-      wiped({ journal: journal() }),
-      wiped({ journal: journal(), cluster: gone }),
+      wipedState({ journal: journal() }),
+      wipedState({ journal: journal(), cluster: gone }),
       observed({ durations: { ownLearner: 600_000 }, own: { ...observed().own, isLearner: true } as never }),
     ]) {
-      expect(stepOf(state)).toBeDefined();
-      waits({ ...state, access }, /denies access.*user etcd/);
+      expect(plannedStep(state)).toBeDefined();
+      expectWaiting({ ...state, access }, /denies access.*user etcd/);
     }
   });
 
@@ -43,7 +43,7 @@ describe('while etcd denies the agent access', () => {
       behind: false,
       forMs: 10,
     } as const;
-    expect(stepOf(observed({ ...stopped(), disk, access }))).toEqual({ kind: 'startEtcd' });
+    expect(plannedStep(observed({ ...stoppedState(), disk, access }))).toEqual({ kind: 'startEtcd' });
   });
 
   it('members that serve reads but refuse status requests are not reported as quorum loss', () => {
@@ -52,7 +52,7 @@ describe('while etcd denies the agent access', () => {
       cluster: { kind: 'unknown', why: 'user name not found', answering: 0, reading: 3 },
     } as const;
     expect(rulesOf(observed({ ...refuses, access }))).toEqual(['accessDenied']);
-    expect(conditions(observed({ ...refuses, access }))).not.toContain('silent');
+    expect(activeConditions(observed({ ...refuses, access }))).not.toContain('silent');
     const lost = { ...refuses.cluster, reading: 0 };
     expect(rulesOf(observed({ ...refuses, cluster: lost, access }))).toContain('quorumLost');
   });

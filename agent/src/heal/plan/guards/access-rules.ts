@@ -4,15 +4,22 @@
  * the root role, the agent can read the member list but not change it.
  */
 import type { ObservedState } from '../observed-state.js';
-import { block, type Guard, type HealOutcome, type HealStep, nothing, report } from '../step.js';
+import {
+  blockOutcome,
+  type GuardResult,
+  type HealOutcome,
+  type HealStep,
+  noAction,
+  reportOutcome,
+} from '../step.js';
 
 /**
  * Reports that the agent's etcd user lacks the root role. This rule does not block the other healing rules, so the
  * agent can still start or restart a member whose data is intact.
  */
-export function accessDenied({ access, me }: ObservedState): HealOutcome {
-  if (access.kind === 'allowed') return nothing;
-  return report(
+export function accessDeniedRule({ access, me }: ObservedState): HealOutcome {
+  if (access.kind === 'allowed') return noAction;
+  return reportOutcome(
     'accessDenied',
     `${refusal(access)}; members cannot be repaired, added, promoted or removed until that user has the root role`,
     // The coordinator uses these values to suggest a fix. Support for passwordless users is inferred from support for
@@ -21,7 +28,7 @@ export function accessDenied({ access, me }: ObservedState): HealOutcome {
   );
 }
 
-export function guardAccess({ access }: Pick<ObservedState, 'access'>): Guard {
+export function guardAccess({ access }: Pick<ObservedState, 'access'>): GuardResult {
   return access.kind === 'allowed'
     ? { guard: 'access', ok: true, reason: 'this agent has permission to change the membership' }
     : { guard: 'access', ok: false, reason: refusal(access) };
@@ -46,7 +53,7 @@ const needRoot: readonly HealStep['kind'][] = [
 export function blockIfAccessDenied({ access }: ObservedState, outcome: HealOutcome): HealOutcome {
   if (access.kind === 'allowed' || outcome.kind !== 'step' || !needRoot.includes(outcome.step.kind))
     return outcome;
-  return block(
+  return blockOutcome(
     `${outcome.rule}/access`,
     `cannot run step ${outcome.step.kind} (${outcome.why}): ${refusal(access)}`,
     outcome.evidence,

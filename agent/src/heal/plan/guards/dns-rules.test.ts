@@ -1,9 +1,9 @@
 /** Tests that DNS failures are detected and never cause a restart or a repair. */
 import { describe, expect, it } from 'vitest';
-import { conditions } from '../conditions.js';
+import { activeConditions } from '../conditions.js';
 import { planHeal } from '../plan-heal.js';
 import { observed } from '../testdata/observed-states.js';
-import { me } from '../testdata/plan-assertions.js';
+import { localNode } from '../testdata/plan-assertions.js';
 import { dnsFacts } from './dns-rules.js';
 
 const local = ['10.0.0.2'];
@@ -29,7 +29,7 @@ describe('the DNS check of node names', () => {
 });
 
 describe('during a DNS failure', () => {
-  const failing = me({ dnsProblem: 'cannot resolve b.test' });
+  const failing = localNode({ dnsProblem: 'cannot resolve b.test' });
   const rules = (state: Parameters<typeof planHeal>[0]) => planHeal(state).waiting.map(({ rule }) => rule);
 
   it('a member replacement that an operator requested does not begin', () => {
@@ -41,8 +41,8 @@ describe('during a DNS failure', () => {
 
   it('the time without an answer from etcd does not count as a hang', () => {
     const own = { kind: 'silent', why: 'no connection' } as const;
-    expect(conditions(observed({ own }))).toContain('silent');
-    expect(conditions(observed({ own, me: failing }))).not.toContain('silent');
+    expect(activeConditions(observed({ own }))).toContain('silent');
+    expect(activeConditions(observed({ own, me: failing }))).not.toContain('silent');
   });
 
   it('failed reads are not reported as quorum loss', () => {

@@ -2,11 +2,11 @@
  * Suspends restarts and repairs while the cluster's DNS names are unusable. A DNS failure makes a healthy member look
  * unreachable, and a member that starts during the failure cannot connect to its peers.
  */
-import { isLocalAddress, type NameLookup } from '@etcd-agent/protocol';
+import { type DnsLookupResult, isLocalAddress } from '@etcd-agent/protocol';
 import type { ObservedState } from '../observed-state.js';
-import { type Guard, type HealOutcome, nothing, report } from '../step.js';
+import { type GuardResult, type HealOutcome, noAction, reportOutcome } from '../step.js';
 
-export type NodeLookup = NameLookup & { readonly node: string };
+export type NodeDnsLookup = DnsLookupResult & { readonly node: string };
 
 export interface DnsFacts {
   /** Why the names are unusable, or undefined if they work. */
@@ -21,7 +21,7 @@ export interface DnsFacts {
  * @param local the IP addresses of this host
  */
 export function dnsFacts(
-  lookups: readonly NodeLookup[],
+  lookups: readonly NodeDnsLookup[],
   { self, running }: { readonly self: string; readonly running: readonly string[] },
   local: readonly string[],
 ): DnsFacts {
@@ -40,11 +40,11 @@ export function dnsFacts(
   return { problem: failed && `cannot resolve ${failed.name}: ${failed.error}`, pointsElsewhere: false };
 }
 
-export function dnsFailure({ me }: ObservedState): HealOutcome {
-  return me.dnsProblem === undefined ? nothing : report('dnsFailure', me.dnsProblem);
+export function dnsFailureRule({ me }: ObservedState): HealOutcome {
+  return me.dnsProblem === undefined ? noAction : reportOutcome('dnsFailure', me.dnsProblem);
 }
 
 /** Returns a failed guard during a DNS failure, and no guard otherwise. */
-export function guardDns({ me }: Pick<ObservedState, 'me'>): readonly Guard[] {
+export function guardDns({ me }: Pick<ObservedState, 'me'>): readonly GuardResult[] {
   return me.dnsProblem === undefined ? [] : [{ guard: 'dns', ok: false, reason: me.dnsProblem }];
 }

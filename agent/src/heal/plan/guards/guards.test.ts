@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import type { ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
-import { cluster, id, member, observed } from '../testdata/observed-states.js';
-import { data, me, waits } from '../testdata/plan-assertions.js';
-import { guardAdd, guardFlapping, guardForecast, type KnownClusterFacts } from './guards.js';
+import { cluster, member, observed, testMemberId } from '../testdata/observed-states.js';
+import { dataDirFacts, expectWaiting, localNode } from '../testdata/plan-assertions.js';
+import { guardFlapping, guardMemberAdd, guardMemberReAdd, type KnownClusterFacts } from './guards.js';
 
 const stepOf = (state: ObservedState) => planHeal(state).decision?.step;
 
@@ -37,7 +37,7 @@ describe('a start of the etcd unit on the host while healing is paused', () => {
     expect(stepOf(observed({ files, pause }))).toBeUndefined();
     // Later rules are still reported.
     const lost = { kind: 'unknown', why: 'no leader', answering: 1 } as const;
-    waits(observed({ files, pause, cluster: lost }), /restoreFiles: would run.*quorumLost: /s);
+    expectWaiting(observed({ files, pause, cluster: lost }), /restoreFiles: would run.*quorumLost: /s);
   });
 });
 
@@ -47,10 +47,10 @@ describe('a member that an operator added manually while healing is paused', () 
     const service = { ...observed().service, kind: 'conditionFailed', detail: '', forMs: 1_000 } as const;
     const manualMember = member(7, { peerURLs: ['https://10.0.0.2:2380'], node: 'etcd2' });
     const state = cluster([0, 1], [0, 1], { members: [member(0), member(1), manualMember] });
-    const wal = { kind: 'present', clusterId: observed().me.clusterId, memberId: id(7) } as const;
+    const wal = { kind: 'present', clusterId: observed().me.clusterId, memberId: testMemberId(7) } as const;
     const own = { kind: 'notAsked' } as const;
-    const asked = { pause, service, own, cluster: state, data: data({ wal }) };
-    expect(stepOf(observed(asked))).toEqual({ kind: 'adoptMember', id: id(7) });
+    const startRequested = { pause, service, own, cluster: state, data: dataDirFacts({ wal }) };
+    expect(stepOf(observed(startRequested))).toEqual({ kind: 'adoptMember', id: testMemberId(7) });
   });
 });
 
@@ -66,16 +66,18 @@ describe('a disconnected member that would block adding a member', () => {
   const five = cluster([0, 1, 2, 3, 4], [0, 1, 2]) as KnownClusterFacts;
 
   it('is reported with a coordinator command that removes it', () => {
-    expect(guardForecast(observed(), five, id(2)).reason).toBe(
+    expect(guardMemberReAdd(observed(), five, testMemberId(2)).reason).toBe(
       'this etcd version cannot add a member while etcd3, etcd4 are not connected; if the outage is permanent, run: coordinator member remove etcd3; coordinator member remove etcd4',
     );
   });
 
   it('is reported with an etcdctl command if it belongs to no known node', () => {
-    const members = five.members.map((member) => (member.id === id(4) ? { ...member, node: '' } : member));
-    expect(guardForecast(observed(), { ...five, members }, id(2)).reason).toMatch(
+    const members = five.members.map((member) =>
+      member.id === testMemberId(4) ? { ...member, node: '' } : member,
+    );
+    expect(guardMemberReAdd(observed(), { ...five, members }, testMemberId(2)).reason).toMatch(
       new RegExp(
-        `: coordinator member remove etcd3; eval "\\$\\(coordinator env\\)"; etcdctl member remove ${id(4)}$`,
+        `: coordinator member remove etcd3; eval "\\$\\(coordinator env\\)"; etcdctl member remove ${testMemberId(4)}$`,
       ),
     );
   });
@@ -91,7 +93,9 @@ describe('a member is added only if the cluster has quorum before that member st
     { role: 'learner', voters: [0, 1], healthy: [0], ok: false },
     { role: 'learner', voters: [0, 1, 3], healthy: [0, 1], ok: true },
   ])('a $role may join $voters if $healthy are healthy: $ok', ({ role, voters, healthy, ok }) => {
-    const state = observed({ me: me({ learners: role === 'learner' }) });
-    expect(guardAdd(cluster(voters, healthy), state, id(2)).every((guard) => guard.ok)).toBe(ok);
+    const state = observed({ me: localNode({ learners: role === 'learner' }) });
+    expect(guardMemberAdd(cluster(voters, healthy), state, testMemberId(2)).every((guard) => guard.ok)).toBe(
+      ok,
+    );
   });
 });

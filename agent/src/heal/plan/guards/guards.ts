@@ -4,16 +4,16 @@
  * served a linearizable read, not counting the member being changed.
  */
 import { type MemberId, quorum } from '@etcd-agent/etcd';
-import { type GuardView, sizeText, timeText, type WaitCause } from '@etcd-agent/protocol';
+import { formatBytes, formatDuration, type GuardResultView, type WaitCause } from '@etcd-agent/protocol';
 import type { ClusterFacts, ClusterMember, ObservedState } from '../observed-state.js';
-import type { Guard } from '../step.js';
+import type { GuardResult } from '../step.js';
 import { guardAccess } from './access-rules.js';
 import { guardDns } from './dns-rules.js';
 
 export type KnownClusterFacts = Extract<ClusterFacts, { kind: 'known' }>;
 
 /** Returns the total number of voters and the number of healthy voters. The healthy count excludes member `id`. */
-export function countsWithout(
+export function voterCountsWithout(
   cluster: KnownClusterFacts,
   id: MemberId | undefined,
 ): { n: number; healthy: number } {
@@ -23,7 +23,7 @@ export function countsWithout(
 }
 
 /** Finds this node in the member list by peer URL rather than by member ID. */
-export function ownEntry(
+export function localMemberEntry(
   { members }: KnownClusterFacts,
   { me }: Pick<ObservedState, 'me'>,
 ): ClusterMember | undefined {
@@ -31,7 +31,7 @@ export function ownEntry(
 }
 
 /** Returns the members that are still joining (learners and unstarted members), excluding this node's own member. */
-export function othersInFlight(
+export function otherJoiningMembers(
   cluster: KnownClusterFacts,
   { me }: Pick<ObservedState, 'me'>,
 ): readonly ClusterMember[] {
@@ -42,10 +42,10 @@ export function othersInFlight(
 }
 
 /** Checks that a member can be stopped or removed. The other voters must have quorum both before and after the removal. */
-export function guardQuorumWithout(cluster: KnownClusterFacts, id: MemberId): Guard {
+export function guardQuorumWithout(cluster: KnownClusterFacts, id: MemberId): GuardResult {
   const entry = cluster.members.find((member) => member.id === id);
   const serving = cluster.healthy.filter((each) => !cluster.defragmenting?.includes(each));
-  const { n, healthy } = countsWithout({ ...cluster, healthy: serving }, id);
+  const { n, healthy } = voterCountsWithout({ ...cluster, healthy: serving }, id);
   if (entry !== undefined && entry.role === 'learner') {
     return view('quorum', healthy >= quorum(n), `${healthy} of ${n} voters healthy, ${quorum(n)} needed`);
   }
@@ -64,14 +64,14 @@ export function guardQuorumWithout(cluster: KnownClusterFacts, id: MemberId): Gu
  * cause a deadlock. The cluster would have no quorum until the new voter started, but the new voter needs quorum to
  * read the member list before it can start.
  */
-export function guardAdd(
+export function guardMemberAdd(
   cluster: KnownClusterFacts,
   observed: ObservedState,
   oldId: MemberId,
-): readonly Guard[] {
-  const { n, healthy } = countsWithout(cluster, undefined);
+): readonly GuardResult[] {
+  const { n, healthy } = voterCountsWithout(cluster, undefined);
   const needed = observed.me.learners ? quorum(n) : quorum(n + 1);
-  const flying = othersInFlight(cluster, observed);
+  const joining = otherJoiningMembers(cluster, observed);
   return [
     view(
       'oldEntryGone',
@@ -80,13 +80,13 @@ export function guardAdd(
     ),
     view('quorum', healthy >= needed, `${healthy} of ${n} voters healthy, ${needed} needed`),
     guardFreeSpace(observed, cluster),
-    inFlight(flying),
+    inFlight(joining),
   ];
 }
 
 /** Checks that the cluster has quorum both before and after the promotion. */
-export function guardPromote(cluster: KnownClusterFacts, id: MemberId): Guard {
-  const { n, healthy } = countsWithout(cluster, id);
+export function guardPromote(cluster: KnownClusterFacts, id: MemberId): GuardResult {
+  const { n, healthy } = voterCountsWithout(cluster, id);
   return view(
     'quorum',
     healthy >= quorum(n) && healthy + 1 >= quorum(n + 1),
@@ -95,9 +95,13 @@ export function guardPromote(cluster: KnownClusterFacts, id: MemberId): Guard {
 }
 
 /** Checks up front for every known problem that would block a repair halfway through. */
-export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed: boolean): readonly Guard[] {
+export function repairStartGuards(
+  observed: ObservedState,
+  oldId: MemberId,
+  alarmed: boolean,
+): readonly GuardResult[] {
   const { me, policy, cluster, watchedMs, service } = observed;
-  const guards: Guard[] = [
+  const guards: GuardResult[] = [
     view(
       'mode',
       policy.mode === 'heal',
@@ -114,7 +118,7 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
     view(
       'watched',
       watchedMs >= policy.watchMs,
-      `this agent has monitored the cluster for ${timeText(watchedMs)} (${timeText(policy.watchMs)} required)`,
+      `this agent has monitored the cluster for ${formatDuration(watchedMs)} (${formatDuration(policy.watchMs)} required)`,
     ),
     guardFlapping(observed),
     view('certificate', me.certificate.usable, me.certificate.why),
@@ -142,7 +146,7 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
     view(
       'journalRoom',
       me.stateBytes >= journalBytesMin,
-      `${sizeText(me.stateBytes)} free in the agent's state directory, ${sizeText(journalBytesMin)} needed to record repair progress`,
+      `${formatBytes(me.stateBytes)} free in the agent's state directory, ${formatBytes(journalBytesMin)} needed to record repair progress`,
     ),
   );
   const unmounted = observed.data.walDisk?.unmounted;
@@ -151,9 +155,9 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
   return [
     ...guards,
     guardFreeSpace(observed, cluster),
-    inFlight(othersInFlight(cluster, observed)),
+    inFlight(otherJoiningMembers(cluster, observed)),
     ...(cluster.members.some(({ id }) => id === oldId) ? [guardQuorumWithout(cluster, oldId)] : []),
-    ...(alarmed ? [] : [guardForecast(observed, cluster, oldId)]),
+    ...(alarmed ? [] : [guardMemberReAdd(observed, cluster, oldId)]),
   ];
 }
 
@@ -162,18 +166,21 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
  * the entire file, including free pages. The receiving member renames the file into place, so it needs space for only
  * one copy. The check runs before every join attempt, because data from failed attempts stays on the same disk.
  */
-export function guardFreeSpace({ me, data }: ObservedState, { leaderDbBytes }: KnownClusterFacts): Guard {
+export function guardFreeSpace(
+  { me, data }: ObservedState,
+  { leaderDbBytes }: KnownClusterFacts,
+): GuardResult {
   if (data.walDisk !== undefined && data.walDisk.freeBytes < freeSpaceBytesMin)
     return view(
       'room',
       false,
-      `${sizeText(data.walDisk.freeBytes)} free on the WAL disk, ${sizeText(freeSpaceBytesMin)} needed for a new WAL`,
+      `${formatBytes(data.walDisk.freeBytes)} free on the WAL disk, ${formatBytes(freeSpaceBytesMin)} needed for a new WAL`,
     );
-  const room = leaderDbBytes + freeSpaceBytesMin;
+  const requiredBytes = leaderDbBytes + freeSpaceBytesMin;
   return view(
     'room',
-    me.freeBytes >= room,
-    `${sizeText(me.freeBytes)} of disk space free, ${sizeText(room)} needed for a new copy of the data`,
+    me.freeBytes >= requiredBytes,
+    `${formatBytes(me.freeBytes)} of disk space free, ${formatBytes(requiredBytes)} needed for a new copy of the data`,
   );
 }
 
@@ -185,7 +192,7 @@ const journalBytesMin = 4 * 1024 * 1024;
 /** Free space that a new member needs in addition to its database, mainly for two 64 MiB WAL segments. */
 const freeSpaceBytesMin = 160 * 1024 * 1024;
 
-export function guardPause({ pause }: ObservedState): Guard {
+export function guardPause({ pause }: ObservedState): GuardResult {
   return view(
     'notPaused',
     pause === undefined,
@@ -198,11 +205,11 @@ export function guardPause({ pause }: ObservedState): Guard {
  * member only if every voter is connected. A disconnected voter is ignored if it is also about to be replaced, because
  * it will be removed before this member is added back.
  */
-export function guardForecast(
+export function guardMemberReAdd(
   { me, peers }: ObservedState,
   cluster: KnownClusterFacts,
   oldId: MemberId,
-): Guard {
+): GuardResult {
   if (me.addNeeds === 'quorum')
     return view('forecast', true, 'this etcd version only needs quorum to add a member');
   // Ignore any member that an operator added manually for this node, because the repair will start that member.
@@ -210,24 +217,24 @@ export function guardForecast(
     ({ role, id, node }) =>
       role === 'voter' && id !== oldId && node !== me.node && !cluster.healthy.includes(id),
   );
-  const obstacles = missing.filter(({ node }) => {
+  const blockers = missing.filter(({ node }) => {
     const peer = peers.find((each) => each.node === node);
     return !(peer?.kind === 'up' && peer.view.intent !== 'none' && !peer.view.paused);
   });
-  const names = obstacles.map(({ node, id }) => node || id).join(', ');
+  const names = blockers.map(({ node, id }) => node || id).join(', ');
   // Suggest a removal command for each member. Fall back to etcdctl if the member's node is unknown, because
   // `coordinator member remove` requires a node name.
-  const commands = obstacles.map(({ node, id }) =>
+  const commands = blockers.map(({ node, id }) =>
     node === ''
       ? `eval "$(coordinator env)"; etcdctl member remove ${id}`
       : `coordinator member remove ${node}`,
   );
   return view(
     'forecast',
-    obstacles.length === 0,
-    obstacles.length === 0
+    blockers.length === 0,
+    blockers.length === 0
       ? 'the member can be added back'
-      : `this etcd version cannot add a member while ${names} ${obstacles.length === 1 ? 'is' : 'are'} not connected; if the outage is permanent, run: ${commands.join('; ')}`,
+      : `this etcd version cannot add a member while ${names} ${blockers.length === 1 ? 'is' : 'are'} not connected; if the outage is permanent, run: ${commands.join('; ')}`,
   );
 }
 
@@ -236,7 +243,7 @@ const coolDownMs = 60_000;
 const dayMs = 24 * 60 * 60 * 1000;
 
 /** Limits repeated repairs, because another repair is unlikely to fix a fault that recurred soon after the last one. */
-export function guardFlapping(observed: ObservedState): Guard {
+export function guardFlapping(observed: ObservedState): GuardResult {
   const { policy, wallMs } = observed;
   const { recent, broken } = pastRepairs(observed);
   const last = recent.at(-1);
@@ -246,7 +253,7 @@ export function guardFlapping(observed: ObservedState): Guard {
     return view(
       'notFlapping',
       false,
-      `${broken} repairs in the last 24 hours were each followed by another failure within ${timeText(policy.holdMs)}; an operator must investigate`,
+      `${broken} repairs in the last 24 hours were each followed by another failure within ${formatDuration(policy.holdMs)}; an operator must investigate`,
     );
   }
   const waitMs = coolDownMs * 2 ** (broken - 1) - (wallMs - last.endedMs);
@@ -255,7 +262,7 @@ export function guardFlapping(observed: ObservedState): Guard {
     waitMs <= 0,
     waitMs <= 0
       ? `the fault recurred after ${broken} repairs in the last 24 hours`
-      : `the fault recurred after the last repair; next repair in ${timeText(waitMs)}`,
+      : `the fault recurred after the last repair; next repair in ${formatDuration(waitMs)}`,
   );
 }
 
@@ -273,30 +280,30 @@ function pastRepairs({ history, policy, wallMs }: ObservedState) {
 const passing: readonly WaitCause[] = ['quorum', 'forecast', 'nothingInFlight', 'watched'];
 
 /** Returns true if all of the failed checks are transient and need no operator action. */
-export function areGuardsTransient(failed: readonly Guard[]): boolean {
+export function areGuardsTransient(failed: readonly GuardResult[]): boolean {
   return failed.every(({ guard }) => passing.includes(guard));
 }
 
 /** Selects the failed guard to report, preferring one that needs operator action. */
-export function causeOf(failed: readonly Guard[], observed: ObservedState): WaitCause {
+export function guardFailureCause(failed: readonly GuardResult[], observed: ObservedState): WaitCause {
   const cause = (failed.find(({ guard }) => !passing.includes(guard)) ?? failed[0])?.guard ?? 'quorum';
   const coolsDown = pastRepairs(observed).broken < observed.policy.repairsPerDayMax;
   return cause === 'notFlapping' && coolsDown ? 'coolDown' : cause;
 }
 
-function inFlight(flying: readonly ClusterMember[]): Guard {
-  const names = flying.map(({ id, node, role }) => `${node || id} (${role})`).join(', ');
+function inFlight(joining: readonly ClusterMember[]): GuardResult {
+  const names = joining.map(({ id, node, role }) => `${node || id} (${role})`).join(', ');
   return view(
     'nothingInFlight',
-    flying.length === 0,
-    flying.length === 0 ? 'no other member is joining' : `another member is joining: ${names}`,
+    joining.length === 0,
+    joining.length === 0 ? 'no other member is joining' : `another member is joining: ${names}`,
   );
 }
 
-export function failing<G extends GuardView>(guards: readonly G[]): readonly G[] {
+export function failedGuards<G extends GuardResultView>(guards: readonly G[]): readonly G[] {
   return guards.filter(({ ok }) => !ok);
 }
 
-function view(guard: WaitCause, ok: boolean, reason: string): Guard {
+function view(guard: WaitCause, ok: boolean, reason: string): GuardResult {
   return { guard, ok, reason };
 }

@@ -3,14 +3,14 @@
  * proceed.
  */
 import { describe, expect, it } from 'vitest';
-import { LockRefusals, ReportedClaim } from '../../reported-claim.js';
+import { LockRefusals, ReportedStopClaim } from '../../reported-claim.js';
 import type { ObservedState } from '../observed-state.js';
 import { cluster, member, observed, peer } from '../testdata/observed-states.js';
-import { claimOf, guardPrecedence, noClaim, type OwnClaim } from './precedence.js';
+import { guardPrecedence, type LocalStopClaim, noStopClaim, stopClaimOf } from './precedence.js';
 
 const running = cluster([0, 1, 2], [0, 1, 2]);
-const old: OwnClaim = { claim: 'ofServing', forMs: 10_000 };
-const fresh: OwnClaim = { claim: 'ofServing', forMs: 9_999 };
+const old: LocalStopClaim = { claim: 'ofServing', forMs: 10_000 };
+const fresh: LocalStopClaim = { claim: 'ofServing', forMs: 9_999 };
 const repairing = { intent: 'repairing' } as const;
 
 /** Whether etcd1 may stop its member. */
@@ -47,16 +47,16 @@ describe('when the cluster lock is unavailable and agents announce their intent 
   });
 
   it('an unreachable or newly started agent blocks stops on other nodes while its etcd is healthy', () => {
-    const silent = { node: 'etcd2', kind: 'silent', why: 'timeout', forMs: 9_000 } as const;
-    for (const unknownPeer of [silent, peer(2, { bootstrapId: null })]) {
+    const unreachable = { node: 'etcd2', kind: 'silent', why: 'timeout', forMs: 9_000 } as const;
+    for (const unknownPeer of [unreachable, peer(2, { bootstrapId: null })]) {
       expect(mayStop([peer(0), unknownPeer])).toBe(false);
       expect(mayStop([peer(0), unknownPeer], old, cluster([0, 1, 2], [0, 1]))).toBe(true);
     }
   });
 
   it('a restart requested by an operator waits for any peer that has announced a stop', () => {
-    expect(mayStop([peer(0), peer(2, repairing)], noClaim)).toBe(false);
-    expect(mayStop([peer(0), peer(2)], noClaim)).toBe(true);
+    expect(mayStop([peer(0), peer(2, repairing)], noStopClaim)).toBe(false);
+    expect(mayStop([peer(0), peer(2)], noStopClaim)).toBe(true);
   });
 });
 
@@ -64,20 +64,20 @@ describe("an agent's announcement that it will stop its member", () => {
   const { view } = peer(0, repairing) as Extract<ReturnType<typeof peer>, { kind: 'up' }>;
 
   it("keeps its age while etcd's health flaps, so that the agent does not wait indefinitely", () => {
-    const claim = new ReportedClaim();
-    claim.report(claimOf(view), 1_000);
-    claim.report(claimOf({ ...view, etcd: 'unhealthy' }), 5_000);
+    const claim = new ReportedStopClaim();
+    claim.report(stopClaimOf(view), 1_000);
+    claim.report(stopClaimOf({ ...view, etcd: 'unhealthy' }), 5_000);
     expect(claim.reported(6_000)).toEqual({ claim: 'ofSilent', forMs: 1_000 });
-    claim.report(claimOf(view), 7_000);
+    claim.report(stopClaimOf(view), 7_000);
     expect(claim.reported(11_000)).toEqual({ claim: 'ofServing', forMs: 10_000 });
   });
 
   it('restarts from age zero after healing was paused', () => {
-    const claim = new ReportedClaim();
-    claim.report(claimOf(view), 1_000);
-    claim.report(claimOf({ ...view, paused: true }), 2_000);
-    expect(claim.reported(3_000)).toEqual(noClaim);
-    claim.report(claimOf(view), 4_000);
+    const claim = new ReportedStopClaim();
+    claim.report(stopClaimOf(view), 1_000);
+    claim.report(stopClaimOf({ ...view, paused: true }), 2_000);
+    expect(claim.reported(3_000)).toEqual(noStopClaim);
+    claim.report(stopClaimOf(view), 4_000);
     expect(claim.reported(5_000)).toEqual({ claim: 'ofServing', forMs: 1_000 });
   });
 });

@@ -1,12 +1,12 @@
 /** Decides whether the local member is slow, and why. This is the only place that gives that verdict. */
-import { type LatencyFigures, type SlowCause, sizeText } from '@etcd-agent/protocol';
-import { type FigureName, limitFactors, ownDelays } from './measure.js';
-import { latest, type Readings, sustainedExcess, typical } from './readings.js';
+import { formatBytes, type LatencyMeasurements, type SlowCause } from '@etcd-agent/protocol';
+import { type LatencyFigureName, latencyLimitFactors, localDelayMetrics } from './measure.js';
+import { type LatencyReadings, latestReading, recentMedian, sustainedBreach } from './readings.js';
 
-export type LatencyHistory = { readonly [name in FigureName]?: Readings };
+export type LatencyHistory = { readonly [name in LatencyFigureName]?: LatencyReadings };
 
-export interface SlowVerdict {
-  readonly symptom: FigureName;
+export interface SlowMemberVerdict {
+  readonly symptom: LatencyFigureName;
   readonly cause: SlowCause;
   readonly figure: string;
   readonly latencyMs: number;
@@ -15,19 +15,29 @@ export interface SlowVerdict {
 
 /** In order of precedence. A slow disk delays responses, and slow responses inflate the measured round trips. */
 const symptoms = [
-  { name: 'syncMs', limitFactor: limitFactors.syncMs, subject: 'a WAL sync', cause: 'disk' },
-  { name: 'commitMs', limitFactor: limitFactors.commitMs, subject: 'a database commit', cause: 'disk' },
-  { name: 'responseMs', limitFactor: limitFactors.responseMs, subject: 'a status request', cause: 'unknown' },
+  { name: 'syncMs', limitFactor: latencyLimitFactors.syncMs, subject: 'a WAL sync', cause: 'disk' },
+  {
+    name: 'commitMs',
+    limitFactor: latencyLimitFactors.commitMs,
+    subject: 'a database commit',
+    cause: 'disk',
+  },
+  {
+    name: 'responseMs',
+    limitFactor: latencyLimitFactors.responseMs,
+    subject: 'a status request',
+    cause: 'unknown',
+  },
   {
     name: 'roundTripMs',
-    limitFactor: limitFactors.roundTripMs,
+    limitFactor: latencyLimitFactors.roundTripMs,
     subject: 'a round trip to its peers',
     cause: 'network',
   },
   // A read includes a round trip, so a lower limit would report a distant but acceptable link.
   {
     name: 'ownReadMs',
-    limitFactor: limitFactors.roundTripMs,
+    limitFactor: latencyLimitFactors.roundTripMs,
     subject: 'a linearizable read',
     cause: 'unknown',
   },
@@ -42,25 +52,26 @@ const cpuPressureMin = 80;
 /** Each of these is well above what a large Kubernetes cluster causes. */
 const heavy = { bytesPerSecond: 10 * 1024 ** 2, writesPerSecond: 1_000, pendingProposals: 100 };
 
-export function judgeLatency(
+export function evaluateLatency(
   history: LatencyHistory,
   slowMs: number,
-  previous: SlowVerdict | undefined,
+  previous: SlowMemberVerdict | undefined,
   nowMs: number,
-): SlowVerdict | undefined {
-  const value = (name: FigureName) => typical(history[name] ?? [], nowMs) ?? 0;
-  const judged = symptoms.map((symptom) => {
+): SlowMemberVerdict | undefined {
+  const value = (name: LatencyFigureName) => recentMedian(history[name] ?? [], nowMs) ?? 0;
+  const evaluated = symptoms.map((symptom) => {
     const { name, limitFactor } = symptom;
     const limitMs = slowMs * limitFactor * (name === previous?.symptom ? recoveryFactor : 1);
-    return { ...symptom, limitMs, excess: sustainedExcess(history[name] ?? [], limitMs, nowMs) };
+    return { ...symptom, limitMs, excess: sustainedBreach(history[name] ?? [], limitMs, nowMs) };
   });
-  const sinceMs = Math.min(...judged.map(({ excess }) => excess?.sinceMs ?? Number.POSITIVE_INFINITY));
+  const sinceMs = Math.min(...evaluated.map(({ excess }) => excess?.sinceMs ?? Number.POSITIVE_INFINITY));
   if (!Number.isFinite(sinceMs)) return undefined;
   const isLinkSlower = value('roundTripMs') > value('responseMs') * 2;
   // The disk and the link are measured less directly, so their figures can begin later than the delays that they cause.
-  const explains = ({ name, cause, limitMs }: (typeof judged)[number]) =>
+  const explains = ({ name, cause, limitMs }: (typeof evaluated)[number]) =>
     value(name) >= limitMs && (cause === 'disk' || (cause === 'network' && isLinkSlower));
-  const { name, subject, cause, excess } = (judged.find(explains) ?? judged.find(({ excess }) => excess))!;
+  const { name, subject, cause, excess } = (evaluated.find(explains) ??
+    evaluated.find(({ excess }) => excess))!;
   const found = explain(cause, value);
   const latencyMs = Math.round(excess?.value ?? value(name));
   return {
@@ -75,16 +86,16 @@ export function judgeLatency(
 /** CPU starvation inflates every duration that etcd measures, and clients can saturate a healthy disk. */
 function explain(
   apparent: SlowCause,
-  value: (name: FigureName) => number,
+  value: (name: LatencyFigureName) => number,
 ): { readonly cause: SlowCause; readonly evidence: string } {
   const because = (cause: SlowCause, evidence: string) => ({ cause, evidence: `; ${evidence}` });
-  const whole = (name: FigureName) => Math.round(value(name));
+  const whole = (name: LatencyFigureName) => Math.round(value(name));
   const used = value('cpuUsed');
   const wait = value('cpuWait');
   if (whole('walBytesPerSecond') >= heavy.bytesPerSecond)
-    return because('load', `clients write ${sizeText(whole('walBytesPerSecond'))}/s`);
+    return because('load', `clients write ${formatBytes(whole('walBytesPerSecond'))}/s`);
   if (apparent !== 'disk' && whole('sentBytesPerSecond') >= heavy.bytesPerSecond)
-    return because('load', `clients read ${sizeText(whole('sentBytesPerSecond'))}/s`);
+    return because('load', `clients read ${formatBytes(whole('sentBytesPerSecond'))}/s`);
   const isBusy = value('writesPerSecond') >= heavy.writesPerSecond;
   if (wait >= starved.coresMin && wait >= used * starved.waitPerUseMin && !isBusy)
     return because('cpu', `etcd waits for a CPU, and gets ${Math.round(used * 100)}% of a core`);
@@ -96,14 +107,16 @@ function explain(
 }
 
 /** See `MemberLatency.delayMs`. */
-export function ownDelayMs(history: LatencyHistory, nowMs: number): number {
-  const delays = ownDelays.map((name) => (typical(history[name] ?? [], nowMs) ?? 0) / limitFactors[name]);
+export function localDelayMs(history: LatencyHistory, nowMs: number): number {
+  const delays = localDelayMetrics.map(
+    (name) => (recentMedian(history[name] ?? [], nowMs) ?? 0) / latencyLimitFactors[name],
+  );
   return rounded(Math.max(...delays));
 }
 
-export function latestFigures(history: LatencyHistory, nowMs: number): LatencyFigures {
-  const of = (name: keyof LatencyFigures) => {
-    const value = latest(history[name] ?? [], nowMs);
+export function latestLatencyFigures(history: LatencyHistory, nowMs: number): LatencyMeasurements {
+  const of = (name: keyof LatencyMeasurements) => {
+    const value = latestReading(history[name] ?? [], nowMs);
     return value === undefined ? null : rounded(value);
   };
   return {

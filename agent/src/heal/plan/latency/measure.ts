@@ -1,9 +1,9 @@
 /** Turns the durations of the agent's requests and etcd's counters into figures that describe this member alone. */
-import { quorum, type Timing, type Vitals } from '@etcd-agent/etcd';
-import type { LatencyFigures, MemberLatency } from '@etcd-agent/protocol';
+import { type HistogramTotals, type LatencyMetrics, quorum } from '@etcd-agent/etcd';
+import type { LatencyMeasurements, MemberLatency } from '@etcd-agent/protocol';
 
-export type FigureName =
-  | keyof LatencyFigures
+export type LatencyFigureName =
+  | keyof LatencyMeasurements
   /** `readMs`, or 0 if another member explains it. */
   | 'ownReadMs'
   /** In CPU cores. The waits of several threads add up. */
@@ -11,17 +11,17 @@ export type FigureName =
   | 'cpuWait'
   | 'walBytesPerSecond'
   | 'sentBytesPerSecond';
-export type Sample = { readonly [name in FigureName]?: number | undefined };
+export type LatencySample = { readonly [name in LatencyFigureName]?: number | undefined };
 
 /**
  * The limit of each of a member's own delays, as a multiple of `healing.slowThreshold`. With the default of 100 ms, a
  * sync and a commit may take ten times what etcd recommends, and the round trip has the limit of etcd's own alert.
  */
-export const limitFactors = { syncMs: 1, commitMs: 2.5, responseMs: 1, roundTripMs: 1.5 } as const;
-export const ownDelays = ['syncMs', 'commitMs', 'responseMs', 'roundTripMs'] as const;
-export const defaultSlowMs = 100;
+export const latencyLimitFactors = { syncMs: 1, commitMs: 2.5, responseMs: 1, roundTripMs: 1.5 } as const;
+export const localDelayMetrics = ['syncMs', 'commitMs', 'responseMs', 'roundTripMs'] as const;
+export const defaultSlowThresholdMs = 100;
 
-export interface Counters extends Vitals {
+export interface LatencyCounters extends LatencyMetrics {
   readonly atMs: number;
   /** Read only while the member looks slow. */
   readonly cpuWaitMs: number | undefined;
@@ -32,7 +32,7 @@ export interface PeerLatency {
   readonly latency: MemberLatency;
 }
 
-export function counterFigures(before: Counters, after: Counters): Sample {
+export function sampleFromCounters(before: LatencyCounters, after: LatencyCounters): LatencySample {
   const seconds = Math.max(1, after.atMs - before.atMs) / 1_000;
   const rate = (from: number | undefined, to: number | undefined) =>
     from === undefined || to === undefined ? undefined : Math.max(0, to - from) / seconds;
@@ -49,13 +49,13 @@ export function counterFigures(before: Counters, after: Counters): Sample {
   };
 }
 
-export function meanMs(before: Timing | undefined, after: Timing): number | undefined {
+export function meanMs(before: HistogramTotals | undefined, after: HistogramTotals): number | undefined {
   if (before === undefined || after.count <= before.count) return undefined;
   return (Math.max(0, after.seconds - before.seconds) * 1_000) / (after.count - before.count);
 }
 
 /** A member that only appends to its WAL may be stuck, so syncs do not count. */
-export function hasProgressed(before: Vitals, after: Vitals): boolean {
+export function hasProgressed(before: LatencyMetrics, after: LatencyMetrics): boolean {
   return after.appliedIndex > before.appliedIndex || after.commit.count > before.commit.count;
 }
 
@@ -90,12 +90,12 @@ export function singleReadMs(pollMs: number, roundTripMs: number | undefined, ve
 /** Whether slow reads are due to this member. They are slow on every member if the leader or its quorum is slow. */
 export function causesSlowReads(isLeader: boolean, peers: readonly PeerLatency[], slowMs: number): boolean {
   const isDelayed = ({ figures, delayMs }: MemberLatency) =>
-    (delayMs ?? 0) >= slowMs || exceedsLimit(figures, slowMs);
+    (delayMs ?? 0) >= slowMs || exceedsLatencyLimit(figures, slowMs);
   if (isLeader) return !peers.some(({ latency }) => isDelayed(latency));
   const leader = peers.find(({ latency }) => latency.isLeader)?.latency;
   return leader !== undefined && !isDelayed(leader) && (leader.figures.readMs ?? slowMs) < slowMs / 2;
 }
 
-export function exceedsLimit(figures: LatencyFigures | Sample, slowMs: number): boolean {
-  return ownDelays.some((name) => (figures[name] ?? 0) >= slowMs * limitFactors[name]);
+export function exceedsLatencyLimit(figures: LatencyMeasurements | LatencySample, slowMs: number): boolean {
+  return localDelayMetrics.some((name) => (figures[name] ?? 0) >= slowMs * latencyLimitFactors[name]);
 }

@@ -2,17 +2,17 @@
 import type { MemberStatus } from '@etcd-agent/etcd';
 import type { MemberLatency, SlowCause } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
-import type { ObservedState, TransferFacts } from '../observed-state.js';
+import type { LeaderTransferFacts, ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
 import {
   cluster,
   clusterId,
-  id,
   journal,
   latency,
   observed,
   peer,
-  silent,
+  testMemberId,
+  unreachablePeer,
 } from '../testdata/observed-states.js';
 
 const slow = (delayMs: number, cause: SlowCause = 'disk'): MemberLatency =>
@@ -24,7 +24,14 @@ const slow = (delayMs: number, cause: SlowCause = 'disk'): MemberLatency =>
 
 function follower(node: number, change: Partial<MemberStatus> = {}) {
   const status: MemberStatus = {
-    ...{ version: '3.7.5', memberId: id(node), clusterId, leader: id(2), dbSizeBytes: 1, revision: '1' },
+    ...{
+      version: '3.7.5',
+      memberId: testMemberId(node),
+      clusterId,
+      leader: testMemberId(2),
+      dbSizeBytes: 1,
+      revision: '1',
+    },
     ...{
       raftTerm: '7',
       raftIndex: '9000',
@@ -41,7 +48,7 @@ interface Situation extends Partial<Omit<ObservedState, 'transfer' | 'own'>> {
   readonly own?: MemberLatency;
   /** The latencies of etcd0 and etcd1. */
   readonly others?: readonly (MemberLatency | undefined)[];
-  readonly transfer?: Partial<TransferFacts>;
+  readonly transfer?: Partial<LeaderTransferFacts>;
 }
 
 function plan({
@@ -74,7 +81,7 @@ const pause = { until: '2026-11-25T13:00:00Z', by: 'operator', reason: 'test' };
 it('moves leadership to the fastest follower, and names both members with their figures', () => {
   expect(plan({}).decision).toEqual({
     rule: 'moveSlowLeader',
-    step: { kind: 'transferLeadership', to: id(0), node: 'etcd0', term: '7' },
+    step: { kind: 'transferLeadership', to: testMemberId(0), node: 'etcd0', term: '7' },
     why: 'etcd2 is slow (disk): a WAL sync takes 2000 ms; moving leadership to etcd0, whose delay is 2 ms instead of 2000 ms',
     evidence: { from: 'etcd2', to: 'etcd0', cause: 'disk', delayMs: 2_000, toDelayMs: 2 },
   });
@@ -85,7 +92,7 @@ it.each<[string, Situation]>([
   ['is slow', { others: [slow(150), latency({ delayMs: 200 })] }],
   ['has just started', { others: [latency({ delayMs: null }), latency()] }],
   ['has an older agent', { others: [undefined, latency()] }],
-  ['has a silent agent', { peers: [silent(0), peer(1)] }],
+  ['has a silent agent', { peers: [unreachablePeer(0), peer(1)] }],
   ['needs a repair', { peers: [peer(0, { intent: 'rejoin' }), peer(1)] }],
   ['is being removed', { me: { ...me, unwanted: ['etcd0'] } }],
   ['lags', { transfer: { statuses: [follower(0, { raftAppliedIndex: '1' }), follower(1)] } }],
@@ -165,10 +172,10 @@ it('a leader that is being repaired hands over to a follower that is not slow', 
   const { own, data, latency: facts } = observed();
   const state = observed({
     journal: journal(),
-    own: own.kind === 'answers' ? { ...own, leader: id(2) } : own,
+    own: own.kind === 'answers' ? { ...own, leader: testMemberId(2) } : own,
     data: { ...data, wal: { kind: 'none' } },
     cluster: cluster([0, 1, 2], [0, 1, 2]),
     latency: { ...facts, peers: [{ node: 'etcd0', latency: slow(300) }] },
   });
-  expect(planHeal(state).decision?.step).toEqual({ kind: 'moveLeader', to: id(1) });
+  expect(planHeal(state).decision?.step).toEqual({ kind: 'moveLeader', to: testMemberId(1) });
 });

@@ -2,11 +2,11 @@
  * Moves leadership away from a slow leader. The rule reads only what each member reports from its own state, because
  * linearizable reads time out on every member if the leader is slow enough.
  */
-import { lagging, type MemberStatus, quorum } from '@etcd-agent/etcd';
-import { slownessText, timeText } from '@etcd-agent/protocol';
-import type { ObservedState, TransferFacts } from '../observed-state.js';
-import { type HealOutcome, nothing, report, step } from '../step.js';
-import { defaultSlowMs } from './measure.js';
+import { laggingMembers, type MemberStatus, quorum } from '@etcd-agent/etcd';
+import { formatDuration, formatSlowness } from '@etcd-agent/protocol';
+import type { LeaderTransferFacts, ObservedState } from '../observed-state.js';
+import { type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
+import { defaultSlowThresholdMs } from './measure.js';
 
 /** The time from the observation until the request to etcd. The observation alone can take several timeouts. */
 export const transferWithinMs = 15_000;
@@ -31,21 +31,21 @@ interface Follower {
  * - The local member leads and is slow, and the cause is not the load, which would follow the leader.
  * - No operator's command, defragmentation, snapshot or repair is running, and no agent is paused.
  * - No automatic transfer has happened for ten minutes. The executor confirms this with a majority of the agents.
- * - The target can win its election in time (see `electionObstacle`).
+ * - The target can win its election in time (see `electionBlocker`).
  * - The target is a voter that has caught up, is not slow, and is clearly faster.
  */
-export function moveSlowLeader(observed: ObservedState): HealOutcome {
+export function moveSlowLeaderRule(observed: ObservedState): HealOutcome {
   const { me, latency, transfer } = observed;
   const { slow, delayMs, isLeader } = latency.own;
-  if (slow === null || delayMs === null || !isLeader || transfer === undefined) return nothing;
-  if (voterCount(observed) === 1) return nothing;
-  const why = slownessText(me.node, slow);
+  if (slow === null || delayMs === null || !isLeader || transfer === undefined) return noAction;
+  if (voterCount(observed) === 1) return noAction;
+  const why = formatSlowness(me.node, slow);
   const stays = (reason: string) =>
-    report('moveSlowLeader', `${me.node} remains the leader: ${reason}`, { delayMs });
+    reportOutcome('moveSlowLeader', `${me.node} remains the leader: ${reason}`, { delayMs });
   if (observed.policy.moveSlowLeader === false) return stays('healing.moveSlowLeader is false');
   if (slow.cause === 'load') return stays('its load would move to the next leader');
   // The verdict outlasts a recovery by a few samples, and slow reads alone do not show that the others are faster.
-  if (delayMs < (observed.policy.slowMs ?? defaultSlowMs) / 2)
+  if (delayMs < (observed.policy.slowMs ?? defaultSlowThresholdMs) / 2)
     return stays(`its own delay is only ${Math.round(delayMs)} ms`);
 
   const followers = transfer.statuses.filter(
@@ -55,16 +55,16 @@ export function moveSlowLeader(observed: ObservedState): HealOutcome {
   const [first] = followers;
   if (first === undefined) return stays('no other voter reports it as the leader');
   const term = first.status.raftTerm;
-  const obstacle =
+  const blocker =
     otherWork(observed, transfer) ??
     rateLimit(transfer, term) ??
-    electionObstacle(observed, transfer, followers, delayMs);
-  if (obstacle !== undefined) return stays(obstacle);
+    electionBlocker(observed, transfer, followers, delayMs);
+  if (blocker !== undefined) return stays(blocker);
 
   const candidates = followers.map((follower) => candidate(observed, follower, delayMs));
   const [to] = candidates.filter((each) => typeof each !== 'string').sort((a, b) => a.delayMs - b.delayMs);
   if (to === undefined) return stays(candidates.join('; '));
-  return step(
+  return stepOutcome(
     'moveSlowLeader',
     { kind: 'transferLeadership', to: to.status.memberId, node: to.node, term },
     `${why}; moving leadership to ${to.node}, whose delay is ${Math.round(to.delayMs)} ms instead of ${Math.round(delayMs)} ms`,
@@ -72,7 +72,7 @@ export function moveSlowLeader(observed: ObservedState): HealOutcome {
   );
 }
 
-function otherWork({ peers, durations }: ObservedState, { localWork, statuses }: TransferFacts) {
+function otherWork({ peers, durations }: ObservedState, { localWork, statuses }: LeaderTransferFacts) {
   if (localWork !== undefined) return `waiting for ${localWork}`;
   if (statuses.some(({ status }) => status.errors.some((error) => error.includes('CORRUPT'))))
     return 'a CORRUPT alarm is active';
@@ -80,19 +80,19 @@ function otherWork({ peers, durations }: ObservedState, { localWork, statuses }:
     if (view.paused) return `healing is paused on ${node}`;
     if (view.maintenance === 'defragmenting') return `${node} is defragmenting a member`;
     if (view.intent === 'repairing' && (durations.peerRepairing ?? 0) < repairMs)
-      return `waiting up to ${timeText(repairMs)} for the repair of ${node}`;
+      return `waiting up to ${formatDuration(repairMs)} for the repair of ${node}`;
   }
   return undefined;
 }
 
 /** A claim in the current term did not lead to a transfer, because every election starts a new term. */
-function rateLimit({ lastClaim, failures }: TransferFacts, term: string): string | undefined {
+function rateLimit({ lastClaim, failures }: LeaderTransferFacts, term: string): string | undefined {
   if (lastClaim !== undefined && lastClaim.term !== term)
-    return `leadership moves automatically at most every 10 minutes; the next transfer is possible in ${timeText(transferIntervalMs - lastClaim.agoMs)}`;
+    return `leadership moves automatically at most every 10 minutes; the next transfer is possible in ${formatDuration(transferIntervalMs - lastClaim.agoMs)}`;
   if (failures?.term !== term) return undefined;
   const waitMs = Math.min(backoffMs * 2 ** (failures.count - 1), transferIntervalMs) - failures.agoMs;
   return waitMs > 0
-    ? `the last transfer failed, so the next attempt is due in ${timeText(waitMs)}`
+    ? `the last transfer failed, so the next attempt is due in ${formatDuration(waitMs)}`
     : undefined;
 }
 
@@ -100,9 +100,9 @@ function rateLimit({ lastClaim, failures }: TransferFacts, term: string): string
  * The target needs the votes of a quorum, and a vote can take two syncs of the voter's disk. Votes that arrive after the
  * election timeout would leave the cluster without a leader.
  */
-function electionObstacle(
+function electionBlocker(
   observed: ObservedState,
-  { electionTimeoutMs }: TransferFacts,
+  { electionTimeoutMs }: LeaderTransferFacts,
   followers: readonly Follower[],
   delayMs: number,
 ): string | undefined {
@@ -131,7 +131,7 @@ function candidate(
   if (agent?.kind !== 'up' || reported === undefined) return `the agent on ${node} is unreachable or too old`;
   if (agent.view.intent !== 'none') return `${node} is being repaired`;
   const { slow, delayMs } = reported;
-  if (slow !== null) return slownessText(node, slow);
+  if (slow !== null) return formatSlowness(node, slow);
   if (delayMs === null) return `the latency of ${node} is not known yet`;
   if (delayMs * speedupMin > ownDelayMs)
     return `the delay of ${node} is ${Math.round(delayMs)} ms, which is not ${speedupMin} times lower than ${Math.round(ownDelayMs)} ms`;
@@ -140,7 +140,11 @@ function candidate(
     appliedIndex: String(BigInt(each.status.raftIndex) - (each.node === me.node ? leaderAheadMax : 0n)),
   }));
   return (
-    lagging([{ node, appliedIndex: status.raftAppliedIndex }], committed)[0] ?? { node, status, delayMs }
+    laggingMembers([{ node, appliedIndex: status.raftAppliedIndex }], committed)[0] ?? {
+      node,
+      status,
+      delayMs,
+    }
   );
 }
 

@@ -1,7 +1,7 @@
 /** Reports the verdict that the local member is slow. It blocks no rule, and no guard depends on it. */
-import { type SlowCause, slownessText, type WaitName } from '@etcd-agent/protocol';
+import { formatSlowness, type SlowCause, type WaitName } from '@etcd-agent/protocol';
 import type { ObservedState } from '../observed-state.js';
-import { type HealOutcome, nothing, report } from '../step.js';
+import { type HealOutcome, noAction, reportOutcome } from '../step.js';
 
 const waitNames: Readonly<Record<SlowCause, WaitName>> = {
   disk: 'slowMember/slowDisk',
@@ -11,9 +11,9 @@ const waitNames: Readonly<Record<SlowCause, WaitName>> = {
   unknown: 'slowMember',
 };
 
-export function slowMember({ latency, me }: ObservedState): HealOutcome {
+export function slowMemberRule({ latency, me }: ObservedState): HealOutcome {
   const { slow } = latency.own;
-  if (slow === null) return nothing;
+  if (slow === null) return noAction;
   const { cause, latencyMs, forMs } = slow;
-  return report(waitNames[cause], slownessText(me.node, slow), { cause, latencyMs, forMs });
+  return reportOutcome(waitNames[cause], formatSlowness(me.node, slow), { cause, latencyMs, forMs });
 }

@@ -2,8 +2,16 @@
 import { describe, expect, it } from 'vitest';
 import type { ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
-import { cluster, id, member, observed, peer, silent, wiped } from '../testdata/observed-states.js';
-import { me, stepOf, waits } from '../testdata/plan-assertions.js';
+import {
+  cluster,
+  member,
+  observed,
+  peer,
+  testMemberId,
+  unreachablePeer,
+  wipedState,
+} from '../testdata/observed-states.js';
+import { expectWaiting, localNode, plannedStep } from '../testdata/plan-assertions.js';
 
 describe('a healthy cluster', () => {
   it('needs no healing action and reports nothing to wait for', () => {
@@ -15,12 +23,14 @@ describe('a problem that is reported but not repaired', () => {
   it.each<[string, Partial<ObservedState>, RegExp]>([
     [
       'NOSPACE',
-      { cluster: cluster([0, 1, 2], [0, 1, 2], { alarms: [{ memberId: id(1), type: 'NOSPACE' }] }) },
+      {
+        cluster: cluster([0, 1, 2], [0, 1, 2], { alarms: [{ memberId: testMemberId(1), type: 'NOSPACE' }] }),
+      },
       /NOSPACE alarm was raised/,
     ],
     [
       'an unreachable host',
-      { cluster: cluster([0, 1, 2], [0, 2]), peers: [peer(0), silent(1)] },
+      { cluster: cluster([0, 1, 2], [0, 2]), peers: [peer(0), unreachablePeer(1)] },
       /etcd1 \(60 s\).*not removed automatically/,
     ],
     [
@@ -32,7 +42,7 @@ describe('a problem that is reported but not repaired', () => {
       /quorumLost: .*no leader/,
     ],
   ])('%s', (_, change, reason) => {
-    waits(observed(change), reason);
+    expectWaiting(observed(change), reason);
   });
 });
 
@@ -40,15 +50,15 @@ describe('an etcd member entry that belongs to no node', () => {
   const orphan = member(8, { name: '', started: false, role: 'learner', node: 'etcd8' });
   const state = (node: string, ms: number) =>
     observed({
-      me: me({ node }),
-      durations: { [`orphan:${id(8)}`]: ms },
+      me: localNode({ node }),
+      durations: { [`orphan:${testMemberId(8)}`]: ms },
       cluster: cluster([0, 1, 2], [0, 1, 2], { members: [member(0), member(1), member(2), orphan] }),
     });
 
   it('is removed after 15 minutes by the agent of the first healthy voter in name order', () => {
-    waits(state('etcd0', 60_000), /removed after 15 min/);
-    expect(stepOf(state('etcd0', 901_000))).toEqual({ kind: 'removeOrphan', id: id(8) });
-    expect(stepOf(state('etcd2', 901_000))).toBeUndefined();
+    expectWaiting(state('etcd0', 60_000), /removed after 15 min/);
+    expect(plannedStep(state('etcd0', 901_000))).toEqual({ kind: 'removeOrphan', id: testMemberId(8) });
+    expect(plannedStep(state('etcd2', 901_000))).toBeUndefined();
   });
 });
 
@@ -57,15 +67,18 @@ describe('a cluster whose reads time out', () => {
   const names = (state: ObservedState) => planHeal(state).waiting.map(({ rule, cause }) => cause ?? rule);
 
   it('is reported as slow while it has a quorum', () => {
-    waits(observed({ cluster: { ...unknown, quorum: 'committing' } }), /readsTimeOut: .*still commits/);
+    expectWaiting(
+      observed({ cluster: { ...unknown, quorum: 'committing' } }),
+      /readsTimeOut: .*still commits/,
+    );
     expect(names(observed({ cluster: { ...unknown, quorum: 'undecided' } }))).toEqual(['readsTimeOut']);
     expect(names(observed({ cluster: { ...unknown, quorum: 'serving' } }))).toEqual([]);
   });
 
   it('still blocks a repair, but with a cause that does not lead to disaster recovery', () => {
-    const state = wiped({ cluster: { ...unknown, quorum: 'committing' } });
+    const state = wipedState({ cluster: { ...unknown, quorum: 'committing' } });
     expect(planHeal(state).decision).toBeUndefined();
     expect(names(state)).toEqual(['slowQuorum']);
-    expect(names(wiped({ cluster: unknown }))).toEqual(['quorum']);
+    expect(names(wipedState({ cluster: unknown }))).toEqual(['quorum']);
   });
 });

@@ -4,26 +4,27 @@
  */
 
 import { quorum } from '@etcd-agent/etcd';
-import { timeText } from '@etcd-agent/protocol';
+import { formatDuration } from '@etcd-agent/protocol';
 import { guardQuorumWithout } from '../guards/guards.js';
 import type { ObservedState } from '../observed-state.js';
-import { type HealOutcome, nothing, report, step } from '../step.js';
+import { type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
 import { isAnyDefragmenting } from './maintenance-scope.js';
 
 /**
  * Disarms the CORRUPT alarm once all voters have the same keyspace hash. Only one agent does this (see
  * `isFirstHealthyVoter`).
  */
-export function disarmCorrupt(observed: ObservedState): HealOutcome {
+export function disarmCorruptRule(observed: ObservedState): HealOutcome {
   const { cluster, hashes } = observed;
-  if (cluster.kind === 'unknown') return nothing;
+  if (cluster.kind === 'unknown') return noAction;
   const alarms = cluster.alarms.filter(({ type }) => type === 'CORRUPT');
-  if (alarms.length === 0) return nothing;
-  if (hashes.kind === 'unclear') return report('disarmCorrupt', `a CORRUPT alarm is active; ${hashes.why}`);
+  if (alarms.length === 0) return noAction;
+  if (hashes.kind === 'unclear')
+    return reportOutcome('disarmCorrupt', `a CORRUPT alarm is active; ${hashes.why}`);
   // Hashes are compared at the lowest revision, so they can match although one member has applied more.
-  if (observed.divergence?.revisions !== undefined) return nothing;
-  if (hashes.kind !== 'equal' || !isFirstHealthyVoter(observed)) return nothing;
-  return step(
+  if (observed.divergence?.revisions !== undefined) return noAction;
+  if (hashes.kind !== 'equal' || !isFirstHealthyVoter(observed)) return noAction;
+  return stepOutcome(
     'disarmCorrupt',
     { kind: 'disarm', alarms },
     `all ${hashes.voters} voters have the same data again`,
@@ -34,22 +35,26 @@ export function disarmCorrupt(observed: ObservedState): HealOutcome {
  * Removes a learner or unstarted member whose node has been unreachable for `orphanMs`, unless the removal would cause
  * a loss of quorum.
  */
-export function removeOrphan(observed: ObservedState): HealOutcome {
+export function removeOrphanRule(observed: ObservedState): HealOutcome {
   const { cluster, durations, policy } = observed;
-  if (cluster.kind === 'unknown') return nothing;
+  if (cluster.kind === 'unknown') return noAction;
   const orphan = cluster.members.find(({ id }) => (durations[`orphan:${id}`] ?? 0) > 0);
-  if (orphan === undefined) return nothing;
-  const silentMs = durations[`orphan:${orphan.id}`] ?? 0;
-  const what = `member ${orphan.id} (${orphan.started ? orphan.role : 'unstarted'}) belongs to ${orphan.node || 'an unknown node'}, which has been unreachable for ${timeText(silentMs)}`;
-  if (silentMs < policy.orphanMs)
-    return report('removeOrphan', `${what}; the member will be removed after ${timeText(policy.orphanMs)}`, {
-      silentMs,
-    });
-  if (!isFirstHealthyVoter(observed)) return nothing;
+  if (orphan === undefined) return noAction;
+  const unreachableMs = durations[`orphan:${orphan.id}`] ?? 0;
+  const what = `member ${orphan.id} (${orphan.started ? orphan.role : 'unstarted'}) belongs to ${orphan.node || 'an unknown node'}, which has been unreachable for ${formatDuration(unreachableMs)}`;
+  if (unreachableMs < policy.orphanMs)
+    return reportOutcome(
+      'removeOrphan',
+      `${what}; the member will be removed after ${formatDuration(policy.orphanMs)}`,
+      {
+        silentMs: unreachableMs,
+      },
+    );
+  if (!isFirstHealthyVoter(observed)) return noAction;
   const guard = guardQuorumWithout(cluster, orphan.id);
   return guard.ok
-    ? step('removeOrphan', { kind: 'removeOrphan', id: orphan.id }, what, { silentMs })
-    : report('removeOrphan', `${what}; ${guard.reason}`, { silentMs });
+    ? stepOutcome('removeOrphan', { kind: 'removeOrphan', id: orphan.id }, what, { silentMs: unreachableMs })
+    : reportOutcome('removeOrphan', `${what}; ${guard.reason}`, { silentMs: unreachableMs });
 }
 
 /**
@@ -71,20 +76,20 @@ export function isFirstHealthyVoter({ cluster, me, peers }: ObservedState): bool
 }
 
 /** Reports that no member serves linearizable reads, and whether the cluster has lost its quorum or is only slow. */
-export function quorumLost(observed: ObservedState): HealOutcome {
+export function quorumLostRule(observed: ObservedState): HealOutcome {
   const { access, cluster, data } = observed;
-  if (cluster.kind === 'known' || !data.begun || observed.me.dnsProblem !== undefined) return nothing;
+  if (cluster.kind === 'known' || !data.begun || observed.me.dnsProblem !== undefined) return noAction;
   // In a cluster of one or two members, defragmentation blocks all reads until it finishes.
-  if (observed.peers.length < 2 && isAnyDefragmenting(observed)) return nothing;
+  if (observed.peers.length < 2 && isAnyDefragmenting(observed)) return noAction;
   // A successful linearizable read proves quorum, even if etcd denies status requests (as 3.5.30 does).
-  if (access.kind === 'refused' && (cluster.reading ?? 0) > 0) return nothing;
-  if (cluster.quorum === 'serving') return nothing;
+  if (access.kind === 'refused' && (cluster.reading ?? 0) > 0) return noAction;
+  if (cluster.quorum === 'serving') return noAction;
   if (cluster.quorum !== undefined) {
     const commits = cluster.quorum === 'committing';
     const finding = commits ? 'but the cluster still commits writes' : 'and no commit has been observed yet';
-    return report('readsTimeOut', `linearizable reads time out, ${finding}`, { commits });
+    return reportOutcome('readsTimeOut', `linearizable reads time out, ${finding}`, { commits });
   }
-  return report(
+  return reportOutcome(
     'quorumLost',
     `linearizable reads are failing: ${cluster.why}; until they recover, the agent can only start etcd, and only if the local data is intact`,
     {
@@ -93,43 +98,43 @@ export function quorumLost(observed: ObservedState): HealOutcome {
   );
 }
 
-export function noSpace({ cluster, maintenance }: ObservedState): HealOutcome {
-  if (cluster.kind === 'unknown') return nothing;
+export function noSpaceRule({ cluster, maintenance }: ObservedState): HealOutcome {
+  if (cluster.kind === 'unknown') return noAction;
   const full = cluster.alarms.filter(({ type }) => type === 'NOSPACE');
-  if (full.length === 0) return nothing;
+  if (full.length === 0) return noAction;
   const raised = `a NOSPACE alarm was raised by ${full.map(({ memberId }) => memberId).join(', ')}`;
   if (maintenance !== undefined)
-    return report(
+    return reportOutcome(
       'noSpace',
       `${raised}: the agents disarm it once the members that respond have enough space`,
       {
         automatic: true,
       },
     );
-  return report(
+  return reportOutcome(
     'noSpace',
     `${raised}: compact the keyspace, defragment each member, then disarm the alarm; the agents do not replace members because of this alarm`,
     { automatic: false },
   );
 }
 
-export function hostSilent({ peers, cluster }: ObservedState): HealOutcome {
-  if (cluster.kind === 'unknown') return nothing;
-  const silent = peers.filter(
+export function hostUnreachableRule({ peers, cluster }: ObservedState): HealOutcome {
+  if (cluster.kind === 'unknown') return noAction;
+  const unreachable = peers.filter(
     (peer) =>
       peer.kind === 'silent' &&
       cluster.members.some(({ node, id }) => node === peer.node && !cluster.healthy.includes(id)),
   );
-  if (silent.length === 0) return nothing;
-  const names = silent.map((peer) =>
-    peer.kind === 'silent' ? `${peer.node} (${timeText(peer.forMs)})` : peer.node,
+  if (unreachable.length === 0) return noAction;
+  const names = unreachable.map((peer) =>
+    peer.kind === 'silent' ? `${peer.node} (${formatDuration(peer.forMs)})` : peer.node,
   );
   const voters = cluster.members.filter(({ role }) => role === 'voter').length;
-  return report(
+  return reportOutcome(
     'hostSilent',
     `the agent and etcd are both unreachable on ${names.join(', ')}; unreachable voters are not removed automatically`,
     {
-      silent: silent.length,
+      silent: unreachable.length,
       quorum: quorum(voters),
     },
   );

@@ -8,15 +8,15 @@
  * Without an alarm, every member and every agent must be present. During NOSPACE, writes have already stopped, so a
  * missing member or agent only delays defragmentation.
  */
-import { defragBytesNeeded, defragDefect, defragMsMax, lagging, quorum } from '@etcd-agent/etcd';
-import { sizeText, slowLast, timeText, type WaitCause } from '@etcd-agent/protocol';
-import { othersInFlight } from '../guards/guards.js';
-import { type MemberSpace, progressBytes, reclaimableBytes } from '../maintenance-facts.js';
+import { defragBytesNeeded, defragDefect, defragMsMax, laggingMembers, quorum } from '@etcd-agent/etcd';
+import { formatBytes, formatDuration, sortSlowMembersLast, type WaitCause } from '@etcd-agent/protocol';
+import { otherJoiningMembers } from '../guards/guards.js';
+import { type MemberDbSize, reclaimableBytes, significantChangeBytes } from '../maintenance-facts.js';
 import type { ObservedState } from '../observed-state.js';
-import { type HealOutcome, nothing, report, step } from '../step.js';
+import { type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
 import { isFirstHealthyVoter } from './cluster-rules.js';
-import { type MaintenanceScope, maintenanceScope, unattendedScopes } from './maintenance-scope.js';
-import { isWindowOpen, windowText } from './maintenance-window.js';
+import { type MaintenanceScope, maintenanceScope, unreachableAgentScopes } from './maintenance-scope.js';
+import { formatMaintenanceWindow, isWindowOpen } from './maintenance-window.js';
 
 /** The delay after a failed or ineffective attempt. It doubles with each further one. */
 const backoffMs = 30_000;
@@ -40,73 +40,78 @@ const absenceMs = 10_000;
 /** How long the leader waits for a follower to join the queue. An idle agent polls every 5 s. */
 const followersMs = 12_000;
 
-type Need = 'routine' | 'nearQuota' | 'noSpace';
-type Obstacle = readonly [cause: WaitCause, reason: string] | undefined;
+type DefragNeed = 'routine' | 'nearQuota' | 'noSpace';
+type Blocker = readonly [cause: WaitCause, reason: string] | undefined;
 
-export function defragment(observed: ObservedState): HealOutcome {
+export function defragmentRule(observed: ObservedState): HealOutcome {
   if (observed.maintenance?.running === 'defragment')
-    return report('defragment', 'a member is being defragmented and does not serve requests meanwhile');
+    return reportOutcome(
+      'defragment',
+      'a member is being defragmented and does not serve requests meanwhile',
+    );
   const target = nextTarget(observed);
-  if (target === undefined || target.scope.facts.running === 'compact') return nothing;
+  if (target === undefined || target.scope.facts.running === 'compact') return noAction;
   const { scope, need } = target;
   const { own, facts, cluster } = scope;
   const isLocal = own.node === observed.me.node;
   const why = `${needText(scope, need)}${isLocal ? '' : ` on ${own.node}, whose agent is unreachable`}`;
   const evidence = { fileBytes: own.fileBytes, usedBytes: own.usedBytes ?? -1, quotaBytes: facts.quotaBytes };
-  const obstacle =
-    localObstacle(scope, need) ??
-    windowObstacle(scope, need) ??
-    clusterObstacle(scope, need) ??
-    turnObstacle(scope);
-  if (obstacle !== undefined) return report(`defragment/${obstacle[0]}`, `${why}; ${obstacle[1]}`, evidence);
+  const blocker =
+    localBlocker(scope, need) ??
+    windowBlocker(scope, need) ??
+    clusterBlocker(scope, need) ??
+    precedenceBlocker(scope);
+  if (blocker !== undefined)
+    return reportOutcome(`defragment/${blocker[0]}`, `${why}; ${blocker[1]}`, evidence);
   const latencies = [...observed.latency.peers, { node: observed.me.node, latency: observed.latency.own }];
-  const transferee = slowLast(cluster.members, latencies).find(
+  const transferee = sortSlowMembersLast(cluster.members, latencies).find(
     ({ id, role }) => id !== own.id && role === 'voter' && cluster.healthy.includes(id),
   );
   const peer = isLocal ? {} : { peer: own.node };
   return cluster.leader === own.id && transferee !== undefined
-    ? step(
+    ? stepOutcome(
         'defragment',
         { kind: 'handOver', to: transferee.id, ...peer },
         `${why}; this member is the leader`,
         evidence,
       )
-    : step('defragment', { kind: 'defragment', ...peer }, why, evidence);
+    : stepOutcome('defragment', { kind: 'defragment', ...peer }, why, evidence);
 }
 
 /**
  * Returns the member that this agent defragments next. Only one agent takes over the members whose agents are
  * unreachable. It leaves such a leader alone while a peer is queued, because that peer may be waiting for this agent.
  */
-function nextTarget(observed: ObservedState): { scope: MaintenanceScope; need: Need } | undefined {
+function nextTarget(observed: ObservedState): { scope: MaintenanceScope; need: DefragNeed } | undefined {
   const local = maintenanceScope(observed);
   if (local === undefined) return undefined;
   const leads = ({ own, cluster }: MaintenanceScope) => own.id === cluster.leader;
   const isPeerQueued = observed.peers.some(
     (peer) => peer.kind === 'up' && peer.view.maintenance === 'queued',
   );
-  const others = (isFirstHealthyVoter(observed) ? unattendedScopes(local) : []).filter(
-    (scope) => ownNeed(scope) === 'noSpace' && !(leads(scope) && isPeerQueued),
+  const others = (isFirstHealthyVoter(observed) ? unreachableAgentScopes(local) : []).filter(
+    (scope) => memberDefragNeed(scope) === 'noSpace' && !(leads(scope) && isPeerQueued),
   );
   const targets = [local, ...others]
     .sort((a, b) => Number(leads(a)) - Number(leads(b)))
     .flatMap((scope) => {
-      const need = ownNeed(scope);
+      const need = memberDefragNeed(scope);
       return need === undefined ? [] : [{ scope, need }];
     });
   const isReady = ({ scope, need }: (typeof targets)[number]) =>
-    localObstacle(scope, need) === undefined && (others.length === 0 || need === 'noSpace');
+    localBlocker(scope, need) === undefined && (others.length === 0 || need === 'noSpace');
   return targets.find(isReady) ?? targets[0];
 }
 
 /** Returns why the scope's member needs defragmentation, or undefined if it does not. */
-export function ownNeed(scope: MaintenanceScope): Need | undefined {
+export function memberDefragNeed(scope: MaintenanceScope): DefragNeed | undefined {
   const { own, facts } = scope;
   const { lastDefrag: last, lastCompaction } = facts;
   const need = needOf(scope, own);
   if (last === undefined || last.failed) return need;
   if (need === 'routine') return last.agoMs < intervalMs ? undefined : need;
-  if (Math.max(reclaimableBytes(own), own.fileBytes - last.afterBytes) >= progressBytes(facts)) return need;
+  if (Math.max(reclaimableBytes(own), own.fileBytes - last.afterBytes) >= significantChangeBytes(facts))
+    return need;
   // During an alarm, only deletions raise the revision.
   const mayHaveShrunk =
     last.agoMs >= blindRetryMs ||
@@ -116,11 +121,12 @@ export function ownNeed(scope: MaintenanceScope): Need | undefined {
 }
 
 /** Judges by size alone. If the in-use size is unknown or unreliable, a file near the quota is reason enough. */
-function needOf({ facts, isAlarmed }: MaintenanceScope, member: MemberSpace): Need | undefined {
+function needOf({ facts, isAlarmed }: MaintenanceScope, member: MemberDbSize): DefragNeed | undefined {
   const reclaimable = reclaimableBytes(member);
   if (member.fileBytes >= facts.nearBytes) {
     if (isAlarmed) return 'noSpace';
-    if (member.usedBytes === undefined || reclaimable >= 2 * progressBytes(facts)) return 'nearQuota';
+    if (member.usedBytes === undefined || reclaimable >= 2 * significantChangeBytes(facts))
+      return 'nearQuota';
   }
   const { minReclaimableBytes, minReclaimablePercent } = facts.policy;
   const isWorthwhile =
@@ -128,14 +134,14 @@ function needOf({ facts, isAlarmed }: MaintenanceScope, member: MemberSpace): Ne
   return isWorthwhile ? 'routine' : undefined;
 }
 
-function needText({ own, facts }: MaintenanceScope, need: Need): string {
+function needText({ own, facts }: MaintenanceScope, need: DefragNeed): string {
   if (need === 'routine')
-    return `${sizeText(reclaimableBytes(own))} of ${sizeText(own.fileBytes)} can be reclaimed`;
-  const size = `the database file takes ${sizeText(own.fileBytes)} of its ${sizeText(facts.quotaBytes)} quota`;
+    return `${formatBytes(reclaimableBytes(own))} of ${formatBytes(own.fileBytes)} can be reclaimed`;
+  const size = `the database file takes ${formatBytes(own.fileBytes)} of its ${formatBytes(facts.quotaBytes)} quota`;
   return need === 'noSpace' ? `a NOSPACE alarm is active, and ${size}` : size;
 }
 
-function localObstacle({ observed: { me }, own, facts }: MaintenanceScope, need: Need): Obstacle {
+function localBlocker({ observed: { me }, own, facts }: MaintenanceScope, need: DefragNeed): Blocker {
   const defect = defragDefect(own.node, own.version);
   if (defect !== undefined) return ['defragBug', defect];
   const needed = defragBytesNeeded(own);
@@ -143,11 +149,11 @@ function localObstacle({ observed: { me }, own, facts }: MaintenanceScope, need:
   if (own.node === me.node && me.freeBytes < needed)
     return [
       'copySpace',
-      `${sizeText(me.freeBytes)} of disk space is free, but the copy needs up to ${sizeText(needed)}`,
+      `${formatBytes(me.freeBytes)} of disk space is free, but the copy needs up to ${formatBytes(needed)}`,
     ];
   const last = facts.lastDefrag;
   if (last === undefined || last.setbacks === 0) return undefined;
-  const step = progressBytes(facts);
+  const step = significantChangeBytes(facts);
   // Only the first setback is excused by a compaction, because expiring leases can trigger one every minute.
   const hasCompacted = last.setbacks === 1 && (facts.lastCompaction?.agoMs ?? last.agoMs) < last.agoMs;
   const isPromising =
@@ -158,11 +164,11 @@ function localObstacle({ observed: { me }, own, facts }: MaintenanceScope, need:
   const waitMs = Math.min(backoffMs * 2 ** (last.setbacks - 1), intervalMs) - last.agoMs;
   if (waitMs <= 0 || (isPromising && !last.failed)) return undefined;
   const result = last.failed ? 'failed' : 'freed too little space';
-  return ['backoff', `the last attempt ${result}, so the next one is due in ${timeText(waitMs)}`];
+  return ['backoff', `the last attempt ${result}, so the next one is due in ${formatDuration(waitMs)}`];
 }
 
 /** A cluster of one or two members stops serving during defragmentation, so only an alarm overrides its window. */
-function windowObstacle({ observed, cluster, facts }: MaintenanceScope, need: Need): Obstacle {
+function windowBlocker({ observed, cluster, facts }: MaintenanceScope, need: DefragNeed): Blocker {
   const isSmall = cluster.members.filter(({ role }) => role === 'voter').length < 3;
   if (need === 'noSpace' || (need === 'nearQuota' && !isSmall)) return undefined;
   const { window } = facts.policy;
@@ -172,10 +178,12 @@ function windowObstacle({ observed, cluster, facts }: MaintenanceScope, need: Ne
       : undefined;
   const isOpen = isWindowOpen(window, observed.wallMs);
   if (isOpen === undefined) return ['noWindow', `this agent does not know the time zone ${window.timeZone}`];
-  return isOpen ? undefined : ['window', `waiting for the maintenance window (${windowText(window)})`];
+  return isOpen
+    ? undefined
+    : ['window', `waiting for the maintenance window (${formatMaintenanceWindow(window)})`];
 }
 
-function clusterObstacle(scope: MaintenanceScope, need: Need): Obstacle {
+function clusterBlocker(scope: MaintenanceScope, need: DefragNeed): Blocker {
   const { observed, cluster, facts } = scope;
   const { me, policy, watchedMs, durations } = observed;
   const peers = memberPeers(scope);
@@ -191,7 +199,7 @@ function clusterObstacle(scope: MaintenanceScope, need: Need): Obstacle {
       'agents',
       `the agent on ${unsure.node} ${unsure.kind === 'up' ? 'has a different configuration' : 'is unreachable'}`,
     ];
-  const absent = absenceObstacle(scope);
+  const absent = absenceBlocker(scope);
   if (absent !== undefined) return absent;
   const views = peers.flatMap((peer) => (peer.kind === 'up' ? [peer.view] : []));
   const paused = views.find((view) => view.paused);
@@ -208,7 +216,7 @@ function clusterObstacle(scope: MaintenanceScope, need: Need): Obstacle {
     need !== 'noSpace' || (durations[condition] ?? Number.POSITIVE_INFINITY) < msMax;
   const repairs = [
     ...views.filter(({ intent }) => intent !== 'none').map(({ node }) => `${node} is being repaired`),
-    ...othersInFlight(cluster, observed).map(({ node, id }) => `${node || id} is still joining`),
+    ...otherJoiningMembers(cluster, observed).map(({ node, id }) => `${node || id} is still joining`),
   ];
   const unhealthy = cluster.members.filter(({ id }) => !cluster.healthy.includes(id));
   // A blocked member still votes, so reads can succeed although fewer than a quorum of the voters serve.
@@ -221,7 +229,7 @@ function clusterObstacle(scope: MaintenanceScope, need: Need): Obstacle {
       ? unhealthy.map(({ node, id }) => `${node || id} is not healthy`)
       : []),
     ...(cluster.leader === 'none' ? ['the cluster has no leader'] : []),
-    ...lagging(facts.members.filter(({ id }) => cluster.healthy.includes(id))),
+    ...laggingMembers(facts.members.filter(({ id }) => cluster.healthy.includes(id))),
   ];
   if (problem !== undefined) return ['members', problem];
   return watchedMs < policy.watchMs
@@ -233,14 +241,14 @@ function clusterObstacle(scope: MaintenanceScope, need: Need): Obstacle {
  * Decides whether defragmentation may proceed without the unreachable agents. It may not if they could be defragmenting
  * a member themselves, which is possible if they are only cut off from this agent.
  */
-function absenceObstacle(scope: MaintenanceScope): Obstacle {
+function absenceBlocker(scope: MaintenanceScope): Blocker {
   const peers = memberPeers(scope);
-  const silent = peers.filter((peer) => peer.kind === 'silent');
+  const unreachable = peers.filter((peer) => peer.kind === 'silent');
   const agents = peers.length + 1;
   // A cluster of two does not serve during any defragmentation, so two at once would cost nothing more.
-  if (silent.length > Math.max(1, agents - quorum(agents)))
-    return ['agents', `the agents on ${silent.map(({ node }) => node).join(', ')} are unreachable`];
-  for (const { node, forMs } of silent) {
+  if (unreachable.length > Math.max(1, agents - quorum(agents)))
+    return ['agents', `the agents on ${unreachable.map(({ node }) => node).join(', ')} are unreachable`];
+  for (const { node, forMs } of unreachable) {
     const witness = peers.find(
       (peer) =>
         peer.kind === 'up' && peer.view.sights.some((each) => each.node === node && each.agent === 'up'),
@@ -255,7 +263,7 @@ function absenceObstacle(scope: MaintenanceScope): Obstacle {
 }
 
 /** Followers go in the order of their names, and the leader goes last. */
-function turnObstacle(scope: MaintenanceScope): Obstacle {
+function precedenceBlocker(scope: MaintenanceScope): Blocker {
   const { observed, cluster, facts, own } = scope;
   const leader = cluster.members.find(({ id }) => id === cluster.leader)?.node;
   const { node: self } = observed.me;
@@ -285,6 +293,6 @@ export function isDefragDue(observed: ObservedState): boolean {
   if (target === undefined || observed.pause !== undefined) return false;
   const { scope, need } = target;
   return (
-    (localObstacle(scope, need) ?? windowObstacle(scope, need) ?? clusterObstacle(scope, need)) === undefined
+    (localBlocker(scope, need) ?? windowBlocker(scope, need) ?? clusterBlocker(scope, need)) === undefined
   );
 }

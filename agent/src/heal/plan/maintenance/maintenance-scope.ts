@@ -1,17 +1,17 @@
 /** The preconditions that all maintenance rules share. */
-import type { Waiting } from '@etcd-agent/protocol';
+import type { WaitReason } from '@etcd-agent/protocol';
 import { hasCorruptAlarm } from '../conditions.js';
 import type { KnownClusterFacts } from '../guards/guards.js';
-import type { MaintenanceFacts, MemberSpace } from '../maintenance-facts.js';
+import type { MaintenanceFacts, MemberDbSize } from '../maintenance-facts.js';
 import type { ObservedState } from '../observed-state.js';
-import type { Decision } from '../step.js';
+import type { HealDecision } from '../step.js';
 
 export interface MaintenanceScope {
   readonly observed: ObservedState;
   readonly facts: MaintenanceFacts;
   readonly cluster: KnownClusterFacts;
-  /** The member to maintain. It is the local one, except in `unattendedScopes`. */
-  readonly own: MemberSpace;
+  /** The member to maintain. It is the local one, except in `unreachableAgentScopes`. */
+  readonly own: MemberDbSize;
   /** True if a NOSPACE alarm is active. */
   readonly isAlarmed: boolean;
 }
@@ -34,9 +34,9 @@ export function maintenanceScope(observed: ObservedState): MaintenanceScope | un
 }
 
 /** During a NOSPACE alarm, returns a scope for each healthy member whose agent is unreachable. */
-export function unattendedScopes(scope: MaintenanceScope): MaintenanceScope[] {
+export function unreachableAgentScopes(scope: MaintenanceScope): MaintenanceScope[] {
   const { observed, facts, cluster, isAlarmed } = scope;
-  const isUnattended = ({ id, node }: MemberSpace) =>
+  const isUnattended = ({ id, node }: MemberDbSize) =>
     cluster.healthy.includes(id) &&
     observed.peers.some((peer) => peer.node === node && peer.kind === 'silent');
   return (isAlarmed ? facts.members.filter(isUnattended) : []).map((own) => ({
@@ -47,15 +47,16 @@ export function unattendedScopes(scope: MaintenanceScope): MaintenanceScope[] {
 }
 
 /** Returns true if the plan shows that the local member is next in line for defragmentation, or soon will be. */
-export function isQueued(plan: {
-  readonly decision: Decision | undefined;
-  readonly waiting: readonly Waiting[];
+export function isQueuedForDefrag(plan: {
+  readonly decision: HealDecision | undefined;
+  readonly waiting: readonly WaitReason[];
 }): boolean {
-  const isOurs = (rule: string | undefined) => rule === 'compactHistory' || rule === 'defragment';
+  const isMaintenanceRule = (rule: string | undefined) => rule === 'compactHistory' || rule === 'defragment';
   return (
-    isOurs(plan.decision?.rule) ||
+    isMaintenanceRule(plan.decision?.rule) ||
     plan.waiting.some(
-      ({ rule, cause }) => isOurs(rule) && (cause === undefined || cause === 'turn' || cause === 'members'),
+      ({ rule, cause }) =>
+        isMaintenanceRule(rule) && (cause === undefined || cause === 'turn' || cause === 'members'),
     )
   );
 }

@@ -1,7 +1,7 @@
 /** Evaluates the maintenance window in its own time zone, so that it follows daylight saving time. */
 import { type MaintenanceWindow, weekdays } from '@etcd-agent/protocol';
 
-export function windowText({ days, from, to, timeZone }: MaintenanceWindow): string {
+export function formatMaintenanceWindow({ days, from, to, timeZone }: MaintenanceWindow): string {
   return `${days.length === weekdays.length ? 'daily' : days.join(', ')} ${from}-${to} ${timeZone}`;
 }
 

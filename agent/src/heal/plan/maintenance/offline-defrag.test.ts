@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
-import { cluster, id, observed, peer, silent } from '../testdata/observed-states.js';
-import { asStoppedForDefrag, quorumObstacle, restartObstacle } from './offline-defrag.js';
+import { cluster, observed, peer, testMemberId, unreachablePeer } from '../testdata/observed-states.js';
+import { asStoppedForDefrag, quorumBlocker, restartBlocker } from './offline-defrag.js';
 
 const five = [0, 1, 2, 3, 4];
 
@@ -10,32 +10,30 @@ it.each<[string, Partial<ObservedState>]>([
   ['three healthy voters', {}],
   [
     'five voters, one of which is dead',
-    { cluster: cluster(five, [0, 1, 2, 3]), peers: [peer(0), peer(1), peer(3), silent(4)] },
+    { cluster: cluster(five, [0, 1, 2, 3]), peers: [peer(0), peer(1), peer(3), unreachablePeer(4)] },
   ],
 ])('a member may be stopped for offline defragmentation in a cluster of %s', (_, change) => {
-  expect(quorumObstacle(observed(change))).toBeUndefined();
+  expect(quorumBlocker(observed(change))).toBeUndefined();
 });
 
 it.each<[string, Partial<ObservedState>, RegExp]>([
   ['there are two voters', { cluster: cluster([0, 2], [0, 2]) }, /at least three voters/],
   ['another voter is down', { cluster: cluster([0, 1, 2], [0, 2]) }, /1 of 3 voters healthy/],
-  ['an agent is unreachable', { peers: [peer(0), silent(1)] }, /agent on etcd1/],
+  ['an agent is unreachable', { peers: [peer(0), unreachablePeer(1)] }, /agent on etcd1/],
   ['an agent has not polled yet', { peers: [peer(0), peer(1, { bootstrapId: null })] }, /agent on etcd1/],
   ['a repair is about to begin', { peers: [peer(0), peer(1, { intent: 'rejoin' })] }, /about to be stopped/],
   ['a peer is defragmenting', { peers: [peer(0, { maintenance: 'defragmenting' }), peer(1)] }, /about to be/],
-  ['it is the leader', { cluster: cluster([0, 1, 2], [0, 1, 2], { leader: id(2) }) }, /leader/],
+  ['it is the leader', { cluster: cluster([0, 1, 2], [0, 1, 2], { leader: testMemberId(2) }) }, /leader/],
 ])('a member is not stopped for offline defragmentation if %s', (_, change, reason) => {
-  expect(quorumObstacle(observed(change))).toMatch(reason);
+  expect(quorumBlocker(observed(change))).toMatch(reason);
 });
 
 it('a member is not stopped for offline defragmentation if it would restart with other settings or could not restart', () => {
   const { me } = observed();
-  expect(restartObstacle(observed(), false)).toBeUndefined();
-  expect(restartObstacle(observed(), true)).toMatch(/pending changes/);
-  expect(
-    restartObstacle(observed({ files: { kind: 'damaged', which: ['etcd.conf'] } }), false),
-  ).toBeDefined();
-  expect(restartObstacle(observed({ me: { ...me, dnsProblem: 'no DNS' } }), false)).toBe('no DNS');
+  expect(restartBlocker(observed(), false)).toBeUndefined();
+  expect(restartBlocker(observed(), true)).toMatch(/pending changes/);
+  expect(restartBlocker(observed({ files: { kind: 'damaged', which: ['etcd.conf'] } }), false)).toBeDefined();
+  expect(restartBlocker(observed({ me: { ...me, dnsProblem: 'no DNS' } }), false)).toBe('no DNS');
 });
 
 it("an operator's request to start etcd waits until offline defragmentation has replaced the database", () => {
@@ -52,7 +50,7 @@ it("an operator's request to start etcd waits until offline defragmentation has 
 
 it('a member is not stopped during an alarm in which only restarted members check permissions', () => {
   const divergence = { skipsPermissions: true, isUnverified: true, revisions: undefined };
-  expect(restartObstacle(observed({ divergence }), false)).toMatch(/can diverge/);
+  expect(restartBlocker(observed({ divergence }), false)).toMatch(/can diverge/);
   const afterAlarm = { ...divergence, skipsPermissions: false };
-  expect(restartObstacle(observed({ divergence: afterAlarm }), false)).toBeUndefined();
+  expect(restartBlocker(observed({ divergence: afterAlarm }), false)).toBeUndefined();
 });

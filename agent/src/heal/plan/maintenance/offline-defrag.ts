@@ -3,10 +3,10 @@
  * not answer, so clients stay and their leases expire. If the member is stopped instead, they move to another one.
  */
 import { quorum, restartDuringAlarmRisk } from '@etcd-agent/etcd';
-import { myId } from '../conditions.js';
+import { localMemberId } from '../conditions.js';
 import { guardQuorumWithout } from '../guards/guards.js';
 import type { ObservedState } from '../observed-state.js';
-import { block, type HealOutcome, nothing } from '../step.js';
+import { blockOutcome, type HealOutcome, noAction } from '../step.js';
 
 const busy = 'offline defragmentation';
 
@@ -16,17 +16,20 @@ export function asStoppedForDefrag(observed: ObservedState): ObservedState {
 }
 
 /** Keeps the later rules from starting or repairing a member that the agent has stopped for defragmentation. */
-export function stoppedForDefrag({ data }: ObservedState): HealOutcome {
+export function stoppedForDefragRule({ data }: ObservedState): HealOutcome {
   return data.busy === busy
-    ? block('defragment', 'etcd is stopped while its database is defragmented, and starts again afterward')
-    : nothing;
+    ? blockOutcome(
+        'defragment',
+        'etcd is stopped while its database is defragmented, and starts again afterward',
+      )
+    : noAction;
 }
 
 /**
  * Returns why the member might not come back unchanged after a stop, or undefined if it will.
  * @param hasPendingChanges true if a restart could activate other settings, CAs or another binary
  */
-export function restartObstacle(observed: ObservedState, hasPendingChanges: boolean): string | undefined {
+export function restartBlocker(observed: ObservedState, hasPendingChanges: boolean): string | undefined {
   const { me, service, data, files, journal } = observed;
   if (journal !== undefined || me.underOperation !== undefined || me.unwantedBy !== undefined)
     return 'a repair, restore or removal is in progress';
@@ -42,10 +45,10 @@ export function restartObstacle(observed: ObservedState, hasPendingChanges: bool
  * Returns why the cluster cannot do without the member, or undefined if it can. The other healthy voters must form a
  * quorum, and their agents must respond and must not be about to stop them.
  */
-export function quorumObstacle(observed: ObservedState): string | undefined {
+export function quorumBlocker(observed: ObservedState): string | undefined {
   const { cluster, peers } = observed;
   if (cluster.kind === 'unknown') return 'the member list cannot be read';
-  const id = myId(observed);
+  const id = localMemberId(observed);
   const guard = guardQuorumWithout(cluster, id);
   if (!guard.ok) return guard.reason;
   const voters = cluster.members.filter(({ role }) => role === 'voter');

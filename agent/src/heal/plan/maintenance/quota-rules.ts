@@ -2,13 +2,13 @@
  * Rules for a database that is near its quota: compact the history, disarm the NOSPACE alarm once there is space again,
  * and report what fills the database if there is not. Defragmentation is in defrag-rules.ts.
  */
-import { fullRatio, quorum } from '@etcd-agent/etcd';
-import { sizeText, timeText } from '@etcd-agent/protocol';
-import { dataBytes, progressBytes } from '../maintenance-facts.js';
+import { quorum, quotaFullRatio } from '@etcd-agent/etcd';
+import { formatBytes, formatDuration } from '@etcd-agent/protocol';
+import { dataBytes, significantChangeBytes } from '../maintenance-facts.js';
 import type { ObservedState } from '../observed-state.js';
-import { type HealOutcome, nothing, report, step } from '../step.js';
+import { type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
 import { isFirstHealthyVoter } from './cluster-rules.js';
-import { ownNeed } from './defrag-rules.js';
+import { memberDefragNeed } from './defrag-rules.js';
 import { isAnyDefragmenting, type MaintenanceScope, maintenanceScope } from './maintenance-scope.js';
 
 /** Minimum interval before an action is repeated without evidence that it helps. */
@@ -28,19 +28,19 @@ const autoRevisions = 1_000;
  * Each agent compacts through its own member, even if a peer has already compacted at that revision. etcd responds only
  * once that member has freed the pages, which must happen before it is defragmented.
  */
-export function compactHistory(observed: ObservedState): HealOutcome {
+export function compactHistoryRule(observed: ObservedState): HealOutcome {
   if (observed.maintenance?.running === 'compact')
-    return report('compactHistory', 'the compaction is running');
+    return reportOutcome('compactHistory', 'the compaction is running');
   const scope = maintenanceScope(observed);
   const revision = scope && compactionTarget(scope);
-  if (scope === undefined || revision === undefined || scope.facts.running === 'defragment') return nothing;
+  if (scope === undefined || revision === undefined || scope.facts.running === 'defragment') return noAction;
   const { facts, own, isAlarmed } = scope;
   const retention = retentionOf(scope);
   const why = `${isAlarmed ? 'a NOSPACE alarm is active' : usageText(scope)}; ${retention === 0 ? 'defragmentation freed too little space, so no history is kept' : `keeping the last ${retention} revisions`}`;
   const evidence = { dataBytes: dataBytes(own), quotaBytes: facts.quotaBytes, latestRevision: own.revision };
   if (facts.heldBy !== undefined)
-    return report('compactHistory/otherWork', `${why}; waiting for ${facts.heldBy}`, evidence);
-  return step('compactHistory', { kind: 'compact', revision }, why, evidence);
+    return reportOutcome('compactHistory/otherWork', `${why}; waiting for ${facts.heldBy}`, evidence);
+  return stepOutcome('compactHistory', { kind: 'compact', revision }, why, evidence);
 }
 
 /**
@@ -64,7 +64,7 @@ function compactionTarget(scope: MaintenanceScope): string | undefined {
   if (last.failed) return last.agoMs >= retryMs ? String(target) : undefined;
   if (target === BigInt(last.revision)) return undefined;
   const isDue =
-    dataBytes(own) >= last.lowestBytes + progressBytes(facts) ||
+    dataBytes(own) >= last.lowestBytes + significantChangeBytes(facts) ||
     (isAlarmed && !last.wasAlarmed) ||
     (retention === 0 && lastDefrag!.agoMs < last.agoMs) ||
     last.agoMs >= (isAlarmed ? retryMs : recompactMs);
@@ -75,54 +75,55 @@ function compactionTarget(scope: MaintenanceScope): string | undefined {
  * Disarms only NOSPACE alarms, under the rule that `alarm disarm` also applies: a quorum has reported its size, and no
  * member that responds is full.
  */
-export function disarmNoSpace(observed: ObservedState): HealOutcome {
+export function disarmNoSpaceRule(observed: ObservedState): HealOutcome {
   const scope = maintenanceScope(observed);
-  if (scope === undefined || !scope.isAlarmed || !isFirstHealthyVoter(observed)) return nothing;
+  if (scope === undefined || !scope.isAlarmed || !isFirstHealthyVoter(observed)) return noAction;
   const { facts, cluster } = scope;
   const largest = Math.max(...facts.members.map(({ fileBytes }) => fileBytes));
-  if (largest >= facts.quotaBytes * fullRatio || isAnyDefragmenting(observed)) return nothing;
+  if (largest >= facts.quotaBytes * quotaFullRatio || isAnyDefragmenting(observed)) return noAction;
   // A member that is still near the quota would raise the alarm again, so let it finish its maintenance first.
   const isQueued = observed.peers.some((peer) => peer.kind === 'up' && peer.view.maintenance === 'queued');
   const isNear = largest >= facts.nearBytes;
-  if (isNear && (isQueued || facts.running === 'compact')) return nothing;
-  const why = `the largest database file takes ${sizeText(largest)} of its ${sizeText(facts.quotaBytes)} quota`;
+  if (isNear && (isQueued || facts.running === 'compact')) return noAction;
+  const why = `the largest database file takes ${formatBytes(largest)} of its ${formatBytes(facts.quotaBytes)} quota`;
   const voters = cluster.members.filter(({ role }) => role === 'voter');
-  const seen = voters.filter(({ id }) => facts.members.some((member) => member.id === id)).length;
-  if (seen < quorum(voters.length))
-    return report(
+  const observedVoters = voters.filter(({ id }) => facts.members.some((member) => member.id === id)).length;
+  if (observedVoters < quorum(voters.length))
+    return reportOutcome(
       'disarmNoSpace/members',
-      `${why}; only ${seen} of ${voters.length} voters have reported their size`,
+      `${why}; only ${observedVoters} of ${voters.length} voters have reported their size`,
     );
   if (facts.heldBy !== undefined)
-    return report('disarmNoSpace/otherWork', `${why}; waiting for ${facts.heldBy}`);
+    return reportOutcome('disarmNoSpace/otherWork', `${why}; waiting for ${facts.heldBy}`);
   const { lastDisarmAgoMs: agoMs = retryMs, nearQuotaAgoMs = Number.POSITIVE_INFINITY } = facts;
   const hasFreedSpace = !isNear && nearQuotaAgoMs < agoMs;
   if (agoMs < retryMs && !hasFreedSpace)
-    return report(
+    return reportOutcome(
       'disarmNoSpace/backoff',
-      `${why}; the alarm has returned, so the next attempt is due in ${timeText(retryMs - agoMs)}`,
+      `${why}; the alarm has returned, so the next attempt is due in ${formatDuration(retryMs - agoMs)}`,
     );
   const alarms = cluster.alarms.filter(({ type }) => type === 'NOSPACE');
-  return step('disarmNoSpace', { kind: 'disarm', alarms }, why, { fileBytes: largest });
+  return stepOutcome('disarmNoSpace', { kind: 'disarm', alarms }, why, { fileBytes: largest });
 }
 
 /** Reports a database that stays near its quota although maintenance has done all that it may. */
-export function quotaFull(observed: ObservedState): HealOutcome {
+export function quotaFullRule(observed: ObservedState): HealOutcome {
   const scope = maintenanceScope(observed);
-  if (scope === undefined || dataBytes(scope.own) < scope.facts.nearBytes) return nothing;
+  if (scope === undefined || dataBytes(scope.own) < scope.facts.nearBytes) return noAction;
   const { facts, own, isAlarmed } = scope;
   const isSettled = isAlarmed
-    ? ownNeed(scope) === undefined || (facts.lastDefrag?.failed === false && facts.lastDefrag.setbacks > 0)
+    ? memberDefragNeed(scope) === undefined ||
+      (facts.lastDefrag?.failed === false && facts.lastDefrag.setbacks > 0)
     : (observed.durations.nearQuota ?? 0) >= nearQuotaMs &&
       (own.usedBytes !== undefined || facts.lastDefrag !== undefined);
-  if (!isSettled || facts.running === 'compact' || facts.running === 'defragment') return nothing;
-  if (compactionTarget(scope) !== undefined) return nothing;
+  if (!isSettled || facts.running === 'compact' || facts.running === 'defragment') return noAction;
+  if (compactionTarget(scope) !== undefined) return noAction;
   const retention = retentionOf(scope);
   const why = `${usageText(scope)}, ${retention === undefined ? 'and the agents may not compact the history' : `counting the live keys${retention === 0 ? '' : ` and the last ${retention} revisions`}`}`;
   const evidence = { dataBytes: dataBytes(own), quotaBytes: facts.quotaBytes };
   if (isScanDue(scope) && facts.running === undefined)
-    return step('quotaFull', { kind: 'measurePrefixes' }, why, evidence);
-  return report(
+    return stepOutcome('quotaFull', { kind: 'measurePrefixes' }, why, evidence);
+  return reportOutcome(
     retention === undefined ? 'quotaFull/noRetention' : 'quotaFull',
     facts.prefixes === undefined ? why : `${why}; ${facts.prefixes.text}`,
     { ...evidence, ...facts.prefixes?.evidence },
@@ -136,7 +137,7 @@ function isScanDue({ facts: { prefixes }, own, isAlarmed }: MaintenanceScope): b
 }
 
 function usageText({ own, facts }: MaintenanceScope): string {
-  return `the data takes ${sizeText(dataBytes(own))} of the ${sizeText(facts.quotaBytes)} quota`;
+  return `the data takes ${formatBytes(dataBytes(own))} of the ${formatBytes(facts.quotaBytes)} quota`;
 }
 
 /** Returns true while the local member's data is near the quota. */

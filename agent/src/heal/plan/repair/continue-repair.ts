@@ -7,26 +7,26 @@
  * acquires the cluster lock and checks them again.
  */
 import type { MemberId } from '@etcd-agent/etcd';
-import { formatGuardReasons, slowLast, timeText } from '@etcd-agent/protocol';
-import type { Journal } from '../../../host/state/journal.js';
+import { formatDuration, formatGuardReasons, sortSlowMembersLast } from '@etcd-agent/protocol';
+import type { RepairJournal } from '../../../host/state/journal.js';
 import { hasCorruptAlarm, hasPreviousClusterData, isEtcdRunning, isStopped } from '../conditions.js';
 import { guardAccess } from '../guards/access-rules.js';
 import { guardDns } from '../guards/dns-rules.js';
 import {
-  causeOf,
-  failing,
-  guardAdd,
-  guardForecast,
+  failedGuards,
+  guardFailureCause,
   guardFreeSpace,
+  guardMemberAdd,
+  guardMemberReAdd,
   guardPause,
   guardPromote,
   guardQuorumWithout,
   type KnownClusterFacts,
-  ownEntry,
+  localMemberEntry,
 } from '../guards/guards.js';
 import type { ObservedState } from '../observed-state.js';
-import { block, type Guard, type HealOutcome, type HealStep, step } from '../step.js';
-import { startChecked } from './own-rules.js';
+import { blockOutcome, type GuardResult, type HealOutcome, type HealStep, stepOutcome } from '../step.js';
+import { startAfterChecks } from './own-rules.js';
 
 /** If a repair is blocked for this long, the agent restarts the old member, provided that its data is still usable. */
 const blockedMsMax = 10_000;
@@ -52,7 +52,7 @@ const retryMsMax = 300_000;
  * Restores etcd's configuration file and certificates during a repair. The `restoreFiles` rule normally does this, but
  * it does not run while a repair is in progress.
  */
-function restoreBefore(observed: ObservedState, journal: Journal): HealOutcome | undefined {
+function restoreBefore(observed: ObservedState, journal: RepairJournal): HealOutcome | undefined {
   const { files } = observed;
   if (files.kind !== 'damaged' || isEtcdRunning(observed)) return undefined;
   return act(
@@ -62,20 +62,20 @@ function restoreBefore(observed: ObservedState, journal: Journal): HealOutcome |
   );
 }
 
-function startAgain(observed: ObservedState, journal: Journal): HealOutcome {
-  return restoreBefore(observed, journal) ?? startChecked('resumeRepair', observed);
+function retryStart(observed: ObservedState, journal: RepairJournal): HealOutcome {
+  return restoreBefore(observed, journal) ?? startAfterChecks('resumeRepair', observed);
 }
 
-export function continueRepair(observed: ObservedState, journal: Journal): HealOutcome {
+export function continueRepair(observed: ObservedState, journal: RepairJournal): HealOutcome {
   const { cluster } = observed;
   const oldId = journal.oldId as MemberId;
   if (cluster.kind === 'unknown') {
     const why = `cannot read the member list: ${cluster.why}`;
     return mayServe(observed, journal)
-      ? startAgain(observed, journal)
-      : block('resumeRepair', why, { answering: cluster.answering }, true);
+      ? retryStart(observed, journal)
+      : blockOutcome('resumeRepair', why, { answering: cluster.answering }, true);
   }
-  const byHand = replacedByHand(observed, journal, cluster);
+  const byHand = replacedManually(observed, journal, cluster);
   if (byHand !== undefined)
     return act(
       journal,
@@ -91,9 +91,9 @@ export function continueRepair(observed: ObservedState, journal: Journal): HealO
  * Detects that an operator has replaced the member manually, and returns the new member ID. This is the case if the WAL
  * has a member ID that is not in the repair journal, and etcd lists that member with this node's peer URLs.
  */
-function replacedByHand(
+function replacedManually(
   { data, me }: ObservedState,
-  journal: Journal,
+  journal: RepairJournal,
   cluster: KnownClusterFacts,
 ): MemberId | undefined {
   if (data.wal.kind !== 'present' || data.wal.clusterId !== journal.clusterId) return undefined;
@@ -111,7 +111,7 @@ function replacedByHand(
  */
 export function isMarkedForQuarantine(
   { data }: Pick<ObservedState, 'data'>,
-  { condemned, oldId, clusterId }: Journal,
+  { condemned, oldId, clusterId }: RepairJournal,
 ): boolean {
   const { dir, wal } = data;
   if (wal.kind === 'present' && wal.memberId === oldId && wal.clusterId === clusterId) return true;
@@ -121,7 +121,7 @@ export function isMarkedForQuarantine(
 /** Plans the steps up to the removal of the old member. The repair can still be abandoned in this phase. */
 function beforeRemoval(
   observed: ObservedState,
-  journal: Journal,
+  journal: RepairJournal,
   cluster: KnownClusterFacts,
   oldId: MemberId,
 ): HealOutcome {
@@ -137,7 +137,7 @@ function beforeRemoval(
     return act(journal, { kind: 'abandonRepair' }, guardAccess(observed).reason);
   if (journal.rule === 'rejoinHashDiffers' && observed.hashes.kind === 'equal')
     return act(journal, { kind: 'abandonRepair' }, 'all members have the same data again');
-  const stopping: readonly Guard[] = [
+  const stopping: readonly GuardResult[] = [
     guardPause(observed),
     { guard: 'mode', ok: policy.mode === 'heal', reason: `healing.mode is ${policy.mode}` },
     { guard: 'wanted', ok: me.unwantedBy === undefined, reason: me.unwantedBy ?? '' },
@@ -146,14 +146,19 @@ function beforeRemoval(
     guardQuorumWithout(cluster, oldId),
     ...(journal.rule === 'rejoinHashDiffers' && hasCorruptAlarm(cluster)
       ? []
-      : [guardForecast(observed, cluster, oldId)]),
+      : [guardMemberReAdd(observed, cluster, oldId)]),
   ];
-  const failed = failing(stopping);
+  const failed = failedGuards(stopping);
   if (failed.length > 0) {
     // The repair is blocked, so start the member again if it was stopped and its data is still usable.
     return mayServe(observed, journal)
-      ? startAgain(observed, journal)
-      : block(`resumeRepair/${causeOf(failed, observed)}`, formatGuardReasons(failed), {}, true);
+      ? retryStart(observed, journal)
+      : blockOutcome(
+          `resumeRepair/${guardFailureCause(failed, observed)}`,
+          formatGuardReasons(failed),
+          {},
+          true,
+        );
   }
   const leads = own.kind === 'answers' && own.leader === own.memberId;
   // Do not transfer leadership to a member that is also about to be replaced, since that member would hand leadership
@@ -161,7 +166,7 @@ function beforeRemoval(
   const leaving = observed.peers.flatMap((peer) =>
     peer.kind === 'up' && peer.view.intent !== 'none' ? [peer.node] : [],
   );
-  const transferee = slowLast(cluster.members, observed.latency.peers).find(
+  const transferee = sortSlowMembersLast(cluster.members, observed.latency.peers).find(
     ({ id, role, node }) =>
       role === 'voter' && id !== oldId && cluster.healthy.includes(id) && !leaving.includes(node),
   );
@@ -181,7 +186,7 @@ function beforeRemoval(
  */
 function beforeAdd(
   observed: ObservedState,
-  journal: Journal,
+  journal: RepairJournal,
   cluster: KnownClusterFacts,
   oldId: MemberId,
 ): HealOutcome {
@@ -190,40 +195,50 @@ function beforeAdd(
   if (observed.me.unwantedBy !== undefined)
     return act(journal, { kind: 'abandonRepair' }, observed.me.unwantedBy);
   if (data.kind === 'unknown')
-    return block('resumeRepair/dataDirUnseen', `cannot inspect the data directory: ${data.why}`);
+    return blockOutcome('resumeRepair/dataDirUnseen', `cannot inspect the data directory: ${data.why}`);
   if (data.fileSystem === 'other')
-    return block('resumeRepair/otherDisk', 'the data directory is on a different file system than before');
+    return blockOutcome(
+      'resumeRepair/otherDisk',
+      'the data directory is on a different file system than before',
+    );
   const isOthers = data.wal.kind === 'present' && data.wal.clusterId !== journal.clusterId;
   if (data.wal.kind === 'present' && isOthers && !hasPreviousClusterData(observed))
-    return block(
+    return blockOutcome(
       'resumeRepair',
       `refusing to move the data: the WAL belongs to cluster ${data.wal.clusterId}`,
     );
   if (data.content && !journal.joining && !isMarkedForQuarantine(observed, journal)) {
-    return block(
+    return blockOutcome(
       'resumeRepair',
       `${journal.condemned?.path} is not the same directory as when the repair began; inspect it, and move it aside manually if it is not needed`,
     );
   }
   if (data.content) return act(journal, { kind: 'quarantineData' }, 'the data belongs to a removed member');
-  const entry = ownEntry(cluster, observed);
+  const entry = localMemberEntry(cluster, observed);
   if (entry !== undefined) {
-    if (entry.started && entry.role === 'voter') return removeFormer(observed, journal, cluster, entry.id);
+    if (entry.started && entry.role === 'voter') return removePrevious(observed, journal, cluster, entry.id);
     return act(
       journal,
       { kind: 'adoptEntry', id: entry.id },
       'this node is already in the member list; reusing its member ID',
     );
   }
-  const failed = failing(guardAdd(cluster, observed, oldId));
+  const failed = failedGuards(guardMemberAdd(cluster, observed, oldId));
   if (failed.length > 0)
-    return block(`resumeRepair/${causeOf(failed, observed)}`, formatGuardReasons(failed));
+    return blockOutcome(`resumeRepair/${guardFailureCause(failed, observed)}`, formatGuardReasons(failed));
   const waitMs =
     journal.attempts === 0 ? 0 : Math.min(retryMsFirst * 2 ** (journal.attempts - 1), retryMsMax);
   if (stalledMs < waitMs)
-    return block('resumeRepair', `attempt ${journal.attempts + 1} starts in ${timeText(waitMs - stalledMs)}`);
+    return blockOutcome(
+      'resumeRepair',
+      `attempt ${journal.attempts + 1} starts in ${formatDuration(waitMs - stalledMs)}`,
+    );
   const role = observed.me.learners ? 'learner' : 'voter';
-  return act(journal, { kind: 'addMember', role }, formatGuardReasons(guardAdd(cluster, observed, oldId)));
+  return act(
+    journal,
+    { kind: 'addMember', role },
+    formatGuardReasons(guardMemberAdd(cluster, observed, oldId)),
+  );
 }
 
 /**
@@ -231,23 +246,23 @@ function beforeAdd(
  * node temporarily ran with a different disk. It is removed only if it started at some point and has now been inactive
  * for `replaceMs`.
  */
-function removeFormer(
+function removePrevious(
   observed: ObservedState,
-  journal: Journal,
+  journal: RepairJournal,
   cluster: KnownClusterFacts,
   id: MemberId,
 ): HealOutcome {
   const inactiveMs = observed.durations[`inactive:${id}`] ?? 0;
   if (inactiveMs < observed.policy.replaceMs) {
-    return block(
+    return blockOutcome(
       'resumeRepair/twoHosts',
       `member ${id} has already started with this node's peer URL; check for two hosts with the same name`,
       { inactiveMs },
     );
   }
-  const failed = failing([guardQuorumWithout(cluster, id), guardForecast(observed, cluster, id)]);
+  const failed = failedGuards([guardQuorumWithout(cluster, id), guardMemberReAdd(observed, cluster, id)]);
   if (failed.length > 0)
-    return block(`resumeRepair/${causeOf(failed, observed)}`, formatGuardReasons(failed));
+    return blockOutcome(`resumeRepair/${guardFailureCause(failed, observed)}`, formatGuardReasons(failed));
   return act(
     journal,
     { kind: 'removeMember', id },
@@ -264,7 +279,7 @@ function removeFormer(
  */
 function afterAdd(
   observed: ObservedState,
-  journal: Journal,
+  journal: RepairJournal,
   cluster: KnownClusterFacts,
   newId: MemberId,
 ): HealOutcome {
@@ -279,19 +294,22 @@ function afterAdd(
       `member ${newId} is no longer in the member list`,
     );
   }
-  const strange =
+  const hasUnexpectedData =
     data.wal.kind === 'unreadable' ||
     (data.wal.kind === 'present' &&
       (data.wal.memberId !== newId || data.wal.clusterId !== journal.clusterId));
-  if (strange) {
+  if (hasUnexpectedData) {
     if (!isStopped(observed)) return act(journal, { kind: 'stopEtcd' }, 'etcd started with an unexpected ID');
     if (data.fileSystem === 'other')
-      return block('resumeRepair/otherDisk', 'the data directory is on a different file system than before');
+      return blockOutcome(
+        'resumeRepair/otherDisk',
+        'the data directory is on a different file system than before',
+      );
     return act(journal, { kind: 'quarantineData' }, 'the data does not belong to the new member');
   }
   // The member started and then lost its data. It may have voted or acknowledged writes, so its ID must not be reused.
   if (data.wal.kind === 'none' && entry.started)
-    return takeBack(
+    return rollBack(
       observed,
       journal,
       cluster,
@@ -299,7 +317,7 @@ function afterAdd(
       'the new member lost its data after it started serving',
     );
   if (data.wal.kind === 'none' && journal.joining && isStopped(observed))
-    return takeBack(
+    return rollBack(
       observed,
       journal,
       cluster,
@@ -307,37 +325,40 @@ function afterAdd(
       'the new member has no WAL but may already have run, so it cannot be restarted safely',
     );
   if (data.wal.kind === 'none' && data.fileSystem === 'other')
-    return block('resumeRepair/otherDisk', 'the data directory is on a different file system than before');
+    return blockOutcome(
+      'resumeRepair/otherDisk',
+      'the data directory is on a different file system than before',
+    );
   if (data.wal.kind === 'none') return firstStart(observed, journal, cluster, newId);
   // Restore damaged files before treating the join as failed.
   const restored = restoreBefore(observed, journal);
   if (restored !== undefined) return restored;
   const tries = failedJoin(observed) ?? isAbandoned(observed, journal, cluster, newId);
-  if (tries !== undefined) return takeBack(observed, journal, cluster, newId, tries);
-  if (isStopped(observed)) return startChecked('resumeRepair', observed);
+  if (tries !== undefined) return rollBack(observed, journal, cluster, newId, tries);
+  if (isStopped(observed)) return startAfterChecks('resumeRepair', observed);
   const late = startsLate(observed, cluster, newId);
   if (late !== undefined) return act(journal, { kind: 'restartEtcd' }, late);
   if (own.kind !== 'answers' || own.memberId !== newId) {
     const why = own.kind === 'silent' ? own.why : service.kind;
-    return block('resumeRepair', `waiting for member ${newId} to respond (${why})`, {
+    return blockOutcome('resumeRepair', `waiting for member ${newId} to respond (${why})`, {
       lastEnd: exits.text.slice(0, 200),
     });
   }
   if (entry.role === 'learner') {
     const guard = guardPromote(cluster, newId);
     if (BigInt(own.appliedIndex) * 10n < BigInt(cluster.leaderIndex) * 9n) {
-      return block(
+      return blockOutcome(
         'resumeRepair',
         `the learner has applied ${own.appliedIndex} of ${cluster.leaderIndex} raft entries`,
       );
     }
     return guard.ok
       ? act(journal, { kind: 'promote', id: newId }, formatGuardReasons([guard]))
-      : block(`resumeRepair/${causeOf([guard], observed)}`, formatGuardReasons([guard]));
+      : blockOutcome(`resumeRepair/${guardFailureCause([guard], observed)}`, formatGuardReasons([guard]));
   }
   return own.healthy
     ? act(journal, { kind: 'finishRepair', id: newId }, 'the new member serves linearizable reads')
-    : block('resumeRepair', `waiting for member ${newId} to serve a linearizable read`);
+    : blockOutcome('resumeRepair', `waiting for member ${newId} to serve a linearizable read`);
 }
 
 /**
@@ -367,25 +388,28 @@ function startsLate(
  * it. If the member is a learner and disk space is low, its data is also deleted. The data must be deleted before the
  * member is removed, while the agent can still verify the member's role.
  */
-function takeBack(
+function rollBack(
   observed: ObservedState,
-  journal: Journal,
+  journal: RepairJournal,
   cluster: KnownClusterFacts,
   newId: MemberId,
   why: string,
 ): HealOutcome {
   const guard = guardQuorumWithout(cluster, newId);
   if (!guard.ok)
-    return block(`resumeRepair/${causeOf([guard], observed)}`, `${why}; ${formatGuardReasons([guard])}`);
+    return blockOutcome(
+      `resumeRepair/${guardFailureCause([guard], observed)}`,
+      `${why}; ${formatGuardReasons([guard])}`,
+    );
   if (!isStopped(observed)) return act(journal, { kind: 'stopEtcd' }, why);
-  const room = guardFreeSpace(observed, cluster);
+  const freeSpace = guardFreeSpace(observed, cluster);
   const isLearner = cluster.members.some(({ id, role }) => id === newId && role === 'learner');
   // Never delete a voter's data, because the voter may have been part of the quorum that committed a write.
-  if (!room.ok && isLearner && dataOf(observed, newId))
+  if (!freeSpace.ok && isLearner && dataOf(observed, newId))
     return act(
       journal,
       { kind: 'removeReceived', id: newId },
-      `${why}; deleting the new member's data to free disk space for the next attempt (${formatGuardReasons([room])})`,
+      `${why}; deleting the new member's data to free disk space for the next attempt (${formatGuardReasons([freeSpace])})`,
     );
   return act(journal, { kind: 'takeBack', id: newId }, why);
 }
@@ -396,31 +420,34 @@ function takeBack(
  */
 function firstStart(
   observed: ObservedState,
-  journal: Journal,
+  journal: RepairJournal,
   cluster: KnownClusterFacts,
   newId: MemberId,
 ): HealOutcome {
   const { service } = observed;
-  if (service.kind === 'masked') return block('resumeRepair/masked', 'etcd.service is masked');
+  if (service.kind === 'masked') return blockOutcome('resumeRepair/masked', 'etcd.service is masked');
   // If another member was removed after etcd.conf was written, every restart fails in the same way. Meanwhile, the
   // unstarted member would block the other repairs.
   if (service.kind === 'restarting' && observed.exits.code === 'joinMismatch')
     return act(journal, { kind: 'stopEtcd' }, 'the member list in etcd.conf no longer matches the cluster');
   if (isEtcdRunning(observed) || service.kind === 'restarting' || service.kind === 'deactivating') {
     if (service.forMs < walMsMax)
-      return block('resumeRepair', 'etcd is starting and has not written its WAL yet');
+      return blockOutcome('resumeRepair', 'etcd is starting and has not written its WAL yet');
     return act(
       journal,
       { kind: 'stopEtcd' },
-      `etcd started ${timeText(service.forMs)} ago but has not written a WAL`,
+      `etcd started ${formatDuration(service.forMs)} ago but has not written a WAL`,
     );
   }
   const stale = cluster.local.filter(
     ({ ids }) => !ids.includes(newId) || ids.some((id) => id === journal.oldId),
   );
   if (cluster.local.length === 0 || stale.length > 0) {
-    const who = stale.map(({ node }) => node).join(', ') || 'a peer';
-    return block('resumeRepair', `waiting for the new member to appear in the member list on ${who}`);
+    const nodeNames = stale.map(({ node }) => node).join(', ') || 'a peer';
+    return blockOutcome(
+      'resumeRepair',
+      `waiting for the new member to appear in the member list on ${nodeNames}`,
+    );
   }
   return act(
     journal,
@@ -435,7 +462,7 @@ function firstStart(
 function failedJoin({ stalledMs, policy, exits, service, disk }: ObservedState): string | undefined {
   if (disk.kind === 'checked' && disk.behind) return `the new member has lost raft log entries (${disk.why})`;
   if (stalledMs >= policy.joinStallMs)
-    return `the new member has received no data for ${timeText(stalledMs)}`;
+    return `the new member has received no data for ${formatDuration(stalledMs)}`;
   const dies = service.kind === 'restarting' || service.kind === 'failed';
   if (dies && (exits.corruptInARow >= 3 || exits.code === 'tocommit'))
     return `etcd exited with: ${exits.text.slice(0, 200)}`;
@@ -451,7 +478,7 @@ function failedJoin({ stalledMs, policy, exits, service, disk }: ObservedState):
  */
 function isAbandoned(
   observed: ObservedState,
-  journal: Journal,
+  journal: RepairJournal,
   cluster: KnownClusterFacts,
   newId: MemberId,
 ): string | undefined {
@@ -462,7 +489,7 @@ function isAbandoned(
 }
 
 /** Whether etcd can safely start with the existing data. This depends on which rule triggered the repair. */
-function usable({ rule, newId }: Journal): boolean {
+function usable({ rule, newId }: RepairJournal): boolean {
   return newId !== undefined || !['rejoinCorrupt', 'rejoinRolledBack'].includes(rule);
 }
 
@@ -474,17 +501,17 @@ function dataOf({ data, me }: ObservedState, id: MemberId): boolean {
  * Decides whether to restart the stopped member while the repair is blocked, since the cluster may need it for quorum.
  * The member's data must be intact. The restart is delayed so that any leader election in progress can finish first.
  */
-function mayServe(observed: ObservedState, journal: Journal): boolean {
+function mayServe(observed: ObservedState, journal: RepairJournal): boolean {
   const id = (journal.newId ?? journal.oldId) as MemberId;
   const waited = observed.stalledMs >= (journal.newId === undefined ? blockedMsMax : electionMsMax);
   return waited && isStopped(observed) && usable(journal) && dataOf(observed, id);
 }
 
 function act(
-  journal: Journal,
+  journal: RepairJournal,
   next: HealStep,
   why: string,
   evidence: Readonly<Record<string, number | string>> = {},
 ): HealOutcome {
-  return step('resumeRepair', next, why, { begunBy: journal.rule, ...evidence });
+  return stepOutcome('resumeRepair', next, why, { begunBy: journal.rule, ...evidence });
 }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { planHeal } from '../plan-heal.js';
 import { observed } from '../testdata/observed-states.js';
-import { data, me } from '../testdata/plan-assertions.js';
+import { dataDirFacts, localNode } from '../testdata/plan-assertions.js';
 
 const mib = 1024 ** 2;
 const reasons = (change: Parameters<typeof observed>[0]) =>
@@ -10,15 +10,15 @@ const reasons = (change: Parameters<typeof observed>[0]) =>
     .map(({ reason }) => reason);
 
 it('a data disk with less than 256 MiB free is reported, even if etcd is healthy', () => {
-  expect(reasons({ me: me({ freeBytes: 256 * mib }) })).toEqual([]);
-  expect(reasons({ me: me({ freeBytes: 255 * mib }) })).toEqual([
+  expect(reasons({ me: localNode({ freeBytes: 256 * mib }) })).toEqual([]);
+  expect(reasons({ me: localNode({ freeBytes: 255 * mib }) })).toEqual([
     'the data disk has 255 MiB free, but etcd needs at least 256 MiB',
   ]);
 });
 
 it('a WAL disk with less than 160 MiB free is reported, unless it is not mounted', () => {
   const walDisk = (freeBytes: number, unmounted?: string) => ({
-    data: data({ walDisk: { freeBytes, unmounted } }),
+    data: dataDirFacts({ walDisk: { freeBytes, unmounted } }),
   });
   expect(reasons(walDisk(160 * mib))).toEqual([]);
   expect(reasons(walDisk(159 * mib))).toEqual([expect.stringContaining('the WAL disk has 159 MiB free')]);
@@ -26,5 +26,5 @@ it('a WAL disk with less than 160 MiB free is reported, unless it is not mounted
 });
 
 it('a disk that cannot be inspected is not reported as full', () => {
-  expect(reasons({ me: me({ freeBytes: 0 }), data: data({ kind: 'unknown' }) })).toEqual([]);
+  expect(reasons({ me: localNode({ freeBytes: 0 }), data: dataDirFacts({ kind: 'unknown' }) })).toEqual([]);
 });

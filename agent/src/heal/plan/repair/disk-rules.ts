@@ -1,12 +1,12 @@
 /** Reports a disk that is running out of space, whether or not etcd has already failed because of it. */
 import { dataDiskBytesMin, walDiskBytesMin } from '@etcd-agent/etcd';
-import { sizeText } from '@etcd-agent/protocol';
+import { formatBytes } from '@etcd-agent/protocol';
 import type { ObservedState } from '../observed-state.js';
-import { type HealOutcome, nothing, report } from '../step.js';
+import { type HealOutcome, noAction, reportOutcome } from '../step.js';
 
 /** Applies the limits of `coordinator check`. */
-export function lowDiskSpace({ me, data }: ObservedState): HealOutcome {
-  if (data.kind === 'unknown' || me.unwantedBy !== undefined) return nothing;
+export function lowDiskSpaceRule({ me, data }: ObservedState): HealOutcome {
+  if (data.kind === 'unknown' || me.unwantedBy !== undefined) return noAction;
   const { walDisk } = data;
   const low = [
     { disk: 'data', freeBytes: me.freeBytes, minBytes: dataDiskBytesMin },
@@ -14,10 +14,10 @@ export function lowDiskSpace({ me, data }: ObservedState): HealOutcome {
       ? []
       : [{ disk: 'WAL', freeBytes: walDisk.freeBytes, minBytes: walDiskBytesMin }]),
   ].find(({ freeBytes, minBytes }) => freeBytes < minBytes);
-  if (low === undefined) return nothing;
-  return report(
+  if (low === undefined) return noAction;
+  return reportOutcome(
     'lowDiskSpace',
-    `the ${low.disk} disk has ${sizeText(low.freeBytes)} free, but etcd needs at least ${sizeText(low.minBytes)}`,
+    `the ${low.disk} disk has ${formatBytes(low.freeBytes)} free, but etcd needs at least ${formatBytes(low.minBytes)}`,
     low,
   );
 }

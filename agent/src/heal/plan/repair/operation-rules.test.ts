@@ -1,32 +1,43 @@
 /** Tests how a node behaves during and after an operation that replaces its cluster. */
 import { describe, expect, it } from 'vitest';
 import type { ObservedState } from '../observed-state.js';
-import { cluster, id, journal, observed, peer, silent, stopped, wiped } from '../testdata/observed-states.js';
-import { data, me, stepOf, waits } from '../testdata/plan-assertions.js';
+import {
+  cluster,
+  journal,
+  observed,
+  peer,
+  stoppedState,
+  testMemberId,
+  unreachablePeer,
+  wipedState,
+} from '../testdata/observed-states.js';
+import { dataDirFacts, expectWaiting, localNode, plannedStep } from '../testdata/plan-assertions.js';
 
 describe('when peers report a newly bootstrapped or restored cluster', () => {
   const peers = [peer(0, { generation: 5, clusterId: 'ffffffffffffffff' }), peer(1)];
 
   it('the local etcd is fenced (stopped until the coordinator reconfigures it) and its data is kept', () => {
-    expect(stepOf(observed({ peers }))).toEqual({ kind: 'stopEtcd' });
-    waits(observed({ ...stopped(), peers, fencedBy: 5 }), /waiting for the coordinator/);
-    waits(observed({ ...stopped(), fencedBy: 5 }), /waiting for the coordinator/);
+    expect(plannedStep(observed({ peers }))).toEqual({ kind: 'stopEtcd' });
+    expectWaiting(observed({ ...stoppedState(), peers, fencedBy: 5 }), /waiting for the coordinator/);
+    expectWaiting(observed({ ...stoppedState(), fencedBy: 5 }), /waiting for the coordinator/);
   });
 
   it('the fence is recorded even if etcd is down, and enforced even if the peers become unreachable', () => {
-    expect(stepOf(observed({ ...stopped(), peers }))).toEqual({ kind: 'stopEtcd' });
-    expect(stepOf(observed({ fencedBy: 5, peers: [silent(0), silent(1)] }))).toEqual({ kind: 'stopEtcd' });
+    expect(plannedStep(observed({ ...stoppedState(), peers }))).toEqual({ kind: 'stopEtcd' });
+    expect(plannedStep(observed({ fencedBy: 5, peers: [unreachablePeer(0), unreachablePeer(1)] }))).toEqual({
+      kind: 'stopEtcd',
+    });
   });
 
   it('the fence also applies during a pause and in watch mode', () => {
     const pause = { until: '2026-11-26T12:00:00Z', reason: 'night', by: 'ann' };
-    expect(stepOf(observed({ peers, pause }))).toEqual({ kind: 'stopEtcd' });
+    expect(plannedStep(observed({ peers, pause }))).toEqual({ kind: 'stopEtcd' });
     const policy = { ...observed().policy, mode: 'watch' as const };
-    expect(stepOf(observed({ peers, policy }))).toEqual({ kind: 'stopEtcd' });
+    expect(plannedStep(observed({ peers, policy }))).toEqual({ kind: 'stopEtcd' });
   });
 
   it('the fence is lifted once the coordinator sends this node a newer configuration', () => {
-    expect(stepOf(observed({ me: me({ generation: 6 }), fencedBy: 5 }))).toBeUndefined();
+    expect(plannedStep(observed({ me: localNode({ generation: 6 }), fencedBy: 5 }))).toBeUndefined();
   });
 });
 
@@ -37,27 +48,27 @@ describe('an unfinished cluster-wide operation, such as a restore,', () => {
   };
 
   it('suspends all healing, and the agent names the command that resumes the operation', () => {
-    for (const state of [observed(), wiped(), observed({ ...stopped(), journal: journal() })])
-      waits(
-        { ...state, me: me({ underOperation }) },
+    for (const state of [observed(), wipedState(), observed({ ...stoppedState(), journal: journal() })])
+      expectWaiting(
+        { ...state, me: localNode({ underOperation }) },
         /operation: .*operation 0c3f.*coordinator restore --resume/,
       );
   });
 
   it('does not keep the local etcd running if a peer reports a newer cluster', () => {
     const peers = [peer(0, { generation: 5, clusterId: 'ffffffffffffffff' })];
-    expect(stepOf(observed({ me: me({ underOperation }), peers }))).toEqual({ kind: 'stopEtcd' });
+    expect(plannedStep(observed({ me: localNode({ underOperation }), peers }))).toEqual({ kind: 'stopEtcd' });
   });
 });
 
 describe('local data from a previous cluster that a restore or bootstrap has replaced', () => {
-  const former = 'f000000000000000' as ObservedState['me']['clusterId'];
+  const previous = 'f000000000000000' as ObservedState['me']['clusterId'];
   const withPreviousData = (change: Partial<ObservedState> = {}) =>
     observed({
-      ...stopped({ kind: 'inactive', detail: '' }),
-      me: me({ former: [former], memberId: id(7) }),
-      data: data({
-        wal: { kind: 'present', clusterId: former, memberId: id(2) },
+      ...stoppedState({ kind: 'inactive', detail: '' }),
+      me: localNode({ former: [previous], memberId: testMemberId(7) }),
+      data: dataDirFacts({
+        wal: { kind: 'present', clusterId: previous, memberId: testMemberId(2) },
         begun: false,
         begunHere: false,
       }),
@@ -68,42 +79,45 @@ describe('local data from a previous cluster that a restore or bootstrap has rep
   it('causes etcd to be stopped, even during a pause', () => {
     const pause = { until: '2026-11-26T12:00:00Z', reason: 'night', by: 'ann' };
     const running = { service: observed().service, own: observed().own };
-    expect(stepOf(withPreviousData(running))).toEqual({ kind: 'stopEtcd' });
-    expect(stepOf(withPreviousData({ ...running, pause }))).toEqual({ kind: 'stopEtcd' });
+    expect(plannedStep(withPreviousData(running))).toEqual({ kind: 'stopEtcd' });
+    expect(plannedStep(withPreviousData({ ...running, pause }))).toEqual({ kind: 'stopEtcd' });
   });
 
   it('triggers a normal repair, subject to the usual safety checks', () => {
-    expect(stepOf(withPreviousData())).toEqual({ kind: 'beginRepair', oldId: id(7) });
-    waits(withPreviousData({ watchedMs: 0 }), /rejoinFormer: .*watched/);
-    waits(
+    expect(plannedStep(withPreviousData())).toEqual({ kind: 'beginRepair', oldId: testMemberId(7) });
+    expectWaiting(withPreviousData({ watchedMs: 0 }), /rejoinFormer: .*watched/);
+    expectWaiting(
       withPreviousData({ cluster: { kind: 'unknown', why: 'no answer', answering: 0 } }),
       /rejoinFormer: .*no answer/,
     );
   });
 
   it('is quarantined by the repair, which then adds a new member', () => {
-    const begun = journal({ rule: 'rejoinFormer', oldId: id(7) });
-    expect(stepOf(withPreviousData({ journal: begun }))).toEqual({ kind: 'quarantineData' });
-    const gone = data({ kind: 'missing', content: false, dir: undefined, wal: { kind: 'none' } });
-    expect(stepOf(withPreviousData({ journal: begun, data: gone }))).toEqual({
+    const started = journal({ rule: 'rejoinFormer', oldId: testMemberId(7) });
+    expect(plannedStep(withPreviousData({ journal: started }))).toEqual({ kind: 'quarantineData' });
+    const gone = dataDirFacts({ kind: 'missing', content: false, dir: undefined, wal: { kind: 'none' } });
+    expect(plannedStep(withPreviousData({ journal: started, data: gone }))).toEqual({
       kind: 'addMember',
       role: 'learner',
     });
   });
 
   it('triggers a repair if the member started empty while its peers switched clusters', () => {
-    const misled = data({ begunForOther: true });
+    const misled = dataDirFacts({ begunForOther: true });
     const stopped = { service: { ...observed().service, kind: 'inactive', stoppedCleanly: true } as const };
-    expect(stepOf(observed({ data: misled }))).toEqual({ kind: 'beginRepair', oldId: id(2) });
-    expect(stepOf(observed({ data: misled, ...stopped }))).toEqual({ kind: 'beginRepair', oldId: id(2) });
-    waits(observed({ data: misled, ...stopped, watchedMs: 0 }), /rejoinMisled: .*watched/);
+    expect(plannedStep(observed({ data: misled }))).toEqual({ kind: 'beginRepair', oldId: testMemberId(2) });
+    expect(plannedStep(observed({ data: misled, ...stopped }))).toEqual({
+      kind: 'beginRepair',
+      oldId: testMemberId(2),
+    });
+    expectWaiting(observed({ data: misled, ...stopped, watchedMs: 0 }), /rejoinMisled: .*watched/);
   });
 
   it('is left untouched if its cluster ID is not among the previous cluster IDs known to the agent', () => {
-    const other = withPreviousData({ me: me({ former: ['e000000000000000' as typeof former] }) });
-    waits(other, /foreignData: /);
-    waits(
-      { ...other, journal: journal({ rule: 'rejoinFormer', oldId: id(7) }) },
+    const other = withPreviousData({ me: localNode({ former: ['e000000000000000' as typeof previous] }) });
+    expectWaiting(other, /foreignData: /);
+    expectWaiting(
+      { ...other, journal: journal({ rule: 'rejoinFormer', oldId: testMemberId(7) }) },
       /refusing to move.*cluster f000/,
     );
   });

@@ -4,14 +4,14 @@
  */
 import { hasPreviousClusterData, isStopped, previousClusterReason } from '../conditions.js';
 import type { ObservedState } from '../observed-state.js';
-import { block, type HealOutcome, nothing, step } from '../step.js';
+import { blockOutcome, type HealOutcome, noAction, stepOutcome } from '../step.js';
 
 /**
  * Fences this node if its cluster has been replaced, that is, if a peer reports a newer spec generation with a
  * different cluster ID. Fencing stops etcd but keeps its data. The fenced state is saved even if etcd is already
  * stopped, because the peer may become unreachable later.
  */
-export function fence(observed: ObservedState): HealOutcome {
+export function fenceRule(observed: ObservedState): HealOutcome {
   const { peers, me, fencedBy } = observed;
   const newer = peers.find(
     (peer) =>
@@ -21,33 +21,33 @@ export function fence(observed: ObservedState): HealOutcome {
       peer.view.clusterId !== me.clusterId,
   );
   if (newer?.kind !== 'up') {
-    if (fencedBy === undefined || fencedBy <= me.generation) return nothing;
-    const seen = `a peer reported a newer configuration (generation ${fencedBy}) with a different cluster ID`;
+    if (fencedBy === undefined || fencedBy <= me.generation) return noAction;
+    const reason = `a peer reported a newer configuration (generation ${fencedBy}) with a different cluster ID`;
     return isStopped(observed)
-      ? block('fence', `${seen}: waiting for the coordinator`)
-      : step('fence', { kind: 'stopEtcd' }, seen, { generation: fencedBy });
+      ? blockOutcome('fence', `${reason}: waiting for the coordinator`)
+      : stepOutcome('fence', { kind: 'stopEtcd' }, reason, { generation: fencedBy });
   }
   const { generation, clusterId } = newer.view;
   const why = `${newer.node} has a newer configuration for cluster ${clusterId} (generation ${generation}), but this node is still configured for cluster ${me.clusterId} (generation ${me.generation})`;
   return isStopped(observed) && fencedBy === generation
-    ? block('fence', `${why}: waiting for the coordinator`)
-    : step('fence', { kind: 'stopEtcd' }, why, { generation });
+    ? blockOutcome('fence', `${why}: waiting for the coordinator`)
+    : stepOutcome('fence', { kind: 'stopEtcd' }, why, { generation });
 }
 
 /**
  * Suspends healing while an operator replaces the cluster's data, because members are expected to look unhealthy during
  * that time.
  */
-export function operation({ me: { underOperation } }: ObservedState): HealOutcome {
-  if (underOperation === undefined) return nothing;
-  return block(
+export function operationInProgressRule({ me: { underOperation } }: ObservedState): HealOutcome {
+  if (underOperation === undefined) return noAction;
+  return blockOutcome(
     'operation',
     `healing is suspended until operation ${underOperation.operation} finishes; if it was interrupted, run: ${underOperation.command}`,
   );
 }
 
 /** Stops etcd if it is running on data from a cluster that has been replaced. The data is kept. */
-export function stopFormer(observed: ObservedState): HealOutcome {
-  if (!hasPreviousClusterData(observed) || isStopped(observed)) return nothing;
-  return step('stopFormer', { kind: 'stopEtcd' }, previousClusterReason(observed));
+export function stopPreviousClusterRule(observed: ObservedState): HealOutcome {
+  if (!hasPreviousClusterData(observed) || isStopped(observed)) return noAction;
+  return stepOutcome('stopFormer', { kind: 'stopEtcd' }, previousClusterReason(observed));
 }

@@ -1,19 +1,19 @@
 /** Tests the rules for a local etcd with intact data. Default values come from testdata/observed-states.ts. */
 import { describe, expect, it } from 'vitest';
-import { conditions } from '../conditions.js';
+import { activeConditions } from '../conditions.js';
 import type { ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
 import {
   cluster,
-  id,
   latency,
   member,
   observed,
   peer,
-  silent,
-  stopped,
+  stoppedState,
+  testMemberId,
+  unreachablePeer,
 } from '../testdata/observed-states.js';
-import { data, me, stepOf, waits } from '../testdata/plan-assertions.js';
+import { dataDirFacts, expectWaiting, localNode, plannedStep } from '../testdata/plan-assertions.js';
 
 describe('a stopped etcd with intact data', () => {
   const lost = { kind: 'unknown', why: 'no leader', answering: 1 } as const;
@@ -29,45 +29,49 @@ describe('a stopped etcd with intact data', () => {
     }) as const;
 
   it("is started after its log position is checked against the peers' records", () => {
-    expect(stepOf(observed(stopped()))).toEqual({ kind: 'checkDisk' });
-    expect(stepOf(observed({ ...stopped(), disk: checked() }))).toEqual({ kind: 'startEtcd' });
+    expect(plannedStep(observed(stoppedState()))).toEqual({ kind: 'checkDisk' });
+    expect(plannedStep(observed({ ...stoppedState(), disk: checked() }))).toEqual({ kind: 'startEtcd' });
   });
 
   it('is started even without quorum', () => {
-    expect(stepOf(observed({ ...stopped(), cluster: lost, disk: checked() }))).toEqual({ kind: 'startEtcd' });
+    expect(plannedStep(observed({ ...stoppedState(), cluster: lost, disk: checked() }))).toEqual({
+      kind: 'startEtcd',
+    });
   });
 
   it('is checked again if the disk check is stale, because a backup may have been restored', () => {
-    expect(stepOf(observed({ ...stopped(), disk: checked({ forMs: 60_000 }) }))).toEqual({
+    expect(plannedStep(observed({ ...stoppedState(), disk: checked({ forMs: 60_000 }) }))).toEqual({
       kind: 'checkDisk',
     });
   });
 
   it('is started despite an unreadable WAL header only if the agent has recorded a WAL for it', () => {
-    const damaged = data({ wal: { kind: 'unreadable', why: 'checksum' } });
-    expect(stepOf(observed({ ...stopped(), data: damaged, disk: checked() }))).toEqual({ kind: 'startEtcd' });
+    const damaged = dataDirFacts({ wal: { kind: 'unreadable', why: 'checksum' } });
+    expect(plannedStep(observed({ ...stoppedState(), data: damaged, disk: checked() }))).toEqual({
+      kind: 'startEtcd',
+    });
     expect(
-      stepOf(observed({ ...stopped(), data: { ...damaged, begunHere: false }, disk: checked() })),
+      plannedStep(observed({ ...stoppedState(), data: { ...damaged, begunHere: false }, disk: checked() })),
     ).toBeUndefined();
   });
 
   it('is left alone if its data directory is inaccessible, which does not count as data loss', () => {
-    const hidden = data({ kind: 'unknown', why: 'no access', wal: { kind: 'none' } });
-    waits(
-      observed({ ...stopped(), data: hidden, durations: { dataGone: 60_000 } }),
+    const hidden = dataDirFacts({ kind: 'unknown', why: 'no access', wal: { kind: 'none' } });
+    expectWaiting(
+      observed({ ...stoppedState(), data: hidden, durations: { dataGone: 60_000 } }),
       /may still contain data/,
     );
-    expect(conditions(observed({ data: hidden }))).not.toContain('dataGone');
+    expect(activeConditions(observed({ data: hidden }))).not.toContain('dataGone');
     const plan = planHeal(observed({ data: hidden }));
     expect(plan.decision).toBeUndefined();
     expect(plan.waiting).toMatchObject([{ rule: 'startEtcd', reason: expect.stringContaining('no access') }]);
   });
 
   describe('when no other agent responds', () => {
-    const alone = (forMs: number, change: Partial<ObservedState> = {}) =>
+    const isolated = (forMs: number, change: Partial<ObservedState> = {}) =>
       observed({
-        ...stopped(),
-        peers: [silent(0), silent(1)],
+        ...stoppedState(),
+        peers: [unreachablePeer(0), unreachablePeer(1)],
         disk: checked(),
         durations: { alone: forMs, unasked: forMs },
         ...change,
@@ -75,17 +79,17 @@ describe('a stopped etcd with intact data', () => {
     const started = { step: { kind: 'startEtcd' }, why: expect.stringContaining('no other agent') };
 
     it('is started after five seconds if the other members have quorum', () => {
-      waits(alone(4_900), /waiting for the other agents.*no agent is responding/);
-      expect(planHeal(alone(5_000)).decision).toMatchObject(started);
+      expectWaiting(isolated(4_900), /waiting for the other agents.*no agent is responding/);
+      expect(planHeal(isolated(5_000)).decision).toMatchObject(started);
     });
 
     it('waits five minutes without quorum, because a stale disk could lose acknowledged writes', () => {
-      waits(alone(299_000, { cluster: lost }), /starts anyway in 1 s.*no agent is responding/);
-      expect(planHeal(alone(300_000, { cluster: lost })).decision).toMatchObject(started);
+      expectWaiting(isolated(299_000, { cluster: lost }), /starts anyway in 1 s.*no agent is responding/);
+      expect(planHeal(isolated(300_000, { cluster: lost })).decision).toMatchObject(started);
     });
 
     it('reports why each agent is unreachable', () => {
-      const { waiting } = planHeal(alone(1, { cluster: lost }));
+      const { waiting } = planHeal(isolated(1, { cluster: lost }));
       expect(waiting.at(-1)).toMatchObject({
         reason: expect.stringContaining('no quorum is reachable'),
         evidence: { etcd0: expect.any(String), etcd1: expect.any(String) },
@@ -93,26 +97,28 @@ describe('a stopped etcd with intact data', () => {
     });
 
     it('is started immediately if there are no peers or all have been removed', () => {
-      expect(stepOf(alone(1, { peers: [], cluster: lost }))).toEqual({ kind: 'startEtcd' });
+      expect(plannedStep(isolated(1, { peers: [], cluster: lost }))).toEqual({ kind: 'startEtcd' });
       const removed = { ...observed().me, unwanted: ['etcd0', 'etcd1'] };
-      expect(stepOf(alone(1, { me: removed, cluster: lost }))).toEqual({ kind: 'startEtcd' });
+      expect(plannedStep(isolated(1, { me: removed, cluster: lost }))).toEqual({ kind: 'startEtcd' });
     });
 
     it('is started as soon as one agent responds, if the other members have quorum', () => {
-      expect(stepOf(alone(1, { peers: [silent(0), peer(1)] }))).toEqual({ kind: 'startEtcd' });
+      expect(plannedStep(isolated(1, { peers: [unreachablePeer(0), peer(1)] }))).toEqual({
+        kind: 'startEtcd',
+      });
     });
   });
 
   describe('when only some other agents respond', () => {
     const withSomePeers = (
-      held: ObservedState['durations'],
+      durations: ObservedState['durations'],
       peers: ObservedState['peers'],
       change: Partial<ObservedState> = {},
-    ) => observed({ ...stopped(), peers, disk: checked(), cluster: lost, durations: held, ...change });
-    const one = [silent(0), peer(1)];
+    ) => observed({ ...stoppedState(), peers, disk: checked(), cluster: lost, durations, ...change });
+    const one = [unreachablePeer(0), peer(1)];
 
     it('waits one minute before starting if it could have formed a quorum with the unreachable nodes', () => {
-      waits(
+      expectWaiting(
         withSomePeers({ unasked: 59_000, someUnasked: 59_000 }, one),
         /starts anyway in 1 s.*waiting for etcd0, which/,
       );
@@ -123,23 +129,26 @@ describe('a stopped etcd with intact data', () => {
     });
 
     it("waits one minute from the first agent's response before starting, and at most five minutes in total", () => {
-      waits(withSomePeers({ unasked: 240_000, someUnasked: 1_000 }, one), /anyway in 59 s/);
-      waits(withSomePeers({ unasked: 299_000, someUnasked: 1_000 }, one), /anyway in 1 s/);
-      expect(stepOf(withSomePeers({ unasked: 300_000, someUnasked: 1_000 }, one))).toEqual({
+      expectWaiting(withSomePeers({ unasked: 240_000, someUnasked: 1_000 }, one), /anyway in 59 s/);
+      expectWaiting(withSomePeers({ unasked: 299_000, someUnasked: 1_000 }, one), /anyway in 1 s/);
+      expect(plannedStep(withSomePeers({ unasked: 300_000, someUnasked: 1_000 }, one))).toEqual({
         kind: 'startEtcd',
       });
     });
 
     it('is started immediately if it cannot have formed a quorum with the unreachable nodes', () => {
-      expect(stepOf(withSomePeers({}, [peer(0), peer(1)]))).toEqual({ kind: 'startEtcd' });
-      const three = [peer(0), peer(1), peer(3), silent(4)];
-      expect(stepOf(withSomePeers({}, three))).toEqual({ kind: 'startEtcd' });
-      waits(withSomePeers({}, [peer(0), peer(1), silent(3), silent(4)]), /waiting for etcd3, etcd4, which/);
+      expect(plannedStep(withSomePeers({}, [peer(0), peer(1)]))).toEqual({ kind: 'startEtcd' });
+      const three = [peer(0), peer(1), peer(3), unreachablePeer(4)];
+      expect(plannedStep(withSomePeers({}, three))).toEqual({ kind: 'startEtcd' });
+      expectWaiting(
+        withSomePeers({}, [peer(0), peer(1), unreachablePeer(3), unreachablePeer(4)]),
+        /waiting for etcd3, etcd4, which/,
+      );
     });
 
     it('does not wait for permanently removed nodes', () => {
       const removed = { ...observed().me, unwanted: ['etcd0'] };
-      expect(stepOf(withSomePeers({}, one, { me: removed }))).toEqual({ kind: 'startEtcd' });
+      expect(plannedStep(withSomePeers({}, one, { me: removed }))).toEqual({ kind: 'startEtcd' });
     });
   });
 
@@ -149,29 +158,34 @@ describe('a stopped etcd with intact data', () => {
       behind: true,
       remembered: { term: '3', index: '500', by: 'etcd0' },
     });
-    expect(planHeal(observed({ ...stopped(), disk })).decision).toMatchObject({
+    expect(planHeal(observed({ ...stoppedState(), disk })).decision).toMatchObject({
       rule: 'rejoinCorrupt',
       step: { kind: 'beginRepair' },
     });
-    waits(
-      observed({ ...stopped(), disk, cluster: lost, peers: [] }),
+    expectWaiting(
+      observed({ ...stoppedState(), disk, cluster: lost, peers: [] }),
       /rejoinCorrupt: .*would discard.*operator must decide/,
     );
-    expect(stepOf(observed({ ...stopped(), disk: checked({ damaged: true }) }))).toEqual({
+    expect(plannedStep(observed({ ...stoppedState(), disk: checked({ damaged: true }) }))).toEqual({
       kind: 'startEtcd',
     });
   });
 
   it('rejoins if its disk was rolled back, or waits for an operator if there is no quorum', () => {
     const disk = checked({ behind: true, remembered: { term: '3', index: '500', by: 'etcd0' } });
-    expect(stepOf(observed({ ...stopped(), disk }))).toEqual({ kind: 'beginRepair', oldId: id(2) });
-    waits(
-      observed({ ...stopped(), disk, cluster: { kind: 'unknown', why: 'no leader', answering: 1 } }),
+    expect(plannedStep(observed({ ...stoppedState(), disk }))).toEqual({
+      kind: 'beginRepair',
+      oldId: testMemberId(2),
+    });
+    expectWaiting(
+      observed({ ...stoppedState(), disk, cluster: { kind: 'unknown', why: 'no leader', answering: 1 } }),
       /rolled back.*operator must decide/,
     );
     // The operator may attach the correct disk in the meantime.
     const old = { ...disk, forMs: 61_000 };
-    expect(stepOf(observed({ ...stopped(), disk: old, cluster: lost }))).toEqual({ kind: 'checkDisk' });
+    expect(plannedStep(observed({ ...stoppedState(), disk: old, cluster: lost }))).toEqual({
+      kind: 'checkDisk',
+    });
   });
 
   it.each<[string, Partial<ObservedState['service']>, RegExp]>([
@@ -189,17 +203,20 @@ describe('a stopped etcd with intact data', () => {
       /in 3 s: the WAL was replaced/,
     ],
   ])('is not started while it is %s', (_, service, reason) => {
-    waits(observed({ ...stopped(service), disk: checked() }), reason);
+    expectWaiting(observed({ ...stoppedState(service), disk: checked() }), reason);
   });
 
   it("is not started on a host that lacks the node's address", () => {
-    waits(observed({ ...stopped(), me: me({ addressHere: false }) }), /wrongAddress: .*10\.0\.0\.2/);
+    expectWaiting(
+      observed({ ...stoppedState(), me: localNode({ addressHere: false }) }),
+      /wrongAddress: .*10\.0\.0\.2/,
+    );
   });
 
   it('is not started if the installed binary skips a minor version', () => {
-    const versionObjection = 'etcd 3.7.4 is installed, and etcd 3.5.30 ran here last';
-    waits(
-      observed({ ...stopped(), disk: checked(), me: me({ versionObjection }) }),
+    const versionBlocker = 'etcd 3.7.4 is installed, and etcd 3.5.30 ran here last';
+    expectWaiting(
+      observed({ ...stoppedState(), disk: checked(), me: localNode({ versionObjection: versionBlocker }) }),
       /3\.5\.30 ran here last/,
     );
   });
@@ -208,58 +225,63 @@ describe('a stopped etcd with intact data', () => {
     const wal = {
       kind: 'present',
       clusterId: 'dddddddddddddddd',
-      memberId: id(2),
+      memberId: testMemberId(2),
     } as unknown as ObservedState['data']['wal'];
-    waits(observed({ ...stopped(), data: data({ wal }) }), /foreignData: .*cluster dddd/);
+    expectWaiting(
+      observed({ ...stoppedState(), data: dataDirFacts({ wal }) }),
+      /foreignData: .*cluster dddd/,
+    );
   });
 
   it('is not started if the data is a copy from another node', () => {
-    const wal = { kind: 'present', clusterId: observed().me.clusterId, memberId: id(1) } as const;
-    waits(observed({ ...stopped(), data: data({ wal }) }), /a copy of that node's data/);
+    const wal = { kind: 'present', clusterId: observed().me.clusterId, memberId: testMemberId(1) } as const;
+    expectWaiting(observed({ ...stoppedState(), data: dataDirFacts({ wal }) }), /a copy of that node's data/);
   });
 
   it("is accepted as this node's member if the data belongs to a member that was added manually for this node", () => {
     const withManualMember = cluster([0, 1], [0, 1], {
       members: [member(0), member(1), member(7, { peerURLs: ['https://10.0.0.2:2380'], node: 'etcd2' })],
     });
-    const wal = { kind: 'present', clusterId: observed().me.clusterId, memberId: id(7) } as const;
-    expect(stepOf(observed({ ...stopped(), cluster: withManualMember, data: data({ wal }) }))).toEqual({
+    const wal = { kind: 'present', clusterId: observed().me.clusterId, memberId: testMemberId(7) } as const;
+    expect(
+      plannedStep(observed({ ...stoppedState(), cluster: withManualMember, data: dataDirFacts({ wal }) })),
+    ).toEqual({
       kind: 'adoptMember',
-      id: id(7),
+      id: testMemberId(7),
     });
   });
 });
 
 describe('a crash-looping etcd', () => {
-  const ends = (corruptInARow: number, code: string) => ({ corruptInARow, code, text: `panic: ${code}` });
-  const crashLooping = stopped({ kind: 'restarting' });
+  const exits = (corruptInARow: number, code: string) => ({ corruptInARow, code, text: `panic: ${code}` });
+  const crashLooping = stoppedState({ kind: 'restarting' });
 
   it('is replaced after three exits with a data corruption error', () => {
-    waits(observed({ ...crashLooping, exits: ends(2, 'walCrc') }), /2 of 3 attempts to start/);
-    expect(stepOf(observed({ ...crashLooping, exits: ends(3, 'walCrc') }))).toEqual({
+    expectWaiting(observed({ ...crashLooping, exits: exits(2, 'walCrc') }), /2 of 3 attempts to start/);
+    expect(plannedStep(observed({ ...crashLooping, exits: exits(3, 'walCrc') }))).toEqual({
       kind: 'beginRepair',
-      oldId: id(2),
+      oldId: testMemberId(2),
     });
   });
 
   it('is replaced after unrecognized errors if inspection finds its files damaged', () => {
-    expect(planHeal(observed({ ...crashLooping, exits: ends(3, 'foundDamaged') })).decision).toMatchObject({
+    expect(planHeal(observed({ ...crashLooping, exits: exits(3, 'foundDamaged') })).decision).toMatchObject({
       rule: 'rejoinCorrupt',
       why: expect.stringContaining('unrecognized error'),
     });
   });
 
   it('is replaced immediately after a tocommit panic, which indicates a lost raft log', () => {
-    expect(stepOf(observed({ ...crashLooping, exits: ends(1, 'tocommit') }))?.kind).toBe('beginRepair');
+    expect(plannedStep(observed({ ...crashLooping, exits: exits(1, 'tocommit') }))?.kind).toBe('beginRepair');
   });
 
   it('is not replaced if it exits for another reason', () => {
-    expect(planHeal(observed({ ...crashLooping, exits: ends(0, '') })).decision).toBeUndefined();
+    expect(planHeal(observed({ ...crashLooping, exits: exits(0, '') })).decision).toBeUndefined();
   });
 });
 
 describe('a running but unresponsive etcd', () => {
-  const silentFor = (ms: number) =>
+  const unresponsiveFor = (ms: number) =>
     ({
       own: { kind: 'silent', why: 'no answer' },
       durations: { silent: ms },
@@ -267,35 +289,38 @@ describe('a running but unresponsive etcd', () => {
     }) as const;
 
   it('is restarted after ten seconds if the other voters have quorum', () => {
-    waits(observed(silentFor(5_000)), /restarted after 10 s/);
-    expect(stepOf(observed(silentFor(11_000)))).toEqual({ kind: 'restartEtcd' });
-    waits(observed({ ...silentFor(11_000), cluster: cluster([0, 1, 2], [0]) }), /1 of 3 voters/);
+    expectWaiting(observed(unresponsiveFor(5_000)), /restarted after 10 s/);
+    expect(plannedStep(observed(unresponsiveFor(11_000)))).toEqual({ kind: 'restartEtcd' });
+    expectWaiting(
+      observed({ ...unresponsiveFor(11_000), cluster: cluster([0, 1, 2], [0]) }),
+      /1 of 3 voters/,
+    );
   });
 
   it('is left running while it still applies writes, and restarted once it does not', () => {
     const progressed = (progressAgeMs: number, syncMs: number) => {
       const own = latency({ figures: { ...latency().figures, syncMs } });
-      return observed({ ...silentFor(60_000), latency: { own, peers: [], progressAgeMs } });
+      return observed({ ...unresponsiveFor(60_000), latency: { own, peers: [], progressAgeMs } });
     };
-    waits(progressed(5_000, 2), /is applying writes/);
-    waits(progressed(25_000, 2_000), /is applying writes/);
-    expect(stepOf(progressed(11_000, 2))).toEqual({ kind: 'restartEtcd' });
-    expect(stepOf(progressed(31_000, 2_000))).toEqual({ kind: 'restartEtcd' });
+    expectWaiting(progressed(5_000, 2), /is applying writes/);
+    expectWaiting(progressed(25_000, 2_000), /is applying writes/);
+    expect(plannedStep(progressed(11_000, 2))).toEqual({ kind: 'restartEtcd' });
+    expect(plannedStep(progressed(31_000, 2_000))).toEqual({ kind: 'restartEtcd' });
   });
 
   describe('after the quorum is lost', () => {
     const noQuorum = { kind: 'unknown', why: 'no leader', answering: 1, reading: 0 } as const;
     const hung = (change: Partial<ObservedState> = {}, ms = 30_000) =>
       observed({
-        ...silentFor(ms),
+        ...unresponsiveFor(ms),
         cluster: noQuorum,
         service: { ...observed().service, hasServed: true },
         ...change,
       });
 
     it('is restarted after thirty seconds', () => {
-      waits(hung({}, 29_000), /restarted after 30 s/);
-      expect(stepOf(hung())).toEqual({ kind: 'restartEtcd' });
+      expectWaiting(hung({}, 29_000), /restarted after 30 s/);
+      expect(plannedStep(hung())).toEqual({ kind: 'restartEtcd' });
     });
 
     it.each<[string, Partial<ObservedState>]>([
@@ -303,52 +328,60 @@ describe('a running but unresponsive etcd', () => {
       ['no member responds to this agent', { cluster: { ...noQuorum, answering: 0 } }],
       ['another member serves reads', { cluster: { ...noQuorum, reading: 1 } }],
       ['the cluster still commits writes', { cluster: { ...noQuorum, quorum: 'committing' } }],
-      ['its WAL is gone', { data: data({ wal: { kind: 'none' } }) }],
+      ['its WAL is gone', { data: dataDirFacts({ wal: { kind: 'none' } }) }],
     ])('is left running if %s', (_, change) => {
-      expect(stepOf(hung(change))).toBeUndefined();
+      expect(plannedStep(hung(change))).toBeUndefined();
     });
   });
 
   it('is not restarted while a peer reports it healthy', () => {
-    const sights = [{ node: 'etcd2', agent: 'up', agentForMs: 1, etcd: 'healthy', etcdForMs: 1 }] as const;
-    waits(
-      observed({ ...silentFor(11_000), peers: [peer(0, { sights: [...sights] }), peer(1)] }),
+    const reachability = [
+      { node: 'etcd2', agent: 'up', agentForMs: 1, etcd: 'healthy', etcdForMs: 1 },
+    ] as const;
+    expectWaiting(
+      observed({ ...unresponsiveFor(11_000), peers: [peer(0, { sights: [...reachability] }), peer(1)] }),
       /etcd0 reports this member as healthy/,
     );
   });
 
   it('is not restarted during defragmentation', () => {
-    waits(observed({ ...silentFor(11_000), data: data({ busy: 'db.tmp.123' }) }), /busy \(db\.tmp\.123\)/);
+    expectWaiting(
+      observed({ ...unresponsiveFor(11_000), data: dataDirFacts({ busy: 'db.tmp.123' }) }),
+      /busy \(db\.tmp\.123\)/,
+    );
   });
 
   it('gets twice as long to respond after each ineffective restart, because it may be replaying a long log', () => {
     const started = (vainRestarts: number, upMs: number) =>
       observed({
-        ...silentFor(11_000),
+        ...unresponsiveFor(11_000),
         service: { ...observed().service, vainRestarts, failedStarts: 9, upMs },
       });
-    expect(stepOf(started(0, 61_000))).toEqual({ kind: 'restartEtcd' });
-    waits(started(1, 100_000), /until it has run for 2 min/);
-    expect(stepOf(started(1, 121_000))).toEqual({ kind: 'restartEtcd' });
-    waits(started(2, 121_000), /run for 4 min/);
-    waits(started(20, 1_900_000), /run for 32 min/);
-    expect(stepOf(started(20, 1_921_000))).toEqual({ kind: 'restartEtcd' });
+    expect(plannedStep(started(0, 61_000))).toEqual({ kind: 'restartEtcd' });
+    expectWaiting(started(1, 100_000), /until it has run for 2 min/);
+    expect(plannedStep(started(1, 121_000))).toEqual({ kind: 'restartEtcd' });
+    expectWaiting(started(2, 121_000), /run for 4 min/);
+    expectWaiting(started(20, 1_900_000), /run for 32 min/);
+    expect(plannedStep(started(20, 1_921_000))).toEqual({ kind: 'restartEtcd' });
   });
 
   it('is not restarted shortly after it started or under disk I/O pressure', () => {
     expect(
-      stepOf(observed({ ...silentFor(11_000), service: { ...observed().service, upMs: 20_000 } })),
+      plannedStep(observed({ ...unresponsiveFor(11_000), service: { ...observed().service, upMs: 20_000 } })),
     ).toBeUndefined();
-    waits(observed({ ...silentFor(11_000), me: me({ ioPressure: 80 }) }), /disk I\/O 80%/);
+    expectWaiting(
+      observed({ ...unresponsiveFor(11_000), me: localNode({ ioPressure: 80 }) }),
+      /disk I\/O 80%/,
+    );
   });
 });
 
 describe("etcd's files", () => {
   it('are restored if damaged, and reported if they cannot be restored', () => {
-    expect(stepOf(observed({ files: { kind: 'damaged', which: ['/etc/etcd/etcd.conf'] } }))).toEqual({
+    expect(plannedStep(observed({ files: { kind: 'damaged', which: ['/etc/etcd/etcd.conf'] } }))).toEqual({
       kind: 'restoreFiles',
     });
-    waits(observed({ ...stopped(), files: { kind: 'lost', why: 'no keys' } }), /no keys/);
+    expectWaiting(observed({ ...stoppedState(), files: { kind: 'lost', why: 'no keys' } }), /no keys/);
   });
 });
 

@@ -2,18 +2,24 @@
  * Rules that start or restart the local etcd and restore its files. Member replacement is handled in
  * rejoin-evidence.ts.
  */
-import { type Evidence, timers, timeText, type WaitName, type WaitRule } from '@etcd-agent/protocol';
+import {
+  type DecisionEvidence,
+  formatDuration,
+  timers,
+  type WaitName,
+  type WaitRule,
+} from '@etcd-agent/protocol';
 import {
   isEtcdRunning,
   isIsolated,
+  isManuallyStopped,
   isStopped,
-  myId,
-  stoppedByHand,
+  localMemberId,
   unreachableQuorumPeers,
 } from '../conditions.js';
 import { guardPromote, guardQuorumWithout } from '../guards/guards.js';
 import type { ObservedState } from '../observed-state.js';
-import { block, type HealOutcome, nothing, report, step } from '../step.js';
+import { blockOutcome, type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
 import { crashCause } from './crash-causes.js';
 
 /** How long the result of a WAL check remains valid. After that, the check is repeated before etcd starts. */
@@ -22,14 +28,14 @@ const comparedMsMax = 10_000;
  * If the cluster has quorum but no other agent is reachable, how long to wait for an agent to respond before starting
  * etcd. A short wait is safe, because the other members already have every committed write.
  */
-const askMsMax = 5_000;
+const peerQueryMsMax = 5_000;
 /**
  * If the cluster has no quorum, how long to wait for other agents to confirm that this member's data is current before
  * starting etcd. A member with stale data could form a quorum with a lagging member, and committed writes would be
  * lost. The timeout allows for hosts that boot minutes apart after a power failure, but does not keep the cluster down
  * indefinitely.
  */
-const unaskedMsMax = 5 * 60_000;
+const unreachablePeersMsMax = 5 * 60_000;
 const backoffMsMax = 60_000;
 /** If I/O pressure exceeds this percentage and etcd is unresponsive, the disk is assumed to be the cause. */
 const ioPressureMax = 60;
@@ -54,10 +60,10 @@ const hangFactorWithoutQuorum = 3;
 const syncsPerProgressMax = 10;
 
 /** Blocks healing if the WAL belongs to another cluster. The agent must neither use nor move that data. */
-export function foreignData({ data, me }: ObservedState): HealOutcome {
-  if (data.wal.kind !== 'present' || data.wal.clusterId === me.clusterId) return nothing;
-  if (me.former.includes(data.wal.clusterId)) return nothing;
-  return block(
+export function foreignDataRule({ data, me }: ObservedState): HealOutcome {
+  if (data.wal.kind !== 'present' || data.wal.clusterId === me.clusterId) return noAction;
+  if (me.former.includes(data.wal.clusterId)) return noAction;
+  return blockOutcome(
     'foreignData',
     `the WAL belongs to cluster ${data.wal.clusterId}, but this node belongs to ${me.clusterId}; inspect the data, then move it aside manually`,
   );
@@ -68,25 +74,25 @@ export function foreignData({ data, me }: ObservedState): HealOutcome {
  * of the member list must confirm that the new member's peer URLs exactly match this node's. This rules out a data
  * directory copied from another node.
  */
-export function adoptMember({ data, me, cluster }: ObservedState): HealOutcome {
-  if (data.wal.kind !== 'present' || data.wal.memberId === me.memberId) return nothing;
-  if (data.wal.clusterId !== me.clusterId) return nothing;
+export function adoptMemberRule({ data, me, cluster }: ObservedState): HealOutcome {
+  if (data.wal.kind !== 'present' || data.wal.memberId === me.memberId) return noAction;
+  if (data.wal.clusterId !== me.clusterId) return noAction;
   const { memberId } = data.wal;
   if (cluster.kind === 'unknown')
-    return block(
+    return blockOutcome(
       'adoptMember',
       `the WAL belongs to member ${memberId}, but the agent expects ${me.memberId}; ${cluster.why}`,
     );
   const entry = cluster.members.find(({ id }) => id === memberId);
-  if (entry === undefined) return nothing;
+  if (entry === undefined) return noAction;
   const same = [...entry.peerURLs].sort().join() === [...me.peerURLs].sort().join();
   return same
-    ? step(
+    ? stepOutcome(
         'adoptMember',
         { kind: 'adoptMember', id: memberId },
         `member ${memberId} is listed with this node's peer URLs`,
       )
-    : block(
+    : blockOutcome(
         'adoptMember',
         `the WAL belongs to member ${memberId} (${entry.node || entry.name}); refusing to start etcd on a copy of that node's data`,
       );
@@ -96,26 +102,30 @@ export function adoptMember({ data, me, cluster }: ObservedState): HealOutcome {
  * Checks that the node's advertised address is assigned to this host. If it is not, the host may be a clone of the real
  * node.
  */
-export function wrongAddress(observed: ObservedState): HealOutcome {
-  if (observed.me.addressHere) return nothing;
+export function wrongAddressRule(observed: ObservedState): HealOutcome {
+  if (observed.me.addressHere) return noAction;
   const reason = `${observed.me.peerURLs.join(', ')} is not an address of this host; the host may be a clone, or its address may have changed`;
-  return isEtcdRunning(observed) ? report('wrongAddress', reason) : block('wrongAddress', reason);
+  return isEtcdRunning(observed)
+    ? reportOutcome('wrongAddress', reason)
+    : blockOutcome('wrongAddress', reason);
 }
 
 /**
  * Restores etcd.conf and the PEM files in /etc/etcd if they differ from the agent's stored copies. Nothing is restored
  * if any of those copies is missing or invalid.
  */
-export function restoreFiles(observed: ObservedState): HealOutcome {
+export function restoreFilesRule(observed: ObservedState): HealOutcome {
   const { files } = observed;
   if (files.kind === 'damaged')
-    return step(
+    return stepOutcome(
       'restoreFiles',
       { kind: 'restoreFiles' },
       `etcd configuration or TLS files differ from the agent's copies: ${files.which.join(', ')}`,
     );
-  if (files.kind === 'intact') return nothing;
-  return isEtcdRunning(observed) ? report('restoreFiles', files.why) : block('restoreFiles', files.why);
+  if (files.kind === 'intact') return noAction;
+  return isEtcdRunning(observed)
+    ? reportOutcome('restoreFiles', files.why)
+    : blockOutcome('restoreFiles', files.why);
 }
 
 /**
@@ -124,75 +134,82 @@ export function restoreFiles(observed: ObservedState): HealOutcome {
  * behind any raft position that an agent has recorded for the member. The agent therefore waits, with a timeout, for
  * its peers to report those positions.
  */
-export function startEtcd(observed: ObservedState): HealOutcome {
+export function startEtcdRule(observed: ObservedState): HealOutcome {
   const { service, data, policy } = observed;
   if (data.kind === 'unknown' && data.begun) {
     const reason = `cannot inspect the data directory, which may still contain data: ${data.why}`;
     return isEtcdRunning(observed)
-      ? report('startEtcd/dataDirUnseen', reason)
-      : block('startEtcd/dataDirUnseen', reason);
+      ? reportOutcome('startEtcd/dataDirUnseen', reason)
+      : blockOutcome('startEtcd/dataDirUnseen', reason);
   }
   // Start etcd even if the WAL header is unreadable. If etcd then exits, its error shows whether a repair is needed.
   const damaged = data.wal.kind === 'unreadable' && data.begunHere;
-  if (!isStopped(observed) || (data.wal.kind !== 'present' && !damaged)) return nothing;
+  if (!isStopped(observed) || (data.wal.kind !== 'present' && !damaged)) return noAction;
   if (data.wal.kind === 'present' && data.wal.memberId !== observed.me.memberId)
-    return block(
+    return blockOutcome(
       'startEtcd',
       `the WAL belongs to member ${data.wal.memberId}, which is not in the member list`,
     );
   if (service.kind === 'missing')
-    return block('startEtcd/noService', 'there is no etcd service on this host');
+    return blockOutcome('startEtcd/noService', 'there is no etcd service on this host');
   if (service.kind === 'masked' || service.enabled === 'no')
-    return block('startEtcd/masked', `etcd.service is ${service.kind === 'masked' ? 'masked' : 'disabled'}`);
-  if (stoppedByHand(observed) && service.forMs < policy.stoppedMs)
-    return block(
+    return blockOutcome(
+      'startEtcd/masked',
+      `etcd.service is ${service.kind === 'masked' ? 'masked' : 'disabled'}`,
+    );
+  if (isManuallyStopped(observed) && service.forMs < policy.stoppedMs)
+    return blockOutcome(
       service.isStopPlanned ? 'startEtcd' : 'startEtcd/stoppedByHand',
-      `etcd was stopped ${service.isStopPlanned ? 'for a planned operation' : 'manually'}; starting it again in ${timeText(policy.stoppedMs - service.forMs)}`,
+      `etcd was stopped ${service.isStopPlanned ? 'for a planned operation' : 'manually'}; starting it again in ${formatDuration(policy.stoppedMs - service.forMs)}`,
       {
         forMs: service.forMs,
       },
     );
-  return startChecked('startEtcd', observed);
+  return startAfterChecks('startEtcd', observed);
 }
 
 /**
  * Starts etcd once the restart backoff has elapsed, the WAL has passed a recent check, and the other agents have
  * responded or timed out. The caller must ensure that etcd is down and that the data belongs to this member.
  */
-export function startChecked(rule: WaitRule, observed: ObservedState): HealOutcome {
+export function startAfterChecks(rule: WaitRule, observed: ObservedState): HealOutcome {
   const { service, disk, peers, me } = observed;
-  if (me.versionObjection !== undefined) return block(`${rule}/versionSkipped`, me.versionObjection);
+  if (me.versionObjection !== undefined) return blockOutcome(`${rule}/versionSkipped`, me.versionObjection);
   // An operator who starts etcd has probably fixed the cause of the failures.
   const skipsBackoff = service.failedStarts === 0 || service.isStartWaiting === true;
   const waitMs = skipsBackoff ? 0 : Math.min(1_000 * 2 ** (service.failedStarts - 1), backoffMsMax);
   // If a start condition failed, etcd did not run, so its log has no reason.
   const why = (service.kind === 'conditionFailed' ? service.detail : observed.exits.text).slice(0, 200);
   if (service.forMs < waitMs)
-    return block(
+    return blockOutcome(
       `${rule}/${crashCause(observed)}`,
-      `etcd failed to start; attempt ${service.failedStarts + 1} in ${timeText(waitMs - service.forMs)}${why === '' ? '' : `: ${why}`}`,
-      whereItSays(observed),
+      `etcd failed to start; attempt ${service.failedStarts + 1} in ${formatDuration(waitMs - service.forMs)}${why === '' ? '' : `: ${why}`}`,
+      logCommandEvidence(observed),
     );
   if (disk.kind === 'notChecked' || disk.forMs > comparedMsMax)
-    return step(rule, { kind: 'checkDisk' }, "checking that this member's WAL has not lost any entries");
+    return stepOutcome(
+      rule,
+      { kind: 'checkDisk' },
+      "checking that this member's WAL has not lost any entries",
+    );
   if (disk.behind)
-    return block(
+    return blockOutcome(
       `${rule}/diskBehind`,
       `${disk.why}, which is behind this member's last recorded raft log position`,
     );
-  const asks = asksOn(observed);
-  if (asks !== undefined)
-    return block(
+  const peerDelay = startDelayForPeers(observed);
+  if (peerDelay !== undefined)
+    return blockOutcome(
       `${rule}/askingOthers`,
-      `etcd starts anyway in ${timeText(asks.forMs)}; waiting for the other agents to rule out stale data (${disk.why}): ${asks.why}`,
+      `etcd starts anyway in ${formatDuration(peerDelay.forMs)}; waiting for the other agents to rule out stale data (${disk.why}): ${peerDelay.why}`,
       Object.fromEntries(
         peers.flatMap((peer) => (peer.kind === 'silent' ? [[peer.node, peer.why.slice(0, 200)]] : [])),
       ),
     );
-  return step(
+  return stepOutcome(
     rule,
     { kind: 'startEtcd' },
-    `${disk.why}, and no agent recorded a later raft log position for this member${notAsked(observed)}`,
+    `${disk.why}, and no agent recorded a later raft log position for this member${unreachablePeersSuffix(observed)}`,
     {
       asked: peers.filter(({ kind }) => kind === 'up').length,
     },
@@ -203,33 +220,35 @@ export function startChecked(rule: WaitRule, observed: ObservedState): HealOutco
  * Returns how much longer to delay starting etcd, and why, or undefined if it can start now. The delay gives the other
  * agents time to report this member's last known raft position.
  */
-function asksOn(observed: ObservedState): { readonly forMs: number; readonly why: string } | undefined {
+function startDelayForPeers(
+  observed: ObservedState,
+): { readonly forMs: number; readonly why: string } | undefined {
   const { cluster, durations } = observed;
   const wait = (forMs: number, why: string) => (forMs > 0 ? { forMs, why } : undefined);
-  const alone = isIsolated(observed);
+  const isolated = isIsolated(observed);
   if (cluster.kind === 'known')
-    return alone ? wait(askMsMax - (durations.alone ?? 0), 'no agent is responding') : undefined;
-  const silent = unreachableQuorumPeers(observed);
-  if (silent.length === 0) return undefined;
+    return isolated ? wait(peerQueryMsMax - (durations.alone ?? 0), 'no agent is responding') : undefined;
+  const unreachable = unreachableQuorumPeers(observed);
+  if (unreachable.length === 0) return undefined;
   // Enforce an overall deadline, so that an intermittently reachable agent cannot extend the wait indefinitely.
-  const inAllMs = unaskedMsMax - (durations.unasked ?? 0);
-  if (alone) return wait(inAllMs, 'no agent is responding, and no quorum is reachable');
+  const inAllMs = unreachablePeersMsMax - (durations.unasked ?? 0);
+  if (isolated) return wait(inAllMs, 'no agent is responding, and no quorum is reachable');
   return wait(
     Math.min(timers.someUnaskedMsMax - (durations.someUnasked ?? 0), inAllMs),
-    `no quorum is reachable; still waiting for ${namesOf(silent)}, which may have a record of this member's latest writes`,
+    `no quorum is reachable; still waiting for ${namesOf(unreachable)}, which may have a record of this member's latest writes`,
   );
 }
 
 /** Returns a message suffix that describes the unreachable agents, or '' if there is nothing to report. */
-function notAsked(observed: ObservedState): string {
+function unreachablePeersSuffix(observed: ObservedState): string {
   const { cluster, durations } = observed;
   const seesQuorum = cluster.kind === 'known';
   if (isIsolated(observed))
-    return `; no other agent could be reached for ${timeText((seesQuorum ? durations.alone : durations.unasked) ?? 0)}`;
-  const silent = seesQuorum ? [] : unreachableQuorumPeers(observed);
-  return silent.length === 0
+    return `; no other agent could be reached for ${formatDuration((seesQuorum ? durations.alone : durations.unasked) ?? 0)}`;
+  const unreachable = seesQuorum ? [] : unreachableQuorumPeers(observed);
+  return unreachable.length === 0
     ? ''
-    : `; ${namesOf(silent)} could not be reached for ${timeText(durations.unasked ?? 0)}`;
+    : `; ${namesOf(unreachable)} could not be reached for ${formatDuration(durations.unasked ?? 0)}`;
 }
 
 function namesOf(peers: ObservedState['peers']): string {
@@ -244,39 +263,48 @@ function namesOf(peers: ObservedState['peers']): string {
  * - No peer reports the member as healthy.
  * - The other voters have quorum without this member, or the quorum is already lost (see `mayRestoreQuorum`).
  */
-export function unhang(observed: ObservedState): HealOutcome {
+export function restartHungEtcdRule(observed: ObservedState): HealOutcome {
   const { durations, policy, service, cluster, me } = observed;
-  const silentMs = durations.silent ?? 0;
+  const unresponsiveMs = durations.silent ?? 0;
   // Back off exponentially, in case etcd just needs more time to replay a large WAL.
   const uptimeMs = policy.hangUptimeMs * 2 ** Math.min(service.vainRestarts, hangDoublingsMax);
-  if (silentMs === 0 || service.upMs < policy.hangUptimeMs) return nothing;
-  if (observed.maintenance?.running === 'defragment') return nothing;
+  if (unresponsiveMs === 0 || service.upMs < policy.hangUptimeMs) return noAction;
+  if (observed.maintenance?.running === 'defragment') return noAction;
   if (isProgressing(observed))
-    return report('unhang', 'etcd responds slowly, but it is applying writes, so it is not restarted', {
-      silentMs,
-    });
-  const seesIt = observed.peers.find(
+    return reportOutcome(
+      'unhang',
+      'etcd responds slowly, but it is applying writes, so it is not restarted',
+      {
+        silentMs: unresponsiveMs,
+      },
+    );
+  const witness = observed.peers.find(
     (peer) =>
       peer.kind === 'up' && peer.view.sights.some(({ node, etcd }) => node === me.node && etcd === 'healthy'),
   );
   const evidence = {
-    silentMs,
+    silentMs: unresponsiveMs,
     upMs: service.upMs,
     ioPressure: me.ioPressure ?? -1,
-    ...whereItSays(observed),
+    ...logCommandEvidence(observed),
   };
   const waits = (why: string, name: WaitName = 'unhang') =>
-    report(name, `etcd is running but has not responded for ${timeText(silentMs)}; ${why}`, evidence);
+    reportOutcome(
+      name,
+      `etcd is running but has not responded for ${formatDuration(unresponsiveMs)}; ${why}`,
+      evidence,
+    );
   // Do not restart etcd if its certificate is unusable, because a restart would not help.
   if (!me.certificate.usable) return waits(me.certificate.why, 'unhang/certificate');
-  if (silentMs < policy.hangMs) return waits(`it will be restarted after ${timeText(policy.hangMs)}`);
+  if (unresponsiveMs < policy.hangMs)
+    return waits(`it will be restarted after ${formatDuration(policy.hangMs)}`);
   if (service.upMs < uptimeMs)
     return waits(
-      `the last restart did not help, so etcd will not be restarted again until it has run for ${timeText(uptimeMs)}`,
+      `the last restart did not help, so etcd will not be restarted again until it has run for ${formatDuration(uptimeMs)}`,
     );
-  if (seesIt !== undefined)
+  if (witness !== undefined)
     return waits(
-      `${seesIt.node} reports this member as healthy, so check the connection from this agent to etcd`,
+      `${witness.node} reports this member as healthy, so check the connection from this agent to etcd`,
     );
   if (observed.data.busy !== '') return waits(`its database is busy (${observed.data.busy})`);
   if ((me.ioPressure ?? 0) > ioPressureMax)
@@ -284,17 +312,17 @@ export function unhang(observed: ObservedState): HealOutcome {
   if (cluster.kind === 'unknown') {
     if (!mayRestoreQuorum(observed)) return waits(cluster.why, 'unhang/quorum');
     const hangMs = policy.hangMs * hangFactorWithoutQuorum;
-    if (silentMs < hangMs)
-      return waits(`the quorum is lost, so it will be restarted after ${timeText(hangMs)}`);
-    const why = `etcd has not responded for ${timeText(silentMs)}, and the other members have no quorum without it`;
-    return step('unhang', { kind: 'restartEtcd' }, why, evidence);
+    if (unresponsiveMs < hangMs)
+      return waits(`the quorum is lost, so it will be restarted after ${formatDuration(hangMs)}`);
+    const why = `etcd has not responded for ${formatDuration(unresponsiveMs)}, and the other members have no quorum without it`;
+    return stepOutcome('unhang', { kind: 'restartEtcd' }, why, evidence);
   }
-  const guard = guardQuorumWithout(cluster, myId(observed));
+  const guard = guardQuorumWithout(cluster, localMemberId(observed));
   if (!guard.ok) return waits(guard.reason);
-  return step(
+  return stepOutcome(
     'unhang',
     { kind: 'restartEtcd' },
-    `etcd has not responded for ${timeText(silentMs)}`,
+    `etcd has not responded for ${formatDuration(unresponsiveMs)}`,
     evidence,
   );
 }
@@ -329,20 +357,20 @@ function mayRestoreQuorum({ cluster, service, data, me }: ObservedState): boolea
  * Reports repeated etcd crashes, or a single crash with a known cause. This rule takes no action, because the service
  * manager restarts etcd and a separate rule handles data corruption.
  */
-export function etcdCrashes(observed: ObservedState): HealOutcome {
+export function etcdCrashesRule(observed: ObservedState): HealOutcome {
   const { crashes, exits, own, service } = observed;
   // Report nothing if etcd got past startup this time, since it may just be waiting for its peers.
-  if (service.kind === 'active' && service.upMs > crashMsMax) return nothing;
+  if (service.kind === 'active' && service.upMs > crashMsMax) return noAction;
   const cause = crashCause(observed);
   if (crashes.inARow === 0 || exits.corruptInARow > 0 || (own.kind === 'answers' && own.healthy))
-    return nothing;
-  if (crashes.inARow < unknownCrashesMin && cause === 'startsFail') return nothing;
+    return noAction;
+  if (crashes.inARow < unknownCrashesMin && cause === 'startsFail') return noAction;
   const times = crashes.inARow === 1 ? 'once' : `${crashes.inARow} times in a row`;
   const words = (crashes.notStarted ?? exits.text).slice(0, 300);
-  return report(
+  return reportOutcome(
     `etcdCrashes/${cause}`,
-    `etcd exited ${times}; next start in ${timeText(crashes.againInMs ?? 0)}; ${words === '' ? 'no reason found in its log yet' : `last log line: ${words}`}`,
-    { ends: crashes.inARow, ...whereItSays(observed) },
+    `etcd exited ${times}; next start in ${formatDuration(crashes.againInMs ?? 0)}; ${words === '' ? 'no reason found in its log yet' : `last log line: ${words}`}`,
+    { ends: crashes.inARow, ...logCommandEvidence(observed) },
   );
 }
 
@@ -350,7 +378,7 @@ export function etcdCrashes(observed: ObservedState): HealOutcome {
  * Returns the command for viewing the etcd log, which the coordinator includes in its advice. The command is omitted if
  * etcd logs to the systemd journal.
  */
-function whereItSays({ service }: ObservedState): Evidence {
+function logCommandEvidence({ service }: ObservedState): DecisionEvidence {
   return service.logCommand === undefined ? {} : { log: service.logCommand };
 }
 
@@ -358,15 +386,15 @@ function whereItSays({ service }: ObservedState): Evidence {
  * Promotes the local member if it was left as a learner, for example after being added manually. It must have been a
  * learner for at least `removedMs`, with no repair in progress.
  */
-export function promoteLearner({ cluster, own, durations, policy }: ObservedState): HealOutcome {
+export function promoteLearnerRule({ cluster, own, durations, policy }: ObservedState): HealOutcome {
   const learnerMs = durations.ownLearner ?? 0;
-  if (cluster.kind === 'unknown' || own.kind !== 'answers' || learnerMs === 0) return nothing;
+  if (cluster.kind === 'unknown' || own.kind !== 'answers' || learnerMs === 0) return noAction;
   const guard = guardPromote(cluster, own.memberId);
   if (learnerMs < policy.removedMs || !guard.ok)
-    return report(
+    return reportOutcome(
       'promoteLearner',
-      `this member is a learner and will be promoted after ${timeText(policy.removedMs)}; ${guard.reason}`,
+      `this member is a learner and will be promoted after ${formatDuration(policy.removedMs)}; ${guard.reason}`,
       { learnerMs },
     );
-  return step('promoteLearner', { kind: 'promote', id: own.memberId }, guard.reason, { learnerMs });
+  return stepOutcome('promoteLearner', { kind: 'promote', id: own.memberId }, guard.reason, { learnerMs });
 }

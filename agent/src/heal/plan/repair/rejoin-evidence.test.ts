@@ -2,50 +2,65 @@
 import { describe, expect, it } from 'vitest';
 import type { ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
-import { cluster, id, member, observed, peer, silent, stopped, wiped } from '../testdata/observed-states.js';
-import { me, stepOf, waits } from '../testdata/plan-assertions.js';
+import {
+  cluster,
+  member,
+  observed,
+  peer,
+  stoppedState,
+  testMemberId,
+  unreachablePeer,
+  wipedState,
+} from '../testdata/observed-states.js';
+import { expectWaiting, localNode, plannedStep } from '../testdata/plan-assertions.js';
 
 describe('missing etcd data on the local node', () => {
   it("triggers a repair of the node's member", () => {
-    expect(planHeal(wiped())).toMatchObject({
-      decision: { rule: 'rejoinDataGone', step: { kind: 'beginRepair', oldId: id(2) } },
+    expect(planHeal(wipedState())).toMatchObject({
+      decision: { rule: 'rejoinDataGone', step: { kind: 'beginRepair', oldId: testMemberId(2) } },
       intent: 'rejoin',
     });
   });
 
   it('triggers a repair even while etcd is still running', () => {
-    const { data: gone, durations } = wiped();
-    expect(stepOf(observed({ data: gone, durations }))).toEqual({ kind: 'beginRepair', oldId: id(2) });
+    const { data: gone, durations } = wipedState();
+    expect(plannedStep(observed({ data: gone, durations }))).toEqual({
+      kind: 'beginRepair',
+      oldId: testMemberId(2),
+    });
   });
 
   it('triggers a repair if an unstarted entry was added manually for this node', () => {
     const added = member(9, { name: '', started: false, node: 'etcd2', peerURLs: ['https://10.0.0.2:2380'] });
     const list = cluster([0, 1], [0, 1], { members: [member(0), member(1), added] });
-    expect(stepOf(wiped({ cluster: list }))).toEqual({ kind: 'beginRepair', oldId: id(2) });
+    expect(plannedStep(wipedState({ cluster: list }))).toEqual({
+      kind: 'beginRepair',
+      oldId: testMemberId(2),
+    });
   });
 
   it('triggers a repair of the current member if etcd runs with a manually replaced member ID', () => {
     const other = member(9, { name: 'etcd2', node: 'etcd2', peerURLs: ['https://10.0.0.2:2380'] });
     const list = cluster([0, 1], [0, 1, 9], { members: [member(0), member(1), other] });
-    const own = { ...observed().own, memberId: id(9) } as ObservedState['own'];
-    const { data: gone, durations } = wiped();
-    expect(stepOf(observed({ data: gone, durations, cluster: list, own }))).toEqual({
+    const own = { ...observed().own, memberId: testMemberId(9) } as ObservedState['own'];
+    const { data: gone, durations } = wipedState();
+    expect(plannedStep(observed({ data: gone, durations, cluster: list, own }))).toEqual({
       kind: 'beginRepair',
-      oldId: id(9),
+      oldId: testMemberId(9),
     });
   });
 
   it('does not trigger a repair immediately after it is detected', () => {
-    waits(wiped({ durations: { dataGone: 300 } }), /missing for 0.3 s/);
+    expectWaiting(wipedState({ durations: { dataGone: 300 } }), /missing for 0.3 s/);
   });
 
   it('requires an operator if the file system has changed, because a volume may be unmounted', () => {
-    waits(wiped({ data: { ...wiped().data, fileSystem: 'other' } }), /accept-disk/);
+    expectWaiting(wipedState({ data: { ...wipedState().data, fileSystem: 'other' } }), /accept-disk/);
   });
 
   it('makes the agent announce to its peers that it will rejoin, but the repair waits while the cluster is unreadable', () => {
-    const state = wiped({ cluster: { kind: 'unknown', why: 'no leader', answering: 2 } });
-    waits(state, /no leader/);
+    const state = wipedState({ cluster: { kind: 'unknown', why: 'no leader', answering: 2 } });
+    expectWaiting(state, /no leader/);
     expect(planHeal(state).intent).toBe('rejoin');
   });
 
@@ -59,13 +74,17 @@ describe('missing etcd data on the local node', () => {
     ['the agent has just started', { watchedMs: 1_000 }, /watched: .* 1 s \(5 s/],
     [
       'the certificate has expired',
-      { me: me({ certificate: { usable: false, why: 'expired' } }) },
+      { me: localNode({ certificate: { usable: false, why: 'expired' } }) },
       /certificate: expired/,
     ],
-    ['disk space is insufficient', { me: me({ freeBytes: 1_000_000 }) }, /room: 977 KiB of disk space free/],
+    [
+      'disk space is insufficient',
+      { me: localNode({ freeBytes: 1_000_000 }) },
+      /room: 977 KiB of disk space free/,
+    ],
     [
       'the node was removed from the topology',
-      { me: me({ unwantedBy: 'generation 7 does not want it' }) },
+      { me: localNode({ unwantedBy: 'generation 7 does not want it' }) },
       /generation 7/,
     ],
     [
@@ -93,7 +112,7 @@ describe('missing etcd data on the local node', () => {
       /notFlapping: .*next repair in 40 s/,
     ],
   ])('is not repaired, and the reason is reported, if %s', (_, change, reason) => {
-    waits(wiped(change), reason);
+    expectWaiting(wipedState(change), reason);
   });
 
   it('requires an operator after three repairs in quick succession', () => {
@@ -103,17 +122,19 @@ describe('missing etcd data on the local node', () => {
       startedMs: now - (minutes - 1) * 60_000 - 120_000,
       endedMs: now - (minutes - 1) * 60_000,
     }));
-    waits(
-      wiped({ history, policy: { ...observed().policy, holdMs: 20 * 60_000 } }),
+    expectWaiting(
+      wipedState({ history, policy: { ...observed().policy, holdMs: 20 * 60_000 } }),
       /notFlapping: .*operator must investigate/,
     );
   });
 
   it('is not repaired on five nodes if an unreachable member would block adding the member again', () => {
     const five = cluster([0, 1, 2, 3, 4], [0, 1, 3]);
-    const peers = [peer(0), peer(1), peer(3), silent(4)];
-    waits(wiped({ cluster: five, peers }), /while etcd4 is not connected.*member remove etcd4/);
-    expect(stepOf(wiped({ cluster: five, peers, me: me({ addNeeds: 'quorum' }) }))?.kind).toBe('beginRepair');
+    const peers = [peer(0), peer(1), peer(3), unreachablePeer(4)];
+    expectWaiting(wipedState({ cluster: five, peers }), /while etcd4 is not connected.*member remove etcd4/);
+    expect(
+      plannedStep(wipedState({ cluster: five, peers, me: localNode({ addNeeds: 'quorum' }) }))?.kind,
+    ).toBe('beginRepair');
   });
 
   it('is not repaired while etcd is stopped manually', () => {
@@ -128,126 +149,132 @@ describe('missing etcd data on the local node', () => {
       vainRestarts: 0,
       hasAnswered: false,
     } as const;
-    waits(wiped({ service: manualStop }), /stopped manually and its WAL is missing/);
+    expectWaiting(wipedState({ service: manualStop }), /stopped manually and its WAL is missing/);
   });
 
   it('makes the agent announce that it will rejoin even right after agent startup, but not while healing is paused', () => {
     const pause = { until: '2026-11-25T13:00:00Z', reason: 'r', by: 'b' };
-    expect(planHeal(wiped({ pause })).intent).toBe('none');
-    expect(planHeal(wiped({ watchedMs: 1_000 })).intent).toBe('rejoin');
+    expect(planHeal(wipedState({ pause })).intent).toBe('none');
+    expect(planHeal(wipedState({ watchedMs: 1_000 })).intent).toBe('rejoin');
   });
 
   it('is repaired on five nodes even if another member also needs to rejoin', () => {
     const five = cluster([0, 1, 2, 3, 4], [0, 1, 3]);
     const peers = [peer(0), peer(1), peer(3), peer(4, { etcd: 'down', intent: 'rejoin' })];
-    expect(stepOf(wiped({ cluster: five, peers }))?.kind).toBe('beginRepair');
+    expect(plannedStep(wipedState({ cluster: five, peers }))?.kind).toBe('beginRepair');
   });
 });
 
 describe('an externally removed member', () => {
   const gone = (change: Partial<ObservedState> = {}) =>
     observed({
-      ...stopped({ kind: 'restarting' }),
+      ...stoppedState({ kind: 'restarting' }),
       cluster: cluster([0, 1], [0, 1]),
       durations: { removed: 61_000 },
       ...change,
     });
 
   it('rejoins after a minute', () => {
-    waits(gone({ durations: { removed: 10_000 } }), /rejoin in 50 s/);
-    expect(stepOf(gone())).toEqual({ kind: 'beginRepair', oldId: id(2) });
+    expectWaiting(gone({ durations: { removed: 10_000 } }), /rejoin in 50 s/);
+    expect(plannedStep(gone())).toEqual({ kind: 'beginRepair', oldId: testMemberId(2) });
   });
 
   it('is stopped and does not rejoin if an operator removed it intentionally', () => {
-    const unwanted = { me: me({ unwantedBy: 'generation 9 does not want this node' }) };
-    expect(stepOf(gone(unwanted))).toEqual({ kind: 'stopEtcd' });
-    waits(gone({ ...unwanted, service: stopped().service }), /removed intentionally: generation 9/);
+    const removed = { me: localNode({ unwantedBy: 'generation 9 does not want this node' }) };
+    expect(plannedStep(gone(removed))).toEqual({ kind: 'stopEtcd' });
+    expectWaiting(
+      gone({ ...removed, service: stoppedState().service }),
+      /removed intentionally: generation 9/,
+    );
   });
 
   it('is stopped and stays stopped if peer agents report it as removed from the topology, even if etcd is unreachable', () => {
     const dropped: Partial<ObservedState> = {
-      me: me({ unwantedBy: 'generation 9 does not want this node' }),
+      me: localNode({ unwantedBy: 'generation 9 does not want this node' }),
       cluster: { kind: 'unknown', why: 'the connection was closed', answering: 0 },
-      peers: [peer(0, { unwanted: [me({}).node] })],
+      peers: [peer(0, { unwanted: [localNode({}).node] })],
     };
-    expect(stepOf(observed(dropped))).toEqual({ kind: 'stopEtcd' });
-    waits(observed({ ...dropped, service: stopped().service }), /removed intentionally/);
+    expect(plannedStep(observed(dropped))).toEqual({ kind: 'stopEtcd' });
+    expectWaiting(observed({ ...dropped, service: stoppedState().service }), /removed intentionally/);
   });
 });
 
 describe('a CORRUPT alarm', () => {
   const alarmed = (change: Partial<ObservedState> = {}) =>
     observed({
-      cluster: cluster([0, 1, 2], [0, 1, 2], { alarms: [{ memberId: id(0), type: 'CORRUPT' }] }),
+      cluster: cluster([0, 1, 2], [0, 1, 2], { alarms: [{ memberId: testMemberId(0), type: 'CORRUPT' }] }),
       ...change,
     });
 
   it('replaces the local member if only its keys differ from those of a quorum', () => {
     const state = alarmed({
-      hashes: { kind: 'differ', others: [id(2)], agreeing: 2 },
+      hashes: { kind: 'differ', others: [testMemberId(2)], agreeing: 2 },
       durations: { hashDiffers: 6_000 },
     });
-    expect(stepOf(state)).toEqual({ kind: 'beginRepair', oldId: id(2) });
+    expect(plannedStep(state)).toEqual({ kind: 'beginRepair', oldId: testMemberId(2) });
   });
 
   it.each<[string, ObservedState['hashes']]>([
-    ['another member differs', { kind: 'differ', others: [id(1)], agreeing: 2 }],
+    ['another member differs', { kind: 'differ', others: [testMemberId(1)], agreeing: 2 }],
     ['there is no majority', { kind: 'unclear', why: 'no quorum of voters has the same keys' }],
   ])('is only reported if %s', (_, hashes) => {
-    waits(alarmed({ hashes, durations: { hashDiffers: 6_000 } }), /corrupt/i);
+    expectWaiting(alarmed({ hashes, durations: { hashDiffers: 6_000 } }), /corrupt/i);
   });
 
   it('is disarmed by a single agent once all hashes match', () => {
     const hashes = { kind: 'equal', voters: 3 } as const;
-    expect(stepOf(alarmed({ hashes }))).toBeUndefined();
-    expect(stepOf(alarmed({ hashes, me: me({ node: 'etcd0' }) }))?.kind).toBe('disarm');
+    expect(plannedStep(alarmed({ hashes }))).toBeUndefined();
+    expect(plannedStep(alarmed({ hashes, me: localNode({ node: 'etcd0' }) }))?.kind).toBe('disarm');
   });
 });
 
 describe('a hash mismatch without an alarm', () => {
   const differing = (others: readonly number[], change: Partial<ObservedState> = {}) =>
     observed({
-      hashes: { kind: 'differ', others: others.map(id), agreeing: 2 },
+      hashes: { kind: 'differ', others: others.map(testMemberId), agreeing: 2 },
       durations: { hashDiffers: 6_000 },
       ...change,
     });
 
   it('is repaired only by the agent of the divergent member', () => {
-    expect(stepOf(differing([2]))).toEqual({ kind: 'beginRepair', oldId: id(2) });
-    waits(differing([1]), /corruptAlarm: the data on .*1 differ/);
+    expect(plannedStep(differing([2]))).toEqual({ kind: 'beginRepair', oldId: testMemberId(2) });
+    expectWaiting(differing([1]), /corruptAlarm: the data on .*1 differ/);
   });
 
   it('is only reported after an alarm during which etcd did not check permissions', () => {
     const divergence = { skipsPermissions: false, isUnverified: true, revisions: undefined };
-    waits(differing([2], { divergence }), /membersDiverged: the data on .*2 differs/);
+    expectWaiting(differing([2], { divergence }), /membersDiverged: the data on .*2 differs/);
     const verified = { ...divergence, isUnverified: false };
-    expect(stepOf(differing([2], { divergence: verified }))).toMatchObject({ kind: 'beginRepair' });
+    expect(plannedStep(differing([2], { divergence: verified }))).toMatchObject({ kind: 'beginRepair' });
   });
 
   it('is not repaired if the other voters lack quorum or the member could not be added again', () => {
-    waits(differing([2], { cluster: cluster([0, 1, 2], [0, 2]) }), /quorum: 1 of 3/);
+    expectWaiting(differing([2], { cluster: cluster([0, 1, 2], [0, 2]) }), /quorum: 1 of 3/);
     const five = cluster([0, 1, 2, 3, 4], [0, 1, 2, 3]);
-    waits(
-      differing([2], { cluster: five, peers: [peer(0), peer(1), peer(3), silent(4)] }),
+    expectWaiting(
+      differing([2], { cluster: five, peers: [peer(0), peer(1), peer(3), unreachablePeer(4)] }),
       /forecast: .*etcd4/,
     );
   });
 
   it('requires an operator if no quorum has matching hashes', () => {
-    waits(observed({ hashes: { kind: 'unclear', why: 'a person must choose' } }), /a person must choose/);
+    expectWaiting(
+      observed({ hashes: { kind: 'unclear', why: 'a person must choose' } }),
+      /a person must choose/,
+    );
   });
 });
 
 describe('a reinstalled host', () => {
   const fresh = (inactive: number) =>
-    wiped({
-      data: { ...wiped().data, begun: false, begunHere: false, fileSystem: 'neverSeen' },
-      me: me({ replaces: id(2) }),
-      durations: { [`inactive:${id(2)}`]: inactive },
+    wipedState({
+      data: { ...wipedState().data, begun: false, begunHere: false, fileSystem: 'neverSeen' },
+      me: localNode({ replaces: testMemberId(2) }),
+      durations: { [`inactive:${testMemberId(2)}`]: inactive },
     });
 
   it('replaces its previous member once that member has been inactive for long enough', () => {
-    waits(fresh(3_000), /two hosts with the same name/);
-    expect(stepOf(fresh(11_000))).toEqual({ kind: 'beginRepair', oldId: id(2) });
+    expectWaiting(fresh(3_000), /two hosts with the same name/);
+    expect(plannedStep(fresh(11_000))).toEqual({ kind: 'beginRepair', oldId: testMemberId(2) });
   });
 });

@@ -4,28 +4,28 @@
  * has raised an alarm or has logged an unrecognized error.
  */
 import { type MemberId, quorum } from '@etcd-agent/etcd';
-import { type Evidence, timeText, type WaitRule } from '@etcd-agent/protocol';
+import { type DecisionEvidence, formatDuration, type WaitRule } from '@etcd-agent/protocol';
 import {
   hasCorruptAlarm,
   hasPreviousClusterData,
+  isManuallyStopped,
   isStopped,
-  myId,
+  localMemberId,
   previousClusterReason,
-  stoppedByHand,
 } from '../conditions.js';
-import { countsWithout, ownEntry } from '../guards/guards.js';
+import { localMemberEntry, voterCountsWithout } from '../guards/guards.js';
 import type { ObservedState } from '../observed-state.js';
-import { block, type HealOutcome, nothing, report, step } from '../step.js';
-import { undecidedDifference } from './divergence-rules.js';
+import { blockOutcome, type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
+import { unresolvedDivergence } from './divergence-rules.js';
 
 export interface RejoinEvidence {
   readonly kind: 'evidence';
   readonly oldId: MemberId;
   readonly why: string;
-  readonly evidence: Evidence;
+  readonly evidence: DecisionEvidence;
   /**
    * True if a CORRUPT alarm is blocking writes. The repair then runs without the cluster lock and skips
-   * `guardForecast`, because the cluster is unusable until the member is repaired.
+   * `guardMemberReAdd`, because the cluster is unusable until the member is repaired.
    */
   readonly alarmed: boolean;
 }
@@ -36,13 +36,13 @@ export const corruptExitsMin = 3;
 /**
  * How often to recheck a WAL that was found to be out of date, in case an operator has since attached the correct disk.
  */
-const readAgainMs = 60_000;
+const rereadMs = 60_000;
 
 type RejoinRule = Extract<WaitRule, `rejoin${string}` | 'replaceMember'>;
 
 /** The rejoin rules by name, in evaluation order. */
 export const rejoinRules: Readonly<Record<RejoinRule, (observed: ObservedState) => RejoinFinding>> = {
-  rejoinFormer,
+  rejoinFormer: rejoinFromPreviousCluster,
   rejoinMisled,
   rejoinReplaced,
   rejoinDataGone,
@@ -57,13 +57,14 @@ export const rejoinRules: Readonly<Record<RejoinRule, (observed: ObservedState) 
  * Triggers a rejoin if this node missed a cluster restore, that is, if the cluster ID in its WAL is one that the member
  * spec lists as a previous ID. The rejoin starts only after etcd has stopped.
  */
-function rejoinFormer(observed: ObservedState): RejoinFinding {
-  if (!hasPreviousClusterData(observed)) return nothing;
+function rejoinFromPreviousCluster(observed: ObservedState): RejoinFinding {
+  if (!hasPreviousClusterData(observed)) return noAction;
   const why = previousClusterReason(observed);
   const { me, cluster } = observed;
-  if (!isStopped(observed)) return block('rejoinFormer', `${why}; waiting for etcd to exit`);
-  if (me.unwantedBy !== undefined) return block('rejoinFormer/wanted', `${why}; ${me.unwantedBy}`);
-  if (cluster.kind === 'unknown') return block('rejoinFormer/quorum', `${why}; ${cluster.why}`, {}, true);
+  if (!isStopped(observed)) return blockOutcome('rejoinFormer', `${why}; waiting for etcd to exit`);
+  if (me.unwantedBy !== undefined) return blockOutcome('rejoinFormer/wanted', `${why}; ${me.unwantedBy}`);
+  if (cluster.kind === 'unknown')
+    return blockOutcome('rejoinFormer/quorum', `${why}; ${cluster.why}`, {}, true);
   const oldId = memberToReplace(observed);
   return oldId === undefined ? twoHosts(observed, 'rejoinFormer') : found(oldId, why, {});
 }
@@ -74,7 +75,7 @@ function rejoinFormer(observed: ObservedState): RejoinFinding {
  */
 function rejoinMisled({ data, me }: ObservedState): RejoinFinding {
   const { wal } = data;
-  if (!data.begunForOther || wal.kind !== 'present' || wal.clusterId !== me.clusterId) return nothing;
+  if (!data.begunForOther || wal.kind !== 'present' || wal.clusterId !== me.clusterId) return noAction;
   const why = `etcd was started with an empty data directory to join a different cluster, but joined this cluster as existing member ${wal.memberId} instead`;
   return found(wal.memberId, why, {});
 }
@@ -85,19 +86,19 @@ function rejoinMisled({ data, me }: ObservedState): RejoinFinding {
  */
 function rejoinReplaced({ me, data, durations, cluster, policy }: ObservedState): RejoinFinding {
   const id = me.replaces;
-  if (id === undefined || data.begunHere || data.wal.kind !== 'none') return nothing;
+  if (id === undefined || data.begunHere || data.wal.kind !== 'none') return noAction;
   if (data.content || data.kind === 'unknown')
-    return block(
+    return blockOutcome(
       'rejoinReplaced',
       `the data directory is not empty: ${data.why || 'it contains files that this agent did not create'}`,
     );
-  if (cluster.kind === 'unknown') return block('rejoinReplaced/quorum', cluster.why, {}, true);
+  if (cluster.kind === 'unknown') return blockOutcome('rejoinReplaced/quorum', cluster.why, {}, true);
   const inList = cluster.members.some((member) => member.id === id);
   const inactiveMs = durations[`inactive:${id}`] ?? 0;
   if (inList && inactiveMs < policy.replaceMs) {
-    return block(
+    return blockOutcome(
       'rejoinReplaced',
-      `member ${id} must be inactive for ${timeText(policy.replaceMs)} before this host can replace it; if it still responds, check for two hosts with the same name`,
+      `member ${id} must be inactive for ${formatDuration(policy.replaceMs)} before this host can replace it; if it still responds, check for two hosts with the same name`,
       { inactiveMs },
       true,
     );
@@ -112,9 +113,9 @@ function rejoinReplaced({ me, data, durations, cluster, policy }: ObservedState)
 function rejoinDataGone(observed: ObservedState): RejoinFinding {
   const { durations, policy, data, service } = observed;
   const goneMs = durations.dataGone ?? 0;
-  if (goneMs === 0 || data.kind === 'unknown') return nothing;
+  if (goneMs === 0 || data.kind === 'unknown') return noAction;
   if (data.fileSystem !== 'same') {
-    return block(
+    return blockOutcome(
       'newDisk',
       data.fileSystem === 'other'
         ? (data.walDisk?.unmounted ??
@@ -124,13 +125,18 @@ function rejoinDataGone(observed: ObservedState): RejoinFinding {
   }
   const oldId = memberToReplace(observed);
   if (oldId === undefined) return twoHosts(observed, 'rejoinDataGone');
-  if (stoppedByHand(observed) && service.forMs < policy.stoppedMs)
-    return block(
+  if (isManuallyStopped(observed) && service.forMs < policy.stoppedMs)
+    return blockOutcome(
       'rejoinDataGone',
-      `etcd was stopped manually and its WAL is missing; checking again in ${timeText(policy.stoppedMs - service.forMs)}`,
+      `etcd was stopped manually and its WAL is missing; checking again in ${formatDuration(policy.stoppedMs - service.forMs)}`,
     );
   if (goneMs < policy.evidenceMs)
-    return block('rejoinDataGone', `the WAL has been missing for ${timeText(goneMs)}`, { goneMs }, true);
+    return blockOutcome(
+      'rejoinDataGone',
+      `the WAL has been missing for ${formatDuration(goneMs)}`,
+      { goneMs },
+      true,
+    );
   return found(oldId, 'the WAL is missing from the data directory', { goneMs, service: service.kind });
 }
 
@@ -147,7 +153,7 @@ function rejoinCorrupt(observed: ObservedState): RejoinFinding {
   if (disk.kind === 'checked' && disk.behind && disk.damaged)
     return rejoinBehind('rejoinCorrupt', observed, disk);
   const enough = exits.code === 'tocommit' ? 1 : corruptExitsMin;
-  if (exits.corruptInARow === 0 || service.kind === 'active') return nothing;
+  if (exits.corruptInARow === 0 || service.kind === 'active') return noAction;
   const oldId = memberToReplace(observed);
   if (oldId === undefined) return twoHosts(observed, 'rejoinCorrupt');
   const evidence = {
@@ -157,7 +163,7 @@ function rejoinCorrupt(observed: ObservedState): RejoinFinding {
     text: exits.text.slice(0, 300),
   };
   if (exits.corruptInARow < enough)
-    return report(
+    return reportOutcome(
       'rejoinCorrupt',
       `${exits.corruptInARow} of ${enough} attempts to start etcd failed with: ${exits.text.slice(0, 200)}`,
       evidence,
@@ -192,7 +198,7 @@ function rejoinRolledBack(observed: ObservedState): RejoinFinding {
       'the data belongs to the member ID that this node had before its last repair',
       {},
     );
-  if (disk.kind !== 'checked' || !disk.behind) return nothing;
+  if (disk.kind !== 'checked' || !disk.behind) return noAction;
   return rejoinBehind('rejoinRolledBack', observed, disk);
 }
 
@@ -206,8 +212,8 @@ function rejoinBehind(
   { position, remembered, why: end, damaged, forMs }: Extract<ObservedState['disk'], { kind: 'checked' }>,
 ): RejoinFinding {
   const { cluster } = observed;
-  if (isStopped(observed) && forMs > readAgainMs)
-    return step(rule, { kind: 'checkDisk' }, 'rechecking the last WAL position');
+  if (isStopped(observed) && forMs > rereadMs)
+    return stepOutcome(rule, { kind: 'checkDisk' }, 'rechecking the last WAL position');
   const evidence = {
     term: position?.term ?? '',
     index: position?.index ?? '',
@@ -220,17 +226,17 @@ function rejoinBehind(
       ? ''
       : `, but ${remembered.by} previously saw this member at index ${remembered.index}`;
   const why = `${end}${others}: ${damaged ? 'etcd would discard the remaining entries' : 'the disk was rolled back'}`;
-  const id = myId(observed);
+  const id = localMemberId(observed);
   if (cluster.kind === 'unknown')
-    return block(
+    return blockOutcome(
       `${rule}/diskBehind`,
       `${why}; etcd will not be started while the other members lack quorum, so an operator must decide how to recover`,
       evidence,
       true,
     );
-  const { n, healthy } = countsWithout(cluster, id);
+  const { n, healthy } = voterCountsWithout(cluster, id);
   if (healthy < quorum(n))
-    return block(
+    return blockOutcome(
       `${rule}/diskBehind`,
       `${why}; only ${healthy} of ${n} voters are healthy without this member`,
       evidence,
@@ -246,18 +252,18 @@ function rejoinBehind(
 function rejoinRemoved(observed: ObservedState): RejoinFinding {
   const { durations, policy, me } = observed;
   const removedMs = durations.removed ?? 0;
-  if (removedMs === 0 && !isDropped(observed)) return nothing;
-  const id = myId(observed);
+  if (removedMs === 0 && !isDropped(observed)) return noAction;
+  const id = localMemberId(observed);
   if (me.unwantedBy !== undefined) {
     // etcd exits if its member has been removed. Stop the service so that it does not restart in a loop.
-    if (!isStopped(observed)) return step('rejoinRemoved', { kind: 'stopEtcd' }, me.unwantedBy);
-    return block('rejoinRemoved/wanted', `member ${id} was removed intentionally: ${me.unwantedBy}`);
+    if (!isStopped(observed)) return stepOutcome('rejoinRemoved', { kind: 'stopEtcd' }, me.unwantedBy);
+    return blockOutcome('rejoinRemoved/wanted', `member ${id} was removed intentionally: ${me.unwantedBy}`);
   }
   if (removedMs < policy.removedMs) {
     const inMs = policy.removedMs - removedMs;
-    return report(
+    return reportOutcome(
       'rejoinRemoved',
-      `member ${id} is no longer in the member list; this node will rejoin in ${timeText(inMs)}`,
+      `member ${id} is no longer in the member list; this node will rejoin in ${formatDuration(inMs)}`,
       {
         removedMs,
       },
@@ -286,24 +292,24 @@ function isDropped({ me, cluster, peers }: ObservedState): boolean {
  */
 function rejoinHashDiffers(observed: ObservedState): RejoinFinding {
   const { hashes, durations, policy, cluster } = observed;
-  if (undecidedDifference(observed) !== undefined) return nothing;
+  if (unresolvedDivergence(observed) !== undefined) return noAction;
   const alarmed = hasCorruptAlarm(cluster);
   // Report a mismatch even though the comparison of all voters was inconclusive. Without an alarm, all voters are
   // compared only after two members have been found to differ.
   if (hashes.kind === 'unclear' && !alarmed)
-    return report('corruptAlarm', `the data differs between members; ${hashes.why}`);
-  if (hashes.kind !== 'differ') return nothing;
-  const id = myId(observed);
+    return reportOutcome('corruptAlarm', `the data differs between members; ${hashes.why}`);
+  if (hashes.kind !== 'differ') return noAction;
+  const id = localMemberId(observed);
   const [other, ...more] = hashes.others;
   if (other !== id || more.length > 0)
-    return report(
+    return reportOutcome(
       'corruptAlarm',
       `the data on ${hashes.others.join(', ')} differs from the data on ${hashes.agreeing} other members`,
     );
   const differsMs = durations.hashDiffers ?? 0;
   const evidence = { agreeing: hashes.agreeing, differsMs };
   if (differsMs < policy.evidenceMs)
-    return report(
+    return reportOutcome(
       'rejoinHashDiffers',
       `this member's data differs from the data on ${hashes.agreeing} other members`,
       evidence,
@@ -317,8 +323,8 @@ function rejoinHashDiffers(observed: ObservedState): RejoinFinding {
 /** Triggers a repair if an operator has requested that this member be replaced. */
 function replaceMember(observed: ObservedState): RejoinFinding {
   const { order } = observed;
-  if (order === undefined) return nothing;
-  return found(myId(observed), `requested by ${order.by}`, {});
+  if (order === undefined) return noAction;
+  return found(localMemberId(observed), `requested by ${order.by}`, {});
 }
 
 /**
@@ -329,8 +335,8 @@ function replaceMember(observed: ObservedState): RejoinFinding {
  * is the local etcd or has been inactive for `replaceMs`. Otherwise, the result is undefined.
  */
 function memberToReplace(observed: ObservedState): MemberId | undefined {
-  const id = myId(observed);
-  const entry = observed.cluster.kind === 'known' ? ownEntry(observed.cluster, observed) : undefined;
+  const id = localMemberId(observed);
+  const entry = observed.cluster.kind === 'known' ? localMemberEntry(observed.cluster, observed) : undefined;
   if (entry === undefined || entry.id === id || !entry.started || entry.role === 'learner') return id;
   // If the unexpected member ID belongs to the running local etcd, an operator must have replaced the member manually
   // before the data was lost.
@@ -341,12 +347,12 @@ function memberToReplace(observed: ObservedState): MemberId | undefined {
 }
 
 function twoHosts(observed: ObservedState, rule: WaitRule): HealOutcome {
-  return block(
+  return blockOutcome(
     `${rule}/twoHosts`,
-    `a member other than ${myId(observed)} has started with this node's peer URL; check for two hosts with the same name`,
+    `a member other than ${localMemberId(observed)} has started with this node's peer URL; check for two hosts with the same name`,
   );
 }
 
-function found(oldId: MemberId, why: string, evidence: Evidence): RejoinEvidence {
+function found(oldId: MemberId, why: string, evidence: DecisionEvidence): RejoinEvidence {
   return { kind: 'evidence', oldId, why, evidence, alarmed: false };
 }

@@ -1,20 +1,20 @@
 import { expect, it } from 'vitest';
 import type { ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
-import { cluster, id, observed } from '../testdata/observed-states.js';
+import { cluster, observed, testMemberId } from '../testdata/observed-states.js';
 
 type Wrong = Extract<ObservedState['rows'], { kind: 'wrong' }>;
 
 function wrong(change: Partial<Wrong>, more: Partial<ObservedState> = {}): ObservedState {
   return observed({
-    rows: { kind: 'wrong', learners: [id(1)], former: [], writes: true, ...change },
+    rows: { kind: 'wrong', learners: [testMemberId(1)], former: [], writes: true, ...change },
     durations: { rowsWrong: 5_000 },
     ...more,
   });
 }
 
 it("a voter that etcd's database persistently records as a learner has its member record rewritten", () => {
-  expect(planHeal(wrong({})).decision?.step).toEqual({ kind: 'writeRow', id: id(1) });
+  expect(planHeal(wrong({})).decision?.step).toEqual({ kind: 'writeRow', id: testMemberId(1) });
   expect(planHeal(wrong({}, { durations: { rowsWrong: 200 } }))).toMatchObject({
     decision: undefined,
     waiting: [],
@@ -22,9 +22,9 @@ it("a voter that etcd's database persistently records as a learner has its membe
 });
 
 it("stale records of removed members in etcd's database are cleared by rewriting a voter's record", () => {
-  expect(planHeal(wrong({ learners: [], former: [id(7)] })).decision?.step).toEqual({
+  expect(planHeal(wrong({ learners: [], former: [testMemberId(7)] })).decision?.step).toEqual({
     kind: 'writeRow',
-    id: id(0),
+    id: testMemberId(0),
   });
 });
 

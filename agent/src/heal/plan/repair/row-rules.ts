@@ -7,7 +7,7 @@
  * removed members to reappear.
  */
 import type { ObservedState } from '../observed-state.js';
-import { type HealOutcome, nothing, report, step } from '../step.js';
+import { type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
 
 /**
  * Grace period before incorrect member records in etcd's database are repaired. It is well above etcd's 100 ms commit
@@ -19,9 +19,9 @@ const wrongMsMin = 3_000;
  * Repairs the member records in etcd's database once they have been incorrect for `wrongMsMin`. The agent updates a
  * voter with its existing peer URLs, which leaves the membership unchanged but makes etcd rewrite the records.
  */
-export function memberRows({ rows, cluster, durations, journal }: ObservedState): HealOutcome {
-  if (rows.kind !== 'wrong' || cluster.kind === 'unknown' || journal !== undefined) return nothing;
-  if ((durations.rowsWrong ?? 0) < wrongMsMin) return nothing;
+export function memberRecordsRule({ rows, cluster, durations, journal }: ObservedState): HealOutcome {
+  if (rows.kind !== 'wrong' || cluster.kind === 'unknown' || journal !== undefined) return noAction;
+  if ((durations.rowsWrong ?? 0) < wrongMsMin) return noAction;
   const { learners, former, writes } = rows;
   const what = [
     ...(learners.length === 0 ? [] : [`voters ${learners.join(', ')} as learners`]),
@@ -35,8 +35,8 @@ export function memberRows({ rows, cluster, durations, journal }: ObservedState)
     cluster.members.find(({ id, role }) => role === 'voter' && learners.includes(id)) ??
     cluster.members.find(({ role }) => role === 'voter');
   return writes && voter !== undefined
-    ? step('memberRows', { kind: 'writeRow', id: voter.id }, why, evidence)
-    : report(
+    ? stepOutcome('memberRows', { kind: 'writeRow', id: voter.id }, why, evidence)
+    : reportOutcome(
         'memberRows',
         `${why}; an upgrade to etcd 3.6 would fail or reinstate this outdated membership`,
         evidence,

@@ -1,16 +1,16 @@
 /** Observed state fixtures. The default is three healthy etcd 3.5 voters, as seen by the agent on etcd2. */
 import type { MemberId } from '@etcd-agent/etcd';
 import { healingPolicySchema, type MemberLatency, type PeerView } from '@etcd-agent/protocol';
-import type { Journal } from '../../../host/state/journal.js';
+import type { RepairJournal } from '../../../host/state/journal.js';
 import type { ClusterFacts, ClusterMember, ObservedState, PeerFacts } from '../observed-state.js';
 
-export const id = (digit: number) => `000000000000000${digit}` as MemberId;
+export const testMemberId = (digit: number) => `000000000000000${digit}` as MemberId;
 export const clusterId = 'c000000000000000' as ObservedState['me']['clusterId'];
-const bootstrapId = '5f0d8a52-9d0e-4c3f-8f3e-3a0f5e1c2b7a';
+const incarnationId = '5f0d8a52-9d0e-4c3f-8f3e-3a0f5e1c2b7a';
 
 export function member(node: number, change: Partial<ClusterMember> = {}): ClusterMember {
   return {
-    id: id(node),
+    id: testMemberId(node),
     name: `etcd${node}`,
     node: `etcd${node}`,
     peerURLs: [`https://10.0.0.${node}:2380`],
@@ -21,22 +21,22 @@ export function member(node: number, change: Partial<ClusterMember> = {}): Clust
   };
 }
 
-export type Known = Extract<ClusterFacts, { kind: 'known' }>;
+export type KnownCluster = Extract<ClusterFacts, { kind: 'known' }>;
 
 /** A cluster of `nodes` in which only the `healthy` ones respond. The local node is etcd2. */
 export function cluster(
   nodes: readonly number[],
   healthy: readonly number[],
-  change: Partial<Known> = {},
-): Known {
+  change: Partial<KnownCluster> = {},
+): KnownCluster {
   const members = nodes.map((node) => member(node));
   return {
     kind: 'known',
     members,
-    healthy: healthy.map(id),
+    healthy: healthy.map(testMemberId),
     lists: healthy.filter((node) => node !== 2).length,
     inSomeList: members.map((each) => each.id),
-    leader: id(healthy[0] ?? 0),
+    leader: testMemberId(healthy[0] ?? 0),
     leaderDbBytes: 20_480,
     leaderIndex: '100',
     alarms: [],
@@ -52,10 +52,10 @@ export function peer(node: number, change: Partial<PeerView> = {}): PeerFacts {
     view: {
       node: `etcd${node}`,
       generation: 1,
-      bootstrapId,
+      bootstrapId: incarnationId,
       clusterId,
       unwanted: [],
-      memberId: id(node),
+      memberId: testMemberId(node),
       etcd: 'healthy',
       etcdForMs: 60_000,
       intent: 'none',
@@ -67,7 +67,7 @@ export function peer(node: number, change: Partial<PeerView> = {}): PeerFacts {
   };
 }
 
-export const silent = (node: number): PeerFacts => ({
+export const unreachablePeer = (node: number): PeerFacts => ({
   node: `etcd${node}`,
   kind: 'silent',
   forMs: 60_000,
@@ -99,11 +99,11 @@ export function observed(change: Partial<ObservedState> = {}): ObservedState {
     me: {
       node: 'etcd2',
       generation: 1,
-      bootstrapId,
+      bootstrapId: incarnationId,
       clusterId,
       former: [],
       underOperation: undefined,
-      memberId: id(2),
+      memberId: testMemberId(2),
       peerURLs: ['https://10.0.0.2:2380'],
       learners: true,
       addNeeds: 'everyVoter',
@@ -133,7 +133,7 @@ export function observed(change: Partial<ObservedState> = {}): ObservedState {
       why: '',
       content: true,
       dir: { dev: 1, ino: 2 },
-      wal: { kind: 'present', clusterId, memberId: id(2) },
+      wal: { kind: 'present', clusterId, memberId: testMemberId(2) },
       begun: true,
       begunHere: true,
       begunForOther: false,
@@ -145,9 +145,9 @@ export function observed(change: Partial<ObservedState> = {}): ObservedState {
     files: { kind: 'intact' },
     own: {
       kind: 'answers',
-      memberId: id(2),
+      memberId: testMemberId(2),
       clusterId,
-      leader: id(0),
+      leader: testMemberId(0),
       isLearner: false,
       healthy: true,
       appliedIndex: '100',
@@ -171,7 +171,7 @@ export function observed(change: Partial<ObservedState> = {}): ObservedState {
   };
 }
 
-export const stopped = (
+export const stoppedState = (
   change: Partial<ObservedState['service']> = {},
 ): Pick<ObservedState, 'service' | 'own' | 'cluster'> => ({
   service: {
@@ -191,15 +191,15 @@ export const stopped = (
 });
 
 /** A state in which etcd was killed and its data directory has been missing long enough to trigger a repair. */
-export const wiped = (change: Partial<ObservedState> = {}): ObservedState =>
+export const wipedState = (change: Partial<ObservedState> = {}): ObservedState =>
   observed({
-    ...stopped({ kind: 'conditionFailed' }),
+    ...stoppedState({ kind: 'conditionFailed' }),
     data: { ...observed().data, kind: 'missing', content: false, dir: undefined, wal: { kind: 'none' } },
     durations: { dataGone: 5_000, notRunning: 5_000 },
     ...change,
   });
 
-export function journal(change: Partial<Journal> = {}): Journal {
+export function journal(change: Partial<RepairJournal> = {}): RepairJournal {
   return {
     schema: 1,
     id: '0c3f9f5e-6a5b-4d0e-9b0a-1d2e3f4a5b6c',
@@ -207,9 +207,9 @@ export function journal(change: Partial<Journal> = {}): Journal {
     why: 'the WAL is gone',
     startedAt: '2026-11-25T11:59:00Z',
     stage: 'begun',
-    bootstrapId,
+    bootstrapId: incarnationId,
     clusterId,
-    oldId: id(2),
+    oldId: testMemberId(2),
     condemned: { path: '/var/lib/etcd/default.etcd', dev: 1, ino: 2 },
     quarantines: [],
     joining: false,

@@ -4,21 +4,21 @@ import type { ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
 import { observed } from './observed-states.js';
 
-export const stepOf = (seen: ObservedState) => planHeal(seen).decision?.step;
-const reasonsOf = (seen: ObservedState) =>
-  planHeal(seen)
+export const plannedStep = (state: ObservedState) => planHeal(state).decision?.step;
+const reasonsOf = (state: ObservedState) =>
+  planHeal(state)
     .waiting.map(({ rule, reason }) => `${rule}: ${reason}`)
     .join('\n');
-export const data = (change: Partial<ObservedState['data']>): ObservedState['data'] => ({
+export const dataDirFacts = (change: Partial<ObservedState['data']>): ObservedState['data'] => ({
   ...observed().data,
   ...change,
 });
-export const me = (change: Partial<ObservedState['me']>): ObservedState['me'] => ({
+export const localNode = (change: Partial<ObservedState['me']>): ObservedState['me'] => ({
   ...observed().me,
   ...change,
 });
 
-export function waits(seen: ObservedState, reason: RegExp): void {
-  expect(stepOf(seen)).toBeUndefined();
-  expect(reasonsOf(seen)).toMatch(reason);
+export function expectWaiting(state: ObservedState, reason: RegExp): void {
+  expect(plannedStep(state)).toBeUndefined();
+  expect(reasonsOf(state)).toMatch(reason);
 }

@@ -2,7 +2,7 @@
 import type { DependentUnit } from '@etcd-agent/platform';
 import { dependentStartMsMax } from '@etcd-agent/protocol';
 
-export type Phase =
+export type DependentUnitPhase =
   /** The stop of etcd should not have reached it. If it has stopped cleanly, an operator wanted that. */
   | 'unaffected'
   /** systemd has stopped it, or may have. */
@@ -13,7 +13,7 @@ export type Phase =
   | 'started'
   | 'failed';
 
-type Facts = Pick<DependentUnit, 'state' | 'activeMs' | 'restarts' | 'hasStartedAfterEtcd'>;
+type UnitFacts = Pick<DependentUnit, 'state' | 'activeMs' | 'restarts' | 'hasStartedAfterEtcd'>;
 
 /** A simple service counts as active at once, so it must stay active for this long. */
 const settleMs = 5_000;
@@ -25,7 +25,11 @@ const watchMs = 120_000;
 const stoppedReportMs = 60_000;
 
 /** Returns the next phase of a unit that has been in `phase` for `forMs`, or `done` if it needs no more attention. */
-export function nextPhase(phase: Phase, forMs: number, unit: Facts): Phase | 'done' {
+export function nextDependentUnitPhase(
+  phase: DependentUnitPhase,
+  forMs: number,
+  unit: UnitFacts,
+): DependentUnitPhase | 'done' {
   const { state, activeMs, restarts, hasStartedAfterEtcd } = unit;
   if (state === 'masked') return 'done';
   const isStable = state === 'running' && activeMs >= (restarts > 0 ? settleAfterCrashMs : settleMs);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { explainPackageFailure, packageChoice, packagePrograms, packageSteps } from './packages.js';
+import { explainPackageFailure, packageChoice, packageManagerPaths, packageSteps } from './packages.js';
 
-const choose = (osRelease: string, programs: readonly string[] = packagePrograms) =>
+const choose = (osRelease: string, programs: readonly string[] = packageManagerPaths) =>
   packageChoice({ osRelease, programs, systemd: true });
 
 describe('package manager selection', () => {
@@ -25,8 +25,8 @@ describe('package manager selection', () => {
   });
 
   it.each([
-    ['an unknown system', 'ID=alpine\n', packagePrograms],
-    ['no os-release', '', packagePrograms],
+    ['an unknown system', 'ID=alpine\n', packageManagerPaths],
+    ['no os-release', '', packageManagerPaths],
     ['Debian without apt', 'ID=debian\n', []],
     ['RHEL without dnf or yum', 'ID=rhel\n', ['/usr/bin/apt-get']],
   ])('reports why no package manager is available with %s', (_name, osRelease, programs) => {
@@ -34,7 +34,7 @@ describe('package manager selection', () => {
   });
 
   it('reports that package installation requires systemd', () => {
-    const choice = packageChoice({ osRelease: 'ID=debian\n', programs: packagePrograms, systemd: false });
+    const choice = packageChoice({ osRelease: 'ID=debian\n', programs: packageManagerPaths, systemd: false });
     expect(choice).toMatchObject({
       kind: 'unavailable',
       why: expect.stringContaining('needs systemd'),

@@ -2,19 +2,19 @@
  * Selects the package manager and etcd packages for this host, defines their commands and diagnoses their failures. The
  * commands are hard-coded and never include input received over the network.
  */
-import type { PackageChoice } from '@etcd-agent/protocol';
+import type { EtcdPackageChoice } from '@etcd-agent/protocol';
 
 interface HostPackages {
   /** Contents of /etc/os-release. */
   readonly osRelease: string;
-  /** The paths in `packagePrograms` that exist on this host. */
+  /** The paths in `packageManagerPaths` that exist on this host. */
   readonly programs: readonly string[];
   /** Whether systemd is available to run commands outside the agent's unit. */
   readonly systemd: boolean;
 }
 
 /** Package manager executables to look for. */
-export const packagePrograms = ['/usr/bin/apt-get', '/usr/bin/dnf', '/usr/bin/yum'] as const;
+export const packageManagerPaths = ['/usr/bin/apt-get', '/usr/bin/dnf', '/usr/bin/yum'] as const;
 
 /**
  * etcd package names by package manager. apt needs two packages, because Debian ships the server and etcdctl
@@ -22,7 +22,7 @@ export const packagePrograms = ['/usr/bin/apt-get', '/usr/bin/dnf', '/usr/bin/yu
  */
 const packagesOf = { apt: ['etcd-server', 'etcd-client'], dnf: ['etcd'], yum: ['etcd'] } as const;
 
-export function packageChoice({ osRelease, programs, systemd }: HostPackages): PackageChoice {
+export function packageChoice({ osRelease, programs, systemd }: HostPackages): EtcdPackageChoice {
   if (!systemd)
     return unavailable(
       'the agent needs systemd to run a package manager, but systemd is not in use on this host',
@@ -51,7 +51,7 @@ function valuesOf(osRelease: string, key: string): string[] {
   return value.toLowerCase().split(/\s+/).filter(Boolean);
 }
 
-function unavailable(why: string): PackageChoice {
+function unavailable(why: string): EtcdPackageChoice {
   return { kind: 'unavailable', why };
 }
 
@@ -71,7 +71,7 @@ export interface PackageStep {
   readonly mayFail: boolean;
 }
 
-export type Manager = 'apt' | 'dnf' | 'yum';
+export type PackageManager = 'apt' | 'dnf' | 'yum';
 
 const minute = 60_000;
 /**
@@ -114,7 +114,7 @@ const aptUpdate: PackageStep = {
   mayFail: true,
 };
 
-const installs: Readonly<Record<Manager, PackageStep>> = {
+const installs: Readonly<Record<PackageManager, PackageStep>> = {
   apt: {
     name: 'etcd-agent-apt-install',
     argv: [
@@ -143,7 +143,7 @@ const installs: Readonly<Record<Manager, PackageStep>> = {
 };
 
 /** Returns the steps in execution order. `interrupted` means that the previous attempt to install etcd did not finish. */
-export function packageSteps(manager: Manager, interrupted: boolean): PackageStep[] {
+export function packageSteps(manager: PackageManager, interrupted: boolean): PackageStep[] {
   if (manager !== 'apt') return [installs[manager]];
   return [...(interrupted ? [aptConfigureAll] : []), aptUpdate, installs.apt];
 }

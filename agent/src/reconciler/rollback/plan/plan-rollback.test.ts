@@ -1,8 +1,13 @@
 import { expect, it } from 'vitest';
-import { type cluster, id, observed, stopped } from '../../../heal/plan/testdata/observed-states.js';
-import { canServe, planRollback, type TrialFacts } from './plan-rollback.js';
+import {
+  type cluster,
+  observed,
+  stoppedState,
+  testMemberId,
+} from '../../../heal/plan/testdata/observed-states.js';
+import { type ConfigTrialFacts, canServe, planRollback } from './plan-rollback.js';
 
-const facts = (change: Partial<TrialFacts>): TrialFacts => ({
+const facts = (change: Partial<ConfigTrialFacts>): ConfigTrialFacts => ({
   observed: observed(),
   failingMs: 0,
   databaseBytes: 0,
@@ -13,18 +18,18 @@ const facts = (change: Partial<TrialFacts>): TrialFacts => ({
 });
 const crashing = (inARow: number, code = 'flags', corruptInARow = 0) =>
   observed({
-    ...stopped({ kind: 'restarting' }),
+    ...stoppedState({ kind: 'restarting' }),
     crashes: { inARow, notStarted: undefined, againInMs: 100 },
     exits: { corruptInARow, code, text: 'bad value' },
   });
 const full = observed({
   cluster: {
     ...(observed().cluster as ReturnType<typeof cluster>),
-    alarms: [{ type: 'NOSPACE', memberId: id(1) }],
+    alarms: [{ type: 'NOSPACE', memberId: testMemberId(1) }],
   },
 });
 
-it.each<[string, Partial<TrialFacts>, RegExp]>([
+it.each<[string, Partial<ConfigTrialFacts>, RegExp]>([
   ['repeated exits', { observed: crashing(2) }, /bad value/],
   ['a member that serves no write', { failingMs: 600_000 }, /not served a write/],
   ['an alarm after the quota was lowered', { observed: full, lowersQuota: true }, /NOSPACE/],
@@ -32,7 +37,7 @@ it.each<[string, Partial<TrialFacts>, RegExp]>([
   expect(planRollback(facts(change))).toMatch(reason);
 });
 
-it.each<[string, Partial<TrialFacts>]>([
+it.each<[string, Partial<ConfigTrialFacts>]>([
   ['a single kill', { observed: crashing(1) }],
   ['unreachable peers', { observed: crashing(3, 'peersUnreachable') }],
   ['damaged data', { observed: crashing(3, 'boltFault', 3) }],

@@ -1,12 +1,12 @@
 /** Decides whether a new configuration has failed on this node and should be rolled back. */
 import { isOlderMinor, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { WaitCause } from '@etcd-agent/protocol';
-import { loadMsPerByte, timeText } from '@etcd-agent/protocol';
+import { dbLoadMsPerByte, formatDuration } from '@etcd-agent/protocol';
 import { isEtcdRunning } from '../../../heal/plan/conditions.js';
 import type { ObservedState } from '../../../heal/plan/observed-state.js';
 import { crashCause } from '../../../heal/plan/repair/crash-causes.js';
 
-export interface TrialFacts {
+export interface ConfigTrialFacts {
   /** The state observed after etcd was started with the new configuration. */
   readonly observed: ObservedState;
   /**
@@ -43,13 +43,13 @@ const servesMsMin = 20_000;
 const clusterCauses: readonly WaitCause[] = ['wanted', 'noPeer', 'otherMembers'];
 
 /** Returns the reason to roll back the new configuration, or undefined to keep it for now. */
-export function planRollback(facts: TrialFacts): string | undefined {
+export function planRollback(facts: ConfigTrialFacts): string | undefined {
   const { observed, hasPreviousAddress, versions } = facts;
   if (!hasPreviousAddress) return undefined;
   if (versions !== undefined && !isReversible(versions)) return undefined;
   if (observed.me.underOperation !== undefined)
     return crashesOnRestoredData(observed) ? crashReason(facts) : undefined;
-  return crashReason(facts) ?? quotaReason(facts) ?? stallReason(facts);
+  return crashReason(facts) ?? quotaRollbackReason(facts) ?? stallReason(facts);
 }
 
 /**
@@ -71,15 +71,15 @@ export function canServe(observed: ObservedState): boolean {
 }
 
 /** Returns a reason to roll back if the change lowered the database quota and triggered a NOSPACE alarm. */
-export function quotaReason({
+export function quotaRollbackReason({
   observed: { cluster },
   lowersQuota,
-}: Pick<TrialFacts, 'observed' | 'lowersQuota'>): string | undefined {
+}: Pick<ConfigTrialFacts, 'observed' | 'lowersQuota'>): string | undefined {
   const isFull = cluster.kind === 'known' && cluster.alarms.some(({ type }) => type === 'NOSPACE');
   return lowersQuota && isFull ? 'etcd raised the NOSPACE alarm after the quota was lowered' : undefined;
 }
 
-function crashReason({ observed, versions }: TrialFacts): string | undefined {
+function crashReason({ observed, versions }: ConfigTrialFacts): string | undefined {
   const { service, crashes, exits } = observed;
   const isCrashing =
     service.kind === 'failed' || (service.kind === 'restarting' && crashes.inARow >= crashesMin);
@@ -98,9 +98,13 @@ function crashesOnRestoredData({ data: { wal }, me, crashes }: ObservedState): b
   return wal.kind === 'present' && wal.clusterId === me.clusterId && crashes.inARow >= crashesMin;
 }
 
-function stallReason({ observed: { policy }, failingMs, databaseBytes }: TrialFacts): string | undefined {
-  const limitMs = Math.max(servesMsMin, policy.hangUptimeMs) + databaseBytes * loadMsPerByte;
-  return failingMs > limitMs ? `etcd has not served a write for ${timeText(failingMs)}` : undefined;
+function stallReason({
+  observed: { policy },
+  failingMs,
+  databaseBytes,
+}: ConfigTrialFacts): string | undefined {
+  const limitMs = Math.max(servesMsMin, policy.hangUptimeMs) + databaseBytes * dbLoadMsPerByte;
+  return failingMs > limitMs ? `etcd has not served a write for ${formatDuration(failingMs)}` : undefined;
 }
 
 /**

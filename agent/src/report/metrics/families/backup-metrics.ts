@@ -4,17 +4,17 @@ import { areUploadsOverdue, assessSnapshots } from '../../../backup/snapshots/pl
 import {
   currentAssessment,
   isMemberExpected,
-  type MetricFacts,
-  type Metrics,
-  type Series,
-  seconds,
-  type Value,
+  type MetricInputs,
+  type MetricSeries,
+  type MetricTable,
+  type MetricValue,
+  msToSeconds,
 } from './facts.js';
 
-export function backupMetrics(facts: MetricFacts): Metrics {
+export function backupMetrics(facts: MetricInputs): MetricTable {
   const { spec, snapshot, uploads, now } = facts;
   const policy = isMemberExpected(facts) ? spec.snapshots : undefined;
-  const byLocation = (local: Value, offsite: Value): Series[] =>
+  const byLocation = (local: MetricValue, offsite: MetricValue): MetricSeries[] =>
     policy === undefined
       ? []
       : [
@@ -27,14 +27,14 @@ export function backupMetrics(facts: MetricFacts): Metrics {
     ? Math.max(0, now.getTime() - Date.parse(uploads.newest.takenAt))
     : undefined;
   return {
-    snapshot_interval_seconds: ['The interval of scheduled snapshots.', seconds(policy?.everyMs)],
+    snapshot_interval_seconds: ['The interval of scheduled snapshots.', msToSeconds(policy?.everyMs)],
     snapshot_schedule_age_seconds: [
       "Time since this node's configuration last changed, which starts the grace period for snapshots.",
-      policy && seconds(unchangedMs(facts)),
+      policy && msToSeconds(unchangedMs(facts)),
     ],
     snapshot_age_seconds: [
       'Age of the newest snapshot that this node has verified (local) or uploaded (offsite).',
-      byLocation(seconds(snapshot.ageMs), seconds(uploadedMs)),
+      byLocation(msToSeconds(snapshot.ageMs), msToSeconds(uploadedMs)),
     ],
     snapshot_failing: [
       "Whether this node's last snapshot (local) or upload (offsite) failed.",
@@ -46,7 +46,7 @@ export function backupMetrics(facts: MetricFacts): Metrics {
     ],
     archive_lag_seconds: [
       "Age of the oldest write that is not yet in this node's log archive or, with S3, in the bucket.",
-      seconds(archive?.lagMs),
+      msToSeconds(archive?.lagMs),
     ],
     archive_unrestorable: [
       "Whether this node's log archive has no base snapshot or failed its last test replay.",
@@ -55,7 +55,7 @@ export function backupMetrics(facts: MetricFacts): Metrics {
   };
 }
 
-export function overdueBackups(facts: MetricFacts): Record<'local' | 'offsite', boolean | undefined> {
+export function overdueBackups(facts: MetricInputs): Record<'local' | 'offsite', boolean | undefined> {
   const { spec, snapshot, uploads, now } = facts;
   const everyMs = spec.snapshots?.everyMs ?? Number.POSITIVE_INFINITY;
   const observed = currentAssessment(facts)?.observed;
@@ -67,6 +67,6 @@ export function overdueBackups(facts: MetricFacts): Record<'local' | 'offsite', 
   };
 }
 
-function unchangedMs({ now, specChangedMs }: MetricFacts): number | undefined {
+function unchangedMs({ now, specChangedMs }: MetricInputs): number | undefined {
   return specChangedMs === undefined ? undefined : Math.max(0, now.getTime() - specChangedMs);
 }

@@ -1,16 +1,22 @@
 /** Metrics about the cluster as this agent sees it, and about the local member. */
-import { countVoters, effectiveQuota, verdictOf } from '@etcd-agent/etcd';
+import { countVoters, effectiveQuota, evaluateHealth } from '@etcd-agent/etcd';
 import { classifyExpiry } from '@etcd-agent/pki';
 import { isArchiveDegraded } from '@etcd-agent/protocol';
 import { overdueBackups } from './backup-metrics.js';
-import { currentAssessment, isMemberExpected, type MetricFacts, type Metrics, seconds } from './facts.js';
+import {
+  currentAssessment,
+  isMemberExpected,
+  type MetricInputs,
+  type MetricTable,
+  msToSeconds,
+} from './facts.js';
 import { certificateLifetimes } from './node-metrics.js';
 
-type Current = NonNullable<MetricFacts['assessment']>;
+type Current = NonNullable<MetricInputs['assessment']>;
 
 const states = { healthy: 'ok', degraded: 'degraded', no_quorum: 'noQuorum' } as const;
 
-export function clusterMetrics(facts: MetricFacts): Metrics {
+export function clusterMetrics(facts: MetricInputs): MetricTable {
   const { spec, assessment, now } = facts;
   const current = currentAssessment(facts);
   const health = current && clusterHealth(facts, current);
@@ -21,9 +27,12 @@ export function clusterMetrics(facts: MetricFacts): Metrics {
   return {
     observation_timestamp_seconds: [
       'When the agent last observed the cluster.',
-      seconds(assessment && now.getTime() - assessment.ageMs),
+      msToSeconds(assessment && now.getTime() - assessment.ageMs),
     ],
-    observation_age_seconds: ['Time since the agent last observed the cluster.', seconds(assessment?.ageMs)],
+    observation_age_seconds: [
+      'Time since the agent last observed the cluster.',
+      msToSeconds(assessment?.ageMs),
+    ],
     member_expected: ['Whether this node should run a member.', isMemberExpected(facts)],
     member_healthy: [
       'Whether the local member serves linearizable reads.',
@@ -76,15 +85,15 @@ export function clusterMetrics(facts: MetricFacts): Metrics {
     database_quota_bytes: ['The configured database quota.', current && effectiveQuota(spec.etcd)],
     clock_offset_seconds: [
       "The other node's clock minus this node's clock.",
-      facts.offsets.map(({ peer, offsetMs }) => [{ peer }, seconds(offsetMs)]),
+      facts.offsets.map(({ peer, offsetMs }) => [{ peer }, msToSeconds(offsetMs)]),
     ],
   };
 }
 
 /** Applies the definition of health that `coordinator status` uses to what this agent knows. */
-function clusterHealth(facts: MetricFacts, current: Current) {
+function clusterHealth(facts: MetricInputs, current: Current) {
   const { cluster, peers, me } = current.observed;
-  const wanted = facts.spec.agents.map(({ name }) => name).filter((name) => !me.unwanted.includes(name));
+  const desired = facts.spec.agents.map(({ name }) => name).filter((name) => !me.unwanted.includes(name));
   const health = (isHealthy: boolean) => (isHealthy ? 'healthy' : 'unhealthy');
   // Without a member list, for example while it changes, every node counts as a voter.
   const members =
@@ -94,23 +103,23 @@ function clusterHealth(facts: MetricFacts, current: Current) {
           role,
           health: health(cluster.healthy.includes(id)),
         }))
-      : wanted.map((node) => ({ node, role: 'voter', health: health(serves(current, node)) }));
-  const counts = countVoters(wanted.length, members);
-  const verdict = verdictOf({
+      : desired.map((node) => ({ node, role: 'voter', health: health(serves(current, node)) }));
+  const counts = countVoters(desired.length, members);
+  const verdict = evaluateHealth({
     bootstrapped: true,
     isOnlySlow: cluster.kind === 'unknown' && cluster.quorum !== undefined,
     counts,
-    anyAnswers: true,
-    allAgents: peers.every(({ node, kind }) => kind === 'up' || !wanted.includes(node)),
-    missing: wanted.filter((name) => !members.some(({ node, role }) => node === name && role === 'voter'))
+    anyResponds: true,
+    allAgents: peers.every(({ node, kind }) => kind === 'up' || !desired.includes(node)),
+    missing: desired.filter((name) => !members.some(({ node, role }) => node === name && role === 'voter'))
       .length,
     alarms: cluster.kind === 'known' ? cluster.alarms : [],
     diskSpaceLow: current.plan.waiting.some(({ rule }) => rule === 'lowDiskSpace'),
     anySlow: current.observed.latency.own.slow !== null,
     snapshotsOverdue: Object.values(overdueBackups(facts)).includes(true),
     archiveDegraded: facts.archive !== undefined && isArchiveDegraded(facts.archive),
-    certificateEnds: [...certificateLifetimes(facts).values()].some((life) =>
-      ['urgent', 'expired'].includes(classifyExpiry(life, facts.now)),
+    hasUrgentCertificate: [...certificateLifetimes(facts).values()].some((validity) =>
+      ['urgent', 'expired'].includes(classifyExpiry(validity, facts.now)),
     ),
   });
   return { counts, verdict };

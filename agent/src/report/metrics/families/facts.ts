@@ -2,17 +2,17 @@
 import type { CertificateLifetime } from '@etcd-agent/pki';
 import type {
   ArchiveStatus,
+  HealingPause,
   MemberSpec,
   NodeObservation,
-  Pause,
   UploadStatus,
-  Waiting,
+  WaitReason,
 } from '@etcd-agent/protocol';
-import type { Assessment } from '../../../heal/assessment.js';
+import type { HealAssessment } from '../../../heal/assessment.js';
 
-export const volumes = ['data', 'wal', 'snapshots', 'state'] as const;
+export const monitoredVolumes = ['data', 'wal', 'snapshots', 'state'] as const;
 
-export interface MetricFacts {
+export interface MetricInputs {
   readonly now: Date;
   readonly agent: {
     readonly version: string;
@@ -22,13 +22,13 @@ export interface MetricFacts {
   };
   readonly spec: MemberSpec;
   readonly assessment:
-    | (Pick<Assessment, 'observation' | 'observed' | 'plan'> & { readonly ageMs: number })
+    | (Pick<HealAssessment, 'observation' | 'observed' | 'plan'> & { readonly ageMs: number })
     | undefined;
   /** The waits of the loop that maintains local files. */
-  readonly localWaits: readonly Waiting[];
+  readonly localWaits: readonly WaitReason[];
   readonly counters: Readonly<Record<string, number>>;
   /** The stored pause, which may have expired. */
-  readonly pause: Pause | undefined;
+  readonly pause: HealingPause | undefined;
   readonly isChangePlanned: boolean;
   readonly isDefragmenting: boolean;
   readonly restart: NodeObservation['pendingRestart'];
@@ -46,32 +46,34 @@ export interface MetricFacts {
   readonly load: { readonly perCpu: number; readonly cpus: number; readonly busyRatio: number } | undefined;
   readonly disks: { readonly reads: number; readonly writes: number } | undefined;
   readonly space: readonly {
-    readonly volume: (typeof volumes)[number];
+    readonly volume: (typeof monitoredVolumes)[number];
     readonly sizeBytes: number;
     readonly availableBytes: number;
   }[];
 }
 
 /** Booleans become 0 or 1. A series whose value is undefined is omitted. */
-export type Value = number | boolean | undefined;
-export type Series = readonly [labels: Readonly<Record<string, string>>, value: Value];
+export type MetricValue = number | boolean | undefined;
+export type MetricSeries = readonly [labels: Readonly<Record<string, string>>, value: MetricValue];
 
 /** Metrics by name, without the prefix. A name that ends in `_total` is a counter. */
-export type Metrics = Readonly<Record<string, readonly [help: string, values: Value | readonly Series[]]>>;
+export type MetricTable = Readonly<
+  Record<string, readonly [help: string, values: MetricValue | readonly MetricSeries[]]>
+>;
 
-export function seconds(ms: number | null | undefined): number | undefined {
+export function msToSeconds(ms: number | null | undefined): number | undefined {
   return ms === null || ms === undefined ? undefined : Math.round(ms) / 1_000;
 }
 
 /** The healer normally observes every few seconds. An older observation means that its loop is blocked. */
 const observationMsMax = 120_000;
 
-export function isMemberExpected({ spec, assessment }: MetricFacts): boolean {
+export function isMemberExpected({ spec, assessment }: MetricInputs): boolean {
   return !spec.unwanted.includes(spec.node) && assessment?.observed.me.unwantedBy === undefined;
 }
 
 /** Returns undefined if the observation is too old, or if this node has been removed from the cluster. */
-export function currentAssessment(facts: MetricFacts): MetricFacts['assessment'] {
+export function currentAssessment(facts: MetricInputs): MetricInputs['assessment'] {
   const { assessment } = facts;
   return assessment !== undefined && assessment.ageMs <= observationMsMax && isMemberExpected(facts)
     ? assessment

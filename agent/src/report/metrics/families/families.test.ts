@@ -6,15 +6,15 @@ import type { ObservedState } from '../../../heal/plan/observed-state.js';
 import { planHeal } from '../../../heal/plan/plan-heal.js';
 import {
   cluster,
-  id,
   latency,
   member,
   observed,
   peer,
-  silent,
+  testMemberId,
+  unreachablePeer,
 } from '../../../heal/plan/testdata/observed-states.js';
 import { renderMetrics } from '../render.js';
-import type { MetricFacts } from './facts.js';
+import type { MetricInputs } from './facts.js';
 import { allMetrics, metricFamilies } from './families.js';
 
 const hourMs = 3_600_000;
@@ -42,7 +42,7 @@ function assessment(change: Partial<ObservedState> = {}, serving = [1, 2, 3], ag
   };
 }
 
-function facts(change: Partial<MetricFacts> = {}): MetricFacts {
+function facts(change: Partial<MetricInputs> = {}): MetricInputs {
   return {
     ...{ now, spec, assessment: assessment(), localWaits: [], counters: {}, offsets: [], space: [] },
     ...{ pause: undefined, restart: undefined, uploads: undefined, certificates: [] },
@@ -62,7 +62,7 @@ function facts(change: Partial<MetricFacts> = {}): MetricFacts {
 }
 
 /** Returns the samples by name and label values, such as `cluster_health healthy`. */
-function metrics(change: Partial<MetricFacts> = {}): Record<string, number> {
+function metrics(change: Partial<MetricInputs> = {}): Record<string, number> {
   return Object.fromEntries(
     metricFamilies(facts(change)).flatMap(({ name, samples }) =>
       samples.map(({ labels, value }) => [
@@ -79,7 +79,7 @@ const learner = [member(1), member(2), member(3, { role: 'learner' })];
 test.each([
   ['every member is healthy', assessment(), 'healthy', 1],
   ['a member is down', assessment({ cluster: cluster([1, 2, 3], [1, 2]) }), 'degraded', 0],
-  ['an agent is down', assessment({ peers: [peer(1), silent(3)] }), 'degraded', 1],
+  ['an agent is down', assessment({ peers: [peer(1), unreachablePeer(3)] }), 'degraded', 1],
   [
     'a node is a learner',
     assessment({ cluster: cluster([1, 2, 3], [1, 2], { members: learner }) }),
@@ -89,7 +89,7 @@ test.each([
   [
     'an alarm is active',
     assessment({
-      cluster: cluster([1, 2, 3], [1, 2, 3], { alarms: [{ type: 'NOSPACE', memberId: id(1) }] }),
+      cluster: cluster([1, 2, 3], [1, 2, 3], { alarms: [{ type: 'NOSPACE', memberId: testMemberId(1) }] }),
     }),
     'degraded',
     1,
@@ -159,14 +159,14 @@ test('the first of several CA certificates to expire is reported, and degrades t
 
 test('the metrics report snapshots as overdue only if no node has a recent one, assuming an unreachable node may have one', () => {
   const none = peer(1, { snapshotAgeMs: null });
-  const overdue = (peers: ObservedState['peers'], change: Partial<MetricFacts> = {}) =>
+  const overdue = (peers: ObservedState['peers'], change: Partial<MetricInputs> = {}) =>
     metrics({ spec: scheduled, assessment: assessment({ peers }), ...change })['snapshot_overdue local'];
   const old = [none, peer(3, { snapshotAgeMs: 3 * hourMs })];
   expect(overdue(old)).toBe(1);
   expect(overdue(old, { specChangedMs: ago(1).getTime() })).toBe(0);
   expect(overdue([none, peer(3, { snapshotAgeMs: hourMs })])).toBe(0);
-  expect(overdue([none, silent(3)])).toBe(0);
-  expect(overdue([none, silent(3)], { snapshot: { ageMs: null, isFailing: true } })).toBe(1);
+  expect(overdue([none, unreachablePeer(3)])).toBe(0);
+  expect(overdue([none, unreachablePeer(3)], { snapshot: { ageMs: null, isFailing: true } })).toBe(1);
 });
 
 test('the metrics report the age of the last uploaded snapshot, and uploads as overdue after two intervals of failure', () => {
@@ -174,7 +174,7 @@ test('the metrics report the age of the last uploaded snapshot, and uploads as o
     ({
       newest: { takenAt: ago(5).toISOString() },
       failure: { since: ago(hours).toISOString() },
-    }) as MetricFacts['uploads'];
+    }) as MetricInputs['uploads'];
   expect(metrics({ spec: scheduled, uploads: uploads(1) })).toMatchObject({
     'snapshot_age_seconds offsite': 5 * 3_600,
     'snapshot_failing offsite': 1,

@@ -1,7 +1,7 @@
 /** Computes all metrics from the facts. Label values come from closed sets or are node names. */
 import { backupMetrics } from './backup-metrics.js';
 import { clusterMetrics } from './cluster-metrics.js';
-import type { MetricFacts, Metrics, Series } from './facts.js';
+import type { MetricInputs, MetricSeries, MetricTable } from './facts.js';
 import { healingMetrics } from './healing-metrics.js';
 import { latencyMetrics } from './latency-metrics.js';
 import { nodeMetrics } from './node-metrics.js';
@@ -10,10 +10,10 @@ interface Family {
   readonly name: string;
   readonly help: string;
   /** Never empty. */
-  readonly samples: readonly { readonly labels: Series[0]; readonly value: number }[];
+  readonly samples: readonly { readonly labels: MetricSeries[0]; readonly value: number }[];
 }
 
-export function allMetrics(facts: MetricFacts): Metrics {
+export function allMetrics(facts: MetricInputs): MetricTable {
   return {
     ...clusterMetrics(facts),
     ...latencyMetrics(facts),
@@ -23,9 +23,9 @@ export function allMetrics(facts: MetricFacts): Metrics {
   };
 }
 
-export function metricFamilies(facts: MetricFacts): Family[] {
+export function metricFamilies(facts: MetricInputs): Family[] {
   return Object.entries(allMetrics(facts)).flatMap(([name, [help, values]]) => {
-    const series: readonly Series[] = typeof values === 'object' ? values : [[{}, values]];
+    const series: readonly MetricSeries[] = typeof values === 'object' ? values : [[{}, values]];
     const samples = series.flatMap(([labels, value]) =>
       Number.isFinite(Number(value)) ? [{ labels, value: Number(value) }] : [],
     );

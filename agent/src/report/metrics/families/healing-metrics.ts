@@ -1,9 +1,9 @@
 /** Metrics about repairs, rollbacks and planned changes on this node. */
-import { needsPerson, waitCauses, waitRules } from '@etcd-agent/protocol';
+import { needsOperator, waitCauses, waitRules } from '@etcd-agent/protocol';
 import { rejoinRules } from '../../../heal/plan/repair/rejoin-evidence.js';
-import { isMemberExpected, type MetricFacts, type Metrics, seconds } from './facts.js';
+import { isMemberExpected, type MetricInputs, type MetricTable, msToSeconds } from './facts.js';
 
-export function healingMetrics(facts: MetricFacts): Metrics {
+export function healingMetrics(facts: MetricInputs): MetricTable {
   const { spec, assessment, counters, pause, restart, now } = facts;
   const all = isMemberExpected(facts) ? [...facts.localWaits, ...(assessment?.plan.waiting ?? [])] : [];
   const waits = all.filter(({ rule }) => waitRules.some((known) => known === rule));
@@ -22,15 +22,15 @@ export function healingMetrics(facts: MetricFacts): Metrics {
       'Present while a healing rule is waiting.',
       waits.map((wait) => {
         const cause = waitCauses.find((known) => known === wait.cause) ?? 'none';
-        return [{ rule: wait.rule, cause, needs_person: String(needsPerson(wait)) }, 1];
+        return [{ rule: wait.rule, cause, needs_person: String(needsOperator(wait)) }, 1];
       }),
     ],
     person_needed: [
       'Whether a healing rule is waiting for something that only an operator can fix.',
-      waits.some(needsPerson),
+      waits.some(needsOperator),
     ],
     healing_paused: ['Whether an operator has paused healing.', pausedUntilMs !== undefined],
-    healing_pause_end_timestamp_seconds: ['When the pause expires.', seconds(pausedUntilMs)],
+    healing_pause_end_timestamp_seconds: ['When the pause expires.', msToSeconds(pausedUntilMs)],
     healing_watch_only: ['Whether healing.mode is watch.', spec.healing.mode === 'watch'],
     rollbacks_total: ['Configuration changes that the agent has rolled back.', counters.rollbacks_total ?? 0],
     rolled_back: [

@@ -1,8 +1,8 @@
 /** Metrics about the local member's latency, and the agent's verdict that it is slow. */
 import { slowCauses } from '@etcd-agent/protocol';
-import { currentAssessment, type MetricFacts, type Metrics } from './facts.js';
+import { currentAssessment, type MetricInputs, type MetricTable } from './facts.js';
 
-export function latencyMetrics(facts: MetricFacts): Metrics {
+export function latencyMetrics(facts: MetricInputs): MetricTable {
   const { figures, delayMs, slow } = currentAssessment(facts)?.observed.latency.own ?? {};
   // Unlike `seconds`, this keeps fractions of a millisecond.
   const divided = (value: number | null | undefined, by: number) =>

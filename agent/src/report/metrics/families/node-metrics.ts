@@ -1,8 +1,8 @@
 /** Metrics about this node's certificates, its host and the agent process. */
 
-import { type CertificateLifetime, urgentFrom } from '@etcd-agent/pki';
+import { type CertificateLifetime, expiryUrgentFromMs } from '@etcd-agent/pki';
 import { caNames, clientCertificateName, currentCertificateName } from '@etcd-agent/protocol';
-import { type MetricFacts, type Metrics, seconds } from './facts.js';
+import { type MetricInputs, type MetricTable, msToSeconds } from './facts.js';
 
 const certificateLabels: Readonly<Record<string, string>> = {
   agent: 'agent',
@@ -14,7 +14,7 @@ const certificateLabels: Readonly<Record<string, string>> = {
   [caNames.peer.current]: 'peer_ca',
 };
 
-export function nodeMetrics(facts: MetricFacts): Metrics {
+export function nodeMetrics(facts: MetricInputs): MetricTable {
   const { agent, spec, assessment, memory, load, disks, space } = facts;
   const running = assessment?.observation.endpoints.find(({ node }) => node === spec.node)?.status?.version;
   const lifetimes = [...certificateLifetimes(facts)];
@@ -23,16 +23,19 @@ export function nodeMetrics(facts: MetricFacts): Metrics {
       'The versions of the agent and of the running etcd. Always 1.',
       [[{ version: agent.version, etcd_version: running ?? 'unknown' }, 1]],
     ],
-    start_time_seconds: ['When the agent started.', seconds(agent.startedAt.getTime())],
+    start_time_seconds: ['When the agent started.', msToSeconds(agent.startedAt.getTime())],
     process_resident_memory_bytes: ['Resident memory of the agent.', agent.rssBytes],
     process_cpu_seconds_total: ['CPU time that the agent has used.', agent.cpuMicros / 1e6],
     certificate_expiry_timestamp_seconds: [
       'When the certificate expires.',
-      lifetimes.map(([certificate, { notAfter }]) => [{ certificate }, seconds(notAfter.getTime())]),
+      lifetimes.map(([certificate, { notAfter }]) => [{ certificate }, msToSeconds(notAfter.getTime())]),
     ],
     certificate_renewal_timestamp_seconds: [
       'When renewing the certificate becomes urgent.',
-      lifetimes.map(([certificate, life]) => [{ certificate }, seconds(urgentFrom(life))]),
+      lifetimes.map(([certificate, validity]) => [
+        { certificate },
+        msToSeconds(expiryUrgentFromMs(validity)),
+      ]),
     ],
     host_memory_total_bytes: ["The host's memory.", memory?.totalBytes],
     host_memory_available_bytes: ['Memory that programs can use without swapping.', memory?.availableBytes],
@@ -64,15 +67,16 @@ export function nodeMetrics(facts: MetricFacts): Metrics {
 export function certificateLifetimes({
   certificates = [],
   monitor,
-}: MetricFacts): Map<string, CertificateLifetime> {
+}: MetricInputs): Map<string, CertificateLifetime> {
   const found = new Map([['monitor', monitor]]);
   for (const { name, notBefore, notAfter } of certificates) {
     const label = certificateLabels[currentCertificateName(name)];
-    const life = {
+    const validity = {
       notBefore: notBefore === undefined ? undefined : new Date(notBefore),
       notAfter: new Date(notAfter),
     };
-    if (label !== undefined && life.notAfter <= (found.get(label) ?? life).notAfter) found.set(label, life);
+    if (label !== undefined && validity.notAfter <= (found.get(label) ?? validity).notAfter)
+      found.set(label, validity);
   }
   return found;
 }

@@ -1,10 +1,10 @@
 import { type AgentEvent, agentEventSchema } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
 import {
-  type CurrentFiles,
-  eventOf,
   type FileChange,
-  rewriteRule,
+  fileChangeEvent,
+  fileRewrittenRule,
+  type ManagedFilesState,
   rewrittenFiles,
 } from './rewrite-events.js';
 
@@ -12,11 +12,11 @@ const hour = 3_600_000;
 const conf = '/etc/etcd/etcd.conf';
 const dropIn = '/etc/systemd/system/etcd.service.d/zz-etcd-agent.conf';
 const running = { confDigest: undefined, authorities: [], dropIns: [dropIn], startedMs: 0 };
-const current: CurrentFiles = { since: new Date(76 * hour).toISOString(), unrestored: [], running };
+const current: ManagedFilesState = { since: new Date(76 * hour).toISOString(), unrestored: [], running };
 
 function event(change: FileChange): AgentEvent {
   const at = new Date(change.changedMs).toISOString();
-  return agentEventSchema.parse({ seq: 1, at, rule: rewriteRule, ...eventOf(change) });
+  return agentEventSchema.parse({ seq: 1, at, rule: fileRewrittenRule, ...fileChangeEvent(change) });
 }
 const rewrite = (atHour: number, ...settings: string[]) =>
   event({

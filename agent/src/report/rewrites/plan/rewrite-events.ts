@@ -1,13 +1,13 @@
 /** Converts changes by other programs to events, and derives the status report from those events. */
 import {
   type AgentEvent,
-  type Evidence,
+  type DecisionEvidence,
   type RewrittenFile,
   rewrittenSettingsMax,
 } from '@etcd-agent/protocol';
 
-export const rewriteRule = 'fileRewritten';
-export const reportWindowMs = 24 * 3_600_000;
+export const fileRewrittenRule = 'fileRewritten';
+export const rewriteReportWindowMs = 24 * 3_600_000;
 /** The protocol limits each evidence value to this length. */
 const evidenceCharsMax = 500;
 /** A file in another format can parse into arbitrary "names", such as a line of a private key. Those are not reported. */
@@ -34,7 +34,9 @@ export type FileChange =
     }
   | { readonly kind: 'restored'; readonly path: string; readonly changedMs: number };
 
-export function eventOf(change: FileChange): Pick<AgentEvent, 'kind' | 'message'> & { evidence: Evidence } {
+export function fileChangeEvent(
+  change: FileChange,
+): Pick<AgentEvent, 'kind' | 'message'> & { evidence: DecisionEvidence } {
   const { kind, path, changedMs } = change;
   const evidence = { path: path.slice(0, evidenceCharsMax), change: kind, changedMs: Math.floor(changedMs) };
   if (change.kind === 'restored') return { kind: 'done', message: `${path} is restored`, evidence };
@@ -67,7 +69,7 @@ function reportableNames(settings: readonly string[]): string[] {
 }
 
 /** The current state of the host, which the event log cannot provide. */
-export interface CurrentFiles {
+export interface ManagedFilesState {
   /** The start of the reporting window, as an ISO 8601 time in UTC. */
   readonly since: string;
   /** The paths that the agent has yet to restore. */
@@ -87,11 +89,11 @@ export interface CurrentFiles {
 }
 
 /** Lists the files that were changed in the last 24 hours, and those with an older change that is still in effect. */
-export function rewrittenFiles(events: readonly AgentEvent[], current: CurrentFiles): RewrittenFile[] {
-  const ours = events.filter(({ rule }) => rule === rewriteRule);
-  const paths = [...new Set(ours.map(({ evidence }) => String(evidence?.path)))].sort();
+export function rewrittenFiles(events: readonly AgentEvent[], current: ManagedFilesState): RewrittenFile[] {
+  const rewriteEvents = events.filter(({ rule }) => rule === fileRewrittenRule);
+  const paths = [...new Set(rewriteEvents.map(({ evidence }) => String(evidence?.path)))].sort();
   return paths.flatMap((path) => {
-    const history = ours.filter(({ evidence }) => evidence?.path === path);
+    const history = rewriteEvents.filter(({ evidence }) => evidence?.path === path);
     const changes = history.filter(({ evidence }) => evidence?.change !== 'restored');
     const last = changes.at(-1);
     if (last === undefined) return [];
@@ -123,7 +125,7 @@ function settingsIn(events: readonly AgentEvent[]): string[] {
 function isLoaded(
   path: string,
   history: readonly AgentEvent[],
-  { running, unrestored }: CurrentFiles,
+  { running, unrestored }: ManagedFilesState,
 ): boolean {
   if (running === undefined) return false;
   if (running.authorities.includes(path)) return true;

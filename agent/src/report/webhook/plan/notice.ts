@@ -1,6 +1,6 @@
-/** A notice is something that the agent reports. `messageOf` formats it as the JSON document that is posted. */
+/** A notice is something that the agent reports. `buildWebhookMessage` formats it as the JSON document that is posted. */
 
-export interface Notice {
+export interface WebhookNotice {
   /** Identifies the subject. A problem's key depends neither on the reporting agent nor on the time. */
   readonly key: string;
   readonly status: 'firing' | 'resolved' | 'info';
@@ -13,7 +13,7 @@ export interface Notice {
   readonly wallMs: number;
 }
 
-export interface Sender {
+export interface WebhookSender {
   readonly cluster: string;
   readonly reporter: string;
 }
@@ -21,7 +21,11 @@ export interface Sender {
 const labels = { firing: 'ACTION NEEDED', resolved: 'RESOLVED', info: 'INFO' } as const;
 
 /** `time` is the notice's `wallMs` in ISO 8601 format. */
-export function messageOf({ wallMs: _, ...notice }: Notice, { cluster, reporter }: Sender, time: string) {
+export function buildWebhookMessage(
+  { wallMs: _, ...notice }: WebhookNotice,
+  { cluster, reporter }: WebhookSender,
+  time: string,
+) {
   const { status, summary, detail, next } = notice;
   const text = [
     `[${labels[status]}] etcd cluster ${cluster}: ${summary} (reported by ${reporter})`,
@@ -30,9 +34,9 @@ export function messageOf({ wallMs: _, ...notice }: Notice, { cluster, reporter 
   ].join('\n');
   return { apiVersion: 'etcd-agent/v1', kind: 'Notification', text, cluster, reporter, ...notice, time };
 }
-export type Message = ReturnType<typeof messageOf>;
+export type WebhookMessage = ReturnType<typeof buildWebhookMessage>;
 
-export function testNotice({ cluster, reporter }: Sender, wallMs: number): Notice {
+export function webhookTestNotice({ cluster, reporter }: WebhookSender, wallMs: number): WebhookNotice {
   return {
     key: `${cluster}/test/${reporter}/${wallMs}`,
     status: 'info',

@@ -1,22 +1,22 @@
 import { expect, test } from 'vitest';
-import { messageOf, testNotice } from './notice.js';
-import { planNotices, reminderMs, repairNotices, type Tracking } from './plan-notices.js';
-import { type Findings, type Problem, problemTypes } from './problems.js';
-import { boundQueue, queuedMax, queuedMsMax, retryDelayMs } from './queue.js';
+import { buildWebhookMessage, webhookTestNotice } from './notice.js';
+import { type ProblemTrackingState, planNotices, reminderIntervalMs, repairNotices } from './plan-notices.js';
+import { type ClusterProblem, type ProblemChecks, problemTypes } from './problems.js';
+import { noticeAgeMsMax, queuedNoticesMax, retryDelayMs, trimNoticeQueue } from './queue.js';
 
 const minuteMs = 60_000;
 const sender = { cluster: 'prod', reporter: 'etcd0' };
 const time = '2026-01-01T00:00:00.000Z';
-const problem: Problem = { summary: 'down', detail: '', next: 'coordinator status' };
-const none = Object.fromEntries(problemTypes.map((type) => [type, []])) as unknown as Findings;
-const down = (...nodes: string[]): Findings => ({
+const problem: ClusterProblem = { summary: 'down', detail: '', next: 'coordinator status' };
+const none = Object.fromEntries(problemTypes.map((type) => [type, []])) as unknown as ProblemChecks;
+const down = (...nodes: string[]): ProblemChecks => ({
   ...none,
   nodeUnreachable: nodes.map((node) => ({ ...problem, node })),
 });
 
 /** Checks once a minute, and returns a line for each notice. */
-function replay(minutes: readonly (Findings | undefined | 'restart')[]): string[] {
-  let tracking: Tracking = { firing: [], changedAtMs: new Map() };
+function replay(minutes: readonly (ProblemChecks | undefined | 'restart')[]): string[] {
+  let tracking: ProblemTrackingState = { firing: [], changedAtMs: new Map() };
   return minutes.flatMap((findings, minute) => {
     if (findings === 'restart') {
       tracking = { firing: tracking.firing, changedAtMs: new Map() };
@@ -48,7 +48,7 @@ test('a flapping problem is reported only once', () => {
 });
 
 test('a notified problem stays open while its state is unknown and across an agent restart, and is resolved once it clears', () => {
-  const unknown: Findings = { ...none, nodeUnreachable: 'unknown' };
+  const unknown: ProblemChecks = { ...none, nodeUnreachable: 'unknown' };
   expect(
     replay([...times(6, down('a')), ...times(3, unknown), 'restart', undefined, down('a'), none, none]),
   ).toEqual([fired, '13 resolved prod/nodeUnreachable/a']);
@@ -72,12 +72,12 @@ test('a problem with its own longer delay waits for it, and is resolved like any
 });
 
 test('a persistent problem is reported again once a day', () => {
-  const day = reminderMs / minuteMs;
+  const day = reminderIntervalMs / minuteMs;
   expect(replay(times(day + 100, down('a')))).toEqual([fired, `${day + 5} firing prod/nodeUnreachable/a`]);
 });
 
 test('each repair is announced once, with a unique key', () => {
-  const repair = { rule: 'rejoinDataGone', startedMs: 0, endedMs: 1, oldMemberId: '0' };
+  const repair = { rule: 'rejoinDataGone', startedMs: 0, finishedMs: 1, oldMemberId: '0' };
   const history = ['1', '2', '3'].map((newMemberId) => ({ ...repair, newMemberId }));
   expect(repairNotices(history, ['1'], { cluster: 'prod', node: 'a' }).map(({ key }) => key)).toEqual([
     'prod/repaired/a/2',
@@ -86,26 +86,26 @@ test('each repair is announced once, with a unique key', () => {
 });
 
 test('a node that the operator has added is not announced as repaired', () => {
-  const joined = { rule: 'rejoinReplaced', startedMs: 0, endedMs: 1, oldMemberId: '0', newMemberId: '1' };
+  const joined = { rule: 'rejoinReplaced', startedMs: 0, finishedMs: 1, oldMemberId: '0', newMemberId: '1' };
   expect(repairNotices([joined], [], { cluster: 'prod', node: 'a' })).toEqual([]);
 });
 
 test('text from the cluster cannot leave its code span or become a mention', () => {
   const detail = 'key `@all` <!channel>\n<https://example.com|here>';
-  const message = messageOf({ ...testNotice(sender, 0), detail }, sender, time);
+  const message = buildWebhookMessage({ ...webhookTestNotice(sender, 0), detail }, sender, time);
   expect(message.text.split('\n')[1]).toMatch(/^`[^`<>]+`$/);
   expect(message.detail).toBe(detail);
 });
 
 test('text is the only field of a message that chat receivers interpret', () => {
   const interpreted = ['text', 'type', 'channel', 'username', 'props', 'priority', 'attachments', 'blocks'];
-  const fields = Object.keys(messageOf(testNotice(sender, 0), sender, time));
+  const fields = Object.keys(buildWebhookMessage(webhookTestNotice(sender, 0), sender, time));
   expect(fields.filter((field) => interpreted.includes(field))).toEqual(['text']);
 });
 
 test('the queue keeps the newest notices of the last day, and retries back off to a limit', () => {
-  const notices = Array.from({ length: queuedMax + 2 }, (_, at) => testNotice(sender, at));
-  expect(boundQueue(notices, 100)).toEqual({ queue: notices.slice(2), dropped: notices.slice(0, 2) });
-  expect(boundQueue(notices, queuedMsMax + queuedMax).queue).toEqual(notices.slice(-1));
+  const notices = Array.from({ length: queuedNoticesMax + 2 }, (_, at) => webhookTestNotice(sender, at));
+  expect(trimNoticeQueue(notices, 100)).toEqual({ queue: notices.slice(2), dropped: notices.slice(0, 2) });
+  expect(trimNoticeQueue(notices, noticeAgeMsMax + queuedNoticesMax).queue).toEqual(notices.slice(-1));
   expect([1, 2, 3, 2_000].map(retryDelayMs)).toEqual([5_000, 10_000, 20_000, 300_000]);
 });

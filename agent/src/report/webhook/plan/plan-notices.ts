@@ -1,16 +1,16 @@
 /** Decides when to report a problem, its end and a finished repair. */
-import { timeText } from '@etcd-agent/protocol';
-import type { Notice } from './notice.js';
-import { type Findings, type Problem, type ProblemType, problemTypes } from './problems.js';
+import { formatDuration } from '@etcd-agent/protocol';
+import type { WebhookNotice } from './notice.js';
+import { type ClusterProblem, type ProblemChecks, type ProblemType, problemTypes } from './problems.js';
 
-export interface Tracking {
+export interface ProblemTrackingState {
   /** The latest notice of each problem that has been reported and is not resolved. */
-  readonly firing: readonly Notice[];
+  readonly firing: readonly WebhookNotice[];
   /** By key, the monotonic time at which an unreported problem appeared or a reported one disappeared. */
   readonly changedAtMs: ReadonlyMap<string, number>;
 }
 
-interface Moment {
+interface NoticeContext {
   readonly cluster: string;
   readonly delayMs: number;
   readonly nowMs: number;
@@ -20,7 +20,7 @@ interface Moment {
 /** A problem must be gone for this long, so that one that comes and goes is reported only once. */
 const resolveMsMax = 60_000;
 /** A lasting problem is reported again, in case its message was dropped or overlooked. */
-export const reminderMs = 24 * 3_600_000;
+export const reminderIntervalMs = 24 * 3_600_000;
 const detailLengthMax = 500;
 
 /**
@@ -28,15 +28,15 @@ const detailLengthMax = 500;
  * `firingOnPeers` stay open, and are resolved as soon as they are no longer listed.
  */
 export function planNotices(
-  before: Tracking,
-  findings: Findings | undefined,
-  moment: Moment,
+  before: ProblemTrackingState,
+  findings: ProblemChecks | undefined,
+  moment: NoticeContext,
   firingOnPeers: readonly string[] = [],
-): Tracking & { readonly notices: readonly Notice[] } {
+): ProblemTrackingState & { readonly notices: readonly WebhookNotice[] } {
   const { delayMs, nowMs, wallMs } = moment;
   const firing = new Map(before.firing.map((notice) => [notice.key, notice]));
   const changedAtMs = new Map<string, number>();
-  const notices: Notice[] = [];
+  const notices: WebhookNotice[] = [];
   const hasLasted = (key: string, ms: number) => {
     const atMs = before.changedAtMs.get(key) ?? nowMs;
     if (nowMs - atMs < ms) changedAtMs.set(key, atMs);
@@ -52,7 +52,7 @@ export function planNotices(
       const isDue =
         reported === undefined
           ? hasLasted(notice.key, Math.max(delayMsMin, Math.min(delayMs, delayMsMax)))
-          : Math.abs(wallMs - reported.wallMs) >= reminderMs;
+          : Math.abs(wallMs - reported.wallMs) >= reminderIntervalMs;
       if (!isDue) continue;
       firing.set(notice.key, notice);
       notices.push(notice);
@@ -71,7 +71,11 @@ export function planNotices(
   return { firing: [...firing.values()], changedAtMs, notices };
 }
 
-function noticeOf(type: ProblemType, problem: Problem, { cluster, wallMs }: Moment): Notice {
+function noticeOf(
+  type: ProblemType,
+  problem: ClusterProblem,
+  { cluster, wallMs }: NoticeContext,
+): WebhookNotice {
   const { node, alarm, summary, detail, next } = problem;
   return {
     key: [cluster, type, node ?? alarm].filter((part) => part !== undefined).join('/'),
@@ -88,7 +92,7 @@ function noticeOf(type: ProblemType, problem: Problem, { cluster, wallMs }: Mome
 interface Repair {
   readonly rule: string;
   readonly startedMs: number;
-  readonly endedMs: number;
+  readonly finishedMs: number;
   readonly oldMemberId: string;
   readonly newMemberId: string;
 }
@@ -101,17 +105,17 @@ export function repairNotices(
   history: readonly Repair[],
   announced: readonly string[],
   { cluster, node }: { readonly cluster: string; readonly node: string },
-): Notice[] {
+): WebhookNotice[] {
   return history
     .filter(({ rule, newMemberId }) => rule !== 'rejoinReplaced' && !announced.includes(newMemberId))
-    .map(({ rule, startedMs, endedMs, oldMemberId, newMemberId }) => ({
+    .map(({ rule, startedMs, finishedMs, oldMemberId, newMemberId }) => ({
       key: `${cluster}/repaired/${node}/${newMemberId}`,
       status: 'info',
       event: 'repaired',
       node,
       summary: `the member on ${node} was repaired`,
-      detail: `${rule}: member ${oldMemberId} was replaced by ${newMemberId} in ${timeText(Math.max(0, endedMs - startedMs))}`,
+      detail: `${rule}: member ${oldMemberId} was replaced by ${newMemberId} in ${formatDuration(Math.max(0, finishedMs - startedMs))}`,
       next: `coordinator events --node ${node} --since 24h`,
-      wallMs: endedMs,
+      wallMs: finishedMs,
     }));
 }

@@ -3,13 +3,13 @@
  * confirms the delivery, so an agent that is down, unreachable or too old can cause a duplicate but never a loss.
  */
 import type { PeerDeliveries } from '../../../host/agent-host.js';
-import type { Notice } from './notice.js';
+import type { WebhookNotice } from './notice.js';
 
 type Delivery = PeerDeliveries['delivered'][number];
 
-export interface TurnFacts {
+export interface DeliveryInputs {
   readonly node: string;
-  readonly notice: Pick<Notice, 'key' | 'status'>;
+  readonly notice: Pick<WebhookNotice, 'key' | 'status'>;
   /** The age of the notice. */
   readonly queuedMs: number;
   /** The age of this agent's previous message with the same key. Older deliveries are about an earlier occurrence. */
@@ -21,24 +21,24 @@ export interface TurnFacts {
   readonly peers: readonly (Pick<PeerDeliveries, 'claim' | 'delivered'> & { readonly node: string })[];
 }
 
-export type Turn =
+export type DeliveryDecision =
   | { readonly kind: 'send' }
   | { readonly kind: 'skip'; readonly ageMs: number }
   | { readonly kind: 'wait'; readonly isClaiming: boolean };
 
 /** Longer than one delivery attempt, after which an agent releases its claim. */
-export const turnMsMax = 60_000;
+export const claimWaitMsMax = 60_000;
 
 /**
  * An agent claims the key before it asks, so of two agents that ask at once, at least one sees the other's claim. The
  * one with the greater name withdraws.
  */
-export function planTurn(facts: TurnFacts): Turn {
+export function planDelivery(facts: DeliveryInputs): DeliveryDecision {
   const { node, notice, peers } = facts;
   const delivery = matchingDelivery(facts);
   if (delivery !== undefined) return { kind: 'skip', ageMs: delivery.ageMs };
   const rivals = peers.filter(({ claim }) => claim === notice.key);
-  if (facts.waitedMs >= turnMsMax || (facts.isClaiming && rivals.length === 0)) return { kind: 'send' };
+  if (facts.waitedMs >= claimWaitMsMax || (facts.isClaiming && rivals.length === 0)) return { kind: 'send' };
   return { kind: 'wait', isClaiming: rivals.every((rival) => rival.node > node) };
 }
 
@@ -46,7 +46,7 @@ export function planTurn(facts: TurnFacts): Turn {
  * A delivery matches if it is the latest one for the key, or if it happened after the notice was queued. After an outage
  * of the receiver, a peer may already have delivered both the start and the end of a problem.
  */
-function matchingDelivery({ notice, peers, previousMs, queuedMs }: TurnFacts): Delivery | undefined {
+function matchingDelivery({ notice, peers, previousMs, queuedMs }: DeliveryInputs): Delivery | undefined {
   return peers
     .flatMap(({ delivered }) => delivered)
     .filter(({ key, ageMs }) => key === notice.key && ageMs < previousMs)

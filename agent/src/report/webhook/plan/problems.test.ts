@@ -3,27 +3,27 @@ import type { ObservedState } from '../../../heal/plan/observed-state.js';
 import { planHeal } from '../../../heal/plan/plan-heal.js';
 import {
   cluster,
-  id,
   journal,
   latency,
   observed,
   peer,
-  silent,
-  stopped,
-  wiped,
+  stoppedState,
+  testMemberId,
+  unreachablePeer,
+  wipedState,
 } from '../../../heal/plan/testdata/observed-states.js';
-import { data, me } from '../../../heal/plan/testdata/plan-assertions.js';
-import { findProblems, type ProblemFacts } from './problems.js';
+import { dataDirFacts, localNode } from '../../../heal/plan/testdata/plan-assertions.js';
+import { findClusterProblems, type ProblemInputs } from './problems.js';
 
 const hourMs = 3_600_000;
 const later = '2027-01-01T00:00:00Z';
 const noQuorum = { kind: 'unknown', why: 'timeout', answering: 1 } as const;
-const hostDown = observed({ cluster: cluster([1, 2, 3], [1, 2]), peers: [peer(1), silent(3)] });
-const isolated = observed({ cluster: noQuorum, peers: [silent(1), silent(3)] });
+const hostDown = observed({ cluster: cluster([1, 2, 3], [1, 2]), peers: [peer(1), unreachablePeer(3)] });
+const isolated = observed({ cluster: noQuorum, peers: [unreachablePeer(1), unreachablePeer(3)] });
 
-function findings(state: ObservedState, change: Partial<ProblemFacts> = {}) {
+function findings(state: ObservedState, change: Partial<ProblemInputs> = {}) {
   const { waiting } = planHeal(state);
-  return findProblems({
+  return findClusterProblems({
     observed: state,
     waiting,
     isChanging: false,
@@ -34,13 +34,13 @@ function findings(state: ObservedState, change: Partial<ProblemFacts> = {}) {
   });
 }
 
-function present(state: ObservedState, change: Partial<ProblemFacts> = {}): string[] {
+function present(state: ObservedState, change: Partial<ProblemInputs> = {}): string[] {
   return Object.entries(findings(state, change)).flatMap(([type, check]) =>
     check === 'unknown' ? [] : check.map(({ node, alarm }) => `${type} ${node ?? alarm ?? ''}`.trim()),
   );
 }
 
-function backups(change: Partial<NonNullable<ProblemFacts['backups']>>): Partial<ProblemFacts> {
+function backups(change: Partial<NonNullable<ProblemInputs['backups']>>): Partial<ProblemInputs> {
   return {
     backups: {
       everyMs: hourMs,
@@ -59,8 +59,8 @@ test('a healthy cluster has no problem of any type', () => {
 
 test('peers report a node as unreachable if its host or only its agent is down', () => {
   expect(present(hostDown)).toEqual(['nodeUnreachable etcd3']);
-  expect(present(observed({ peers: [peer(1), silent(3)] }))).toEqual(['nodeUnreachable etcd3']);
-  expect(present({ ...hostDown, me: me({ unwanted: ['etcd3'] }) })).toEqual([]);
+  expect(present(observed({ peers: [peer(1), unreachablePeer(3)] }))).toEqual(['nodeUnreachable etcd3']);
+  expect(present({ ...hostDown, me: localNode({ unwanted: ['etcd3'] }) })).toEqual([]);
 });
 
 test('peers report a member whose agent responds but has no configuration', () => {
@@ -90,29 +90,29 @@ test('a cluster whose reads time out has not lost its quorum while it commits', 
 test('only an agent that reaches no other agent names its own node as a possible cause', () => {
   const namesItself = [{ summary: expect.stringContaining('etcd2') }];
   expect(findings(isolated).quorumLost).toMatchObject(namesItself);
-  const withPeer = observed({ cluster: noQuorum, peers: [peer(1, { etcd: 'down' }), silent(3)] });
+  const withPeer = observed({ cluster: noQuorum, peers: [peer(1, { etcd: 'down' }), unreachablePeer(3)] });
   expect(findings(withPeer).quorumLost).toMatchObject([{ summary: expect.not.stringContaining('etcd2') }]);
 });
 
 test("a lost quorum is notified even if the agent's healing is waiting on something else, such as missing local data", () => {
-  const state = wiped({ cluster: noQuorum, peers: [silent(1), silent(3)] });
+  const state = wipedState({ cluster: noQuorum, peers: [unreachablePeer(1), unreachablePeer(3)] });
   expect(planHeal(state).waiting.map(({ rule }) => rule)).not.toContain('quorumLost');
   expect(present(state)).toContain('quorumLost');
 });
 
 test("the quorum is not lost while another agent's member serves reads", () => {
-  expect(present(observed({ ...stopped(), cluster: noQuorum }))).toEqual(['repairBlocked etcd2']);
+  expect(present(observed({ ...stoppedState(), cluster: noQuorum }))).toEqual(['repairBlocked etcd2']);
 });
 
 test('a repair is a problem only if it needs an operator or takes more than 30 minutes', () => {
-  const repairing = wiped({ journal: journal() });
+  const repairing = wipedState({ journal: journal() });
   expect(present(repairing, { waiting: [], repairMs: 20 * 60_000 })).toEqual([]);
   expect(present(repairing, { waiting: [], repairMs: hourMs })).toEqual(['repairBlocked etcd2']);
   const waiting = [{ rule: 'resumeRepair', cause: 'otherDisk', reason: 'the volume is missing' }];
   expect(findings(repairing, { waiting, repairMs: 0 }).repairBlocked).toMatchObject([
     { detail: 'the volume is missing' },
   ]);
-  const newDisk = wiped({ data: data({ ...wiped().data, fileSystem: 'other' }) });
+  const newDisk = wipedState({ data: dataDirFacts({ ...wipedState().data, fileSystem: 'other' }) });
   expect(findings(newDisk).repairBlocked).toMatchObject([{ next: 'coordinator explain etcd2' }]);
 });
 
@@ -120,18 +120,21 @@ test('while healing is paused or a command is changing the cluster, stopped host
   const pause = { until: later, reason: 'rack maintenance', by: 'ops' };
   expect(present({ ...hostDown, pause })).toEqual([]);
   expect(present(hostDown, { isChanging: true })).toEqual([]);
-  expect(present(observed(stopped()), { isChanging: true })).toEqual([]);
+  expect(present(observed(stoppedState()), { isChanging: true })).toEqual([]);
   expect(present({ ...isolated, pause }, { isChanging: true })).toEqual(['quorumLost']);
 });
 
 test('an outage during a restore is a problem only once the restore command is no longer running', () => {
-  const restoring = { ...isolated, me: me({ underOperation: { operation: 'a', command: 'restore' } }) };
+  const restoring = {
+    ...isolated,
+    me: localNode({ underOperation: { operation: 'a', command: 'restore' } }),
+  };
   expect(present(restoring, { isChanging: true })).toEqual([]);
   expect(present(restoring)).toEqual(['quorumLost', 'restoreUnfinished']);
 });
 
 test('an alarm is one problem, however many members raised it', () => {
-  const alarms = [1, 3].map((node) => ({ type: 'NOSPACE' as const, memberId: id(node) }));
+  const alarms = [1, 3].map((node) => ({ type: 'NOSPACE' as const, memberId: testMemberId(node) }));
   expect(present(observed({ cluster: cluster([1, 2, 3], [1, 2, 3], { alarms }) }))).toEqual([
     'alarmActive NOSPACE',
   ]);
@@ -179,14 +182,20 @@ test('uploads are a problem after failing for two intervals', () => {
 });
 
 test('a removed node reports no problems', () => {
-  expect(Object.values(findings({ ...isolated, me: me({ unwantedBy: 'its spec' }) })).flat()).toEqual([]);
+  expect(Object.values(findings({ ...isolated, me: localNode({ unwantedBy: 'its spec' }) })).flat()).toEqual(
+    [],
+  );
 });
 
 test('a member that cannot be repaired is not reported separately while the quorum is lost', () => {
   const waiting = [{ rule: 'startEtcd', cause: 'masked', reason: 'the unit is masked' }];
-  const down = observed({ ...stopped(), cluster: noQuorum, peers: [peer(1, { etcd: 'down' }), silent(3)] });
+  const down = observed({
+    ...stoppedState(),
+    cluster: noQuorum,
+    peers: [peer(1, { etcd: 'down' }), unreachablePeer(3)],
+  });
   expect(present(down, { waiting })).toEqual(['quorumLost']);
-  expect(present(observed(stopped()), { waiting })).toEqual(['repairBlocked etcd2']);
+  expect(present(observed(stoppedState()), { waiting })).toEqual(['repairBlocked etcd2']);
 });
 
 const slow = { cause: 'disk', figure: 'a WAL sync takes 302 ms', latencyMs: 302, forMs: 40_000 } as const;

@@ -1,20 +1,20 @@
 /** Determines which problems need an operator at this moment. `plan-notices.ts` decides when to report them. */
 import {
   type ArchiveStatus,
+  formatDuration,
+  formatSlowness,
   isArchiveDegraded,
   isArchiveUnrestorable,
-  needsPerson,
-  slownessText,
-  timeText,
-  type Waiting,
+  needsOperator,
+  type WaitReason,
   waitRules,
 } from '@etcd-agent/protocol';
 import {
   areUploadsOverdue,
   assessSnapshots,
-  type OwnSnapshots,
+  type LocalSnapshotFacts,
 } from '../../../backup/snapshots/plan/overdue-backups.js';
-import { quorumLost } from '../../../heal/plan/maintenance/cluster-rules.js';
+import { quorumLostRule } from '../../../heal/plan/maintenance/cluster-rules.js';
 import type { ObservedState } from '../../../heal/plan/observed-state.js';
 
 /** The type names are part of the message format and must not change. */
@@ -35,7 +35,7 @@ export const problemTypes = [
 ] as const;
 export type ProblemType = (typeof problemTypes)[number];
 
-export interface Problem {
+export interface ClusterProblem {
   /** The affected node. Omitted if the problem concerns the whole cluster. */
   readonly node?: string;
   readonly alarm?: string;
@@ -49,11 +49,11 @@ export interface Problem {
 }
 
 /** The current problems of one type. `unknown` neither reports nor resolves any. */
-type Check = readonly Problem[] | 'unknown';
+type Check = readonly ClusterProblem[] | 'unknown';
 
-export interface ProblemFacts extends BackupFacts {
+export interface ProblemInputs extends BackupFacts {
   /** The waits of the healing loop and of the reconciler. */
-  readonly waiting: readonly Waiting[];
+  readonly waiting: readonly WaitReason[];
   /** The age of the repair in progress, if any. */
   readonly repairMs: number | undefined;
   /** Whether a coordinator command is changing the cluster. */
@@ -62,7 +62,7 @@ export interface ProblemFacts extends BackupFacts {
   readonly expiring: readonly { readonly name: string; readonly notAfter: string }[];
 }
 
-export type Findings = Readonly<Record<ProblemType, Check>>;
+export type ProblemChecks = Readonly<Record<ProblemType, Check>>;
 
 /** A lost quorum is an outage, so it is reported sooner than the configured delay. */
 const quorumDelayMsMax = 60_000;
@@ -81,9 +81,9 @@ const reportedSeparately = [
   'lowDiskSpace',
   'slowMember',
 ];
-const isAboutQuota = ({ rule, cause }: Waiting) => rule === 'quotaFull' || cause === 'noRetention';
+const isAboutQuota = ({ rule, cause }: WaitReason) => rule === 'quotaFull' || cause === 'noRetention';
 
-export function findProblems(facts: ProblemFacts): Findings {
+export function findClusterProblems(facts: ProblemInputs): ProblemChecks {
   const { observed, isChanging } = facts;
   // A removed node resolves its problems, because it can no longer observe their end.
   const ifMember = (check: Check): Check => (observed.me.unwantedBy === undefined ? check : []);
@@ -116,28 +116,28 @@ function hasQuorum({ cluster, peers }: ObservedState): boolean {
   return cluster.kind === 'known' || peers.some((peer) => peer.kind === 'up' && peer.view.etcd === 'healthy');
 }
 
-function lostQuorum({ observed, isChanging }: ProblemFacts): Check {
+function lostQuorum({ observed, isChanging }: ProblemInputs): Check {
   const { cluster, me, peers } = observed;
   if (hasQuorum(observed)) return [];
   if (cluster.kind === 'unknown' && cluster.quorum !== undefined)
     return cluster.quorum === 'undecided' ? 'unknown' : [];
   const isPlannedOutage = isChanging && (me.underOperation !== undefined || peers.length < 2);
   // The rule is evaluated directly, because an earlier rule can keep it out of the healing plan.
-  if (isPlannedOutage || quorumLost(observed).kind === 'nothing') return 'unknown';
-  const silent = peers
+  if (isPlannedOutage || quorumLostRule(observed).kind === 'nothing') return 'unknown';
+  const unreachable = peers
     .filter(({ kind, node }) => kind === 'silent' && !me.unwanted.includes(node))
     .map(({ node }) => node);
   return [
     {
       // An agent that reaches no other agent cannot tell an outage from a partition that isolates only its own host.
       summary:
-        silent.length > 0 && !peers.some(({ kind }) => kind === 'up')
+        unreachable.length > 0 && !peers.some(({ kind }) => kind === 'up')
           ? `etcd has no quorum, or ${me.node} is cut off from it`
           : 'etcd has no quorum and cannot accept writes',
       detail:
-        silent.length === 0
+        unreachable.length === 0
           ? 'every agent responds, but too few etcd members do'
-          : `${me.node} cannot reach the agents on ${silent.join(', ')}`,
+          : `${me.node} cannot reach the agents on ${unreachable.join(', ')}`,
       next: 'coordinator status',
       delayMsMax: quorumDelayMsMax,
     },
@@ -149,7 +149,7 @@ function unreachableNodes({ cluster, peers, me }: ObservedState): Check {
   if (cluster.kind === 'unknown') return 'unknown';
   return peers
     .filter(({ node }) => !me.unwanted.includes(node))
-    .flatMap((peer): Problem[] => {
+    .flatMap((peer): ClusterProblem[] => {
       const { node } = peer;
       const members = cluster.members.filter((member) => member.node === node);
       const isServing = members.some(({ id }) => cluster.healthy.includes(id));
@@ -172,9 +172,9 @@ function unreachableNodes({ cluster, peers, me }: ObservedState): Check {
     });
 }
 
-function blockedRepair({ observed, waiting, repairMs }: ProblemFacts): Check {
+function blockedRepair({ observed, waiting, repairMs }: ProblemInputs): Check {
   const { me, own, latency, service, peers } = observed;
-  const problem = (detail: string, delayMsMin = 0): Problem[] => [
+  const problem = (detail: string, delayMsMin = 0): ClusterProblem[] => [
     {
       node: me.node,
       summary: `the agent on ${me.node} cannot repair its member without help`,
@@ -187,11 +187,11 @@ function blockedRepair({ observed, waiting, repairMs }: ProblemFacts): Check {
   const waits = waiting
     .filter((wait) => (waitRules as readonly string[]).includes(wait.rule))
     .filter((wait) => !reportedSeparately.includes(wait.rule) && !isAboutQuota(wait));
-  const blocked = waits.find(needsPerson);
+  const blocked = waits.find(needsOperator);
   if (blocked !== undefined) return problem(blocked.reason);
   if (!hasQuorum(observed) || me.underOperation !== undefined) return 'unknown';
   if (repairMs !== undefined)
-    return repairMs > repairMsMax ? problem(`the repair began ${timeText(repairMs)} ago`) : 'unknown';
+    return repairMs > repairMsMax ? problem(`the repair began ${formatDuration(repairMs)} ago`) : 'unknown';
   if ('healthy' in own && own.healthy) return [];
   const isRunning = service.kind === 'active';
   // Reads also time out on a member that is slow. A slow leader has the same effect, but on all of its followers.
@@ -213,7 +213,7 @@ function slowMember({ me, latency }: ObservedState): Check {
   return [
     {
       node: me.node,
-      summary: slownessText(me.node, slow),
+      summary: formatSlowness(me.node, slow),
       detail: isLeader ? 'it is the leader, so it can delay every write' : 'it is not the leader',
       next: `coordinator explain ${me.node}`,
     },
@@ -231,13 +231,13 @@ function activeAlarms({ cluster }: ObservedState): Check {
 }
 
 /** The wait's own reason is not quoted, because it names the applications' key prefixes. */
-function fullQuota({ observed, waiting }: ProblemFacts): Check {
+function fullQuota({ observed, waiting }: ProblemInputs): Check {
   if (!waiting.some(isAboutQuota)) return observed.cluster.kind === 'unknown' ? 'unknown' : [];
   const summary = 'the database is near its quota';
   return [{ summary, detail: 'the agents cannot free enough space', next: 'coordinator status' }];
 }
 
-function lowDiskSpace({ observed: { me }, waiting }: ProblemFacts): Check {
+function lowDiskSpace({ observed: { me }, waiting }: ProblemInputs): Check {
   return waiting
     .filter(({ rule }) => rule === 'lowDiskSpace')
     .map(({ reason }) => ({
@@ -248,14 +248,14 @@ function lowDiskSpace({ observed: { me }, waiting }: ProblemFacts): Check {
     }));
 }
 
-function unfinishedRestore({ observed, isChanging }: ProblemFacts): Check {
+function unfinishedRestore({ observed, isChanging }: ProblemInputs): Check {
   if (observed.me.underOperation === undefined) return [];
   if (isChanging) return 'unknown';
   const summary = 'a restore or recovery has not finished';
   return [{ summary, detail: 'healing is suspended', next: 'coordinator status' }];
 }
 
-function rolledBack({ observed: { me }, waiting }: ProblemFacts): Check {
+function rolledBack({ observed: { me }, waiting }: ProblemInputs): Check {
   return waiting
     .filter(({ rule }) => rule === 'rolledBack')
     .map(({ reason }) => ({
@@ -266,7 +266,7 @@ function rolledBack({ observed: { me }, waiting }: ProblemFacts): Check {
     }));
 }
 
-function expiringCertificates({ observed: { me }, expiring }: ProblemFacts): Check {
+function expiringCertificates({ observed: { me }, expiring }: ProblemInputs): Check {
   if (expiring.length === 0) return [];
   return [
     {
@@ -284,7 +284,7 @@ interface BackupFacts {
   readonly archive?: Pick<ArchiveStatus, 'lagMs' | 'problem'> | undefined;
   /** Undefined without a snapshot schedule. */
   readonly backups:
-    | (Omit<OwnSnapshots, 'isFailing'> & {
+    | (Omit<LocalSnapshotFacts, 'isFailing'> & {
         /** The error of this agent's latest snapshot, if that failed. */
         readonly failure: string | undefined;
         /** Undefined without an S3 destination. */
@@ -308,7 +308,9 @@ function snapshotsOverdue({ observed, backups }: BackupFacts): Check {
   // Only a new snapshot resolves the problem. Without a quorum, missing snapshots are only a symptom.
   if (isRecent) return [];
   if (!isOverdue || observed.cluster.kind === 'unknown') return 'unknown';
-  const newest = Number.isFinite(newestMs) ? `the newest is ${timeText(newestMs)} old` : 'none has succeeded';
+  const newest = Number.isFinite(newestMs)
+    ? `the newest is ${formatDuration(newestMs)} old`
+    : 'none has succeeded';
   return [
     { summary: 'scheduled snapshots are overdue', detail: failure ?? newest, next: 'coordinator status' },
   ];
@@ -330,7 +332,7 @@ function archiveDegraded({ observed: { me }, archive }: BackupFacts): Check {
   const { lagMs, problem } = archive;
   // A restarted agent measures the lag from zero, which must not resolve a failure that continues.
   if (!isArchiveDegraded(archive)) return problem === null ? [] : 'unknown';
-  const state = isArchiveUnrestorable(problem) ? 'cannot be restored' : `is ${timeText(lagMs)} behind`;
+  const state = isArchiveUnrestorable(problem) ? 'cannot be restored' : `is ${formatDuration(lagMs)} behind`;
   const detail = problem?.text ?? 'archiving is not keeping up with the writes';
   return [
     { node: me.node, summary: `the log archive on ${me.node} ${state}`, detail, next: 'coordinator status' },

@@ -3,17 +3,17 @@
  * packages/protocol/src/schemas/member/waits.ts.
  */
 import type { WaitCause } from '@etcd-agent/protocol';
-import type { Row } from '../row.js';
-import { slowAdvice } from '../slow.js';
+import type { AdviceEntry } from '../row.js';
+import { slowMemberAdvice } from '../slow.js';
 import { maintenanceCauseAdvice } from './maintenance-causes.js';
 import { repairCauseAdvice } from './repair-causes.js';
 import { startCauseAdvice } from './start-causes.js';
 
-export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
-  slowDisk: slowAdvice.slowDisk,
-  slowCpu: slowAdvice.slowCpu,
-  slowNetwork: slowAdvice.slowNetwork,
-  slowLoad: slowAdvice.slowLoad,
+export const adviceByWaitCause: Readonly<Record<WaitCause, AdviceEntry>> = {
+  slowDisk: slowMemberAdvice.slowDisk,
+  slowCpu: slowMemberAdvice.slowCpu,
+  slowNetwork: slowMemberAdvice.slowNetwork,
+  slowLoad: slowMemberAdvice.slowLoad,
   ...repairCauseAdvice,
   ...maintenanceCauseAdvice,
   ...startCauseAdvice,

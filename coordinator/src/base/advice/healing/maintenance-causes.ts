@@ -2,8 +2,8 @@
 import type { WaitCause } from '@etcd-agent/protocol';
 import { coordinator } from '../coordinator.js';
 import { findWritersAdvice } from '../find-writers.js';
-import { applyCommand } from '../route.js';
-import type { Row } from '../row.js';
+import { suggestedApplyCommand } from '../route.js';
+import type { AdviceEntry } from '../row.js';
 import {
   editTopology,
   largestPrefixes,
@@ -49,7 +49,7 @@ export const maintenanceCauseAdvice = {
       'automatic defragmentation needs every agent to be reachable and to have the current configuration; during a NOSPACE alarm, a majority is enough',
     next: () => [
       seeStatus('to see which agents are unreachable'),
-      `if an agent missed a change: ${applyCommand()}`,
+      `if an agent missed a change: ${suggestedApplyCommand()}`,
     ],
   },
   members: {
@@ -72,4 +72,4 @@ export const maintenanceCauseAdvice = {
       raiseQuota(context),
     ],
   },
-} satisfies Partial<Record<WaitCause, Row>>;
+} satisfies Partial<Record<WaitCause, AdviceEntry>>;

@@ -1,7 +1,7 @@
 /** Advice for an unmet precondition of a member repair. */
 import type { WaitCause } from '@etcd-agent/protocol';
 import { coordinator } from '../coordinator.js';
-import type { Row } from '../row.js';
+import type { AdviceEntry } from '../row.js';
 import {
   accessCause,
   dnsAdvice,
@@ -110,4 +110,4 @@ export const repairCauseAdvice = {
     cause: "another etcd is running at this node's address; two hosts may have the same name",
     next: () => [`to identify that member: ${coordinator()} member list`],
   },
-} satisfies Partial<Record<WaitCause, Row>>;
+} satisfies Partial<Record<WaitCause, AdviceEntry>>;

@@ -2,13 +2,13 @@
  * Advice for each self-healing rule that an agent can postpone. The rule names are defined in
  * packages/protocol/src/schemas/member/waits.ts.
  */
-import { upgradeFloors } from '@etcd-agent/etcd';
+import { minVersionsForUpgrade } from '@etcd-agent/etcd';
 import type { WaitRule } from '@etcd-agent/protocol';
 import { coordinator } from '../coordinator.js';
 import { findWritersAdvice } from '../find-writers.js';
-import { applyCommand } from '../route.js';
-import type { AdviceContext, Row } from '../row.js';
-import { slowAdvice } from '../slow.js';
+import { suggestedApplyCommand } from '../route.js';
+import type { AdviceContext, AdviceEntry } from '../row.js';
+import { slowMemberAdvice } from '../slow.js';
 import {
   accessCause,
   checkEtcdLog,
@@ -38,14 +38,14 @@ const resumeOrUndoRestore = () => [
  * Fallback advice for each self-healing rule. Used when an agent postpones the rule's action without reporting a
  * specific cause.
  */
-export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
+export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
   lowDiskSpace: {
     cause: 'disk space is low, and etcd exits when its disk is full',
     next: (context) => [
       `free up disk space without deleting etcd data; check usage on ${context.node}: df -h ${quotedDataDir(context)}${context.evidence?.disk === 'WAL' ? '/member/wal/' : ''}`,
     ],
   },
-  slowMember: slowAdvice.slowMember,
+  slowMember: slowMemberAdvice.slowMember,
   fence: {
     cause: 'this node was unreachable when the cluster was restored or recovered',
     next: () => [`to update this node: ${coordinator()} restore --resume`],
@@ -212,7 +212,7 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   rolledBack: {
     cause: 'etcd failed with its new configuration, so its agent restored the previous one',
     next: () => [
-      `correct the topology file or restore its previous content, then: ${applyCommand('cluster.yaml')}`,
+      `correct the topology file or restore its previous content, then: ${suggestedApplyCommand('cluster.yaml')}`,
     ],
   },
   dependentUnits: {
@@ -223,7 +223,7 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
     cause:
       'the copy of the member list in the etcd database is incorrect; etcd 3.6 would fail to start or would list removed members',
     next: () => [
-      `before upgrading to etcd 3.6, install etcd ${upgradeFloors['3.5']} or a later 3.5 release with ${coordinator()} upgrade; the agents then correct the stored member list, which you can confirm with ${coordinator()} check`,
+      `before upgrading to etcd 3.6, install etcd ${minVersionsForUpgrade['3.5']} or a later 3.5 release with ${coordinator()} upgrade; the agents then correct the stored member list, which you can confirm with ${coordinator()} check`,
     ],
   },
 };

@@ -1,9 +1,9 @@
 /** Advice for an etcd that cannot start, or that the agent refuses to start. */
-import { upgradeFloors } from '@etcd-agent/etcd';
+import { minVersionsForUpgrade } from '@etcd-agent/etcd';
 import type { WaitCause } from '@etcd-agent/protocol';
 import { coordinator } from '../coordinator.js';
-import type { AdviceContext, Row } from '../row.js';
-import { shellWord } from '../shell-word.js';
+import type { AdviceContext, AdviceEntry } from '../row.js';
+import { shellQuote } from '../shell-word.js';
 import {
   checkEtcdLog,
   quotedDataDir,
@@ -124,7 +124,7 @@ export const startCauseAdvice = {
   tooManyLearners: {
     cause: "the member's database still lists voters as learners, which etcd 3.6 rejects",
     next: ({ node }) => [
-      `reinstall etcd ${upgradeFloors['3.5']} or a later 3.5 release on ${node}, run two rolling restarts of all members, then upgrade`,
+      `reinstall etcd ${minVersionsForUpgrade['3.5']} or a later 3.5 release on ${node}, run two rolling restarts of all members, then upgrade`,
       `to see each node's version: ${coordinator()} check`,
     ],
   },
@@ -139,12 +139,12 @@ export const startCauseAdvice = {
     cause: 'etcd keeps exiting shortly after startup',
     next: (context) => [checkEtcdLog(context), ...watchEvents(context)],
   },
-} satisfies Partial<Record<WaitCause, Row>>;
+} satisfies Partial<Record<WaitCause, AdviceEntry>>;
 
 /** The directories above the data directory, except for system directories that every user can enter. */
 function parentDirectories({ dataDir = '/var/lib/etcd' }: AdviceContext): string {
   const names = dataDir.split('/').filter(Boolean);
   const parents = names.map((_, depth) => `/${names.slice(0, depth).join('/')}`);
   const specific = parents.filter((path) => !['/', '/var', '/var/lib'].includes(path));
-  return (specific.length > 0 ? specific : parents.slice(-1)).map((path) => shellWord(path)).join(' ');
+  return (specific.length > 0 ? specific : parents.slice(-1)).map((path) => shellQuote(path)).join(' ');
 }

@@ -1,36 +1,39 @@
 /** Implements `coordinator adopt inspect`. */
 
-import { sizeText } from '@etcd-agent/protocol';
+import { formatBytes } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { type Note, nextStep } from '../../../base/advice/next-step.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { observeCluster } from '../../../operations/adopt/inspect/observe-cluster.js';
 import { observeHosts } from '../../../operations/adopt/inspect/observe-hosts.js';
-import { type Finding, severities } from '../../../operations/adopt/inspect/plan/catalog.js';
+import { findingSeverities, type InspectionFinding } from '../../../operations/adopt/inspect/plan/catalog.js';
 import { draftTopology } from '../../../operations/adopt/inspect/plan/draft-topology.js';
-import type { EtcdFacts, Facts } from '../../../operations/adopt/inspect/plan/facts.js';
+import type { EtcdFacts, InspectionFacts } from '../../../operations/adopt/inspect/plan/facts.js';
 import type { MatchedMember } from '../../../operations/adopt/inspect/plan/match-members.js';
-import { type Inspection, planInspection } from '../../../operations/adopt/inspect/plan/plan-inspection.js';
 import {
-  checkTarget,
+  type AdoptionInspection,
+  planInspection,
+} from '../../../operations/adopt/inspect/plan/plan-inspection.js';
+import {
+  checkTopologyWritable,
   renderTopology,
   writeTopology,
 } from '../../../operations/adopt/inspect/topology-file.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
-import { foreignConnection } from './foreign-connection.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
+import { foreignConnectionFromFlags } from './foreign-connection.js';
 
-export async function adoptInspect(
+export async function adoptInspectHandler(
   context: CommandContext,
-  options: Options<'adopt inspect'>,
-): Promise<View> {
+  options: CliOptions<'adopt inspect'>,
+): Promise<CommandView> {
   const { write, force } = options;
-  if (write !== undefined) await checkTarget(write, force);
+  if (write !== undefined) await checkTopologyWritable(write, force);
   else if (force) throw new Failure({ exit: 'usage', what: '--force requires --write' });
-  const connection = await foreignConnection(options);
+  const connection = await foreignConnectionFromFlags(options);
   // The agents are asked first, so that this command's own connections are not listed as clients.
   const agents = await observeHosts(context);
   const cluster = await context.progress.phase('Query etcd', () =>
@@ -39,10 +42,10 @@ export async function adoptInspect(
   const facts = { ...cluster, hosts: agents.kind === 'asked' ? agents.hosts : [] };
   const inspection = planInspection(facts);
 
-  const counts = severities.map(
+  const counts = findingSeverities.map(
     (severity) => `${inspection.findings.filter((each) => each.severity === severity).length} ${severity}`,
   );
-  const notes: Note[] = [`findings: ${counts.join(', ')}`];
+  const notes: OutputNote[] = [`findings: ${counts.join(', ')}`];
   if (agents.kind === 'skipped') notes.push(`the hosts were not inspected: ${agents.why}`);
   let topology = null;
   if (write !== undefined) {
@@ -56,7 +59,7 @@ export async function adoptInspect(
     if (agents.kind === 'skipped' && agents.isStateMissing)
       notes.push(
         nextStep(
-          `to inspect the hosts too: ${coordinator()} init -f ${shellWord(write)}; ${coordinator()} install --package FILE; then run this command again with --force`,
+          `to inspect the hosts too: ${coordinator()} init -f ${shellQuote(write)}; ${coordinator()} install --package FILE; then run this command again with --force`,
         ),
       );
   }
@@ -68,7 +71,7 @@ export async function adoptInspect(
   };
 }
 
-function inspectionDocument(facts: Facts, { members, findings }: Inspection) {
+function inspectionDocument(facts: InspectionFacts, { members, findings }: AdoptionInspection) {
   const { clusterId, authentication, users, v2, alarms, ports, hosts } = facts;
   return {
     clusterId,
@@ -85,7 +88,7 @@ function inspectionDocument(facts: Facts, { members, findings }: Inspection) {
 
 function memberDocument(
   { id, name, label, role, started, peerURLs, clientURLs, endpoint, host, etcd }: MatchedMember,
-  findings: readonly Finding[],
+  findings: readonly InspectionFinding[],
 ) {
   const isUnchecked =
     endpoint === undefined && findings.some((each) => each.id === 'memberNotChecked' && each.node === label);
@@ -107,7 +110,7 @@ function memberDocument(
   };
 }
 
-function inspectionText(facts: Facts, { members, findings }: Inspection): string {
+function inspectionText(facts: InspectionFacts, { members, findings }: AdoptionInspection): string {
   const sections = [
     `Cluster ${facts.clusterId}: authentication ${facts.authentication}, v2 API ${facts.v2.api}`,
     printableTable(
@@ -120,7 +123,7 @@ function inspectionText(facts: Facts, { members, findings }: Inspection): string
           row.isLeader ? 'leader' : row.role,
           row.health,
           row.version ?? '',
-          row.dbSizeBytes === null ? '' : sizeText(row.dbSizeBytes),
+          row.dbSizeBytes === null ? '' : formatBytes(row.dbSizeBytes),
           row.peerURLs.join(','),
           row.clientURLs.join(','),
         ]),
@@ -181,7 +184,7 @@ function etcdText(
 }
 
 /** Formats all findings with the same ID, so that their consequence and fix appear once. */
-function findingText(group: readonly Finding[]): string {
+function findingText(group: readonly InspectionFinding[]): string {
   const { severity, id, consequence, fix } = group[0]!;
   return lines([
     `${severity.toUpperCase()} ${id}`,
@@ -194,7 +197,7 @@ function findingText(group: readonly Finding[]): string {
 function printableTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
   return rows.length === 0
     ? ''
-    : table(
+    : renderTable(
         head,
         rows.map((row) => row.map(printable)),
       );

@@ -1,12 +1,16 @@
 /** Resolves the connection to an unmanaged cluster from the options, the environment and the terminal. */
 import {
+  type ForeignClusterOptions,
   type ForeignConnection,
-  type ForeignOptions,
-  resolveConnection,
+  resolveForeignConnection,
 } from '../../../operations/adopt/connect/connection.js';
 import { processTerminal } from '../../output/terminal.js';
-import { askHidden } from '../passphrase.js';
+import { promptWithoutEcho } from '../passphrase.js';
 
-export function foreignConnection(options: ForeignOptions): Promise<ForeignConnection> {
-  return resolveConnection(options, process.env, processTerminal().ask === undefined ? undefined : askHidden);
+export function foreignConnectionFromFlags(options: ForeignClusterOptions): Promise<ForeignConnection> {
+  return resolveForeignConnection(
+    options,
+    process.env,
+    processTerminal().prompt === undefined ? undefined : promptWithoutEcho,
+  );
 }

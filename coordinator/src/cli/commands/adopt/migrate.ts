@@ -1,33 +1,40 @@
 /** `coordinator migrate`: moves the data of another etcd cluster into this one. A rerun resumes an interrupted migration. */
 
 import type { AuthSettings } from '@etcd-agent/etcd';
-import { sizeText } from '@etcd-agent/protocol';
+import { formatBytes } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import type { MigrationResult } from '../../../operations/adopt/migrate/finish-migration.js';
 import { MigrateChange, type ObservedMigration } from '../../../operations/adopt/migrate/migrate-change.js';
 import {
   type CertificateReuse,
-  keyCount,
-  type SourceFacts,
-  v2Warnings,
+  keyCountText,
+  type MigrationSourceFacts,
+  v2KeyWarnings,
 } from '../../../operations/adopt/migrate/plan/plan-migration.js';
-import { isResumable, resumeMigration } from '../../../operations/adopt/migrate/resume-migration.js';
+import { isMigrationResumable, resumeMigration } from '../../../operations/adopt/migrate/resume-migration.js';
 import type { RestorePlan } from '../../../operations/recovery/from-snapshot/plan/plan-restore.js';
-import { numbered, runChange } from '../../../operations/runner/run-change.js';
-import type { Options } from '../../definitions/index.js';
-import { restoredView } from '../recovery/restore-view.js';
-import { foreignConnection } from './foreign-connection.js';
+import { formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { restoredClusterView } from '../recovery/restore-view.js';
+import { foreignConnectionFromFlags } from './foreign-connection.js';
 
-export async function migrate(context: CommandContext, flags: Options<'migrate'>): Promise<View> {
-  const request = { ...flags, source: await foreignConnection(flags) };
-  if (await isResumable(context, request)) {
+export async function migrateHandler(
+  context: CommandContext,
+  flags: CliOptions<'migrate'>,
+): Promise<CommandView> {
+  const request = { ...flags, source: await foreignConnectionFromFlags(flags) };
+  if (await isMigrationResumable(context, request)) {
     const outcome = await runChange(context, resumeMigration(context, request), flags);
     if (outcome.kind === 'done') return migratedView(outcome.observed.source, outcome.result);
     const { steps, notes } = outcome;
-    return { document: { kind: 'MigrationPlan', resumes: true, steps }, table: numbered(steps), notes };
+    return {
+      document: { kind: 'MigrationPlan', resumes: true, steps },
+      table: formatNumberedSteps(steps),
+      notes,
+    };
   }
   const change = new MigrateChange(context, request);
   try {
@@ -44,7 +51,7 @@ function migrationPlanText(
   { source, target, restore, certificates }: ObservedMigration,
 ): string {
   const facts = [
-    `the source runs etcd ${source.version.text} and has ${keyCount(source.counts[0]!.keys)} (${sizeText(source.bytes)})`,
+    `the source runs etcd ${source.version.text} and has ${keyCountText(source.counts[0]!.keys)} (${formatBytes(source.bytes)})`,
     `the target will run etcd ${restore.etcd.version.text}`,
     ...plan.losses,
     authText(restore.auth.snapshot),
@@ -58,11 +65,15 @@ function migrationPlanText(
     `Migration from ${source.endpoint} (cluster ${source.clusterId}) to ${target.name}`,
     ...facts.map((line) => `  ${line}`),
     'Steps:',
-    numbered(plan.steps).replace(/^/gm, ' '),
+    formatNumberedSteps(plan.steps).replace(/^/gm, ' '),
   ].join('\n');
 }
 
-function migrationPlanView(plan: RestorePlan, observed: ObservedMigration, notes: readonly string[]): View {
+function migrationPlanView(
+  plan: RestorePlan,
+  observed: ObservedMigration,
+  notes: readonly string[],
+): CommandView {
   const { source, target, changes, restore, certificates } = observed;
   return {
     document: {
@@ -83,7 +94,7 @@ function migrationPlanView(plan: RestorePlan, observed: ObservedMigration, notes
   };
 }
 
-function migratedView(source: SourceFacts, result: MigrationResult): View {
+function migratedView(source: MigrationSourceFacts, result: MigrationResult): CommandView {
   const {
     migration: { auth, revision },
     comparison: { keys, leasedKeys },
@@ -94,7 +105,8 @@ function migratedView(source: SourceFacts, result: MigrationResult): View {
   const endpoints = target.nodeAddresses.map(({ clientURL }) => clientURL);
   const caFile = target.cluster.state.file('ca', 'etcd-root-ca.pem');
   const restore =
-    restored && restoredView(target.cluster, auth.enabled ? { ...restored, authDrift: undefined } : restored);
+    restored &&
+    restoredClusterView(target.cluster, auth.enabled ? { ...restored, authDrift: undefined } : restored);
   return {
     document: {
       kind: 'Migration',
@@ -109,10 +121,12 @@ function migratedView(source: SourceFacts, result: MigrationResult): View {
       caFile,
     },
     table: [
-      `Migrated ${keyCount(keys)} to ${target.cluster.topology.name}; every key matches the source at revision ${revision}`,
+      `Migrated ${keyCountText(keys)} to ${target.cluster.topology.name}; every key matches the source at revision ${revision}`,
       ...(leasedKeys === 0
         ? []
-        : [`  ${keyCount(leasedKeys)} with a lease will expire unless the applications renew their leases`]),
+        : [
+            `  ${keyCountText(leasedKeys)} with a lease will expire unless the applications renew their leases`,
+          ]),
       `  ${authText(auth)}`,
       'Client settings:',
       `  endpoints: ${endpoints.join(',')}`,
@@ -121,7 +135,7 @@ function migratedView(source: SourceFacts, result: MigrationResult): View {
     ].join('\n'),
     exit: restore?.exit ?? 'ok',
     notes: [
-      ...v2Warnings(source).map((line) => `warning: ${line}`),
+      ...v2KeyWarnings(source).map((line) => `warning: ${line}`),
       ...(restore?.notes ?? []),
       nextStep(
         'start the applications with these settings, and stop the source so that no client writes to it',
@@ -130,7 +144,7 @@ function migratedView(source: SourceFacts, result: MigrationResult): View {
   };
 }
 
-function sourceDocument({ endpoint, clusterId, version, revision, v2Keys }: SourceFacts) {
+function sourceDocument({ endpoint, clusterId, version, revision, v2Keys }: MigrationSourceFacts) {
   return {
     endpoint,
     clusterId,

@@ -19,8 +19,8 @@ export async function backUpChangedState({
   try {
     const status = cluster && (await stateBackupStatus(cluster));
     if (cluster === undefined || status?.state !== 'pending') return;
-    const { uploadState } = await import('../../../operations/backup/bucket/upload-state.js');
-    await cancellation.abortable((signal) => uploadState(cluster, uploadMsMax, signal));
+    const { uploadStateBackup } = await import('../../../operations/backup/bucket/upload-state.js');
+    await cancellation.abortable((signal) => uploadStateBackup(cluster, uploadMsMax, signal));
     for (const note of stateBackupNotes({ ...status, state: 'current' })) terminal.show(String(note));
   } catch (error) {
     const cause = error instanceof Failure && error.parts.cause !== undefined ? `; ${error.parts.cause}` : '';

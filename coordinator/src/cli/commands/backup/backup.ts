@@ -2,30 +2,33 @@
 
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import { applyCommand } from '../../../base/advice/route.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { suggestedApplyCommand } from '../../../base/advice/route.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { stateBackupStatus } from '../../../cluster/status/backups/state-backup.js';
-import { downloadState, recoveryBucket } from '../../../operations/backup/bucket/download-state.js';
+import { downloadStateBackup, openRecoveryBucket } from '../../../operations/backup/bucket/download-state.js';
 import { initBackup } from '../../../operations/backup/bucket/init-backup.js';
 import { newestSnapshot } from '../../../operations/backup/bucket/newest-snapshot.js';
-import { readRecoveryFile, safekeepingNotes } from '../../../operations/backup/bucket/recovery-file.js';
-import { uploadState } from '../../../operations/backup/bucket/upload-state.js';
+import { readRecoveryFile, recoveryFileNotes } from '../../../operations/backup/bucket/recovery-file.js';
+import { uploadStateBackup } from '../../../operations/backup/bucket/upload-state.js';
 import {
   predatesRestore,
   predatesRestoreText,
 } from '../../../operations/backup/snapshots/sources/plan/remote-snapshot.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
 import { clusterRecordSchema } from '../../../store/state/records.js';
-import type { Options } from '../../definitions/index.js';
+import type { CliOptions } from '../../definitions/index.js';
 
 const uploadMsMax = 120_000;
 
-export async function backupInit(context: CommandContext, request: Options<'backup init'>): Promise<View> {
+export async function backupInitHandler(
+  context: CommandContext,
+  request: CliOptions<'backup init'>,
+): Promise<CommandView> {
   const { recoveryFile, file } = request;
   const { cluster, outcome, recipient } = await initBackup(context, request);
   const document = { kind: 'BackupInit', outcome, recoveryFile, recipient };
@@ -33,7 +36,7 @@ export async function backupInit(context: CommandContext, request: Options<'back
   const next =
     isRunning || file !== undefined
       ? nextStep(
-          `${file === undefined ? applyCommand('cluster.yaml') : `${coordinator()} apply -f ${shellWord(file)}`}   # gives the agents the public key`,
+          `${file === undefined ? suggestedApplyCommand('cluster.yaml') : `${coordinator()} apply -f ${shellQuote(file)}`}   # gives the agents the public key`,
         )
       : nextStep(`${coordinator()} bootstrap   # once the agents are installed`);
   if (outcome === 'unchanged')
@@ -42,32 +45,40 @@ export async function backupInit(context: CommandContext, request: Options<'back
     document,
     table: `Recovery file of ${cluster.topology.name} written to ${recoveryFile}.`,
     notes: [
-      ...safekeepingNotes(recoveryFile),
+      ...recoveryFileNotes(recoveryFile),
       ...(outcome === 'rotated' ? ['Keep the previous recovery file: existing backups still need it.'] : []),
       next,
     ],
   };
 }
 
-export async function backupState({ stateDir, progress, cancellation }: CommandContext): Promise<View> {
+export async function backupStateHandler({
+  stateDir,
+  progress,
+  cancellation,
+}: CommandContext): Promise<CommandView> {
   const cluster = await openCluster(stateDir);
   const state = (await stateBackupStatus(cluster))?.state;
   const refuse = (what: string, advice: { next: string }) =>
     new Failure({ exit: 'refused', what, ...advice });
-  if (state === undefined) throw refuse('the topology has no S3 destination', refusals.noBackupDestination());
-  if (state === 'noKey') throw refuse('there is no recovery file', refusals.noRecoveryFile());
+  if (state === undefined)
+    throw refuse('the topology has no S3 destination', refusalAdvice.noBackupDestination());
+  if (state === 'noKey') throw refuse('there is no recovery file', refusalAdvice.noRecoveryFile());
   if (state === 'suspended')
     throw refuse(
       'state backups are suspended until the data is restored',
-      refusals.restoreRebuilt({ hasLog: cluster.topology.snapshots?.continuous }),
+      refusalAdvice.restoreRebuilt({ hasLog: cluster.topology.snapshots?.continuous }),
     );
   const key = await progress.phase('Upload the state', () =>
-    cancellation.abortable((signal) => uploadState(cluster, uploadMsMax, signal)),
+    cancellation.abortable((signal) => uploadStateBackup(cluster, uploadMsMax, signal)),
   );
   return { document: { kind: 'StateBackup', key }, table: `State uploaded to ${key}.` };
 }
 
-export async function backupVerify(context: CommandContext, flags: Options<'backup verify'>): Promise<View> {
+export async function backupVerifyHandler(
+  context: CommandContext,
+  flags: CliOptions<'backup verify'>,
+): Promise<CommandView> {
   // Verification must work however the local state is damaged, because the backup exists for that case.
   const local = await openCluster(context.stateDir).catch(() => undefined);
   const s3 = local?.topology.snapshots?.s3;
@@ -103,10 +114,10 @@ export async function backupVerify(context: CommandContext, flags: Options<'back
     notes: [
       ...problems.map((problem) => `warning: ${problem}`),
       ...(snapshot?.matchesKey === false
-        ? [`if the agents still have the previous key, first run: ${applyCommand('cluster.yaml')}`]
+        ? [`if the agents still have the previous key, first run: ${suggestedApplyCommand('cluster.yaml')}`]
         : []),
       snapshot?.matchesKey === true && !isDiscarded
-        ? `to test a restore: ${coordinator()} snapshot verify s3:latest --recovery-file ${shellWord(flags.recoveryFile!)}`
+        ? `to test a restore: ${coordinator()} snapshot verify s3:latest --recovery-file ${shellQuote(flags.recoveryFile!)}`
         : `to upload a snapshot now: ${coordinator()} snapshot upload`,
     ],
   };
@@ -115,23 +126,23 @@ export async function backupVerify(context: CommandContext, flags: Options<'back
 export async function fetchStateBackup(
   { progress }: CommandContext,
   name: string,
-  { recoveryFile, credentialsFile }: Options<'backup verify'>,
+  { recoveryFile, credentialsFile }: CliOptions<'backup verify'>,
 ) {
   if (recoveryFile === undefined || credentialsFile === undefined)
     throw new Failure({
       exit: 'usage',
       what: `${recoveryFile === undefined ? '--recovery-file' : '--credentials-file'} is required`,
-      ...refusals.recoveryFileNeeded(),
+      ...refusalAdvice.recoveryFileNeeded(),
     });
   const recovery = await readRecoveryFile(recoveryFile);
-  const bucket = await recoveryBucket(recovery, credentialsFile);
-  const options = `--recovery-file ${shellWord(recoveryFile)} --credentials-file ${shellWord(credentialsFile)}`;
+  const bucket = await openRecoveryBucket(recovery, credentialsFile);
+  const options = `--recovery-file ${shellQuote(recoveryFile)} --credentials-file ${shellQuote(credentialsFile)}`;
   const backup = await progress.phase('Download and decrypt the state', () =>
-    downloadState(
+    downloadStateBackup(
       bucket,
       recovery,
       name,
-      (other) => `${coordinator()} state import ${shellWord(other)} ${options}`,
+      (other) => `${coordinator()} state import ${shellQuote(other)} ${options}`,
     ),
   );
   return { recovery, bucket, backup };

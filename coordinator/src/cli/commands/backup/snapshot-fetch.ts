@@ -1,19 +1,22 @@
 /** `coordinator snapshot fetch`: copies the newest scheduled snapshot from the agents to a local directory. */
-import { type Note, nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { ageText } from '../../../base/durations.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { failedAgentNotes, failedAgentsDocument } from '../../../cluster/agents/ask-agents.js';
-import { type Fetched, fetchNewest } from '../../../operations/backup/snapshots/fetch-newest.js';
+import {
+  type FetchedSnapshot,
+  fetchNewestSnapshot,
+} from '../../../operations/backup/snapshots/fetch-newest.js';
 import { predatesRestoreText } from '../../../operations/backup/snapshots/sources/plan/remote-snapshot.js';
-import type { Options } from '../../definitions/index.js';
+import type { CliOptions } from '../../definitions/index.js';
 
-export async function snapshotFetch(
+export async function snapshotFetchHandler(
   context: CommandContext,
-  request: Options<'snapshot fetch'>,
-): Promise<View> {
-  const fetched = await fetchNewest(context, request);
+  request: CliOptions<'snapshot fetch'>,
+): Promise<CommandView> {
+  const fetched = await fetchNewestSnapshot(context, request);
   const { snapshot, silent, ...outcome } = fetched;
   const { link, name, at, ageMs, bytes, sha256 } = snapshot;
   const node = link.nodeAddress.name;
@@ -42,7 +45,7 @@ function warningsOf({
   damaged,
   skipped,
   silent,
-}: Fetched): Note[] {
+}: FetchedSnapshot): OutputNote[] {
   return [
     ...damaged.map((path) => `warning: a local copy was damaged and has been moved to ${path}`),
     ...skipped.map(({ node, name, why }) => `warning: skipped ${node}:${name}: ${why}`),
@@ -51,11 +54,11 @@ function warningsOf({
     ...(overdue
       ? [
           `warning: this snapshot is ${ageText(snapshot.ageMs)} old, but the interval is ${every}`,
-          nextStep(refusals.snapshotsOverdue().next),
+          nextStep(refusalAdvice.snapshotsOverdue().next),
         ]
       : []),
     ...(every === null
-      ? ['warning: the agents no longer take snapshots', nextStep(refusals.snapshotsNotScheduled().next)]
+      ? ['warning: the agents no longer take snapshots', nextStep(refusalAdvice.snapshotsNotScheduled().next)]
       : []),
   ];
 }

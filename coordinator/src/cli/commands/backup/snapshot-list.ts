@@ -1,61 +1,61 @@
 /** `coordinator snapshot list`: lists local snapshots, those stored by each agent and those in the bucket. */
 
 import type { StoredSnapshot } from '@etcd-agent/protocol';
-import { coordinator, sameCommand } from '../../../base/advice/coordinator.js';
-import { type Note, nextStep, withNextStep } from '../../../base/advice/next-step.js';
+import { coordinator, rerunCommand } from '../../../base/advice/coordinator.js';
+import { nextStep, type OutputNote, withNextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/moments.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import {
-  askAgents,
-  exitForResponses,
+  exitCodeForResponses,
   failedAgentNotes,
+  queryAgents,
   withAgents,
 } from '../../../cluster/agents/ask-agents.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
-import { BucketLog } from '../../../operations/backup/history/bucket-log.js';
-import { startText } from '../../../operations/backup/history/failures.js';
-import { hostRanges } from '../../../operations/backup/history/from-hosts.js';
+import { BucketLogArchive } from '../../../operations/backup/history/bucket-log.js';
+import { formatWindowStart } from '../../../operations/backup/history/failures.js';
+import { queryRecoverableRanges } from '../../../operations/backup/history/from-hosts.js';
 import {
-  type LocatedRange,
+  type ArchiveRange,
   type RecoveryWindow,
-  windowsOf,
+  recoveryWindowsOf,
 } from '../../../operations/backup/history/plan/windows.js';
-import { currentHistory } from '../../../operations/backup/history/resolve-point.js';
+import { currentHistoryId } from '../../../operations/backup/history/resolve-point.js';
 import {
   type BucketOverview,
   bucketOverview,
-  describedMax,
+  describedSnapshotsMax,
 } from '../../../operations/backup/snapshots/sources/bucket-snapshots.js';
 import { savedSnapshots, snapshotFileExists } from '../../../store/state/saved-snapshots.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
-import { scheduleLines, snapshotTable } from './snapshot-view.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
+import { snapshotScheduleLines, snapshotTable } from './snapshot-view.js';
 
-export async function snapshotList(
+export async function snapshotListHandler(
   { stateDir }: CommandContext,
-  flags: Options<'snapshot list'>,
-): Promise<View> {
+  flags: CliOptions<'snapshot list'>,
+): Promise<CommandView> {
   const cluster = await openCluster(stateDir);
   const notes = await savedSnapshots(cluster.state);
   const here = await Promise.all(
     notes.map(async (note) => ({ where: 'here' as const, ...note, there: await snapshotFileExists(note) })),
   );
   const [[{ answered, silent }, onHosts], [bucket, inLog]] = await Promise.all([
-    withAgents(cluster, cluster.nodeAddresses, (reached) =>
+    withAgents(cluster, cluster.nodeAddresses, (connections) =>
       Promise.all([
-        askAgents(reached, (link) => link.call('snapshot.list', {})),
-        hostRanges({ ...reached, failures: [] }),
+        queryAgents(connections, (link) => link.call('snapshot.list', {})),
+        queryRecoverableRanges({ ...connections, failures: [] }),
       ]),
     ),
     readBucket(cluster, flags.credentialsFile),
   ]);
-  const windows = windowsOf([...onHosts.ranges, ...inLog.ranges], await currentHistory(cluster));
+  const windows = recoveryWindowsOf([...onHosts.ranges, ...inLog.ranges], await currentHistoryId(cluster));
   const problems = [...onHosts.problems, ...inLog.problems];
   const inBucket = bucket?.kind === 'listed' ? bucket.snapshots : [];
-  const shown = flags.all ? inBucket : inBucket.slice(0, describedMax);
-  const exit = exitForResponses({ answered, silent });
+  const shown = flags.all ? inBucket : inBucket.slice(0, describedSnapshotsMax);
+  const exit = exitCodeForResponses({ answered, silent });
   const onNodes = answered.flatMap(({ nodeAddress, value }) =>
     value.snapshots.map((snapshot: StoredSnapshot) => ({ where: nodeAddress.name, ...snapshot })),
   );
@@ -75,10 +75,12 @@ export async function snapshotList(
       snapshotTable(here, onNodes, shown),
       ...(shown.length < inBucket.length
         ? [
-            `the bucket has ${inBucket.length - shown.length} older snapshots; to list them: ${sameCommand('--all')}`,
+            `the bucket has ${inBucket.length - shown.length} older snapshots; to list them: ${rerunCommand('--all')}`,
           ]
         : []),
-      ...answered.flatMap(({ nodeAddress, value }) => scheduleLines(nodeAddress.name, value.schedule)),
+      ...answered.flatMap(({ nodeAddress, value }) =>
+        snapshotScheduleLines(nodeAddress.name, value.schedule),
+      ),
       ...(windows.length === 0 ? [] : ['', 'Recoverable with --until:', windowTable(windows)]),
     ].join('\n'),
     exit: exit === 'ok' && (bucket?.kind === 'failed' || problems.length > 0) ? 'degraded' : exit,
@@ -96,14 +98,14 @@ export async function snapshotList(
 async function readBucket(
   cluster: Cluster,
   credentialsFile: string | undefined,
-): Promise<[BucketOverview | undefined, { ranges: LocatedRange[]; problems: string[] }]> {
+): Promise<[BucketOverview | undefined, { ranges: ArchiveRange[]; problems: string[] }]> {
   const overview = cluster.topology.snapshots?.s3 && (await bucketOverview(cluster, credentialsFile));
   const hasLog =
     overview?.kind === 'listed' &&
     overview.snapshots.some((each) => each.description?.logIndex !== undefined);
   try {
     const ranges = hasLog
-      ? await new BucketLog(overview.bucket, cluster.topology.name).ranges(overview.snapshots)
+      ? await new BucketLogArchive(overview.bucket, cluster.topology.name).ranges(overview.snapshots)
       : [];
     return [overview, { ranges, problems: [] }];
   } catch (error) {
@@ -115,12 +117,12 @@ async function readBucket(
 function windowTable(windows: readonly RecoveryWindow[]): string {
   const rows = windows.map(({ where, from, until, current, snapshot }) => [
     where,
-    startText({ from, until }),
+    formatWindowStart({ from, until }),
     localTimeText(until.at),
     `${from.revision}-${until.revision}`,
     current ? 'current' : `before a restore; name ${snapshot}`,
   ]);
-  return table(['WHERE', 'FROM', 'UNTIL', 'REVISIONS', 'HISTORY'], rows);
+  return renderTable(['WHERE', 'FROM', 'UNTIL', 'REVISIONS', 'HISTORY'], rows);
 }
 
 function bucketDocument(bucket: BucketOverview) {
@@ -129,7 +131,7 @@ function bucketDocument(bucket: BucketOverview) {
     : { destination: null, snapshots: null, error: bucket.failure.parts.what };
 }
 
-function bucketNotes(bucket: BucketOverview | undefined): Note[] {
+function bucketNotes(bucket: BucketOverview | undefined): OutputNote[] {
   if (bucket?.kind !== 'failed') return [];
   const { what, cause, next } = bucket.failure.parts;
   return [`warning: ${what}`, ...(cause ? [`cause: ${cause}`] : []), ...(next ? [nextStep(next)] : [])];

@@ -3,24 +3,27 @@ import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { Progress } from '../../../base/progress.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { type Cluster, nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
-import { untilText, withPointInTime } from '../../../operations/backup/history/point-in-time.js';
-import { isFromCluster } from '../../../operations/backup/snapshots/snapshot-file.js';
+import {
+  formatPointInTime,
+  withPointInTimeSnapshot,
+} from '../../../operations/backup/history/point-in-time.js';
+import { isSnapshotFromCluster } from '../../../operations/backup/snapshots/snapshot-file.js';
 import { parseSnapshotArgument } from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
 import { withSnapshotArgument } from '../../../operations/backup/snapshots/sources/resolve-snapshot.js';
 import {
   verifySnapshotFile,
   verifySnapshotOnNode,
 } from '../../../operations/backup/snapshots/test-restore-on-agent.js';
-import type { Options } from '../../definitions/index.js';
-import { verifiedLines } from './snapshot-view.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { verifiedSnapshotText } from './snapshot-view.js';
 
 /** Verifies a snapshot with a test restore. */
-export async function snapshotVerify(
+export async function snapshotVerifyHandler(
   context: CommandContext,
-  { on, until, ...request }: Options<'snapshot verify'>,
-): Promise<View> {
+  { on, until, ...request }: CliOptions<'snapshot verify'>,
+): Promise<CommandView> {
   const { stateDir, progress } = context;
   const { argument = '' } = request;
   if (argument === '' && until === undefined)
@@ -32,50 +35,50 @@ export async function snapshotVerify(
   const cluster = await openCluster(stateDir);
   if (until !== undefined) {
     if (on !== undefined) nodeAddressOf(cluster, on, 'snapshot verify --until end --on');
-    return withPointInTime(context, cluster, { ...request, until }, async (file) => {
-      const view = await ofFile(cluster, file.name, file.path, on, progress);
+    return withPointInTimeSnapshot(context, cluster, { ...request, until }, async (file) => {
+      const view = await verifyFile(cluster, file.name, file.path, on, progress);
       return {
         ...view,
         document: { ...view.document!, until: file.until },
-        table: `${untilText(file.until)}, replayed from\n${view.table}`,
+        table: `${formatPointInTime(file.until)}, replayed from\n${view.table}`,
       };
     });
   }
   const [node, ...rest] = argument.split(':');
   const nodes = cluster.nodeAddresses.map(({ name }) => name);
   if (rest.length > 0 && nodes.includes(node!) && parseSnapshotArgument(argument, nodes).kind !== 'bucket')
-    return onNode(cluster, node!, rest.join(':'), progress);
+    return verifyOnNode(cluster, node!, rest.join(':'), progress);
   return withSnapshotArgument(context, cluster, { ...request, argument }, ({ name, withFile }) =>
-    withFile((path) => ofFile(cluster, name, path, on, progress)),
+    withFile((path) => verifyFile(cluster, name, path, on, progress)),
   );
 }
 
-async function ofFile(
+async function verifyFile(
   cluster: Cluster,
   name: string,
   path: string,
   on: string | undefined,
   progress: Progress,
-): Promise<View> {
+): Promise<CommandView> {
   const { tried, unlisted } = await verifySnapshotFile(cluster, path, on, progress);
   const { backend, ...file } = { ...tried, path: name };
-  const ours = isFromCluster(backend, cluster.nodeAddresses);
+  const isFromThisCluster = isSnapshotFromCluster(backend, cluster.nodeAddresses);
   return {
     document: {
       kind: 'SnapshotVerification',
       ...file,
-      ofThisCluster: ours,
+      ofThisCluster: isFromThisCluster,
       members: backend.members,
       clusterVersion: backend.clusterVersion ?? null,
     },
-    table: verifiedLines(file.path, tried),
+    table: verifiedSnapshotText(file.path, tried),
     notes: [
       ...(unlisted === undefined
         ? []
         : [
             `warning: the test restore succeeded but will not appear in ${coordinator()} snapshot list: ${unlisted}`,
           ]),
-      ...(ours
+      ...(isFromThisCluster
         ? []
         : [
             `warning: the snapshot is from another cluster (${backend.members.map(({ name, peerURLs }) => `${name} ${peerURLs.join(',')}`).join('; ')})`,
@@ -89,11 +92,16 @@ async function ofFile(
   };
 }
 
-async function onNode(cluster: Cluster, node: string, name: string, progress: Progress): Promise<View> {
+async function verifyOnNode(
+  cluster: Cluster,
+  node: string,
+  name: string,
+  progress: Progress,
+): Promise<CommandView> {
   const verified = await verifySnapshotOnNode(cluster, node, name, progress);
-  const tried = { ...verified, on: node, content: verified.verified!.content };
+  const tested = { ...verified, on: node, content: verified.verified!.content };
   return {
     document: { kind: 'SnapshotVerification', ...verified, on: node },
-    table: verifiedLines(`${node}:${name}`, tried),
+    table: verifiedSnapshotText(`${node}:${name}`, tested),
   };
 }

@@ -1,13 +1,18 @@
 /** Formats snapshot lists and details. */
 import type { SnapshotContent, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
-import { sizeText } from '@etcd-agent/protocol';
-import { type Source, sourceRoleLabels } from '../../../operations/backup/snapshots/plan/pick-source.js';
+import { formatBytes } from '@etcd-agent/protocol';
+import {
+  type SnapshotSourceMember,
+  sourceRoleLabels,
+} from '../../../operations/backup/snapshots/plan/pick-source.js';
 import type { ListedSnapshot } from '../../../operations/backup/snapshots/sources/bucket-snapshots.js';
 import { bucketScheme } from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
 import type { SavedSnapshotEntry } from '../../../store/state/saved-snapshots.js';
-import { table } from '../../output/table.js';
+import { renderTable } from '../../output/table.js';
 
-export function savedLines(taken: SavedSnapshotEntry & { readonly source: Source }): string {
+export function savedSnapshotText(
+  taken: SavedSnapshotEntry & { readonly source: SnapshotSourceMember },
+): string {
   const { file, revision, keys, bytes, sha256, verified, source } = taken;
   return lines(`saved ${file}`, [
     ['from', `${source.name} (${sourceRoleLabels[source.role]}, etcd ${source.version})`],
@@ -16,24 +21,24 @@ export function savedLines(taken: SavedSnapshotEntry & { readonly source: Source
       'keys',
       keys === null ? 'unknown (the revision was compacted before the keys were counted)' : count(keys),
     ],
-    ['size', `${sizeText(bytes)} (${bytes} bytes)`],
+    ['size', `${formatBytes(bytes)} (${bytes} bytes)`],
     ['sha256', sha256],
     ['verified', verified === null ? 'not yet' : testRestoreText(verified.on, verified.content)],
   ]);
 }
 
-export interface Verified {
+export interface VerifiedSnapshot {
   readonly on: string;
   readonly bytes: number;
   readonly sha256: string;
   readonly content: SnapshotContent;
 }
 
-export function verifiedLines(name: string, { on, bytes, sha256, content }: Verified): string {
+export function verifiedSnapshotText(name: string, { on, bytes, sha256, content }: VerifiedSnapshot): string {
   return lines(`${name} is valid`, [
     ['revision', content.revision],
     ['keys', count(content.keys)],
-    ['size', `${sizeText(bytes)} (${bytes} bytes)`],
+    ['size', `${formatBytes(bytes)} (${bytes} bytes)`],
     ['sha256', sha256],
     ['hash', `${content.hash} (etcd's hash over all keys and revisions)`],
     ['verified', testRestoreText(on, content)],
@@ -50,14 +55,14 @@ export function snapshotTable(
   bucket: readonly ListedSnapshot[],
 ): string {
   const head = ['WHERE', 'NAME', 'TAKEN', 'REVISION', 'KEYS', 'SIZE', 'VERIFIED'];
-  return table(head, [
+  return renderTable(head, [
     ...here.map((each) => [
       each.there ? 'here' : 'missing',
       each.file,
       each.at.slice(0, 19).concat('Z'),
       each.revision,
       each.keys === null ? '-' : String(each.keys),
-      sizeText(each.bytes),
+      formatBytes(each.bytes),
       each.verified === null ? 'no' : each.verified.at.slice(0, 19).concat('Z'),
     ]),
     ...nodes.map((each) => [
@@ -66,7 +71,7 @@ export function snapshotTable(
       each.at.slice(0, 19).concat('Z'),
       each.verified?.content.revision ?? '-',
       each.verified === null ? '-' : String(each.verified.content.keys),
-      sizeText(each.bytes),
+      formatBytes(each.bytes),
       each.verified === null ? 'no' : each.verified.at.slice(0, 19).concat('Z'),
     ]),
     ...[...bucket]
@@ -77,7 +82,7 @@ export function snapshotTable(
         each.takenAt.slice(0, 19).concat('Z'),
         String(each.revision),
         String(each.description?.keys ?? '-'),
-        sizeText(each.description?.sizeBytes ?? each.encryptedBytes),
+        formatBytes(each.description?.sizeBytes ?? each.encryptedBytes),
         uploadState(each),
       ]),
   ]);
@@ -92,23 +97,23 @@ function uploadState({ complete, description, ofThisCluster, encryptedBytes }: L
   return description.testRestore === 'passed' ? 'before upload' : 'no';
 }
 
-export function pruneTable(
-  going: readonly { where: string; file: string; at: string; bytes: number; verified: object | null }[],
+export function prunedSnapshotTable(
+  pruned: readonly { where: string; file: string; at: string; bytes: number; verified: object | null }[],
 ): string {
-  return table(
+  return renderTable(
     ['WHERE', 'NAME', 'TAKEN', 'SIZE', 'VERIFIED'],
-    going.map(({ where, file, at, bytes, verified }) => [
+    pruned.map(({ where, file, at, bytes, verified }) => [
       where,
       file,
       at.slice(0, 19).concat('Z'),
-      sizeText(bytes),
+      formatBytes(bytes),
       verified === null ? 'no' : 'yes',
     ]),
   );
 }
 
 /** Describes the status of scheduled snapshots on a node. Returns an empty array if the topology defines no schedule. */
-export function scheduleLines(node: string, schedule: SnapshotScheduleView | null): string[] {
+export function snapshotScheduleLines(node: string, schedule: SnapshotScheduleView | null): string[] {
   if (schedule === null) return [];
   const failed =
     schedule.last === null || schedule.last.ok ? [] : [`  ${schedule.last.at}: ${schedule.last.text}`];

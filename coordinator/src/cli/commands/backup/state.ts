@@ -1,37 +1,46 @@
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
-import { OutdatedCa } from '../../../cluster/link/missed-rotation.js';
-import { type Refreshed, refreshState } from '../../../operations/backup/state/refresh-state.js';
-import { createState, unpackExport, writeExport } from '../../../operations/backup/state/transfer-state.js';
-import type { Options } from '../../definitions/index.js';
+import type { CommandView } from '../../../base/view.js';
+import { OutdatedCaFailure } from '../../../cluster/link/missed-rotation.js';
+import { refreshState, type StateRefreshResult } from '../../../operations/backup/state/refresh-state.js';
+import {
+  createStateFromFiles,
+  unpackStateExport,
+  writeStateExport,
+} from '../../../operations/backup/state/transfer-state.js';
+import type { CliOptions } from '../../definitions/index.js';
 import { readPassphrase } from '../passphrase.js';
 
-export async function exportState(
+export async function exportStateHandler(
   context: CommandContext,
-  { file, passphraseFile }: Options<'state export'>,
-): Promise<View> {
-  const cluster = await writeExport(context, file, () => readPassphrase(passphraseFile, { confirm: true }));
+  { file, passphraseFile }: CliOptions<'state export'>,
+): Promise<CommandView> {
+  const cluster = await writeStateExport(context, file, () =>
+    readPassphrase(passphraseFile, { confirm: true }),
+  );
   return {
     document: { kind: 'StateExport', cluster, file },
     table: `State directory of ${cluster} exported to ${file}. Store the passphrase separately.`,
     notes: [
-      nextStep(`on the other host: coordinator state import ${shellWord(file)}`),
+      nextStep(`on the other host: coordinator state import ${shellQuote(file)}`),
       'use only one copy of the state directory from now on: agents reject changes from an outdated copy',
     ],
   };
 }
 
-export async function importState(context: CommandContext, flags: Options<'state import'>): Promise<View> {
+export async function importStateHandler(
+  context: CommandContext,
+  flags: CliOptions<'state import'>,
+): Promise<CommandView> {
   const { file } = flags;
   if (file.startsWith('s3:') && flags.passphraseFile === undefined) {
     const { backup } = await (await import('./backup.js')).fetchStateBackup(context, file, flags);
-    await createState(context.stateDir, backup.files, backup.name);
+    await createStateFromFiles(context.stateDir, backup.files, backup.name);
     context.terminal.show(`imported ${backup.name}, the state as of ${backup.at}`);
-  } else await unpackExport(context, file, () => passphraseOf(flags));
+  } else await unpackStateExport(context, file, () => passphraseOf(flags));
   const result = await refreshState(context, {});
   const source = result.newer ? ', refreshed from the agents (the export was out of date)' : '';
   const headline = `State imported to ${context.stateDir}; configuration generation ${result.generation}${source}.`;
@@ -39,14 +48,17 @@ export async function importState(context: CommandContext, flags: Options<'state
 }
 
 /** A state backup that was downloaded by other means is opened with the passphrase in the recovery file. */
-async function passphraseOf(flags: Options<'state import'>): Promise<string> {
+async function passphraseOf(flags: CliOptions<'state import'>): Promise<string> {
   if (flags.recoveryFile === undefined || flags.passphraseFile !== undefined)
     return readPassphrase(flags.passphraseFile, { confirm: false });
   const { readRecoveryFile } = await import('../../../operations/backup/bucket/recovery-file.js');
   return (await readRecoveryFile(flags.recoveryFile)).passphrase;
 }
 
-export async function refresh(context: CommandContext, request: Options<'state refresh'>): Promise<View> {
+export async function refreshStateHandler(
+  context: CommandContext,
+  request: CliOptions<'state refresh'>,
+): Promise<CommandView> {
   const result = await refreshState(context, request);
   const headline = result.newer
     ? `The state directory ${request.dryRun ? 'would be' : 'was'} refreshed from the agents:`
@@ -54,12 +66,17 @@ export async function refresh(context: CommandContext, request: Options<'state r
   return viewOf('StateRefresh', context, headline, result);
 }
 
-function viewOf(kind: string, { stateDir }: CommandContext, headline: string, result: Refreshed): View {
-  const { generation, newer, changes, answered, silent, notes } = result;
+function viewOf(
+  kind: string,
+  { stateDir }: CommandContext,
+  headline: string,
+  result: StateRefreshResult,
+): CommandView {
+  const { generation, newer, changes, responded, silent, notes } = result;
   const unreachable = silent.map(({ failure }) => failure.parts.what);
-  const incomplete = silent.some(({ failure }) => failure instanceof OutdatedCa)
-    ? refusals.stateCaOutdated()
-    : answered === 0
+  const incomplete = silent.some(({ failure }) => failure instanceof OutdatedCaFailure)
+    ? refusalAdvice.stateCaOutdated()
+    : responded === 0
       ? {
           cause:
             'none of the agents recorded in this state directory responded; if nodes were enrolled or the agent CA was rotated after the export, import a newer export',
@@ -80,7 +97,7 @@ function viewOf(kind: string, { stateDir }: CommandContext, headline: string, re
       ...(silent.length === 0
         ? [nextStep(`${coordinator()} status`)]
         : [incomplete.cause, nextStep(incomplete.next)]),
-      ...(silent.length > 0 && answered === 0
+      ...(silent.length > 0 && responded === 0
         ? [
             `or: ${coordinator()} rebuild   # only if every host is permanently lost; see docs/guides/lost-cluster.md`,
           ]

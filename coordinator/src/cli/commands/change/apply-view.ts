@@ -1,29 +1,37 @@
 /** Formats the plan and result of `apply`. */
-import { tolerates } from '@etcd-agent/etcd';
+import { failureTolerance } from '@etcd-agent/etcd';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { type Note, nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
-import type { View } from '../../../base/view.js';
-import { exitForResponses, failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
-import { isPending, pendingText } from '../../../cluster/specs/plan/pending.js';
-import type { Published } from '../../../cluster/specs/publish-specs.js';
-import type { ApplyObserved } from '../../../operations/change/apply/apply-change.js';
-import type { ApplyPlan, ApplyRequest, LivePlan } from '../../../operations/change/apply/plan/apply-facts.js';
-import { applySteps } from '../../../operations/change/apply/plan/plan-apply.js';
-import { numbered } from '../../../operations/runner/run-change.js';
-import { addedNodes, changeLine, type Difference } from '../../../store/topology/changes/differences.js';
-import { changesMembers, isInstall } from '../../../store/topology/changes/may-apply.js';
+import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
+import type { CommandView } from '../../../base/view.js';
+import { exitCodeForResponses, failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
+import { isRestartPending, pendingRestartText } from '../../../cluster/specs/plan/pending.js';
+import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
+import type { ApplyObservation } from '../../../operations/change/apply/apply-change.js';
+import type {
+  ApplyPlan,
+  ApplyRequest,
+  LiveApplyPlan,
+} from '../../../operations/change/apply/plan/apply-facts.js';
+import { describeApplySteps } from '../../../operations/change/apply/plan/plan-apply.js';
+import { formatNumberedSteps } from '../../../operations/runner/run-change.js';
+import {
+  addedNodes,
+  formatDifference,
+  type TopologyDifference,
+} from '../../../store/topology/changes/differences.js';
+import { changesMembers, isInstallSourceChange } from '../../../store/topology/changes/may-apply.js';
 
-export function plannedView(
+export function applyPlanView(
   plan: ApplyPlan,
-  observed: ApplyObserved,
+  observed: ApplyObservation,
   request: ApplyRequest,
   { notes, exitCode }: { readonly notes: readonly string[]; readonly exitCode: boolean },
-): View {
+): CommandView {
   const { changes } = plan;
   const restarts = plan.kind === 'live' ? plan.waiting : [];
-  const steps = applySteps(plan, request);
+  const steps = describeApplySteps(plan, request);
   const outdated =
     plan.kind === 'live'
       ? [...(plan.reconfigured ?? []), ...(plan.uploaders ?? []), ...(plan.notifiers ?? [])]
@@ -32,27 +40,27 @@ export function plannedView(
     document: { kind: 'Apply', outcome: 'planned', changes, restarts, steps },
     table: [changeLines(changes), ...(steps.length > 1 ? steps : [])].join('\n'),
     exit: exitCode && changes.length + restarts.length + outdated.length > 0 ? 'pending' : 'ok',
-    notes: [...remarksOf(plan, observed), ...impactOf(plan, observed), ...notes],
+    notes: [...planNotes(plan, observed), ...impactOf(plan, observed), ...notes],
   };
 }
 
 /** Formats the plan shown above the confirmation prompt. */
-export function applyPreview(plan: ApplyPlan, observed: ApplyObserved, request: ApplyRequest): string {
+export function applyPreview(plan: ApplyPlan, observed: ApplyObservation, request: ApplyRequest): string {
   return [
     changeLines(plan.changes),
-    numbered(applySteps(plan, request)),
+    formatNumberedSteps(describeApplySteps(plan, request)),
     ...observed.clientNotes,
     ...(observed.revocationNotes ?? []),
     ...impactOf(plan, observed),
   ].join('\n');
 }
 
-function impactOf(plan: ApplyPlan, { live, record }: ApplyObserved): string[] {
+function impactOf(plan: ApplyPlan, { live, record }: ApplyObservation): string[] {
   if (plan.kind !== 'live') return [];
   const reasons = plan.waiting.flatMap((node) => {
     const pending = live?.agents.get(node)?.pending;
-    if (pending !== undefined && isPending(pending))
-      return [`${node} has a pending restart: ${pendingText(pending)}`];
+    if (pending !== undefined && isRestartPending(pending))
+      return [`${node} has a pending restart: ${pendingRestartText(pending)}`];
     return record?.rollout?.some((each) => each.node === node)
       ? [`${node} has configuration from an unfinished apply`]
       : [];
@@ -60,7 +68,10 @@ function impactOf(plan: ApplyPlan, { live, record }: ApplyObserved): string[] {
   return [...reasons, ...quorumNotes(plan.voters, plan.restarts)];
 }
 
-function remarksOf(plan: ApplyPlan, { reading, clientNotes, revocationNotes = [] }: ApplyObserved): string[] {
+function planNotes(
+  plan: ApplyPlan,
+  { reading, clientNotes, revocationNotes = [] }: ApplyObservation,
+): string[] {
   return [
     ...reading.warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
     ...clientNotes,
@@ -97,18 +108,18 @@ export function quorumNotes(
   return [
     ...(restarts.length === 0 || before < 3
       ? []
-      : [`additional member failures tolerated during each restart: ${tolerates(before) - 1}`]),
+      : [`additional member failures tolerated during each restart: ${failureTolerance(before) - 1}`]),
     ...(before === after
       ? []
-      : [`members: ${before} -> ${after}; member failures tolerated afterwards: ${tolerates(after)}`]),
+      : [`members: ${before} -> ${after}; member failures tolerated afterwards: ${failureTolerance(after)}`]),
   ];
 }
 
 export function storedTopologyView(
   plan: ApplyPlan,
-  observed: ApplyObserved,
-  nextSteps?: readonly Note[],
-): View {
+  observed: ApplyObservation,
+  nextSteps?: readonly OutputNote[],
+): CommandView {
   const { changes } = plan;
   const { record } = observed;
   const next =
@@ -118,40 +129,40 @@ export function storedTopologyView(
   return {
     document: { kind: 'Apply', outcome: 'kept', changes },
     table: changes.length === 0 ? 'the topology is unchanged' : changeLines(changes),
-    notes: [...remarksOf(plan, observed), ...(nextSteps ?? [nextStep(next)])],
+    notes: [...planNotes(plan, observed), ...(nextSteps ?? [nextStep(next)])],
   };
 }
 
-export function appliedView(
-  plan: ApplyPlan & LivePlan,
-  observed: ApplyObserved,
-  published: Published,
+export function applyResultView(
+  plan: ApplyPlan & LiveApplyPlan,
+  observed: ApplyObservation,
+  published: PublishSpecsResult,
   file: string,
-): View {
+): CommandView {
   const { changes, restarts: restarted } = plan;
   const waiting = plan.waiting.filter((node) => !restarted.includes(node));
-  const { updated: told, missed, record } = published;
+  const { updated, missed, record } = published;
   return {
     document: {
       kind: 'Apply',
       outcome: 'sent',
       changes,
       generation: record.generation,
-      told,
+      told: updated,
       missed: missed.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, why: failure.parts.what })),
       restarted,
       waiting,
     },
     table: [
       changeLines(changes),
-      `generation ${record.generation}: ${told.join(', ') || 'no agents updated'}`,
+      `generation ${record.generation}: ${updated.join(', ') || 'no agents updated'}`,
       ...(restarted.length === 0 ? [] : [`restarted: ${restarted.join(', ')}`]),
     ].join('\n'),
-    exit: exitForResponses({ answered: told, silent: missed }),
+    exit: exitCodeForResponses({ answered: updated, silent: missed }),
     notes: [
-      ...remarksOf(plan, observed),
+      ...planNotes(plan, observed),
       ...failedAgentNotes(missed, 'still uses the previous settings'),
-      ...(changes.some(isInstall)
+      ...(changes.some(isInstallSourceChange)
         ? [nextStep(`${coordinator()} upgrade   # switches members to the version in etcd.install`)]
         : []),
       ...addedNodes(changes).map((node) => nextStep(nodeAddedAdvice({ node }))),
@@ -159,12 +170,12 @@ export function appliedView(
         nextStep(
           record.replaces.some((each) => each.node === node)
             ? nodeAddedAdvice({ node })
-            : refusals.hostReinstalled({ node }).next,
+            : refusalAdvice.hostReinstalled({ node }).next,
         ),
       ),
       ...(missed.length === 0
         ? []
-        : [`then: ${coordinator()} apply -f ${shellWord(file)}   # updates the remaining agents`]),
+        : [`then: ${coordinator()} apply -f ${shellQuote(file)}   # updates the remaining agents`]),
       ...(waiting.length === 0
         ? []
         : [
@@ -175,8 +186,8 @@ export function appliedView(
   };
 }
 
-function changeLines(changes: readonly Difference[]): string {
-  return changes.length === 0 ? 'the topology is unchanged' : changes.map(changeLine).join('\n');
+function changeLines(changes: readonly TopologyDifference[]): string {
+  return changes.length === 0 ? 'the topology is unchanged' : changes.map(formatDifference).join('\n');
 }
 
 function nodeAddedAdvice({ node }: { readonly node: string }): string {

@@ -4,10 +4,10 @@ import { resolve } from 'node:path';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { setConvergeFile } from '../../../base/advice/route.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
-import { readEditedTopology, readLostCluster } from '../../../cluster/record/finished-record.js';
+import type { CommandView } from '../../../base/view.js';
+import { readEditedTopology, readLostClusterRecord } from '../../../cluster/record/finished-record.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { applyChange } from '../../../operations/change/apply/apply-change.js';
 import {
@@ -15,17 +15,20 @@ import {
   readdressChange,
   readdressMsMax,
 } from '../../../operations/change/readdress/readdress-change.js';
-import { declined, numbered, runChange } from '../../../operations/runner/run-change.js';
+import { declinedFailure, formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
 import { forgetConvergeFile } from '../../../store/state/converge-file.js';
-import type { TopologyReading } from '../../../store/topology/read.js';
-import type { Options } from '../../definitions/index.js';
+import type { ParsedTopology } from '../../../store/topology/read.js';
+import type { CliOptions } from '../../definitions/index.js';
 import { rebuildSteps } from '../recovery/rebuild.js';
 import { resumeRestore } from '../recovery/restore.js';
-import { restoredView } from '../recovery/restore-view.js';
-import { withTimerNote } from '../security/certs.js';
-import { appliedView, applyPreview, plannedView, storedTopologyView } from './apply-view.js';
+import { restoredClusterView } from '../recovery/restore-view.js';
+import { withRenewalTimerNote } from '../security/certs.js';
+import { applyPlanView, applyPreview, applyResultView, storedTopologyView } from './apply-view.js';
 
-export async function apply(context: CommandContext, flags: Options<'apply'>): Promise<View> {
+export async function applyHandler(
+  context: CommandContext,
+  flags: CliOptions<'apply'>,
+): Promise<CommandView> {
   const { file, remove, noRestart, disconnectClients, dryRun, yes } = flags;
   const reading = readEditedTopology(file, context.stateDir);
   setConvergeFile(undefined);
@@ -37,29 +40,29 @@ export async function apply(context: CommandContext, flags: Options<'apply'>): P
     noRestart,
     disconnectClients,
     canary: flags.canary === undefined ? undefined : { node: flags.canary, soakMs: flags.soakMs },
-    restartsPending: yes || context.terminal.ask !== undefined,
+    restartsPending: yes || context.terminal.prompt !== undefined,
   };
   const options = [
     ...(remove.length === 0 ? [] : ['--remove', ...remove]),
     ...(noRestart ? ['--no-restart'] : []),
     ...(disconnectClients ? ['--disconnect-clients'] : []),
   ];
-  const resume = [coordinator(), 'apply -f', ...[resolve(file), ...options].map(shellWord)].join(' ');
+  const resume = [coordinator(), 'apply -f', ...[resolve(file), ...options].map(shellQuote)].join(' ');
   const outcome = await runChange(
     context,
     applyChange(context, request, async () => reading, resume),
     { dryRun, yes, preview: (plan, observed) => applyPreview(plan, observed, request) },
   );
-  if (outcome.kind === 'declined') throw declined();
+  if (outcome.kind === 'declined') throw declinedFailure();
   const { plan, observed } = outcome;
   if (plan.kind === 'readdress') return readdress(context, reading, flags);
   if (outcome.kind !== 'done')
-    return plannedView(plan, observed, request, { notes: outcome.notes, exitCode: flags.exitCode });
+    return applyPlanView(plan, observed, request, { notes: outcome.notes, exitCode: flags.exitCode });
   await forgetConvergeFile(context.stateDir);
   if (plan.kind !== 'store')
-    return withTimerNote(context, appliedView(plan, observed, outcome.result!, file));
+    return withRenewalTimerNote(context, applyResultView(plan, observed, outcome.result!, file));
   const needsHosts =
-    observed.record === undefined && (await readLostCluster(observed.cluster.state)) !== undefined;
+    observed.record === undefined && (await readLostClusterRecord(observed.cluster.state)) !== undefined;
   return storedTopologyView(
     plan,
     observed,
@@ -70,11 +73,11 @@ export async function apply(context: CommandContext, flags: Options<'apply'>): P
 /** Rebuilds a cluster that has lost quorum because node addresses changed. */
 export async function readdress(
   context: CommandContext,
-  reading: TopologyReading,
-  flags: Options<'apply'>,
-): Promise<View> {
+  reading: ParsedTopology,
+  flags: CliOptions<'apply'>,
+): Promise<CommandView> {
   const consent = flags.yes ? ` --yes --confirm ${reading.topology.name}` : '';
-  const resume = `${coordinator()} apply -f ${shellWord(resolve(flags.file))}${consent}`;
+  const resume = `${coordinator()} apply -f ${shellQuote(resolve(flags.file))}${consent}`;
   const outcome = await runChange(
     context,
     readdressChange(context, { reading, resume, timeoutMs: readdressMsMax }),
@@ -82,7 +85,7 @@ export async function readdress(
   );
   const { plan, observed, notes } = outcome;
   if (outcome.kind === 'done') {
-    const view = restoredView(observed.cluster, outcome.result);
+    const view = restoredClusterView(observed.cluster, outcome.result);
     return { ...view, notes: [...(view.notes ?? []), ...observed.monitoringNotes] };
   }
   return {
@@ -93,7 +96,7 @@ export async function readdress(
       restarts: plan.nodes,
       steps: plan.steps,
     },
-    table: `${reading.topology.name} has no quorum and will be restarted at the new addresses:\n${numbered(plan.steps)}`,
+    table: `${reading.topology.name} has no quorum and will be restarted at the new addresses:\n${formatNumberedSteps(plan.steps)}`,
     exit: flags.exitCode ? 'pending' : 'ok',
     notes: [...notes, nextStep(resume)],
   };

@@ -1,24 +1,24 @@
 import { expect, it } from 'vitest';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
-import { healthExit } from '../../output/members.js';
+import { healthExitCode } from '../../output/members.js';
 
-const member = (answers: boolean, healthy: boolean): MemberState => ({
+const member = (responds: boolean, healthy: boolean): MemberState => ({
   node: 'n0',
   endpoint: '',
-  answers,
+  answers: responds,
   healthy,
   why: '',
   memberId: undefined,
 });
 const healthy = member(true, true);
 const leaderless = member(true, false);
-const silent = member(false, false);
+const unreachable = member(false, false);
 
 it.each([
   ['ok', [healthy, healthy, healthy]],
-  ['degraded', [healthy, healthy, silent]],
-  ['noQuorum', [leaderless, silent, silent]],
-  ['unreachable', [silent, silent, silent]],
+  ['degraded', [healthy, healthy, unreachable]],
+  ['noQuorum', [leaderless, unreachable, unreachable]],
+  ['unreachable', [unreachable, unreachable, unreachable]],
 ])('the health of the members selects the exit code %s', (exit, members) => {
-  expect(healthExit(members)).toBe(exit);
+  expect(healthExitCode(members)).toBe(exit);
 });

@@ -3,36 +3,39 @@
 import { resolve } from 'node:path';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { applyCommand, setConvergeFile } from '../../../base/advice/route.js';
+import { setConvergeFile, suggestedApplyCommand } from '../../../base/advice/route.js';
 import type { CommandContext } from '../../../base/context.js';
 import { durationText } from '../../../base/durations.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
 import { readEditedTopology } from '../../../cluster/record/finished-record.js';
-import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
-import { safekeepingNotes } from '../../../operations/backup/bucket/recovery-file.js';
-import { executeStage } from '../../../operations/converge/execute-stage.js';
+import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import { recoveryFileNotes } from '../../../operations/backup/bucket/recovery-file.js';
+import { executeConvergeStage } from '../../../operations/converge/execute-stage.js';
 import { observeConverge } from '../../../operations/converge/observe-converge.js';
 import {
   type ConvergePlan,
   type ConvergeStage,
-  planStages,
+  planConvergeStages,
 } from '../../../operations/converge/plan/plan-stages.js';
 import type { ConvergeRequest } from '../../../operations/converge/request.js';
 import { runStages, type StagedOutcome } from '../../../operations/runner/run-stages.js';
 import { isRenewalDue } from '../../../operations/security/certificates/renew.js';
 import { readPackageFiles } from '../../../operations/setup/install-agent/package-files.js';
-import { checkedSshOptions, targetsOf } from '../../../operations/setup/install-agent/targets.js';
+import { checkedSshOptions, resolveInstallTargets } from '../../../operations/setup/install-agent/targets.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
-import type { Options } from '../../definitions/index.js';
-import { healthExit } from '../../output/members.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { healthExitCode } from '../../output/members.js';
 import { failedStageView, stageLines, stagesDocument } from '../../output/stages.js';
-import { withRenewal, withTimerNote } from '../security/certs.js';
-import { sshWords } from '../setup/install.js';
+import { withCertificateRenewal, withRenewalTimerNote } from '../security/certs.js';
+import { sshFlagArgs } from '../setup/install.js';
 import { pkiNotes } from './apply-view.js';
 
-export async function converge(context: CommandContext, flags: Options<'apply'>): Promise<View> {
+export async function convergeHandler(
+  context: CommandContext,
+  flags: CliOptions<'apply'>,
+): Promise<CommandView> {
   const request = await requestOf(flags, context.stateDir);
   const subject = { request, stateDir: context.stateDir };
   const outcome = await runStages<ConvergeStage, ConvergePlan>(
@@ -42,28 +45,30 @@ export async function converge(context: CommandContext, flags: Options<'apply'>)
         ...(request.packages.length > 0 ? [loggedActions.install] : []),
         ...(request.reading.topology.etcd.install === undefined ? [] : [loggedActions.upgrade]),
       ],
-      plan: async () => planStages(await observeConverge(context, request)),
+      plan: async () => planConvergeStages(await observeConverge(context, request)),
       preview: (plan) => convergePreview(plan, subject),
-      execute: (stage, guard) => executeStage(context, request, stage, guard),
+      execute: (stage, guard) => executeConvergeStage(context, request, stage, guard),
     },
     flags,
   );
   const isConverged = outcome.done === outcome.plan.stages.length;
-  const members = isConverged ? (await (await openMaintenance(context.stateDir)).observe()).members : [];
+  const members = isConverged
+    ? (await (await openMaintenanceContext(context.stateDir)).observe()).members
+    : [];
   const result = convergeView(outcome, subject, members, flags.exitCode);
   if (!isConverged || flags.dryRun) return result;
-  const view = await withTimerNote(context, result);
+  const view = await withRenewalTimerNote(context, result);
   if (!(await isRenewalDue(context))) return view;
-  const renewed = await withRenewal(context, view);
+  const renewed = await withCertificateRenewal(context, view);
   return (await isRenewalDue(context))
     ? renewed
     : { ...renewed, document: { ...view.document!, changed: true } };
 }
 
-async function requestOf(flags: Options<'apply'>, stateDir: string): Promise<ConvergeRequest> {
+async function requestOf(flags: CliOptions<'apply'>, stateDir: string): Promise<ConvergeRequest> {
   const { file, remove, parallel, dryRun, canary, soakMs, disconnectClients, recoveryFile } = flags;
   const words = [
-    ...sshWords(flags),
+    ...sshFlagArgs(flags),
     ...(recoveryFile === undefined ? [] : ['--recovery-file', resolve(recoveryFile)]),
     ...(canary === undefined ? [] : ['--canary', canary, '--soak', durationText(soakMs)]),
     ...(remove.length === 0 ? [] : ['--remove', ...remove]),
@@ -81,11 +86,11 @@ async function requestOf(flags: Options<'apply'>, stateDir: string): Promise<Con
     parallel,
     dryRun,
     canary: canary === undefined ? undefined : { node: canary, soakMs },
-    targets: targetsOf(nodeAddressesOf(reading.topology), [], flags.hosts),
+    targets: resolveInstallTargets(nodeAddressesOf(reading.topology), [], flags.hosts),
     settings: { options: checkedSshOptions(flags.sshOptions), configFile: flags.sshConfig, user: flags.user },
     packages: await readPackageFiles(flags.packages),
     snapshotDirectory: process.cwd(),
-    resume: applyCommand(),
+    resume: suggestedApplyCommand(),
   };
 }
 
@@ -108,7 +113,7 @@ function convergeView(
   subject: Subject,
   members: readonly MemberState[],
   exitCode: boolean,
-): View {
+): CommandView {
   const { plan, done } = outcome;
   const { file, reading, resume } = subject.request;
   const { name: cluster } = reading.topology;
@@ -120,7 +125,7 @@ function convergeView(
   };
   const keyNotes = plan.stages
     .slice(0, done)
-    .flatMap((stage) => (stage.name === 'backup-key' ? safekeepingNotes(stage.recoveryFile) : []));
+    .flatMap((stage) => (stage.name === 'backup-key' ? recoveryFileNotes(stage.recoveryFile) : []));
   if (outcome.kind === 'failed') {
     const view = failedStageView(outcome, resume);
     return { ...view, document, notes: [...keyNotes, ...view.notes] };
@@ -136,7 +141,7 @@ function convergeView(
   return {
     document,
     table: `Cluster ${cluster} ${done === 0 ? 'already matches' : 'now matches'} ${file}: ${members.length - down.length} of ${members.length} members healthy`,
-    exit: healthExit(members),
+    exit: healthExitCode(members),
     notes: [
       ...(done === 0 ? document.warnings : []),
       ...down.map(({ node, why }) => `${node} is not healthy: ${why}`),

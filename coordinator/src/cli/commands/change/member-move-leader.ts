@@ -1,16 +1,16 @@
 /** `coordinator member move-leader [NODE]` */
-import { withoutDryRun } from '../../../base/advice/coordinator.js';
+import { rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { moveLeaderChange } from '../../../operations/change/move-leader/move-leader-change.js';
 import { runChange } from '../../../operations/runner/run-change.js';
-import type { Options } from '../../definitions/index.js';
+import type { CliOptions } from '../../definitions/index.js';
 
-export async function memberMoveLeader(
+export async function memberMoveLeaderHandler(
   context: CommandContext,
-  { node, ...flags }: Options<'member move-leader'>,
-): Promise<View> {
+  { node, ...flags }: CliOptions<'member move-leader'>,
+): Promise<CommandView> {
   const { kind, plan, notes } = await runChange(context, moveLeaderChange(context, node), flags);
   const from = plan.from.node;
   const to = plan.to.node;
@@ -26,6 +26,6 @@ export async function memberMoveLeader(
   return {
     document,
     table: `would transfer leadership from ${from} to ${to}`,
-    notes: [...plan.warnings, ...notes, nextStep(withoutDryRun())],
+    notes: [...plan.warnings, ...notes, nextStep(rerunCommandWithoutDryRun())],
   };
 }

@@ -1,53 +1,56 @@
 /** `coordinator member remove NODE`: removes a member after confirmation and reports the outcome. */
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { type Note, nextStep } from '../../../base/advice/next-step.js';
+import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { ExitName } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
+import type { ExitCodeName } from '../../../base/failure.js';
+import type { CommandView } from '../../../base/view.js';
 import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
-import type { Published } from '../../../cluster/specs/publish-specs.js';
-import { removeChange } from '../../../operations/change/members/remove-change.js';
-import type { RemovalFacts, RemovalOutcome } from '../../../operations/change/members/remove-member.js';
-import { clientNotes } from '../../../operations/rolling/connected-clients.js';
+import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
+import { removeMemberChange } from '../../../operations/change/members/remove-change.js';
+import type {
+  MemberRemovalFacts,
+  MemberRemovalOutcome,
+} from '../../../operations/change/members/remove-member.js';
+import { connectedClientNotes } from '../../../operations/rolling/connected-clients.js';
 import { runChange } from '../../../operations/runner/run-change.js';
-import type { Options } from '../../definitions/index.js';
-import { guardTable } from '../../output/healing.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { safetyCheckTable } from '../../output/healing.js';
 
-export async function memberRemove(
+export async function memberRemoveHandler(
   context: CommandContext,
-  { node, ...flags }: Options<'member remove'>,
-): Promise<View> {
-  const outcome = await runChange(context, removeChange(context, node), {
+  { node, ...flags }: CliOptions<'member remove'>,
+): Promise<CommandView> {
+  const outcome = await runChange(context, removeMemberChange(context, node), {
     ...flags,
     preview: ({ guards }, { clients, staying }) =>
-      [guardTable(guards), ...clientNotes(clients, staying)].join('\n'),
+      [safetyCheckTable(guards), ...connectedClientNotes(clients, staying)].join('\n'),
   });
   const { clients, staying, facts } = outcome.observed;
-  const removal: RemovalOutcome =
+  const removal: MemberRemovalOutcome =
     outcome.kind === 'done'
       ? outcome.result
       : {
           kind: outcome.kind === 'nothingToDo' || outcome.steps.length === 0 ? 'refused' : outcome.kind,
           facts,
         };
-  const view = removalView(removal);
+  const view = memberRemovalView(removal);
   return {
     ...view,
     document: { ...view.document!, clients },
     notes: [
-      ...(view.exit === 'ok' ? clientNotes(clients, staying) : []),
+      ...(view.exit === 'ok' ? connectedClientNotes(clients, staying) : []),
       ...outcome.notes,
       ...(view.notes ?? []),
     ],
   };
 }
 
-export function removalView(outcome: RemovalOutcome): View {
+export function memberRemovalView(outcome: MemberRemovalOutcome): CommandView {
   const { kind, facts } = outcome;
   const { node, memberId, voter, guards } = facts;
   const published = 'published' in outcome ? outcome.published : undefined;
   const nowId = outcome.kind === 'changed' ? outcome.nowId : undefined;
-  const heads: Record<RemovalOutcome['kind'], string> = {
+  const heads: Record<MemberRemovalOutcome['kind'], string> = {
     planned: `${named(facts)} would be removed ${voter ? `by a request to ${voter}` : '(already absent from the member list)'}`,
     declined: `${named(facts)} was not removed`,
     refused: `${named(facts)} cannot be removed now`,
@@ -64,13 +67,13 @@ export function removalView(outcome: RemovalOutcome): View {
       ...(nowId === undefined ? {} : { nowId }),
       ...notified(published),
     },
-    table: [heads[kind], ...(guards.length === 0 ? [] : [guardTable(guards)])].join('\n'),
+    table: [heads[kind], ...(guards.length === 0 ? [] : [safetyCheckTable(guards)])].join('\n'),
     exit: exits[kind],
     notes: notesOf(outcome),
   };
 }
 
-const exits: Record<RemovalOutcome['kind'], ExitName> = {
+const exits: Record<MemberRemovalOutcome['kind'], ExitCodeName> = {
   planned: 'ok',
   declined: 'failed',
   refused: 'refused',
@@ -80,7 +83,7 @@ const exits: Record<RemovalOutcome['kind'], ExitName> = {
   unknown: 'failed',
 };
 
-function notesOf(outcome: RemovalOutcome): Note[] {
+function notesOf(outcome: MemberRemovalOutcome): OutputNote[] {
   const { node } = outcome.facts;
   switch (outcome.kind) {
     case 'planned':
@@ -117,11 +120,11 @@ function notesOf(outcome: RemovalOutcome): Note[] {
   }
 }
 
-function named({ node, memberId }: RemovalFacts): string {
+function named({ node, memberId }: MemberRemovalFacts): string {
   return memberId === null ? node : `member ${memberId} of ${node}`;
 }
 
-function notified(published: Published | undefined) {
+function notified(published: PublishSpecsResult | undefined) {
   if (published === undefined) return {};
   return {
     generation: published.record.generation,
@@ -136,7 +139,7 @@ function notified(published: Published | undefined) {
  * Returns a note for each agent that was not notified of the removal. These agents get the update from their peers.
  * Skips the removed node, which is usually unreachable anyway.
  */
-function notNotified(node: string, { missed }: Published): Note[] {
+function notNotified(node: string, { missed }: PublishSpecsResult): OutputNote[] {
   return failedAgentNotes(
     missed.filter(({ nodeAddress }) => nodeAddress.name !== node),
     'was not notified',

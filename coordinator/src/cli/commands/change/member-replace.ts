@@ -1,35 +1,35 @@
 /** `coordinator member replace NODE`: asks the node's agent to replace its etcd member and displays the progress. */
 import { systemClock } from '@etcd-agent/platform';
-import { type Slowness, slownessText } from '@etcd-agent/protocol';
-import { adviceOn, stepsOf } from '../../../base/advice/advice.js';
+import { formatSlowness, type SlownessDiagnosis } from '@etcd-agent/protocol';
+import { adviceForSituation, adviceStepTexts } from '../../../base/advice/advice.js';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { followRepair, type RepairResult } from '../../../operations/change/members/follow-repair.js';
-import type { ReplacementAnswer } from '../../../operations/change/members/request-replacement.js';
-import { replaceChange } from '../../../operations/change/members/request-replacement.js';
-import { numbered, runChange } from '../../../operations/runner/run-change.js';
-import type { Options } from '../../definitions/index.js';
-import { guardTable } from '../../output/healing.js';
+import type { MemberReplaceResponse } from '../../../operations/change/members/request-replacement.js';
+import { replaceMemberChange } from '../../../operations/change/members/request-replacement.js';
+import { formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { safetyCheckTable } from '../../output/healing.js';
 
-export async function memberReplace(
+export async function memberReplaceHandler(
   context: CommandContext,
-  { node, ...flags }: Options<'member replace'>,
-): Promise<View> {
-  const outcome = await runChange(context, replaceChange(context, node), {
+  { node, ...flags }: CliOptions<'member replace'>,
+): Promise<CommandView> {
+  const outcome = await runChange(context, replaceMemberChange(context, node), {
     ...flags,
     preview: (_, { preview, slow }) => [planText(preview), ...slowNotes(node, slow)].join('\n\n'),
   });
-  const { preview, isWanted, status, slow } = outcome.observed;
+  const { preview, isDesired, status, slow } = outcome.observed;
   if (outcome.kind !== 'done') {
-    const unwanted = isWanted
+    const removed = isDesired
       ? []
       : [`${node} was removed by an operator; replacing it would add it back to the cluster`];
     const view = plannedView(node, preview, outcome.plan.length > 0, [
-      ...unwanted,
+      ...removed,
       ...(outcome.kind === 'declined' ? [] : slowNotes(node, slow)),
       ...outcome.notes,
     ]);
@@ -39,52 +39,52 @@ export async function memberReplace(
   if (flags.yes) for (const note of slowNotes(node, slow)) context.terminal.show(note);
   const { answer, before } = outcome.result;
   if (answer !== 'begun' && !answer.accepted) {
-    const wanted = `${node} is no longer marked as removed; it will rejoin automatically once the safety checks pass`;
-    return plannedView(node, answer, true, isWanted ? [] : [wanted]);
+    const rejoinNote = `${node} is no longer marked as removed; it will rejoin automatically once the safety checks pass`;
+    return plannedView(node, answer, true, isDesired ? [] : [rejoinNote]);
   }
   const end = await context.progress.phase(`Replace the member on ${node}`, (report) =>
     followRepair({
-      ask: status,
+      query: status,
       before,
       timeoutMs: flags.timeoutMs,
       note: report.note,
       clock: systemClock,
     }),
   );
-  return endView(node, end);
+  return resultView(node, end);
 }
 
 function plannedView(
   node: string,
-  plan: ReplacementAnswer,
+  plan: MemberReplaceResponse,
   isRefused: boolean,
   notes: readonly string[],
-): View {
+): CommandView {
   return {
     document: { kind: 'MemberReplace', outcome: isRefused ? 'refused' : 'planned', node, ...plan },
     table: planText(plan),
     exit: isRefused ? 'refused' : 'ok',
     notes: [
       ...notes,
-      ...(isRefused ? [nextStep(refusals.memberUnhealthy({ node }).next)] : []),
+      ...(isRefused ? [nextStep(refusalAdvice.memberUnhealthy({ node }).next)] : []),
       ...(plan.guards.some(({ guard, ok }) => !ok && guard === 'notFlapping')
-        ? stepsOf(adviceOn('notFlapping', { node }))
+        ? adviceStepTexts(adviceForSituation('notFlapping', { node }))
         : []),
     ],
   };
 }
 
-function slowNotes(node: string, slow: Slowness | null): string[] {
+function slowNotes(node: string, slow: SlownessDiagnosis | null): string[] {
   return slow === null
     ? []
-    : [`${slownessText(node, slow)}; replacing the member on the same host will not help`];
+    : [`${formatSlowness(node, slow)}; replacing the member on the same host will not help`];
 }
 
-function planText({ guards, steps }: ReplacementAnswer): string {
-  return `${guardTable(guards)}\n\n${numbered(steps)}`.trimEnd();
+function planText({ guards, steps }: MemberReplaceResponse): string {
+  return `${safetyCheckTable(guards)}\n\n${formatNumberedSteps(steps)}`.trimEnd();
 }
 
-function endView(node: string, end: RepairResult): View {
+function resultView(node: string, end: RepairResult): CommandView {
   if (end.kind === 'healthy') {
     const { oldMemberId, newMemberId } = end;
     return {

@@ -1,16 +1,19 @@
 /** `coordinator restart [NODE...]` */
-import { withoutDryRun } from '../../../base/advice/coordinator.js';
+import { rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
-import { pendingText } from '../../../cluster/specs/plan/pending.js';
+import type { CommandView } from '../../../base/view.js';
+import { pendingRestartText } from '../../../cluster/specs/plan/pending.js';
 import { restartChange } from '../../../operations/change/restart/restart-change.js';
-import { leaderLast } from '../../../operations/rolling/plan/next-member.js';
-import { declined, runChange } from '../../../operations/runner/run-change.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
+import { sortLeaderLast } from '../../../operations/rolling/plan/next-member.js';
+import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
 
-export async function restart(context: CommandContext, flags: Options<'restart'>): Promise<View> {
+export async function restartHandler(
+  context: CommandContext,
+  flags: CliOptions<'restart'>,
+): Promise<CommandView> {
   const canary = flags.canary === undefined ? undefined : { node: flags.canary, soakMs: flags.soakMs };
   const {
     kind,
@@ -18,13 +21,13 @@ export async function restart(context: CommandContext, flags: Options<'restart'>
     observed: { state, agents },
     notes,
   } = await runChange(context, restartChange(context, { ...flags, canary }), flags);
-  if (kind === 'declined') throw declined();
+  if (kind === 'declined') throw declinedFailure();
   if (nodes.length === 0)
     return {
       document: { kind: 'Restart', outcome: 'nothingToDo', members: [] },
       table: 'no member has a pending restart',
     };
-  const order = leaderLast(state.members, nodes).sort(
+  const order = sortLeaderLast(state.members, nodes).sort(
     (a, b) => Number(b.node === flags.canary) - Number(a.node === flags.canary),
   );
   const members = order.map(({ node }) => ({ node, pending: agents.get(node)?.pending ?? null }));
@@ -32,14 +35,18 @@ export async function restart(context: CommandContext, flags: Options<'restart'>
   if (kind === 'done') return { document, table: `restarted: ${nodes.join(', ')}` };
   return {
     document,
-    table: table(
+    table: renderTable(
       ['NODE', 'PENDING', 'LEADER'],
       members.map(({ node, pending }, at) => [
         node,
-        pending === null ? 'unknown' : pendingText(pending),
+        pending === null ? 'unknown' : pendingRestartText(pending),
         order[at]!.isLeader === true && state.members.length > 1 ? 'yes (transfers leadership first)' : '',
       ]),
     ),
-    notes: ['members are restarted in this order, one at a time', ...notes, nextStep(withoutDryRun())],
+    notes: [
+      'members are restarted in this order, one at a time',
+      ...notes,
+      nextStep(rerunCommandWithoutDryRun()),
+    ],
   };
 }

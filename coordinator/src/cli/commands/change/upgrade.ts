@@ -1,26 +1,29 @@
 /** `coordinator upgrade`. */
-import { coordinator, withoutDryRun } from '../../../base/advice/coordinator.js';
+import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { upgradeChange } from '../../../operations/change/upgrade/upgrade.js';
-import { leaderLast } from '../../../operations/rolling/plan/next-member.js';
-import { declined, numbered, runChange } from '../../../operations/runner/run-change.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
+import { sortLeaderLast } from '../../../operations/rolling/plan/next-member.js';
+import { declinedFailure, formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
 
-export async function upgrade(context: CommandContext, flags: Options<'upgrade'>): Promise<View> {
+export async function upgradeHandler(
+  context: CommandContext,
+  flags: CliOptions<'upgrade'>,
+): Promise<CommandView> {
   const change = upgradeChange(context, {
     canary: flags.canary === undefined ? undefined : { node: flags.canary, soakMs: flags.soakMs },
     snapshot: { file: flags.snapshot, directory: process.cwd(), from: undefined },
     resume: `${coordinator()} upgrade${flags.yes ? ' --yes' : ''}`,
   });
   const { kind, plan, observed, steps, notes } = await runChange(context, change, flags);
-  if (kind === 'declined') throw declined();
+  if (kind === 'declined') throw declinedFailure();
 
   const version = observed.target.version.text;
   const from = new Map(plan.members.map(({ node, running }) => [node, running.text]));
-  const order = leaderLast(observed.state.members, [...from.keys()]).sort(
+  const order = sortLeaderLast(observed.state.members, [...from.keys()]).sort(
     (a, b) => Number(b.node === flags.canary) - Number(a.node === flags.canary),
   );
   const members = order.map(({ node }) => ({ node, from: from.get(node) }));
@@ -33,7 +36,7 @@ export async function upgrade(context: CommandContext, flags: Options<'upgrade'>
     warnings: plan.warnings,
   };
   if (from.size === 0)
-    return { document, table: `all members run etcd ${version}\n${numbered(steps)}`.trimEnd() };
+    return { document, table: `all members run etcd ${version}\n${formatNumberedSteps(steps)}`.trimEnd() };
   if (kind === 'done')
     return {
       document,
@@ -48,8 +51,8 @@ export async function upgrade(context: CommandContext, flags: Options<'upgrade'>
   ]);
   return {
     document,
-    table: `${table(['NODE', 'FROM', 'TO', 'LEADER'], rows)}\n\n${numbered(steps)}`,
-    notes: [...notes, nextStep(withoutDryRun())],
+    table: `${renderTable(['NODE', 'FROM', 'TO', 'LEADER'], rows)}\n\n${formatNumberedSteps(steps)}`,
+    notes: [...notes, nextStep(rerunCommandWithoutDryRun())],
     exit: flags.exitCode ? 'pending' : 'ok',
   };
 }

@@ -3,7 +3,7 @@ import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import {
   type AuditLog,
   type AuditRecord,
@@ -11,25 +11,28 @@ import {
   runningCommand,
 } from '../../../store/audit/audit-log.js';
 import { StateDir } from '../../../store/state/state-dir.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
 
 /** Default number of operations to list (roughly one screenful). */
 const limitDefault = 30;
 
-export async function auditList({ stateDir }: CommandContext, flags: Options<'audit list'>): Promise<View> {
+export async function auditListHandler(
+  { stateDir }: CommandContext,
+  flags: CliOptions<'audit list'>,
+): Promise<CommandView> {
   const state = await StateDir.open(stateDir);
   const log = await readAuditLog(state);
-  const wanted = log.records.filter((record) => isWanted(record, flags));
-  const limit = flags.limit ?? (flags.sinceMs === undefined ? limitDefault : wanted.length);
-  const shown = limit === 0 ? [] : wanted.slice(-limit);
+  const matching = log.records.filter((record) => matchesFilter(record, flags));
+  const limit = flags.limit ?? (flags.sinceMs === undefined ? limitDefault : matching.length);
+  const shown = limit === 0 ? [] : matching.slice(-limit);
   return {
     document: { kind: 'AuditList', operations: shown, unreadableLines: log.unreadable },
     table: shown.length === 0 ? '' : auditTable(shown),
     notes: [
       ...(shown.length === 0 ? ['no matching operations'] : []),
-      ...(shown.length < wanted.length
-        ? [`${wanted.length - shown.length} older operations not shown; use --limit N to see more`]
+      ...(shown.length < matching.length
+        ? [`${matching.length - shown.length} older operations not shown; use --limit N to see more`]
         : []),
       ...unreadableNotes(state, log),
       ...(await openNotes(state, log.records)),
@@ -37,7 +40,10 @@ export async function auditList({ stateDir }: CommandContext, flags: Options<'au
   };
 }
 
-export async function auditShow({ stateDir }: CommandContext, { id }: Options<'audit show'>): Promise<View> {
+export async function auditShowHandler(
+  { stateDir }: CommandContext,
+  { id }: CliOptions<'audit show'>,
+): Promise<CommandView> {
   const state = await StateDir.open(stateDir);
   const log = await readAuditLog(state);
   const record = find(log.records, id);
@@ -48,7 +54,7 @@ export async function auditShow({ stateDir }: CommandContext, { id }: Options<'a
   };
 }
 
-function isWanted(record: AuditRecord, { action, node, sinceMs }: Options<'audit list'>): boolean {
+function matchesFilter(record: AuditRecord, { action, node, sinceMs }: CliOptions<'audit list'>): boolean {
   if (action !== undefined && !`${record.action} `.startsWith(`${action} `)) return false;
   if (node !== undefined && !record.nodes.includes(node)) return false;
   return sinceMs === undefined || Date.parse(record.endedAt ?? record.beganAt) >= Date.now() - sinceMs;
@@ -102,7 +108,7 @@ function shortId(id: string): string {
 }
 
 function auditTable(records: readonly AuditRecord[]): string {
-  return table(
+  return renderTable(
     ['ID', 'STARTED', 'ACTION', 'NODES', 'BY', 'OUTCOME'],
     records.map(({ id, beganAt, action, nodes, by, outcome, settledBy }) => [
       shortId(id),
@@ -140,7 +146,7 @@ function auditDetails(record: AuditRecord): string {
 }
 
 function stepTable(steps: AuditRecord['steps']): string {
-  return table(
+  return renderTable(
     ['ENDED', 'STEP', 'TOOK', 'OUTCOME'],
     steps.map(({ at, step, ms, outcome, why }) => [
       at,

@@ -1,25 +1,25 @@
 /** `coordinator events`. */
-import type { AgentEvent, Waiting } from '@etcd-agent/protocol';
+import type { AgentEvent, WaitReason } from '@etcd-agent/protocol';
 import { stringify } from 'yaml';
-import { adviceOnWait } from '../../../base/advice/advice.js';
+import { adviceForBlockedHealing } from '../../../base/advice/advice.js';
 import { withNextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
-import { apiVersion, type OutputFormat, type View } from '../../../base/view.js';
+import { apiVersion, type CommandView, type OutputFormat } from '../../../base/view.js';
 import {
-  exitForResponses,
+  exitCodeForResponses,
   failedAgentNotes,
   failedAgentsDocument,
 } from '../../../cluster/agents/ask-agents.js';
 import { type EventQuery, queryEvents, streamEvents } from '../../../cluster/events/query-events.js';
 import type { NodeEvent } from '../../../cluster/events/read-events.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
 
-export async function events(
+export async function eventsHandler(
   { stateDir }: CommandContext,
-  { follow, format, ...query }: Options<'events'>,
-): Promise<View> {
+  { follow, format, ...query }: CliOptions<'events'>,
+): Promise<CommandView> {
   if (follow) return followEvents(stateDir, query, format);
   const { shown, answers } = await queryEvents(stateDir, query);
   return {
@@ -29,11 +29,11 @@ export async function events(
       silent: failedAgentsDocument(answers.silent),
     },
     table: shown.length === 0 ? '' : eventTable(shown),
-    exit: exitForResponses(answers),
+    exit: exitCodeForResponses(answers),
     notes: [
       ...failedAgentNotes(answers.silent),
       ...(shown.length === 0 ? ['no events'] : []),
-      ...answers.answered.flatMap(({ nodeAddress, value }) => waitingNotes(nodeAddress.name, value)),
+      ...answers.answered.flatMap(({ nodeAddress, value }) => postponedHealingNotes(nodeAddress.name, value)),
     ],
   };
 }
@@ -42,41 +42,41 @@ export async function events(
  * Returns advice if the node's latest event shows that self-healing is postponed. The agent logs no event when the wait
  * ends, so this also checks that the wait is still listed in the agent's current status (`waiting`).
  */
-export function waitingNotes(
+export function postponedHealingNotes(
   node: string,
   {
     events: known,
     waiting,
-  }: { readonly events: readonly AgentEvent[]; readonly waiting: readonly Waiting[] },
+  }: { readonly events: readonly AgentEvent[]; readonly waiting: readonly WaitReason[] },
 ): string[] {
   const newest = known.at(-1);
   const wait = newest?.kind === 'waiting' ? waiting.find(({ rule }) => rule === newest.rule) : undefined;
-  const advice = wait === undefined ? undefined : adviceOnWait(wait, { node });
+  const advice = wait === undefined ? undefined : adviceForBlockedHealing(wait, { node });
   return advice === undefined
     ? []
-    : [withNextStep(`${node} is waiting: ${advice.cause}`, refusals.memberUnhealthy({ node }).next)];
+    : [withNextStep(`${node} is waiting: ${advice.cause}`, refusalAdvice.memberUnhealthy({ node }).next)];
 }
 
 /** Streams events until the user presses Ctrl-C, then exits successfully. */
-async function followEvents(stateDir: string, query: EventQuery, format: OutputFormat): Promise<View> {
-  const ended = new AbortController();
-  for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, () => ended.abort());
+async function followEvents(stateDir: string, query: EventQuery, format: OutputFormat): Promise<CommandView> {
+  const controller = new AbortController();
+  for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, () => controller.abort());
   // Stop when the reader closes the pipe, as in `coordinator events --follow | head`.
-  process.stdout.once('close', () => ended.abort());
+  process.stdout.once('close', () => controller.abort());
   await streamEvents(stateDir, query, {
     emit: (batch) => {
       for (const event of batch) process.stdout.write(eventLine(event, format));
     },
     notify: (text) => process.stderr.write(`${text}\n`),
-    signal: ended.signal,
+    signal: controller.signal,
   });
   return { document: undefined, table: undefined };
 }
 
-function eventTable(events: readonly NodeEvent[]): string {
-  return table(
+function eventTable(eventsHandler: readonly NodeEvent[]): string {
+  return renderTable(
     ['TIME', 'NODE', 'KIND', 'RULE', 'MESSAGE'],
-    events.map(({ at, node, kind, rule, message }) => [at, node, kind, rule, message]),
+    eventsHandler.map(({ at, node, kind, rule, message }) => [at, node, kind, rule, message]),
   );
 }
 

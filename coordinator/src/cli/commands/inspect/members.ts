@@ -2,13 +2,13 @@
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { readHealth, readMemberList } from '../../../cluster/status/etcd-view.js';
-import { readsTimeOutText } from '../../../cluster/status/verdict.js';
-import { healthLine } from '../../output/members.js';
-import { table } from '../../output/table.js';
+import { readTimeoutText } from '../../../cluster/status/verdict.js';
+import { endpointHealthLine } from '../../output/members.js';
+import { renderTable } from '../../output/table.js';
 
-export async function memberList({ stateDir }: CommandContext): Promise<View> {
+export async function memberListHandler({ stateDir }: CommandContext): Promise<CommandView> {
   const members = await readMemberList(stateDir);
   const rows = members.map(({ id, name, peerURLs, clientURLs, role, started }) => ({
     id,
@@ -20,7 +20,7 @@ export async function memberList({ stateDir }: CommandContext): Promise<View> {
   }));
   return {
     document: { kind: 'MemberList', members: rows },
-    table: table(
+    table: renderTable(
       ['ID', 'STATUS', 'NAME', 'PEER ADDRS', 'CLIENT ADDRS', 'IS LEARNER'],
       rows.map((row) => [
         row.id,
@@ -38,10 +38,10 @@ export async function memberList({ stateDir }: CommandContext): Promise<View> {
  * Reports the health of each endpoint in etcdctl's format. The exit code is 0 (healthy), 3 (degraded), 4 (no quorum), 5
  * (unreachable) or 7 (TLS error). An otherwise healthy cluster with an active alarm counts as degraded.
  */
-export async function health({ stateDir }: CommandContext): Promise<View> {
+export async function healthHandler({ stateDir }: CommandContext): Promise<CommandView> {
   const { judged, untaken, exit } = await readHealth(stateDir);
   const skipped = untaken.length === 0 ? [] : [`not taken yet, and not checked: ${untaken.join(', ')}`];
-  const slow = judged.some(({ commits }) => commits) ? [readsTimeOutText] : [];
+  const slow = judged.some(({ commits }) => commits) ? [readTimeoutText] : [];
   return {
     document: {
       kind: 'Health',
@@ -51,7 +51,7 @@ export async function health({ stateDir }: CommandContext): Promise<View> {
           : { name, endpoint, health: false, error: each.why },
       ),
     },
-    table: judged.map(healthLine).join('\n'),
+    table: judged.map(endpointHealthLine).join('\n'),
     exit,
     ...(exit === 'ok' ? {} : { notes: [...skipped, ...slow, nextStep(`${coordinator()} status`)] }),
   };

@@ -2,13 +2,13 @@
  * Removes the applications' key prefixes from a support bundle. Agents report the largest ones if the data nears the
  * quota. The coordinator removes them, because older agents do not, and because `status` needs them for its advice.
  */
-import { prefixListIntro } from '@etcd-agent/protocol';
+import { keyPrefixListLabel } from '@etcd-agent/protocol';
 
 const removed = '[key prefixes removed]';
 const evidenceName = String.raw`prefix\d`;
 const evidenceField = new RegExp(`^${evidenceName}$`);
 /** Matches a message, an advised command or logged evidence to the end of its line, since a key can contain quotes. */
-const prefixes = new RegExp(`(${prefixListIntro}| data list (?=\\S)|"${evidenceName}":).*`, 'g');
+const prefixes = new RegExp(`(${keyPrefixListLabel}| data list (?=\\S)|"${evidenceName}":).*`, 'g');
 
 export function redactKeyPrefixes(text: string): string {
   return text.replace(prefixes, `$1${removed}`);

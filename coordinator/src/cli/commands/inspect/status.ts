@@ -1,12 +1,12 @@
 /** `coordinator status`: shows a one-page summary of the cluster, quorum, members, agents and certificates. */
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { stateBackupLine } from '../../../cluster/status/backups/state-backup.js';
 import { statusPage } from '../../output/status.js';
 import { statusReport } from '../../status/report.js';
 
-export async function status({ stateDir }: CommandContext): Promise<View> {
+export async function statusHandler({ stateDir }: CommandContext): Promise<CommandView> {
   const { found, backup, document, notes } = await statusReport(await openCluster(stateDir));
   return {
     document,

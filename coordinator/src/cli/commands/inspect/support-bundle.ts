@@ -3,29 +3,34 @@ import { statSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
-import { shareableText } from '@etcd-agent/platform';
-import { logBytesMax, sizeText } from '@etcd-agent/protocol';
+import { redactForSharing } from '@etcd-agent/platform';
+import { formatBytes, logBytesMax } from '@etcd-agent/protocol';
 import { pack } from 'tar-stream';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
-import { type Answers, askAgents, failedAgentNotes, withAgents } from '../../../cluster/agents/ask-agents.js';
+import type { CommandView } from '../../../base/view.js';
+import {
+  type AgentResponses,
+  failedAgentNotes,
+  queryAgents,
+  withAgents,
+} from '../../../cluster/agents/ask-agents.js';
 import { readNewestEvents } from '../../../cluster/events/read-events.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
 import { clusterStatus } from '../../../cluster/status/cluster-status.js';
 import { gatherStatus } from '../../../cluster/status/gather.js';
 import { version } from '../../../version.js';
-import type { Options } from '../../definitions/index.js';
+import type { CliOptions } from '../../definitions/index.js';
 import { statusDocument } from '../../output/status.js';
-import { table } from '../../output/table.js';
+import { renderTable } from '../../output/table.js';
 import { redactKeyPrefixes, redactKeyPrefixField } from './redact-key-prefixes.js';
 
-export async function supportBundle(
+export async function supportBundleHandler(
   { stateDir, progress }: CommandContext,
-  { file }: Options<'support-bundle'>,
-): Promise<View> {
+  { file }: CliOptions<'support-bundle'>,
+): Promise<CommandView> {
   const cluster = await openCluster(stateDir);
   const folder = `${cluster.topology.name}-support-${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}`;
   const path = file ?? `${folder}.tar.gz`;
@@ -47,13 +52,13 @@ export async function supportBundle(
       files: contents,
       silent: silent.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, why: failure.parts.what })),
     },
-    table: table(
+    table: renderTable(
       ['FILE', 'SIZE', 'CONTENT'],
-      contents.map((each) => [each.path, sizeText(each.bytes), each.what]),
+      contents.map((each) => [each.path, formatBytes(each.bytes), each.what]),
     ),
     notes: [
       ...failedAgentNotes(silent, 'is not included'),
-      `${path} (${sizeText(bytes)}) contains host names and addresses, but no keys, tokens or etcd data. Review it before sharing.`,
+      `${path} (${formatBytes(bytes)}) contains host names and addresses, but no keys, tokens or etcd data. Review it before sharing.`,
     ],
   };
 }
@@ -66,22 +71,22 @@ interface BundledFile {
 
 interface Collected {
   readonly files: readonly BundledFile[];
-  readonly silent: Answers<unknown>['silent'];
+  readonly silent: AgentResponses<unknown>['silent'];
 }
 
 const eventsMax = 1_000;
 
 /** Collects versions, status, events and recent logs. Excludes private keys, tokens and etcd data. */
 async function collect(cluster: Cluster): Promise<Collected> {
-  const [status, answers] = await Promise.all([
-    orWhyNot(async () => statusDocument(clusterStatus(await gatherStatus(cluster)))),
-    withAgents(cluster, cluster.nodeAddresses, (reached) => askAgents(reached, filesOfNode)),
+  const [status, responses] = await Promise.all([
+    orError(async () => statusDocument(clusterStatus(await gatherStatus(cluster)))),
+    withAgents(cluster, cluster.nodeAddresses, (connections) => queryAgents(connections, filesOfNode)),
   ]);
   const versions = {
     coordinator: version,
     node: process.version,
     agents: Object.fromEntries(
-      answers.answered.map(({ nodeAddress, value }) => [nodeAddress.name, value.version]),
+      responses.answered.map(({ nodeAddress, value }) => [nodeAddress.name, value.version]),
     ),
   };
   const topology = (await cluster.state.text('cluster.yaml')) ?? '';
@@ -94,11 +99,11 @@ async function collect(cluster: Cluster): Promise<Collected> {
     },
     { path: 'cluster.yaml', what: 'topology, including host names and addresses', text: topology },
     // Skip empty files, such as the agent log on a host without a systemd journal.
-    ...answers.answered.flatMap(({ value }) => value.files.filter(({ text }) => text !== '')),
+    ...responses.answered.flatMap(({ value }) => value.files.filter(({ text }) => text !== '')),
   ];
   return {
-    files: files.map((file) => ({ ...file, text: shareableText(file.text) })),
-    silent: answers.silent,
+    files: files.map((file) => ({ ...file, text: redactForSharing(file.text) })),
+    silent: responses.silent,
   };
 }
 
@@ -109,13 +114,13 @@ async function collect(cluster: Cluster): Promise<Collected> {
 async function filesOfNode(link: NodeLink): Promise<{ version: string; files: readonly BundledFile[] }> {
   const { name } = link.nodeAddress;
   const log = async (of: 'agent' | 'etcd') => {
-    const read = await orWhyNot(() => link.call('logs.read', { of, bytesMax: logBytesMax }));
+    const read = await orError(() => link.call('logs.read', { of, bytesMax: logBytesMax }));
     return 'text' in read ? redactKeyPrefixes(read.text) : json(read);
   };
   const [observation, healing, recent, agentLog, etcdLog] = await Promise.all([
-    orWhyNot(() => link.call('node.observe', {})),
-    orWhyNot(() => link.call('heal.status', {})),
-    orWhyNot(() => readNewestEvents(link, { limit: eventsMax, sinceMs: undefined })),
+    orError(() => link.call('node.observe', {})),
+    orError(() => link.call('heal.status', {})),
+    orError(() => readNewestEvents(link, { limit: eventsMax, sinceMs: undefined })),
     log('agent'),
     log('etcd'),
   ]);
@@ -136,9 +141,9 @@ async function filesOfNode(link: NodeLink): Promise<{ version: string; files: re
   };
 }
 
-async function orWhyNot<T extends object>(ask: () => Promise<T>): Promise<T | { readonly error: string }> {
+async function orError<T extends object>(query: () => Promise<T>): Promise<T | { readonly error: string }> {
   try {
-    return await ask();
+    return await query();
   } catch (error) {
     return { error: (error as Error).message };
   }
@@ -155,7 +160,7 @@ function json(value: unknown): string {
 async function writeBundle(path: string, folder: string, files: readonly BundledFile[]): Promise<void> {
   const handle = await open(path, 'wx', 0o600).catch((error: NodeJS.ErrnoException) => {
     const what = error.code === 'EEXIST' ? `${path} already exists` : `cannot write ${path} (${error.code})`;
-    throw new Failure({ exit: 'refused', what, ...refusals.fileExists() }, { cause: error });
+    throw new Failure({ exit: 'refused', what, ...refusalAdvice.fileExists() }, { cause: error });
   });
   const archive = pack();
   for (const { path: name, text } of files) archive.entry({ name: `${folder}/${name}`, mode: 0o600 }, text);

@@ -5,18 +5,18 @@ import { stringify } from 'yaml';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { apiVersion, type OutputFormat, type View } from '../../../base/view.js';
-import type { Options } from '../../definitions/index.js';
-import { openObserver } from '../../status/observer.js';
-import { tokenLifeMs } from '../../ui/access.js';
+import { apiVersion, type CommandView, type OutputFormat } from '../../../base/view.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { openStatusObserver } from '../../status/observer.js';
+import { signInTokenTtlMs } from '../../ui/access.js';
 import { readPageAssets } from '../../ui/assets.js';
 import { startUiServer } from '../../ui/server.js';
 
-export async function ui(
+export async function uiHandler(
   { stateDir, terminal }: CommandContext,
-  { port = 0, format }: Options<'ui'>,
-): Promise<View> {
-  const [source, assets] = await Promise.all([openObserver(stateDir), readPageAssets()]);
+  { port = 0, format }: CliOptions<'ui'>,
+): Promise<CommandView> {
+  const [source, assets] = await Promise.all([openStatusObserver(stateDir), readPageAssets()]);
   const server = await startUiServer({ port, assets, source }).catch((error: NodeJS.ErrnoException) => {
     const what = `cannot listen on 127.0.0.1 port ${port} (${error.code})`;
     throw new Failure(
@@ -29,19 +29,19 @@ export async function ui(
       { cause: error },
     );
   });
-  const ended = new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve));
+  const interrupted = new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve));
   const printLink = () => void process.stdout.write(linkText(server.newLink(), format));
   process.on('SIGUSR2', printLink);
   onEnter(printLink);
   printLink();
   terminal.show(
     [
-      `Open this link in a browser. It works once, within ${tokenLifeMs / 60_000} minutes.`,
+      `Open this link in a browser. It works once, within ${signInTokenTtlMs / 60_000} minutes.`,
       `From another computer, first run: ssh -N -L ${server.port}:127.0.0.1:${server.port} ${hostname()}`,
       `Press Enter for a new link (or run kill -USR2 ${process.pid}), and Ctrl-C to stop.`,
     ].join('\n'),
   );
-  await ended;
+  await interrupted;
   await server.close();
   return { document: undefined, table: undefined };
 }

@@ -1,19 +1,22 @@
 /** `coordinator rebuild --recovery-file`: restores a lost cluster on new hosts, under one plan. */
-import { coordinator, pinOption, withoutDryRun } from '../../../base/advice/coordinator.js';
+import { coordinator, pinRerunOption, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { setConvergeFile } from '../../../base/advice/route.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import type { CommandContext } from '../../../base/context.js';
 import { ageText } from '../../../base/durations.js';
 import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/moments.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
-import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
-import { pinTime } from '../../../operations/backup/history/point-in-time.js';
+import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import { pinUntilOption } from '../../../operations/backup/history/point-in-time.js';
 import { parseSnapshotArgument } from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
-import { executeRebuildStage, type Restored } from '../../../operations/rebuild/execute-rebuild.js';
+import {
+  executeRebuildStage,
+  type RebuildRestoreResult,
+} from '../../../operations/rebuild/execute-rebuild.js';
 import { observeRebuild } from '../../../operations/rebuild/observe-rebuild.js';
 import {
   planRebuild,
@@ -21,28 +24,31 @@ import {
   type RebuildStage,
   type RecoveryPoint,
 } from '../../../operations/rebuild/plan/plan-rebuild.js';
-import { refuseMovedPoint } from '../../../operations/rebuild/recovery-point.js';
+import { refuseChangedRecoveryPoint } from '../../../operations/rebuild/recovery-point.js';
 import type { RebuildRequest } from '../../../operations/rebuild/request.js';
-import { patronictl } from '../../../operations/recovery/locks/plan/patroni.js';
+import { patronictlCommand } from '../../../operations/recovery/locks/plan/patroni.js';
 import { runStages, type StagedOutcome } from '../../../operations/runner/run-stages.js';
 import { readPackageFiles } from '../../../operations/setup/install-agent/package-files.js';
 import { checkedSshOptions } from '../../../operations/setup/install-agent/targets.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { StateDir } from '../../../store/state/state-dir.js';
-import type { Options } from '../../definitions/index.js';
-import { healthExit } from '../../output/members.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { healthExitCode } from '../../output/members.js';
 import { failedStageView, stageLines, stagesDocument } from '../../output/stages.js';
 import { backUpChangedState } from '../backup/after-change.js';
-import { resultView } from './restore.js';
+import { operationResultView } from './restore.js';
 
-export async function rebuildFromBackup(context: CommandContext, flags: Options<'rebuild'>): Promise<View> {
+export async function rebuildFromBackupHandler(
+  context: CommandContext,
+  flags: CliOptions<'rebuild'>,
+): Promise<CommandView> {
   const { stateDir } = context;
   // `apply --converge` cannot finish a rebuild, so no advice may suggest it.
   setConvergeFile(undefined);
   const request = await requestOf(flags);
   // A refusal suggests another snapshot by replacing this argument.
-  pinOption('--from', `s3:${request.snapshot}`);
-  let restored: Restored | undefined;
+  pinRerunOption('--from', `s3:${request.snapshot}`);
+  let restored: RebuildRestoreResult | undefined;
   const outcome = await runStages<RebuildStage, RebuildPlan>(
     context,
     {
@@ -51,7 +57,7 @@ export async function rebuildFromBackup(context: CommandContext, flags: Options<
       preview: (plan) => [planText(plan, stateDir), ...plan.warnings].join('\n'),
       async recheck({ stages }) {
         const restore = stages.find((stage) => stage.name === 'restore');
-        if (restore !== undefined) await refuseMovedPoint(restore.preview, request, restore.point);
+        if (restore !== undefined) await refuseChangedRecoveryPoint(restore.preview, request, restore.point);
       },
       async execute(stage, guard) {
         restored = await executeRebuildStage(context, request, stage, guard);
@@ -64,13 +70,13 @@ export async function rebuildFromBackup(context: CommandContext, flags: Options<
   return rebuildView(stateDir, request, outcome, restored);
 }
 
-async function requestOf(flags: Options<'rebuild'>): Promise<RebuildRequest> {
+async function requestOf(flags: CliOptions<'rebuild'>): Promise<RebuildRequest> {
   const { recoveryFile, from = 's3:latest', until, confirm } = flags;
   if (!recoveryFile)
     throw new Failure({
       exit: 'usage',
       what: '--recovery-file is required',
-      ...refusals.recoveryFileNeeded(),
+      ...refusalAdvice.recoveryFileNeeded(),
     });
   const source = parseSnapshotArgument(from, []);
   if (source.kind !== 'bucket')
@@ -79,7 +85,7 @@ async function requestOf(flags: Options<'rebuild'>): Promise<RebuildRequest> {
       what: `invalid --from ${from}: expected s3:NAME or s3:latest`,
       next: 'to rebuild from a snapshot file, follow docs/guides/lost-cluster.md#rebuild-in-stages',
     });
-  if (until !== undefined) pinTime(until);
+  if (until !== undefined) pinUntilOption(until);
   const isUnattended = flags.yes && !flags.dryRun && confirm !== undefined;
   return {
     ...flags,
@@ -87,7 +93,7 @@ async function requestOf(flags: Options<'rebuild'>): Promise<RebuildRequest> {
     snapshot: source.name,
     settings: { options: checkedSshOptions(flags.sshOptions), configFile: flags.sshConfig, user: flags.user },
     packages: await readPackageFiles(flags.packages),
-    resume: `${withoutDryRun()}${isUnattended ? ` --yes --confirm ${shellWord(confirm)}` : ''}`,
+    resume: `${rerunCommandWithoutDryRun()}${isUnattended ? ` --yes --confirm ${shellQuote(confirm)}` : ''}`,
   };
 }
 
@@ -95,8 +101,8 @@ async function rebuildView(
   stateDir: string,
   { resume }: RebuildRequest,
   outcome: StagedOutcome<RebuildPlan>,
-  restored: Restored | undefined,
-): Promise<View> {
+  restored: RebuildRestoreResult | undefined,
+): Promise<CommandView> {
   const { plan } = outcome;
   const { cluster, point } = plan;
   const warnings = [...plan.warnings, ...(restored?.warnings ?? [])];
@@ -117,25 +123,25 @@ async function rebuildView(
     };
   const status = nextStep(`${coordinator()} status`);
   if (restored === undefined) {
-    const { members } = await (await openMaintenance(stateDir)).observe();
+    const { members } = await (await openMaintenanceContext(stateDir)).observe();
     const record = await readClusterRecord(await StateDir.open(stateDir));
     const paused = record?.edited?.pausedPatroni ?? [];
     const healthy = members.filter((member) => member.healthy);
     return {
       document,
       table: `Cluster ${cluster} is already rebuilt: ${healthy.length} of ${members.length} members healthy`,
-      exit: healthExit(members),
+      exit: healthExitCode(members),
       notes: [
         ...outcome.notes,
         ...paused.map(
           (prefix) =>
-            `Patroni cluster ${prefix} was restored paused; if it still is, check its primary and run: ${patronictl('resume', prefix)}`,
+            `Patroni cluster ${prefix} was restored paused; if it still is, check its primary and run: ${patronictlCommand('resume', prefix)}`,
         ),
         status,
       ],
     };
   }
-  const view = await resultView(await openCluster(stateDir), restored.result);
+  const view = await operationResultView(await openCluster(stateDir), restored.result);
   return {
     ...view,
     document: { ...document, restore: view.document },

@@ -1,29 +1,39 @@
 /** `coordinator rebuild`: prepares the state directory for restoring a lost cluster on new hosts. */
 import { existsSync } from 'node:fs';
-import { coordinator, withoutDryRun } from '../../../base/advice/coordinator.js';
-import { type Note, nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
+import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { missingFiles, rebuildChange } from '../../../operations/recovery/lost-hosts/rebuild-change.js';
-import { declined, numbered, runChange } from '../../../operations/runner/run-change.js';
-import type { Options } from '../../definitions/index.js';
+import {
+  missingCoordinatorFiles,
+  rebuildChange,
+} from '../../../operations/recovery/lost-hosts/rebuild-change.js';
+import { declinedFailure, formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
+import type { CliOptions } from '../../definitions/index.js';
 
-export async function rebuild(context: CommandContext, flags: Options<'rebuild'>): Promise<View> {
+export async function rebuildHandler(
+  context: CommandContext,
+  flags: CliOptions<'rebuild'>,
+): Promise<CommandView> {
   const outcome = await runChange(context, rebuildChange(context), flags);
-  if (outcome.kind === 'declined') throw declined();
+  if (outcome.kind === 'declined') throw declinedFailure();
   const { cluster } = outcome.observed;
-  const missing = missingFiles(cluster);
+  const missing = missingCoordinatorFiles(cluster);
   const document = { kind: 'Rebuild', outcome: outcome.kind, steps: outcome.steps, missingFiles: missing };
   if (outcome.kind === 'planned' && outcome.steps.length > 0)
-    return { document, table: numbered(outcome.steps), notes: [...outcome.notes, nextStep(withoutDryRun())] };
+    return {
+      document,
+      table: formatNumberedSteps(outcome.steps),
+      notes: [...outcome.notes, nextStep(rerunCommandWithoutDryRun())],
+    };
   return {
     document,
     table: `Cluster ${cluster.topology.name} is ready for new hosts. etcd will not start until a snapshot is restored.`,
     notes: [
       ...(outcome.kind === 'done' ? [`the previous state is kept in ${outcome.result}`] : []),
-      refusals.undoRebuild().next,
+      refusalAdvice.undoRebuild().next,
       ...missing.map(
         ({ key, path }) => `warning: ${path} does not exist on this host; create it, or change ${key}`,
       ),
@@ -37,13 +47,13 @@ export async function rebuild(context: CommandContext, flags: Options<'rebuild'>
 }
 
 /** The commands that remain between `rebuild` and the restore. */
-export function rebuildSteps({ state, topology }: Cluster): Note[] {
+export function rebuildSteps({ state, topology }: Cluster): OutputNote[] {
   const { install } = topology.etcd;
   const lacksEtcd = install?.from === 'file' && !existsSync(state.file('etcd', install.sha256));
   return [
     nextStep(`${coordinator()} install --package FILE   # without ssh: ${coordinator()} token NODE`),
-    ...(lacksEtcd ? [`then: ${refusals.etcdFileLost().next}`] : []),
+    ...(lacksEtcd ? [`then: ${refusalAdvice.etcdFileLost().next}`] : []),
     `then: ${coordinator()} bootstrap`,
-    `then: ${refusals.restoreRebuilt({ hasS3: topology.snapshots?.s3 !== undefined, hasLog: topology.snapshots?.continuous }).next}`,
+    `then: ${refusalAdvice.restoreRebuilt({ hasS3: topology.snapshots?.s3 !== undefined, hasLog: topology.snapshots?.continuous }).next}`,
   ];
 }

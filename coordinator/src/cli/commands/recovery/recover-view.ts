@@ -1,10 +1,13 @@
 /** Formats a recovery plan: a comparison of the surviving members, the potential data loss and the steps to run. */
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { lossSentences } from '../../../operations/recovery/lost-quorum/plan/losses.js';
-import type { ObservedDisks, Recovery } from '../../../operations/recovery/lost-quorum/plan/plan-recover.js';
+import { describeDataLoss } from '../../../operations/recovery/lost-quorum/plan/losses.js';
+import type {
+  ObservedDisks,
+  QuorumRecoveryPlan,
+} from '../../../operations/recovery/lost-quorum/plan/plan-recover.js';
 import { describeRecoverySteps } from '../../../operations/recovery/lost-quorum/plan/steps.js';
-import { numbered } from '../../../operations/runner/run-change.js';
-import { table } from '../../output/table.js';
+import { formatNumberedSteps } from '../../../operations/runner/run-change.js';
+import { renderTable } from '../../output/table.js';
 
 const etcdLabels = { runs: 'running', silent: 'unresponsive', stopped: 'stopped' } as const;
 
@@ -34,11 +37,11 @@ export function survivorTable({ candidates, empty, silent }: ObservedDisks): str
           ],
     ),
   ];
-  return [...(rows.length === 0 ? [] : [table(head, rows)]), ...others].join('\n');
+  return [...(rows.length === 0 ? [] : [renderTable(head, rows)]), ...others].join('\n');
 }
 
 /** Formats the plan shown above the confirmation prompt. */
-export function recoveryScreen(cluster: string, plan: Recovery): string {
+export function recoveryPlanText(cluster: string, plan: QuorumRecoveryPlan): string {
   const { chosen, recommended, reason, candidates, takePart, givenUp } = plan;
   const { node } = chosen.survivor;
   const isOther = node !== recommended.survivor.node;
@@ -51,11 +54,11 @@ export function recoveryScreen(cluster: string, plan: Recovery): string {
     ...(isOther ? [`Chosen by --from: ${node}.`] : []),
     '',
     `If you recover from ${node}:`,
-    ...lossSentences(chosen).map((sentence) => `  - ${sentence}`),
+    ...describeDataLoss(chosen).map((sentence) => `  - ${sentence}`),
     ...warnings(plan).map((warning) => `  - ${warning}`),
     '',
     'Steps:',
-    numbered(describeRecoverySteps(plan)).replace(/^/gm, ' '),
+    formatNumberedSteps(describeRecoverySteps(plan)).replace(/^/gm, ' '),
     ...(candidates.length > 1
       ? [
           `To recover from another node: --from ${candidates
@@ -70,8 +73,8 @@ export function recoveryScreen(cluster: string, plan: Recovery): string {
 }
 
 /** Lists the snapshots that a recovery saved, and the survivors that have none. */
-export function savedSurvivorNotes(
-  { candidates }: Recovery,
+export function survivorSnapshotNotes(
+  { candidates }: QuorumRecoveryPlan,
   saved: readonly { readonly node: string; readonly file: string }[],
 ): string[] {
   const nodes = saved.map(({ node }) => node);
@@ -85,7 +88,7 @@ export function savedSurvivorNotes(
   ];
 }
 
-function warnings({ givenUp, mayGoOn, silent }: Recovery): string[] {
+function warnings({ givenUp, mayGoOn, silent }: QuorumRecoveryPlan): string[] {
   if (givenUp.length === 0) return [];
   const running = silent.filter(({ etcdAnswers }) => etcdAnswers).map(({ node }) => node);
   const names = givenUp.join(', ');

@@ -1,37 +1,54 @@
 import { afterEach, expect, it } from 'vitest';
 import { setCommandArgs } from '../../../base/advice/coordinator.js';
-import { planRecover, type Recovery } from '../../../operations/recovery/lost-quorum/plan/plan-recover.js';
-import { requireReport } from '../../../operations/recovery/lost-quorum/plan/refuse-recovery.js';
-import { node, silentNode, situation } from '../../../operations/recovery/lost-quorum/testing/reports.js';
-import { recoveryScreen, savedSurvivorNotes } from './recover-view.js';
-import { noRecoveryView } from './recovery-refusal.js';
+import {
+  planQuorumRecovery,
+  type QuorumRecoveryPlan,
+} from '../../../operations/recovery/lost-quorum/plan/plan-recover.js';
+import { requireRecoveryReport } from '../../../operations/recovery/lost-quorum/plan/refuse-recovery.js';
+import {
+  reachableNode,
+  recoveryInputs,
+  unreachableNode,
+} from '../../../operations/recovery/lost-quorum/testing/reports.js';
+import { recoveryPlanText, survivorSnapshotNotes } from './recover-view.js';
+import { recoveryRefusedView } from './recovery-refusal.js';
 
 afterEach(() => setCommandArgs([]));
 
 it('the suggested command adds --without for unreachable nodes and keeps the existing options', () => {
   setCommandArgs(['recover', '--without', 'n2', '--from', 'n0', '--dry-run']);
-  const seen = { candidates: [], empty: [], silent: [], voters: [] };
-  const { notes } = noRecoveryView('c1', { kind: 'silent', missing: ['n3', 'n4'], enough: false, ...seen });
+  const observed = { candidates: [], empty: [], silent: [], voters: [] };
+  const { notes } = recoveryRefusedView('c1', {
+    kind: 'silent',
+    missing: ['n3', 'n4'],
+    enough: false,
+    ...observed,
+  });
   expect(String(notes?.[0])).toMatch(
     /: coordinator recover --without n2 --from n0 --without n3 --without n4 --dry-run$/,
   );
 });
 
 it('a slow agent is not treated as a host that is down or has moved', () => {
-  const slow = { ...silentNode(2), isSlow: true };
-  const plan = planRecover(situation([node(0, 3, {}), node(1, 3, 'wiped'), slow]));
-  const [advice] = plan.kind === 'silent' ? noRecoveryView('c1', plan).notes!.map(String) : [];
+  const slow = { ...unreachableNode(2), isSlow: true };
+  const plan = planQuorumRecovery(
+    recoveryInputs([reachableNode(0, 3, {}), reachableNode(1, 3, 'wiped'), slow]),
+  );
+  const [advice] = plan.kind === 'silent' ? recoveryRefusedView('c1', plan).notes!.map(String) : [];
   expect(advice).toMatch(/^next: on etcd2: systemctl status etcd-agent/);
   expect(advice).not.toMatch(/back online|new addresses/);
 });
 
 it("the recover command's plan and result promise no snapshot of a surviving node whose log cannot be applied", () => {
-  const survivors = [node(0, 5, { committed: 90 }), node(1, 5, { committed: 80, etcd: 'stopped' })];
-  const plan = planRecover(
-    situation([...survivors, ...[2, 3, 4].map((at) => node(at, 5, 'wiped'))]),
-  ) as Recovery;
-  expect(recoveryScreen('c1', plan)).toContain('skip etcd1 if the log cannot be applied');
-  expect(savedSurvivorNotes(plan, [{ node: 'etcd0', file: '/etcd0.db' }])).toEqual([
+  const survivors = [
+    reachableNode(0, 5, { committed: 90 }),
+    reachableNode(1, 5, { committed: 80, etcd: 'stopped' }),
+  ];
+  const plan = planQuorumRecovery(
+    recoveryInputs([...survivors, ...[2, 3, 4].map((at) => reachableNode(at, 5, 'wiped'))]),
+  ) as QuorumRecoveryPlan;
+  expect(recoveryPlanText('c1', plan)).toContain('skip etcd1 if the log cannot be applied');
+  expect(survivorSnapshotNotes(plan, [{ node: 'etcd0', file: '/etcd0.db' }])).toEqual([
     expect.stringMatching(/^saved a snapshot of etcd0 for/),
     expect.stringMatching(/^warning: no snapshot of etcd1 was saved/),
   ]);
@@ -39,7 +56,7 @@ it("the recover command's plan and result promise no snapshot of a surviving nod
 
 it('recover --from with an invalid node lists the surviving nodes in a shell comment, without pipe characters', () => {
   const plan = { kind: 'noSuchSurvivor', from: 'n2', survivors: ['n0', 'n1'] } as const;
-  expect(() => requireReport('c1', plan)).toThrow(
+  expect(() => requireRecoveryReport('c1', plan)).toThrow(
     expect.objectContaining({
       parts: expect.objectContaining({ next: 'coordinator recover --from NODE   # one of n0, n1' }),
     }),

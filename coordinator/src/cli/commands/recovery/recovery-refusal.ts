@@ -1,20 +1,23 @@
 /** Explains why `recover` refused to run. Also formats the recovery plan for JSON and YAML output. */
-import { coordinator, sameCommand } from '../../../base/advice/coordinator.js';
-import { type Note, nextStep } from '../../../base/advice/next-step.js';
-import { refusals, restoreCopyOf } from '../../../base/advice/refusals.js';
+import { coordinator, rerunCommand } from '../../../base/advice/coordinator.js';
+import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
+import { refusalAdvice, restoreDataCopyAdvice } from '../../../base/advice/refusals.js';
 import { readdressAdvice } from '../../../base/advice/waits.js';
-import type { View } from '../../../base/view.js';
-import { lossSentences } from '../../../operations/recovery/lost-quorum/plan/losses.js';
+import type { CommandView } from '../../../base/view.js';
+import { describeDataLoss } from '../../../operations/recovery/lost-quorum/plan/losses.js';
 import type {
-  Candidate,
   ObservedDisks,
-  RecoverPlan,
+  QuorumRecoveryDecision,
+  RecoveryCandidate,
 } from '../../../operations/recovery/lost-quorum/plan/plan-recover.js';
 import type { RecoveryReport } from '../../../operations/recovery/lost-quorum/plan/refuse-recovery.js';
 import { survivorTable } from './recover-view.js';
 
 /** Explains why recovery was refused and what to do instead. */
-export function noRecoveryView(cluster: string, plan: Exclude<RecoveryReport, { kind: 'recover' }>): View {
+export function recoveryRefusedView(
+  cluster: string,
+  plan: Exclude<RecoveryReport, { kind: 'recover' }>,
+): CommandView {
   switch (plan.kind) {
     case 'start':
       return {
@@ -34,7 +37,7 @@ export function noRecoveryView(cluster: string, plan: Exclude<RecoveryReport, { 
         exit: 'refused',
         notes: [
           nextStep(
-            survivorsSilentAdvice({ nodes: plan.missing, enough: plan.enough, slow: slowNodes(plan) }),
+            survivorsUnreachableAdvice({ nodes: plan.missing, enough: plan.enough, slow: slowNodes(plan) }),
           ),
           'warning: if the hosts passed to --without can still reach each other, they may keep acknowledging writes, which will be lost; make sure that they are powered off',
         ],
@@ -60,7 +63,10 @@ function slowNodes({ silent }: ObservedDisks): string[] {
   return silent.filter(({ isSlow, givenUp }) => isSlow && !givenUp).map(({ node }) => node);
 }
 
-function startText(cluster: string, { intact, voters }: Extract<RecoverPlan, { kind: 'start' }>): string {
+function startText(
+  cluster: string,
+  { intact, voters }: Extract<QuorumRecoveryDecision, { kind: 'start' }>,
+): string {
   const names = intact.map(({ node }) => node).join(', ');
   const allRun = intact.every(({ runs }) => runs);
   return [
@@ -71,17 +77,17 @@ function startText(cluster: string, { intact, voters }: Extract<RecoverPlan, { k
   ].join('\n');
 }
 
-function startNotes({ intact }: Extract<RecoverPlan, { kind: 'start' }>): Note[] {
+function startNotes({ intact }: Extract<QuorumRecoveryDecision, { kind: 'start' }>): OutputNote[] {
   const commands = [...new Set(intact.flatMap((each) => each.commands))];
   const next =
     commands.length > 0
       ? commands
-      : intact.slice(0, 1).map(({ node }) => refusals.memberUnhealthy({ node }).next);
+      : intact.slice(0, 1).map(({ node }) => refusalAdvice.memberUnhealthy({ node }).next);
   return [...next.map(nextStep), `then: ${coordinator()} status`];
 }
 
 export function recoveryDocument(cluster: string, plan: { readonly kind: string } & ObservedDisks) {
-  const recovery = plan as Partial<Extract<RecoverPlan, { kind: 'recover' }>>;
+  const recovery = plan as Partial<Extract<QuorumRecoveryDecision, { kind: 'recover' }>>;
   return {
     kind: 'RecoverPlan' as const,
     cluster,
@@ -96,20 +102,20 @@ export function recoveryDocument(cluster: string, plan: { readonly kind: string 
           recommended: recovery.recommended!.survivor.node,
           reason: recovery.reason,
           chosen: recovery.chosen.survivor.node,
-          losses: { ...recovery.chosen.losses, sentences: lossSentences(recovery.chosen) },
+          losses: { ...recovery.chosen.losses, sentences: describeDataLoss(recovery.chosen) },
           takePart: recovery.takePart,
           givenUp: recovery.givenUp,
         }),
   };
 }
 
-function survivorDocument({ survivor, losses }: Candidate) {
+function survivorDocument({ survivor, losses }: RecoveryCandidate) {
   const { report, members: _, changedAt = null, behind = null, ...facts } = survivor;
   return { ...facts, changedAt, behind, losses, quarantines: report.quarantines };
 }
 
 /** Advice for a recovery blocked by unreachable nodes. `enough` is true if bringing them back would restore quorum. */
-function survivorsSilentAdvice({
+function survivorsUnreachableAdvice({
   nodes,
   enough,
   slow = [],
@@ -119,7 +125,7 @@ function survivorsSilentAdvice({
   slow?: readonly string[];
 }): string {
   return [
-    ...slow.map((node) => refusals.agentSlow({ node }).next),
+    ...slow.map((node) => refusalAdvice.agentSlow({ node }).next),
     ...(slow.length === nodes.length
       ? []
       : [
@@ -128,7 +134,7 @@ function survivorsSilentAdvice({
             : 'bring the unreachable hosts back online if possible: they may have newer data than the reachable nodes',
           readdressAdvice(),
         ]),
-    `or, if the hosts are permanently lost: ${sameCommand(...nodes.map((node) => `--without ${node}`))}`,
+    `or, if the hosts are permanently lost: ${rerunCommand(...nodes.map((node) => `--without ${node}`))}`,
   ].join('\n');
 }
 
@@ -145,6 +151,6 @@ function noSurvivorAdvice({
     `${coordinator()} snapshot list; ${coordinator()} restore FILE`,
     ...(aside === undefined
       ? []
-      : [`or, if the quarantined data is newer: ${restoreCopyOf(aside.path, aside.node)}`]),
+      : [`or, if the quarantined data is newer: ${restoreDataCopyAdvice(aside.path, aside.node)}`]),
   ].join('\n');
 }

@@ -1,36 +1,39 @@
 /** Formats the plans and results of `restore`, `restore undo` and `restore --resume`. */
 
-import { coordinator, storedCommand } from '../../../base/advice/coordinator.js';
+import { coordinator, formatStoredCommand } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import { runAgain } from '../../../base/advice/retry.js';
-import type { View } from '../../../base/view.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { rerunAdvice } from '../../../base/advice/retry.js';
+import type { CommandView } from '../../../base/view.js';
 import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import type { Published } from '../../../cluster/specs/publish-specs.js';
+import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
 import { memberRows } from '../../../cluster/status/members.js';
-import { type ResolvedUntil, untilText } from '../../../operations/backup/history/point-in-time.js';
+import {
+  formatPointInTime,
+  type ResolvedPointInTime,
+} from '../../../operations/backup/history/point-in-time.js';
 import type { RestorePlan } from '../../../operations/recovery/from-snapshot/plan/plan-restore.js';
-import type { Undo } from '../../../operations/recovery/from-snapshot/plan/plan-undo.js';
-import { watchingClients } from '../../../operations/recovery/from-snapshot/plan/revisions.js';
-import type { RestorableFile } from '../../../operations/recovery/from-snapshot/restorable-file.js';
-import type { ObservedRestore } from '../../../operations/recovery/from-snapshot/restore-change.js';
-import type { OperationResult } from '../../../operations/recovery/from-snapshot/run-operation.js';
+import type { RestoreUndoPlan } from '../../../operations/recovery/from-snapshot/plan/plan-undo.js';
+import { watchingClientsText } from '../../../operations/recovery/from-snapshot/plan/revisions.js';
+import type { RestorableSnapshot } from '../../../operations/recovery/from-snapshot/restorable-file.js';
+import type { RestoreObservation } from '../../../operations/recovery/from-snapshot/restore-change.js';
+import type { ClusterOperationResult } from '../../../operations/recovery/from-snapshot/run-operation.js';
 import { canUndoOperation } from '../../../operations/recovery/from-snapshot/run-operation.js';
-import type { ObservedUndo } from '../../../operations/recovery/from-snapshot/undo-change.js';
-import { lockLines, resumeNotes } from '../../../operations/recovery/locks/plan/lock-report.js';
-import { numbered } from '../../../operations/runner/run-change.js';
-import { healthLine, memberTable } from '../../output/members.js';
+import type { RestoreUndoObservation } from '../../../operations/recovery/from-snapshot/undo-change.js';
+import { formatLockReport, patroniResumeNotes } from '../../../operations/recovery/locks/plan/lock-report.js';
+import { formatNumberedSteps } from '../../../operations/runner/run-change.js';
+import { endpointHealthLine, memberTable } from '../../output/members.js';
 
 export function restorePlanText(
-  { path, sha256, bytes }: RestorableFile,
+  { path, sha256, bytes }: RestorableSnapshot,
   plan: RestorePlan,
-  { cluster, etcd, tested }: ObservedRestore,
-  until?: ResolvedUntil,
+  { cluster, etcd, tested }: RestoreObservation,
+  until?: ResolvedPointInTime,
 ): string {
   return [
     `Restore of ${cluster.topology.name} from ${path}${until ? ' and the archived log' : ''} (${bytes} bytes, ${sha256.slice(0, 12)})`,
-    ...(until ? [`  ${untilText(until)}`] : []),
+    ...(until ? [`  ${formatPointInTime(until)}`] : []),
     `  the cluster will run etcd ${etcd.version.text}${etcd.change === undefined ? ', which is already installed' : ''}`,
     ...plan.losses.map((line) => `  ${line}`),
     ...(until
@@ -38,15 +41,15 @@ export function restorePlanText(
       : []),
     ...(plan.bumpRevision === 0 ? [] : [`  the revision will be raised by ${plan.bumpRevision}`]),
     ...plan.warnings.map((line) => `  warning: ${line}`),
-    ...lockLines(tested.locks).map((line) => `  ${line}`),
+    ...formatLockReport(tested.locks).map((line) => `  ${line}`),
     'Steps:',
-    numbered(plan.steps).replace(/^/gm, ' '),
+    formatNumberedSteps(plan.steps).replace(/^/gm, ' '),
   ].join('\n');
 }
 
 export function undoPlanText(
-  { losses, steps, source, goesBack }: Undo,
-  { cluster: { topology }, of, former: { clusterId }, previous }: ObservedUndo,
+  { losses, steps, source, goesBack }: RestoreUndoPlan,
+  { cluster: { topology }, of, former: { clusterId }, previous }: RestoreUndoObservation,
 ): string {
   return [
     `Undo restore ${of} of ${topology.name}: return to ${source === undefined ? `cluster ${clusterId}` : `the data of cluster ${clusterId}`}`,
@@ -54,21 +57,21 @@ export function undoPlanText(
     '  authentication, users and roles revert to what they were before the restore',
     ...(goesBack
       ? [
-          `  warning: etcd will reuse revisions that clients have already seen: stop ${watchingClients} first, and start them again afterwards`,
+          `  warning: etcd will reuse revisions that clients have already seen: stop ${watchingClientsText} first, and start them again afterwards`,
         ]
       : []),
-    ...lockLines(previous.locks).map((line) => `  ${line}`),
+    ...formatLockReport(previous.locks).map((line) => `  ${line}`),
     'Steps:',
-    numbered(steps).replace(/^/gm, ' '),
+    formatNumberedSteps(steps).replace(/^/gm, ' '),
   ].join('\n');
 }
 
 /** Shows the cluster state after a restore and explains how to roll back. New hosts have no previous data. */
-export function restoredView(
+export function restoredClusterView(
   { nodeAddresses }: Cluster,
-  { operation, record, seen, missed, authDrift }: OperationResult,
+  { operation, record, seen, missed, authDrift }: ClusterOperationResult,
   onNewHosts = false,
-): View {
+): CommandView {
   const shown = nodeAddresses.filter(({ name }) => seen.endpoints.some((endpoint) => endpoint.name === name));
   const rows = memberRows(shown, seen);
   const unhealthy = seen.endpoints
@@ -89,7 +92,7 @@ export function restoredView(
       pausedPatroni,
       missed: missed.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, why: failure.parts.what })),
     },
-    table: [memberTable(rows), '', ...seen.endpoints.map(healthLine)].join('\n'),
+    table: [memberTable(rows), '', ...seen.endpoints.map(endpointHealthLine)].join('\n'),
     exit: missed.length + unhealthy.length === 0 ? 'ok' : 'degraded',
     notes: [
       ...(authDrift === undefined
@@ -97,38 +100,41 @@ export function restoredView(
         : [...authDrift.changes.map((change) => `warning: ${change}`), nextStep(authDrift.next)]),
       ...unhealthy.map(
         (name) =>
-          `${name} was ${operation.kind === 'undo' ? 'rolled back' : 'restored'} but is not healthy: ${refusals.memberUnhealthy({ node: name }).next}`,
+          `${name} was ${operation.kind === 'undo' ? 'rolled back' : 'restored'} but is not healthy: ${refusalAdvice.memberUnhealthy({ node: name }).next}`,
       ),
       // The usual advice is to repeat the command, which would restore again and discard the new writes.
       ...failedAgentNotes(missed, 'was not notified and still uses its previous configuration').filter(
-        (note) => !String(note).includes(runAgain),
+        (note) => !String(note).includes(rerunAdvice),
       ),
       ...(record.revisions?.repeated === true
-        ? [`the revision moved backward: restart ${watchingClients} now, including any that kept running`]
+        ? [`the revision moved backward: restart ${watchingClientsText} now, including any that kept running`]
         : []),
       ...(missed.length === 0
         ? []
         : [
-            `once those nodes are reachable: ${storedCommand(operation.command)}; they will then rejoin automatically`,
+            `once those nodes are reachable: ${formatStoredCommand(operation.command)}; they will then rejoin automatically`,
           ]),
       ...(onNewHosts ? [] : [previousData]),
-      ...resumeNotes(pausedPatroni),
+      ...patroniResumeNotes(pausedPatroni),
     ],
   };
 }
 
 /** Reports that there is no restore to resume. `begin` is the command to suggest for starting a new one. */
-export function nothingToResumeView({ record: now, updated: told, missed }: Published, begin: string): View {
+export function nothingToResumeView(
+  { record: now, updated, missed }: PublishSpecsResult,
+  begin: string,
+): CommandView {
   return {
-    document: { kind: 'Restore', outcome: 'nothingUnderWay', generation: now.generation, told },
+    document: { kind: 'Restore', outcome: 'nothingUnderWay', generation: now.generation, told: updated },
     table:
-      told.length === 0
+      updated.length === 0
         ? `no restore is in progress; every reachable agent has configuration generation ${now.generation}`
-        : `no restore is in progress; ${told.join(', ')} now ${told.length === 1 ? 'has' : 'have'} configuration generation ${now.generation}`,
+        : `no restore is in progress; ${updated.join(', ')} now ${updated.length === 1 ? 'has' : 'have'} configuration generation ${now.generation}`,
     exit: missed.length === 0 ? 'ok' : 'degraded',
     notes: [
       ...failedAgentNotes(missed, 'still uses its previous configuration'),
-      told.length === 0 ? `to start one: ${begin}` : nextStep(`${coordinator()} explain ${told[0]}`),
+      updated.length === 0 ? `to start one: ${begin}` : nextStep(`${coordinator()} explain ${updated[0]}`),
     ],
   };
 }

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { silentContext } from '../../../base/context.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { bootstrappedTestCluster } from '../../../testing/fake-agents.js';
-import { restore, restoreUndo } from './restore.js';
+import { restoreHandler, restoreUndoHandler } from './restore.js';
 
 const flags = {
   until: undefined,
@@ -35,14 +35,14 @@ async function contextWithUnfinished(underWay: Partial<ClusterRecord['underWay']
 it('restore FILE --dry-run refuses instead of resuming an unfinished restore', async () => {
   const snapshot = { sha256: 'a'.repeat(64), bytes: 1, bumpRevision: 0 };
   const context = await contextWithUnfinished({ kind: 'restore', snapshot });
-  await expect(restore(context, { ...flags, snapshot: 'a.db' })).rejects.toMatchObject({
+  await expect(restoreHandler(context, { ...flags, snapshot: 'a.db' })).rejects.toMatchObject({
     parts: { exit: 'refused', what: expect.stringContaining('a restore has not finished') },
   });
 });
 
 it('restore undo --dry-run refuses instead of resuming an unfinished rollback', async () => {
   const context = await contextWithUnfinished({ kind: 'undo', of: randomUUID() });
-  await expect(restoreUndo(context, flags)).rejects.toMatchObject({
+  await expect(restoreUndoHandler(context, flags)).rejects.toMatchObject({
     parts: { exit: 'refused', what: expect.stringContaining('the rollback of a restore has not finished') },
   });
 });

@@ -1,65 +1,79 @@
 /** `coordinator restore` replaces the cluster's data with a snapshot, and `restore undo` moves the previous data back. */
 
 import { existsSync } from 'node:fs';
-import { coordinator, pinArgument, storedCommand, withoutDryRun } from '../../../base/advice/coordinator.js';
+import {
+  coordinator,
+  formatStoredCommand,
+  pinRerunArgument,
+  rerunCommandWithoutDryRun,
+} from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { isOnNewHosts } from '../../../cluster/record/cluster-record.js';
 import { isUndoing } from '../../../cluster/record/finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
-import { type AfterSnapshot, archivedAfter } from '../../../operations/backup/history/after-snapshot.js';
-import type { UntilRequest } from '../../../operations/backup/history/failures.js';
 import {
-  type ResolvedUntil,
-  untilAliases,
-  withPointInTime,
+  findWritesAfterSnapshot,
+  type WritesAfterSnapshot,
+} from '../../../operations/backup/history/after-snapshot.js';
+import type { PointInTimeRequest } from '../../../operations/backup/history/failures.js';
+import {
+  pointInTimeAuditAliases,
+  type ResolvedPointInTime,
+  withPointInTimeSnapshot,
 } from '../../../operations/backup/history/point-in-time.js';
 import type { SnapshotRequest } from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
 import { withSnapshotArgument } from '../../../operations/backup/snapshots/sources/resolve-snapshot.js';
 import type { RestorePlan } from '../../../operations/recovery/from-snapshot/plan/plan-restore.js';
 import {
-  isSamePoint,
-  requireSameExact,
-  type StartedWith,
+  isSameRecoveryPoint,
+  type OriginalRestoreOptions,
+  requireSameExactFlag,
 } from '../../../operations/recovery/from-snapshot/plan/rerun.js';
-import { bootstrappedRecord, readStartedWith } from '../../../operations/recovery/from-snapshot/record.js';
 import {
-  type RestorableFile,
-  readRestorable,
+  readBootstrappedRecord,
+  readOriginalRestoreOptions,
+} from '../../../operations/recovery/from-snapshot/record.js';
+import {
+  type RestorableSnapshot,
+  readRestorableSnapshot,
 } from '../../../operations/recovery/from-snapshot/restorable-file.js';
 import {
-  type ObservedRestore,
   RestoreChange,
-  restorableRecord,
+  type RestoreObservation,
+  readRecordForRestore,
 } from '../../../operations/recovery/from-snapshot/restore-change.js';
-import { resumeChange } from '../../../operations/recovery/from-snapshot/resume-change.js';
+import { resumeRestoreChange } from '../../../operations/recovery/from-snapshot/resume-change.js';
 import {
-  type OperationResult,
-  restoreCommand,
+  type ClusterOperationResult,
+  resumeRestoreCommand,
 } from '../../../operations/recovery/from-snapshot/run-operation.js';
-import { undoChange } from '../../../operations/recovery/from-snapshot/undo-change.js';
-import { declined, runChange } from '../../../operations/runner/run-change.js';
+import { undoRestoreChange } from '../../../operations/recovery/from-snapshot/undo-change.js';
+import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { unfinishedMigration } from '../../../store/state/migration-record.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { StateDir } from '../../../store/state/state-dir.js';
-import type { Options } from '../../definitions/index.js';
+import type { CliOptions } from '../../definitions/index.js';
 import { withQuotaCheck } from './restore-quota.js';
-import { nothingToResumeView, restoredView, restorePlanText, undoPlanText } from './restore-view.js';
+import { nothingToResumeView, restoredClusterView, restorePlanText, undoPlanText } from './restore-view.js';
 
-export async function restore(context: CommandContext, given: Options<'restore'>): Promise<View> {
+export async function restoreHandler(
+  context: CommandContext,
+  given: CliOptions<'restore'>,
+): Promise<CommandView> {
   if (given.resume) return resumeRestore(context, given.timeoutMs);
   if (given.until !== undefined) {
     // The snapshot is optional here, so a trailing word is one only if it cannot be a node name.
     const { file, without } = given.without.at(-1)?.includes(':')
-      ? fileAndNodes(given.snapshot, given.without)
+      ? splitFileAndNodeArgs(given.snapshot, given.without)
       : { file: given.snapshot, without: given.without };
     const request = { ...given, until: given.until, argument: file, isRepeatable: given.dryRun };
     return restoreUntil(context, request, { ...given, without });
   }
-  const { file, without } = fileAndNodes(given.snapshot, given.without);
+  const { file, without } = splitFileAndNodeArgs(given.snapshot, given.without);
   if (file === undefined) throw missingSnapshotArgument();
   const { recoveryFile, credentialsFile } = given;
   return restoreSnapshot(context, { argument: file, recoveryFile, credentialsFile }, { ...given, without });
@@ -69,7 +83,7 @@ export async function restore(context: CommandContext, given: Options<'restore'>
  * Separates the snapshot file name from the node names, because `--without NODE...` consumes all remaining arguments,
  * including a trailing file name.
  */
-export function fileAndNodes(file: string | undefined, without: readonly string[]) {
+export function splitFileAndNodeArgs(file: string | undefined, without: readonly string[]) {
   return file === undefined && without.length > 1
     ? { file: without.at(-1), without: without.slice(0, -1) }
     : { file, without };
@@ -78,10 +92,10 @@ export function fileAndNodes(file: string | undefined, without: readonly string[
 async function restoreSnapshot(
   context: CommandContext,
   request: SnapshotRequest,
-  flags: Options<'restore'>,
-): Promise<View> {
+  flags: CliOptions<'restore'>,
+): Promise<CommandView> {
   const cluster = await openCluster(context.stateDir);
-  const record = flags.dryRun ? await restorableRecord(cluster) : await readClusterRecord(cluster.state);
+  const record = flags.dryRun ? await readRecordForRestore(cluster) : await readClusterRecord(cluster.state);
   const { argument } = request;
   const alias = /^(s3:)?latest$/.test(argument) && !existsSync(argument) ? argument : undefined;
   // By now, the alias may refer to another snapshot, or the node that stores the snapshot may be unreachable.
@@ -96,11 +110,16 @@ async function restoreSnapshot(
     // The nodes already have the snapshot of an interrupted restore, so resuming needs no download.
     if (sha256 !== undefined && isRerun(record, name, sha256, canUndo)) return resumeRerun(context, flags);
     return withFile(async (path) => {
-      const file = await context.progress.phase('Read the snapshot', () => readRestorable(path));
+      const file = await context.progress.phase('Read the snapshot', () => readRestorableSnapshot(path));
       if (isRerun(record, name, file.sha256, canUndo)) return resumeRerun(context, flags);
-      pinArgument(argument, name);
+      pinRerunArgument(argument, name);
       const revision = Number(file.backend.revision);
-      const after = await archivedAfter(cluster, { argument: name, sha256: file.sha256, revision, listing });
+      const after = await findWritesAfterSnapshot(cluster, {
+        argument: name,
+        sha256: file.sha256,
+        revision,
+        listing,
+      });
       return restoreFrom(context, cluster, name, file, { ...flags, alias }, after);
     });
   });
@@ -109,18 +128,18 @@ async function restoreSnapshot(
 /** The replay finishes before anything is stopped. Its result is not reproducible, so a rerun resumes instead. */
 async function restoreUntil(
   context: CommandContext,
-  request: UntilRequest,
-  flags: Options<'restore'>,
-): Promise<View> {
+  request: PointInTimeRequest,
+  flags: CliOptions<'restore'>,
+): Promise<CommandView> {
   const cluster = await openCluster(context.stateDir);
-  const aliases = untilAliases(request);
+  const aliases = pointInTimeAuditAliases(request);
   if (!flags.dryRun && (await isInterrupted(cluster.state, aliases.alias))) {
     context.terminal.show('resuming the interrupted restore with the revision that it began with');
     return resumeRerun(context, flags);
   }
-  await restorableRecord(cluster);
-  return withPointInTime(context, cluster, request, async ({ name, path, until }) => {
-    const file = await context.progress.phase('Read the snapshot', () => readRestorable(path));
+  await readRecordForRestore(cluster);
+  return withPointInTimeSnapshot(context, cluster, request, async ({ name, path, until }) => {
+    const file = await context.progress.phase('Read the snapshot', () => readRestorableSnapshot(path));
     const view = await restoreFrom(context, cluster, name, file, { ...flags, ...aliases }, { until });
     return { ...view, document: { ...view.document!, until } };
   });
@@ -128,18 +147,18 @@ async function restoreUntil(
 
 async function isInterrupted(state: StateDir, alias: string): Promise<boolean> {
   const record = await readClusterRecord(state);
-  return isSamePoint(await readStartedWith(state, record?.underWay?.id), alias);
+  return isSameRecoveryPoint(await readOriginalRestoreOptions(state, record?.underWay?.id), alias);
 }
 
 /** Resumes because the interrupted command was repeated, as opposed to `--resume`. */
 async function resumeRerun(
   context: CommandContext,
-  { exact, timeoutMs }: Pick<Options<'restore'>, 'exact' | 'timeoutMs'>,
-): Promise<View> {
+  { exact, timeoutMs }: Pick<CliOptions<'restore'>, 'exact' | 'timeoutMs'>,
+): Promise<CommandView> {
   const state = await StateDir.open(context.stateDir);
-  const record = await bootstrappedRecord(state);
+  const record = await readBootstrappedRecord(state);
   const canUndo = !isUndoing(record) && !(await isOnNewHosts(state, record.bootstrapId));
-  requireSameExact(await readStartedWith(state, record.underWay?.id), exact, canUndo);
+  requireSameExactFlag(await readOriginalRestoreOptions(state, record.underWay?.id), exact, canUndo);
   return resumeRestore(context, timeoutMs);
 }
 
@@ -148,14 +167,17 @@ function isRerun(record: ClusterRecord | undefined, name: string, sha256: string
   if (record?.underWay?.kind !== 'restore') return false;
   const started = record.edited?.originalSha256 ?? record.underWay.snapshot.sha256;
   if (started === sha256) return true;
-  // `restorableRecord` handles operations that restore the members' own data.
-  if (record.underWay.command !== restoreCommand || (record.readdressing ?? record.undoes) !== undefined)
+  // `readRecordForRestore` handles operations that restore the members' own data.
+  if (
+    record.underWay.command !== resumeRestoreCommand ||
+    (record.readdressing ?? record.undoes) !== undefined
+  )
     return false;
   throw new Failure({
     exit: 'refused',
     what: `a restore has not finished: operation ${record.underWay.id}`,
     where: [`it uses snapshot ${started.slice(0, 12)}, but ${name} is ${sha256.slice(0, 12)}`],
-    ...otherSnapshotUnderWayAdvice({ canTakeBack: canUndo }),
+    ...otherRestoreInProgressAdvice({ canRollBack: canUndo }),
   });
 }
 
@@ -163,12 +185,12 @@ async function restoreFrom(
   context: CommandContext,
   cluster: Cluster,
   path: string,
-  file: RestorableFile,
-  flags: Options<'restore'> & Pick<StartedWith, 'alias' | 'pinnedAlias'>,
-  { until, omitted, lines = [] }: Partial<AfterSnapshot> & { readonly until?: ResolvedUntil },
-): Promise<View> {
+  file: RestorableSnapshot,
+  flags: CliOptions<'restore'> & Pick<OriginalRestoreOptions, 'alias' | 'pinnedAlias'>,
+  { until, omitted, lines = [] }: Partial<WritesAfterSnapshot> & { readonly until?: ResolvedPointInTime },
+): Promise<CommandView> {
   const { sha256, bytes, seal } = file;
-  const preview = (plan: RestorePlan, observed: ObservedRestore) =>
+  const preview = (plan: RestorePlan, observed: RestoreObservation) =>
     restorePlanText({ ...file, path }, { ...plan, losses: [...plan.losses, ...lines] }, observed, until);
   const outcome = await runChange(context, new RestoreChange(context, { ...flags, file }), {
     ...flags,
@@ -176,7 +198,7 @@ async function restoreFrom(
   });
   const { plan, observed, notes } = outcome;
   if (outcome.kind === 'done') {
-    const view = await resultView(observed.cluster, outcome.result);
+    const view = await operationResultView(observed.cluster, outcome.result);
     return omitted === undefined ? view : { ...view, notes: [...lines, ...(view.notes ?? [])] };
   }
   return {
@@ -196,7 +218,7 @@ async function restoreFrom(
     notes: [
       'a copy of the snapshot remains on these nodes',
       ...notes,
-      ...(flags.dryRun ? [nextStep(withoutDryRun())] : []),
+      ...(flags.dryRun ? [nextStep(rerunCommandWithoutDryRun())] : []),
     ],
   };
 }
@@ -206,16 +228,22 @@ export async function resumeRestore(
   context: CommandContext,
   timeoutMs: number,
   begin = `${coordinator()} restore FILE`,
-): Promise<View> {
-  const record = await bootstrappedRecord(await StateDir.open(context.stateDir));
+): Promise<CommandView> {
+  const record = await readBootstrappedRecord(await StateDir.open(context.stateDir));
   const outcome = await runChange(
     context,
-    resumeChange(context, isUndoing(record) ? loggedActions.restoreUndo : loggedActions.restore, timeoutMs),
+    resumeRestoreChange(
+      context,
+      isUndoing(record) ? loggedActions.restoreUndo : loggedActions.restore,
+      timeoutMs,
+    ),
   );
-  if (outcome.kind !== 'done') throw declined();
+  if (outcome.kind !== 'done') throw declinedFailure();
   const { observed, result } = outcome;
   const view =
-    'operation' in result ? await resultView(observed.cluster, result) : nothingToResumeView(result, begin);
+    'operation' in result
+      ? await operationResultView(observed.cluster, result)
+      : nothingToResumeView(result, begin);
   if ((await unfinishedMigration(observed.cluster.state, result.record)) === undefined) return view;
   return {
     ...view,
@@ -226,10 +254,13 @@ export async function resumeRestore(
   };
 }
 
-export async function resultView(cluster: Cluster, result: OperationResult): Promise<View> {
+export async function operationResultView(
+  cluster: Cluster,
+  result: ClusterOperationResult,
+): Promise<CommandView> {
   const onNewHosts = await isOnNewHosts(cluster.state, result.operation.id);
-  return withQuotaCheck(cluster, result.seen, (seen) =>
-    restoredView(cluster, { ...result, seen }, onNewHosts),
+  return withQuotaCheck(cluster, result.seen, (observed) =>
+    restoredClusterView(cluster, { ...result, seen: observed }, onNewHosts),
   );
 }
 
@@ -241,14 +272,17 @@ function missingSnapshotArgument(): Failure {
   });
 }
 
-function otherSnapshotUnderWayAdvice({ canTakeBack }: { canTakeBack: boolean }): Remedy {
+function otherRestoreInProgressAdvice({ canRollBack }: { canRollBack: boolean }): Remedy {
   return {
     cause: 'a restore must finish with the snapshot that it started with',
-    next: `${coordinator()} restore --resume   # finishes with the original snapshot${canTakeBack ? `\nto roll back instead: ${coordinator()} restore undo` : ''}`,
+    next: `${coordinator()} restore --resume   # finishes with the original snapshot${canRollBack ? `\nto roll back instead: ${coordinator()} restore undo` : ''}`,
   };
 }
 
-export async function restoreUndo(context: CommandContext, flags: Options<'restore undo'>): Promise<View> {
+export async function restoreUndoHandler(
+  context: CommandContext,
+  flags: CliOptions<'restore undo'>,
+): Promise<CommandView> {
   const { unsupported } = flags;
   if (unsupported.length > 0)
     throw new Failure({
@@ -258,21 +292,24 @@ export async function restoreUndo(context: CommandContext, flags: Options<'resto
         'an undo uses the data that the restore moved aside, and raises the revision if etcd supports that',
       next: `${coordinator()} restore undo --dry-run`,
     });
-  const record = await bootstrappedRecord(await StateDir.open(context.stateDir));
+  const record = await readBootstrappedRecord(await StateDir.open(context.stateDir));
   if (flags.resume && !isUndoing(record)) {
     if (record.underWay === undefined)
       return resumeRestore(context, flags.timeoutMs, `${coordinator()} restore undo`);
     throw new Failure({
       exit: 'refused',
       what: `there is no undo to resume, but operation ${record.underWay.id} has not finished`,
-      next: `${storedCommand(record.underWay.command)}   # finishes that operation`,
+      next: `${formatStoredCommand(record.underWay.command)}   # finishes that operation`,
     });
   }
   if (isUndoing(record) && flags.without.length === 0 && !flags.dryRun)
     return flags.resume ? resumeRestore(context, flags.timeoutMs) : resumeRerun(context, flags);
-  const outcome = await runChange(context, undoChange(context, flags), { ...flags, preview: undoPlanText });
+  const outcome = await runChange(context, undoRestoreChange(context, flags), {
+    ...flags,
+    preview: undoPlanText,
+  });
   const { plan, observed, notes } = outcome;
-  if (outcome.kind === 'done') return restoredView(observed.cluster, outcome.result);
+  if (outcome.kind === 'done') return restoredClusterView(observed.cluster, outcome.result);
   return {
     document: {
       ...plan,
@@ -282,6 +319,6 @@ export async function restoreUndo(context: CommandContext, flags: Options<'resto
       operation: observed.of,
     },
     table: undoPlanText(plan, observed),
-    notes: [...notes, ...(flags.dryRun ? [nextStep(withoutDryRun())] : [])],
+    notes: [...notes, ...(flags.dryRun ? [nextStep(rerunCommandWithoutDryRun())] : [])],
   };
 }

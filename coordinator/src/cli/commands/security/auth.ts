@@ -1,19 +1,19 @@
 /** `coordinator auth status|enable|disable`. */
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
-import { declined, numbered, runChange } from '../../../operations/runner/run-change.js';
+import type { CommandView } from '../../../base/view.js';
+import { declinedFailure, formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
 import { authChange, observeAuth } from '../../../operations/security/clients/authentication.js';
-import { lockedOut } from '../../../operations/security/clients/plan/access.js';
-import { type AuthPlan, authSteps } from '../../../operations/security/clients/plan/plan-auth.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
+import { findLockedOutClients } from '../../../operations/security/clients/plan/access.js';
+import { type AuthPlan, authStepDescriptions } from '../../../operations/security/clients/plan/plan-auth.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
 import { lockedOutNotes } from './locked-out.js';
 
-export async function authStatus({ stateDir }: CommandContext): Promise<View> {
+export async function authStatusHandler({ stateDir }: CommandContext): Promise<CommandView> {
   const { access, applications } = await observeAuth(stateDir);
   const { enabled } = access;
-  const locked = lockedOut(applications, access);
+  const locked = findLockedOutClients(applications, access);
   const users = access.users.map(({ name, roles }) => ({
     name,
     roles,
@@ -27,32 +27,41 @@ export async function authStatus({ stateDir }: CommandContext): Promise<View> {
     document: { kind: 'AccessControl', enabled, users, lockedOut: locked },
     table: [
       stateText(enabled),
-      ...(rows.length === 0 ? [] : [table(['USER', 'ROLES', 'USED BY'], rows)]),
+      ...(rows.length === 0 ? [] : [renderTable(['USER', 'ROLES', 'USED BY'], rows)]),
     ].join('\n\n'),
     exit: enabled && locked.length > 0 ? 'degraded' : 'ok',
     notes: lockedOutNotes(locked),
   };
 }
 
-export function authEnable(context: CommandContext, flags: Options<'auth enable'>): Promise<View> {
+export function authEnableHandler(
+  context: CommandContext,
+  flags: CliOptions<'auth enable'>,
+): Promise<CommandView> {
   return authSwitch(context, true, flags);
 }
 
-export function authDisable(context: CommandContext, flags: Options<'auth disable'>): Promise<View> {
+export function authDisableHandler(
+  context: CommandContext,
+  flags: CliOptions<'auth disable'>,
+): Promise<CommandView> {
   return authSwitch(context, false, flags);
 }
 
 async function authSwitch(
   context: CommandContext,
   enabled: boolean,
-  flags: Options<'auth enable' | 'auth disable'>,
-): Promise<View> {
+  flags: CliOptions<'auth enable' | 'auth disable'>,
+): Promise<CommandView> {
   const outcome = await runChange(context, authChange(context.stateDir, enabled), {
     ...flags,
-    preview: (plan) => [numbered(plan.steps.map((step) => authSteps[step])), ...warningsOf(plan)].join('\n'),
+    preview: (plan) =>
+      [formatNumberedSteps(plan.steps.map((step) => authStepDescriptions[step])), ...warningsOf(plan)].join(
+        '\n',
+      ),
   });
   const { kind, plan, observed, steps, notes } = outcome;
-  if (kind === 'declined') throw declined();
+  if (kind === 'declined') throw declinedFailure();
   const isDone = kind === 'done';
   return {
     document: {
@@ -62,7 +71,7 @@ async function authSwitch(
       steps,
       warnings: plan.warnings,
     },
-    table: isDone || steps.length === 0 ? stateText(enabled) : numbered(steps),
+    table: isDone || steps.length === 0 ? stateText(enabled) : formatNumberedSteps(steps),
     notes: [
       ...warningsOf(plan),
       ...notes,

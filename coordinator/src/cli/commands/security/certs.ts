@@ -1,49 +1,57 @@
 /** `coordinator certs check` and `certs renew`, and the automatic renewal that follows some other commands. */
 
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { type Note, nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { gatherCertificates } from '../../../cluster/status/gather-certificates.js';
 import {
   type CertificateView,
-  certificateExit,
+  certificateExitCode,
   certificateRows,
-  renewals,
+  renewalCommands,
 } from '../../../cluster/status/security/certificates.js';
-import { numbered, resultOfChange, runChange } from '../../../operations/runner/run-change.js';
-import { isRenewalDue, RenewChange, type Renewed } from '../../../operations/security/certificates/renew.js';
+import { formatNumberedSteps, resultOfChange, runChange } from '../../../operations/runner/run-change.js';
+import {
+  type CertificateRenewalResult,
+  isRenewalDue,
+  RenewCertificatesChange,
+} from '../../../operations/security/certificates/renew.js';
 import { renewalTimerNotes } from '../../../operations/security/certificates/renewal-timer.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
 
-export async function certsCheck({ stateDir }: CommandContext): Promise<View> {
+export async function certsCheckHandler({ stateDir }: CommandContext): Promise<CommandView> {
   const { certificates, silent } = await gatherCertificates(await openCluster(stateDir));
   const rows = certificateRows(certificates, new Date());
-  const exit = certificateExit(rows);
+  const exit = certificateExitCode(rows);
   return {
     document: { kind: 'Certificates', certificates: rows, silent: silent.map(({ node }) => node) },
     table: certificateTable(rows),
     exit: exit === 'ok' && silent.length > 0 ? 'degraded' : exit,
     notes: [
       ...silent.map(({ node, why }) => `cannot read certificates from ${node}: ${why}`),
-      ...renewals(rows).map((command) => nextStep(`${coordinator()} ${command}`)),
+      ...renewalCommands(rows).map((command) => nextStep(`${coordinator()} ${command}`)),
     ],
   };
 }
 
-export async function certsRenew(
+export async function certsRenewHandler(
   context: CommandContext,
-  { dryRun, ...request }: Options<'certs renew'>,
-): Promise<View> {
-  const outcome = await runChange(context, new RenewChange(context, request), { dryRun });
+  { dryRun, ...request }: CliOptions<'certs renew'>,
+): Promise<CommandView> {
+  const outcome = await runChange(context, new RenewCertificatesChange(context, request), { dryRun });
   const { steps, notes } = outcome;
   if (dryRun)
-    return { document: { kind: 'CertsRenew', outcome: 'planned', steps }, table: numbered(steps), notes };
+    return {
+      document: { kind: 'CertsRenew', outcome: 'planned', steps },
+      table: formatNumberedSteps(steps),
+      notes,
+    };
   const renewed = resultOfChange(outcome);
   const { certificates, missed, agentsWait } = renewed;
   const rows = certificateRows(certificates, new Date());
@@ -62,7 +70,12 @@ export async function certsRenew(
 }
 
 /** Returns the steps the operator must take after renewing certificates. */
-function renewalNotes({ missed, agentsWait, authorities, kept = [] }: Omit<Renewed, 'certificates'>): Note[] {
+function renewalNotes({
+  missed,
+  agentsWait,
+  authorities,
+  kept = [],
+}: Omit<CertificateRenewalResult, 'certificates'>): OutputNote[] {
   const restarts = authorities.filter((name) => name !== 'agent');
   return [
     ...failedAgentNotes(missed, 'still has its previous certificates'),
@@ -70,8 +83,8 @@ function renewalNotes({ missed, agentsWait, authorities, kept = [] }: Omit<Renew
     ...(kept.length === 0
       ? []
       : [
-          `warning: the server certificates of ${kept.join(', ')} were not renewed: ${refusals.keptWithoutKey().cause}`,
-          ...refusals.keptWithoutKey().next.split('\n').map(nextStep),
+          `warning: the server certificates of ${kept.join(', ')} were not renewed: ${refusalAdvice.keptWithoutKey().cause}`,
+          ...refusalAdvice.keptWithoutKey().next.split('\n').map(nextStep),
         ]),
     ...(restarts.length === 0
       ? []
@@ -87,12 +100,18 @@ function renewalNotes({ missed, agentsWait, authorities, kept = [] }: Omit<Renew
  * Renews any certificates that are due and appends the outcome to the command's output. A failed renewal does not fail
  * the command. This is a fallback for installations that do not run renewal on a timer.
  */
-export async function withRenewal(context: CommandContext, shown: View): Promise<View> {
+export async function withCertificateRenewal(
+  context: CommandContext,
+  shown: CommandView,
+): Promise<CommandView> {
   if ((shown.exit ?? 'ok') !== 'ok' || !(await isRenewalDue(context))) return shown;
-  const noted = (...notes: Note[]): View => ({ ...shown, notes: [...(shown.notes ?? []), ...notes] });
+  const noted = (...notes: OutputNote[]): CommandView => ({
+    ...shown,
+    notes: [...(shown.notes ?? []), ...notes],
+  });
   try {
     const renewed = resultOfChange(
-      await runChange(context, new RenewChange(context, { due: true, nodes: [] })),
+      await runChange(context, new RenewCertificatesChange(context, { due: true, nodes: [] })),
     );
     return noted(
       `${renewed.certificates.length} certificates were renewed because they were past two thirds of their lifetime`,
@@ -105,12 +124,15 @@ export async function withRenewal(context: CommandContext, shown: View): Promise
 }
 
 /** The note comes first, because the output must end with the next step. */
-export async function withTimerNote({ stateDir }: CommandContext, shown: View): Promise<View> {
+export async function withRenewalTimerNote(
+  { stateDir }: CommandContext,
+  shown: CommandView,
+): Promise<CommandView> {
   return { ...shown, notes: [...(await renewalTimerNotes(stateDir)), ...(shown.notes ?? [])] };
 }
 
 function certificateTable(rows: readonly CertificateView[]): string {
-  return table(
+  return renderTable(
     ['NODE', 'CERTIFICATE', 'CA', 'EXPIRES', 'DAYS LEFT', 'STATUS', 'RENEWED BY'],
     rows.map((row) => [
       ...[row.node, row.name, row.ca, `${row.notAfter.slice(0, 16)}Z`],

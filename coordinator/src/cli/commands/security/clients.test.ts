@@ -5,14 +5,22 @@ import { join } from 'node:path';
 import { createAuthority, readCertificate } from '@etcd-agent/pki';
 import { beforeEach, expect, it } from 'vitest';
 import { silentContext } from '../../../base/context.js';
-import { certificateExit, certificateRows, renewals } from '../../../cluster/status/security/certificates.js';
+import {
+  certificateExitCode,
+  certificateRows,
+  renewalCommands,
+} from '../../../cluster/status/security/certificates.js';
 import { listClients } from '../../../operations/security/clients/list-clients.js';
-import { initState } from '../../../operations/setup/init-state.js';
-import { clientRows, readIssued, saveIssued } from '../../../store/ca/ledger/issued.js';
+import { initStateDirectory } from '../../../operations/setup/init-state.js';
+import {
+  clientCertificateRows,
+  readIssuedCertificates,
+  saveIssuedCertificates,
+} from '../../../store/ca/ledger/issued.js';
 import { saveRotation } from '../../../store/ca/rotation-record.js';
 import { StateDir } from '../../../store/state/state-dir.js';
-import type { Options } from '../../definitions/index.js';
-import { certsClient } from './clients.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { certsClientHandler } from './clients.js';
 
 let dir: string;
 let state: StateDir;
@@ -33,12 +41,12 @@ beforeEach(() => {
 async function init(pki = ''): Promise<void> {
   const topology = `name: test\nnodes: [{ name: n0, address: 127.0.0.1 }]\npki: { key: { algo: ecdsa, size: 256 }${pki} }\n`;
   writeFileSync(path('cluster.yaml'), topology);
-  await initState(silentContext(path('state')), path('cluster.yaml'));
+  await initStateDirectory(silentContext(path('state')), path('cluster.yaml'));
   state = await StateDir.open(path('state'));
 }
 
 /** The script `sign` issues certificates for 30 days. */
-async function initWithCompany(signing: string): Promise<void> {
+async function initWithCorporateCa(signing: string): Promise<void> {
   const { certificate, key } = await newCa();
   writeFileSync(path('ca.pem'), certificate);
   writeFileSync(path('key.pem'), key);
@@ -49,8 +57,8 @@ async function initWithCompany(signing: string): Promise<void> {
 }
 
 /** Returns the notes. */
-async function issue(request: Partial<Options<'certs client'>> = {}): Promise<string> {
-  const { notes = [] } = await certsClient(silentContext(state.path), {
+async function issue(request: Partial<CliOptions<'certs client'>> = {}): Promise<string> {
+  const { notes = [] } = await certsClientHandler(silentContext(state.path), {
     name: 'app',
     out: path('app'),
     ...{ csr: undefined, cn: false, noCn: false, expiry: undefined, program: undefined },
@@ -61,7 +69,7 @@ async function issue(request: Partial<Options<'certs client'>> = {}): Promise<st
 
 async function rowsIn(hours: number) {
   const now = new Date(Date.now() + hours * 3_600_000);
-  return certificateRows(await clientRows(state, now), now);
+  return certificateRows(await clientCertificateRows(state, now), now);
 }
 
 it('after a client certificate is reissued with the same key, the old one is reported until it expires or is revoked', async () => {
@@ -70,11 +78,11 @@ it('after a client certificate is reissued with the same key, the old one is rep
   const key = readFileSync(path('app/client-key.pem'), 'utf8');
   const { serial } = readCertificate(readFileSync(path('app/client.pem'), 'utf8'));
   expect(await issue({ expiry: '8760h' })).toContain(`certs revoke ${serial}`);
-  expect(certificateExit(await rowsIn(95))).toBe('degraded');
-  expect(renewals(await rowsIn(95))).toEqual([expect.stringContaining(`certs revoke ${serial}`)]);
+  expect(certificateExitCode(await rowsIn(95))).toBe('degraded');
+  expect(renewalCommands(await rowsIn(95))).toEqual([expect.stringContaining(`certs revoke ${serial}`)]);
   expect(await rowsIn(101)).toMatchObject([{ standing: 'good' }]);
-  const [old, current] = await readIssued(state);
-  await saveIssued(state, [{ ...old!, revokedAt: new Date().toISOString() }, current!]);
+  const [old, current] = await readIssuedCertificates(state);
+  await saveIssuedCertificates(state, [{ ...old!, revokedAt: new Date().toISOString() }, current!]);
   expect(await rowsIn(95)).toMatchObject([{ standing: 'good' }]);
   await issue();
   expect(readFileSync(path('app/client-key.pem'), 'utf8')).toBe(key);
@@ -112,7 +120,7 @@ it.each([
 );
 
 it('warns if an external signer ignores --expiry, and writes no files if the signer fails', async () => {
-  await initWithCompany(`signer: [${path('sign')}]`);
+  await initWithCorporateCa(`signer: [${path('sign')}]`);
   expect(await issue({ expiry: '100h' })).toContain('valid for 720h instead of --expiry 100h');
   writeFileSync(path('sign'), '#!/bin/sh\nexit 1\n');
   await expect(issue({ name: 'other', out: path('other') })).rejects.toThrow('nothing was changed');
@@ -120,10 +128,10 @@ it('warns if an external signer ignores --expiry, and writes no files if the sig
 });
 
 it('writes no files for a certificate that OpenSSL rejects', async () => {
-  await initWithCompany(`signer: [${path('sign')}]`);
+  await initWithCorporateCa(`signer: [${path('sign')}]`);
   writeFileSync(path('extensions'), 'extendedKeyUsage = clientAuth\nnsCertType = server\n');
   await expect(issue()).rejects.toThrow('failed a pre-installation test; nothing was changed');
-  expect([existsSync(path('app')), await readIssued(state)]).toEqual([false, []]);
+  expect([existsSync(path('app')), await readIssuedCertificates(state)]).toEqual([false, []]);
 });
 
 it('issuing is refused until the new CA of a rotation is the signing CA', async () => {
@@ -139,7 +147,7 @@ it('issuing is refused until the new CA of a rotation is the signing CA', async 
 });
 
 it('fetching an offline-signed certificate twice does not record it as replaced', async () => {
-  await initWithCompany(`requests: ${path('requests')}`);
+  await initWithCorporateCa(`requests: ${path('requests')}`);
   await expect(issue()).rejects.toMatchObject({ parts: { exit: 'refused' } });
   const input = readFileSync(path('requests/client-app.csr'));
   writeFileSync(path('requests/client-app.pem'), execFileSync(path('sign'), { input }));

@@ -5,37 +5,49 @@ import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
 import { goDurationText } from '../../../base/durations.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';
-import { clientChange } from '../../../operations/security/clients/client-change.js';
+import { clientCertificateChange } from '../../../operations/security/clients/client-change.js';
 import { listClients } from '../../../operations/security/clients/list-clients.js';
-import { applicationsOf, lockedOut } from '../../../operations/security/clients/plan/access.js';
-import { deploySteps, reissueCommand } from '../../../operations/security/clients/plan/deployment.js';
-import { clientWarnings } from '../../../operations/security/clients/plan/plan-client.js';
-import { fileNames, settingsFor } from '../../../operations/security/clients/plan/settings.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
+import {
+  applicationsNeedingUsers,
+  findLockedOutClients,
+} from '../../../operations/security/clients/plan/access.js';
+import {
+  certificateDeploySteps,
+  reissueCommand,
+} from '../../../operations/security/clients/plan/deployment.js';
+import { issuedCertificateWarnings } from '../../../operations/security/clients/plan/plan-client.js';
+import {
+  clientConfigSnippet,
+  clientTlsFileNames,
+} from '../../../operations/security/clients/plan/settings.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
 import { lockedOutNotes } from './locked-out.js';
 
-export async function certsClient(
+export async function certsClientHandler(
   context: CommandContext,
-  { cn, noCn, expiry, ...given }: Options<'certs client'>,
-): Promise<View> {
+  { cn, noCn, expiry, ...given }: CliOptions<'certs client'>,
+): Promise<CommandView> {
   const { name } = given;
   // Without --cn or --no-cn, the default depends on the program.
   const request = { ...given, cn: cn || noCn ? cn : undefined, expiry: expiry && goDurationText(expiry) };
-  const outcome = await runChange(context, clientChange(context, request));
+  const outcome = await runChange(context, clientCertificateChange(context, request));
   const issued = resultOfChange(outcome);
   const { cluster, endpoints, access, authority, replaced } = outcome.observed;
-  const warnings = clientWarnings(issued, authority.signer !== undefined);
+  const warnings = issuedCertificateWarnings(issued, authority.signer !== undefined);
   const locked =
     access?.enabled === true
-      ? lockedOut(applicationsOf([issued], cluster.topology.etcd.clientCertificates), access)
+      ? findLockedOutClients(
+          applicationsNeedingUsers([issued], cluster.topology.etcd.clientCertificates),
+          access,
+        )
       : [];
   const { program, directory, keyElsewhere } = issued;
   const { serial, notAfter, subject } = readCertificate(issued.certificate);
-  const settings = program === undefined ? undefined : settingsFor(program, name, endpoints);
-  const files = Object.entries(fileNames)
+  const settings = program === undefined ? undefined : clientConfigSnippet(program, name, endpoints);
+  const files = Object.entries(clientTlsFileNames)
     .filter(([what]) => what !== 'key' || keyElsewhere !== true)
     .map(([what, file]) => [what, join(directory!, file)] as const);
   return {
@@ -50,7 +62,7 @@ export async function certsClient(
     notes: [
       ...warnings.map((warning) => `warning: ${warning}`),
       ...lockedOutNotes(locked),
-      ...deploySteps(issued),
+      ...certificateDeploySteps(issued),
       ...replaced
         .filter((old) => old !== serial)
         .map(
@@ -62,14 +74,14 @@ export async function certsClient(
   };
 }
 
-export async function certsList({ stateDir }: CommandContext): Promise<View> {
+export async function certsListHandler({ stateDir }: CommandContext): Promise<CommandView> {
   const rows = await listClients(stateDir);
   return {
     document: { kind: 'ClientCertificates', certificates: rows },
     table:
       rows.length === 0
         ? 'no application certificates have been issued'
-        : table(
+        : renderTable(
             ['NAME', 'CN', 'SERIAL', 'ISSUED', 'EXPIRES', 'STATUS'],
             rows.map((row) => [
               ...[row.name, row.commonName ?? '', row.serial, row.issuedAt.slice(0, 10)],

@@ -2,12 +2,15 @@
  * Lists the applications that are locked out of etcd when authentication is enabled, along with the commands to grant
  * them access.
  */
-import { type Note, nextStep } from '../../../base/advice/next-step.js';
-import { grantAccess } from '../../../base/advice/refusals.js';
-import { type LockedOut, lockedOutText } from '../../../operations/security/clients/plan/access.js';
+import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
+import { grantAccessAdvice } from '../../../base/advice/refusals.js';
+import {
+  describeLockedOutClient,
+  type LockedOutClient,
+} from '../../../operations/security/clients/plan/access.js';
 
-export function lockedOutNotes(locked: readonly LockedOut[]): Note[] {
+export function lockedOutNotes(locked: readonly LockedOutClient[]): OutputNote[] {
   if (locked.length === 0) return [];
-  const commands = grantAccess(locked).split('\n');
-  return [...locked.map(lockedOutText), ...commands.map(nextStep)];
+  const commands = grantAccessAdvice(locked).split('\n');
+  return [...locked.map(describeLockedOutClient), ...commands.map(nextStep)];
 }

@@ -2,23 +2,23 @@
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
-import { numbered, resultOfChange, runChange } from '../../../operations/runner/run-change.js';
-import { revokeChange } from '../../../operations/security/revoke/revoke-change.js';
-import type { Options } from '../../definitions/index.js';
+import { formatNumberedSteps, resultOfChange, runChange } from '../../../operations/runner/run-change.js';
+import { revokeCertificatesChange } from '../../../operations/security/revoke/revoke-change.js';
+import type { CliOptions } from '../../definitions/index.js';
 
-export async function certsRevoke(
+export async function certsRevokeHandler(
   context: CommandContext,
-  { which, operator, dryRun, yes }: Options<'certs revoke'>,
-): Promise<View> {
+  { which, operator, dryRun, yes }: CliOptions<'certs revoke'>,
+): Promise<CommandView> {
   if (operator === (which !== undefined))
     throw new Failure({
       exit: 'usage',
       what: 'certs revoke needs exactly one of: an application name, a serial number, or --operator',
       next: `${coordinator()} certs list`,
     });
-  const change = revokeChange(
+  const change = revokeCertificatesChange(
     context,
     which === undefined ? { kind: 'operator' } : { kind: 'application', which },
   );
@@ -29,23 +29,25 @@ export async function certsRevoke(
     notes,
   } = outcome;
   const document = { kind: 'CertsRevoke', names: operator ? [] : [name], operator, serials, dryRun, steps };
-  const { missed: silent, pending } = dryRun
+  const { missed: unreachable, pending } = dryRun
     ? { missed: outcome.observed.reached.failures, pending: [] }
     : resultOfChange(outcome);
-  const missed = silent.map(({ nodeAddress }) => nodeAddress.name);
+  const missed = unreachable.map(({ nodeAddress }) => nodeAddress.name);
   if (dryRun)
     return {
       document: { ...document, missed },
-      table: numbered(steps),
-      notes: [...failedAgentNotes(silent, 'would not be updated'), ...notes],
+      table: formatNumberedSteps(steps),
+      notes: [...failedAgentNotes(unreachable, 'would not be updated'), ...notes],
     };
   return {
     document: { ...document, missed },
     table: `revoked: ${operator ? "the operator's previous certificates" : name}`,
-    exit: silent.length === 0 ? 'ok' : 'degraded',
+    exit: unreachable.length === 0 ? 'ok' : 'degraded',
     notes: [
-      ...failedAgentNotes(silent, 'does not enforce the revocation yet'),
-      ...(silent.length === 0 ? [] : [`to send the revocation again: ${coordinator()} certs renew --due`]),
+      ...failedAgentNotes(unreachable, 'does not enforce the revocation yet'),
+      ...(unreachable.length === 0
+        ? []
+        : [`to send the revocation again: ${coordinator()} certs renew --due`]),
       ...(pending.length === 0
         ? []
         : [

@@ -2,31 +2,34 @@
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
-import { numbered, resultOfChange, runChange } from '../../../operations/runner/run-change.js';
-import type { RotationRequest } from '../../../operations/security/ca-rotation/plan/plan-rotation.js';
-import { RotationChange } from '../../../operations/security/ca-rotation/rotation-change.js';
-import { redeploySteps } from '../../../operations/security/clients/plan/deployment.js';
-import { currentMonitors, exportCommand } from '../../../store/ca/monitor.js';
-import { authoritiesOf } from '../../../store/ca/plan/rotation-stages.js';
-import type { Options } from '../../definitions/index.js';
+import type { CommandView } from '../../../base/view.js';
+import { formatNumberedSteps, resultOfChange, runChange } from '../../../operations/runner/run-change.js';
+import type { CaRotationRequest } from '../../../operations/security/ca-rotation/plan/plan-rotation.js';
+import { CaRotationChange } from '../../../operations/security/ca-rotation/rotation-change.js';
+import { certificateRedeploySteps } from '../../../operations/security/clients/plan/deployment.js';
+import { currentMonitorCertificates, monitorExportCommand } from '../../../store/ca/monitor.js';
+import { rotatedAuthorities } from '../../../store/ca/plan/rotation-stages.js';
+import type { CliOptions } from '../../definitions/index.js';
 
-export async function rotateCa(context: CommandContext, options: Options<'certs rotate-ca'>): Promise<View> {
+export async function rotateCaHandler(
+  context: CommandContext,
+  options: CliOptions<'certs rotate-ca'>,
+): Promise<CommandView> {
   const action = options.finish ? 'finish' : options.abort ? 'abort' : 'rotate';
-  const request: RotationRequest = { action, authorities: options.authorities, stolen: options.stolen };
-  const outcome = await runChange(context, new RotationChange(context, request), options);
+  const request: CaRotationRequest = { action, authorities: options.authorities, stolen: options.stolen };
+  const outcome = await runChange(context, new CaRotationChange(context, request), options);
   const {
     steps,
     notes,
     plan: { record, stages },
   } = outcome;
-  const authorities = authoritiesOf(record);
+  const authorities = rotatedAuthorities(record);
   const document = { kind: 'RotateCa', authorities, stages };
   if (outcome.kind === 'planned')
-    return { document: { ...document, outcome: 'planned', steps }, table: numbered(steps), notes };
+    return { document: { ...document, outcome: 'planned', steps }, table: formatNumberedSteps(steps), notes };
   const behind = resultOfChange(outcome);
   const applications = behind.map(({ name }) => name);
-  const monitors = (await currentMonitors(outcome.observed.maintenance.cluster.state)).filter(
+  const monitors = (await currentMonitorCertificates(outcome.observed.maintenance.cluster.state)).filter(
     ({ isOnPreviousCa }) => isOnPreviousCa,
   );
   const overlaps = stages.includes('overlapping');
@@ -47,7 +50,7 @@ export async function rotateCa(context: CommandContext, options: Options<'certs 
       ...(behind.length > 0
         ? [
             `applications that need new certificates: ${applications.join(', ')}`,
-            ...behind.flatMap(redeploySteps),
+            ...behind.flatMap(certificateRedeploySteps),
           ]
         : []),
       ...(action === 'abort' && behind.length > 0
@@ -57,7 +60,7 @@ export async function rotateCa(context: CommandContext, options: Options<'certs 
         : []),
       ...monitors.map(
         (each) =>
-          `${each.label} needs a new certificate and CA file: ${coordinator()} ${exportCommand(each)}`,
+          `${each.label} needs a new certificate and CA file: ${coordinator()} ${monitorExportCommand(each)}`,
       ),
       ...(overlaps
         ? [

@@ -1,21 +1,24 @@
 /** `coordinator bootstrap`: creates the cluster, or resumes an interrupted bootstrap. */
 
-import { coordinator, withoutDryRun } from '../../../base/advice/coordinator.js';
+import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { memberRows } from '../../../cluster/status/members.js';
-import { numbered } from '../../../operations/runner/run-change.js';
-import type { Observed } from '../../../operations/setup/bootstrap/observe-and-plan.js';
+import { formatNumberedSteps } from '../../../operations/runner/run-change.js';
+import type { BootstrapObservation } from '../../../operations/setup/bootstrap/observe-and-plan.js';
 import type { BootstrapStep } from '../../../operations/setup/bootstrap/plan/plan.js';
 import { bootstrap } from '../../../operations/setup/bootstrap/run.js';
-import type { Options } from '../../definitions/index.js';
-import { healthLine, memberTable } from '../../output/members.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { endpointHealthLine, memberTable } from '../../output/members.js';
 
-export async function bootstrapCommand(context: CommandContext, flags: Options<'bootstrap'>): Promise<View> {
+export async function bootstrapHandler(
+  context: CommandContext,
+  flags: CliOptions<'bootstrap'>,
+): Promise<CommandView> {
   const outcome = await bootstrap(context, { ...flags, preview: describeSteps });
   const { cluster } = outcome.observed;
   switch (outcome.kind) {
@@ -24,7 +27,7 @@ export async function bootstrapCommand(context: CommandContext, flags: Options<'
       return {
         document: { kind: 'BootstrapPlan', cluster: cluster.topology.name, steps: outcome.plan },
         table: describeSteps(outcome.plan, outcome.observed),
-        notes: [...outcome.notes, nextStep(withoutDryRun())],
+        notes: [...outcome.notes, nextStep(rerunCommandWithoutDryRun())],
       };
     case 'declined':
       return {
@@ -48,13 +51,14 @@ export async function bootstrapCommand(context: CommandContext, flags: Options<'
   }
 }
 
-function awaitingRestore({ topology: { name, snapshots } }: Cluster): View {
+function awaitingRestore({ topology: { name, snapshots } }: Cluster): CommandView {
   return {
     document: { kind: 'Bootstrap', outcome: 'awaitingRestore', cluster: name },
     table: `The new hosts of ${name} are configured. The restore will start etcd.`,
     notes: [
       nextStep(
-        refusals.restoreRebuilt({ hasS3: snapshots?.s3 !== undefined, hasLog: snapshots?.continuous }).next,
+        refusalAdvice.restoreRebuilt({ hasS3: snapshots?.s3 !== undefined, hasLog: snapshots?.continuous })
+          .next,
       ),
     ],
   };
@@ -62,18 +66,18 @@ function awaitingRestore({ topology: { name, snapshots } }: Cluster): View {
 
 function summary(
   cluster: Cluster,
-  seen: ClusterView,
+  observed: ClusterView,
   findings: readonly { node: string; check: string; message: string }[],
-): View {
-  const rows = memberRows(cluster.nodeAddresses, seen);
-  const lines = seen.endpoints.map(healthLine);
+): CommandView {
+  const rows = memberRows(cluster.nodeAddresses, observed);
+  const lines = observed.endpoints.map(endpointHealthLine);
   return {
     document: {
       kind: 'Bootstrap',
       outcome: 'done',
       cluster: cluster.topology.name,
       members: rows,
-      health: seen.endpoints.map(({ endpoint, health }) => ({ endpoint, ...health })),
+      health: observed.endpoints.map(({ endpoint, health }) => ({ endpoint, ...health })),
     },
     table: [memberTable(rows), '', ...lines].join('\n'),
     notes: [
@@ -85,12 +89,12 @@ function summary(
 }
 
 /** Formats the plan with one line per step. */
-function describeSteps(steps: readonly BootstrapStep[], { cluster, record }: Observed): string {
+function describeSteps(steps: readonly BootstrapStep[], { cluster, record }: BootstrapObservation): string {
   const { topology, nodeAddresses } = cluster;
   const { leaving = [] } = record ?? {};
   const last = leaving.length === 0 ? [] : [`then remove ${leaving.join(', ')} from the cluster`];
   const nodes = nodeAddresses.map(({ name, clientURL }) => `${name} ${clientURL}`).join(', ');
-  return [`Cluster ${topology.name}: ${nodes}`, numbered(steps.map(describe)), ...last].join('\n');
+  return [`Cluster ${topology.name}: ${nodes}`, formatNumberedSteps(steps.map(describe)), ...last].join('\n');
 }
 
 function describe(step: BootstrapStep): string {

@@ -7,11 +7,11 @@ import { isAtLeast, parseEtcdVersion } from '@etcd-agent/etcd';
 import { proxyVariablesIn } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
-import { findOnPath, findUnpacked } from '../../../base/advice/user-shell.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
+import { findOnPath, findUnpackedBinary } from '../../../base/advice/user-shell.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
-import { wantedNodes } from '../../../cluster/record/finished-record.js';
+import type { CommandView } from '../../../base/view.js';
+import { desiredNodes } from '../../../cluster/record/finished-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { loginFile } from '../../../store/ca/etcd-login-file.js';
@@ -22,14 +22,14 @@ const agentEtcdctl = ['/usr/local/lib', '/usr/libexec'].map(
   (dir) => `${dir}/etcd-agent/etcd/current/etcdctl`,
 );
 
-export async function env({ stateDir }: CommandContext): Promise<View> {
+export async function envHandler({ stateDir }: CommandContext): Promise<CommandView> {
   const { state, nodeAddresses } = await openCluster(stateDir);
   // Report missing credentials now instead of letting etcdctl fail later.
   const { login } = await readAdminCredentials(state);
   const userFile = login && state.file(...loginFile);
   const variables = {
     ETCDCTL_API: '3',
-    ETCDCTL_ENDPOINTS: wantedNodes(nodeAddresses, await readClusterRecord(state))
+    ETCDCTL_ENDPOINTS: desiredNodes(nodeAddresses, await readClusterRecord(state))
       .map(({ clientURL }) => clientURL)
       .join(','),
     ETCDCTL_CACERT: state.file('ca', 'etcd-root-ca.pem'),
@@ -39,16 +39,16 @@ export async function env({ stateDir }: CommandContext): Promise<View> {
   const onPath = findOnPath('etcdctl');
   const unpacked =
     onPath === undefined
-      ? (findUnpacked('etcdctl') ?? agentEtcdctl.find((path) => existsSync(path)))
+      ? (findUnpackedBinary('etcdctl') ?? agentEtcdctl.find((path) => existsSync(path)))
       : undefined;
-  const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${shellWord(value)}`);
-  if (await knowsOneApi(onPath ?? unpacked)) lines[0] = 'unset ETCDCTL_API';
+  const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${shellQuote(value)}`);
+  if (await isV3Only(onPath ?? unpacked)) lines[0] = 'unset ETCDCTL_API';
   // The shell reads the file, so that the password is never printed.
-  if (userFile !== undefined) lines.push(`export ETCDCTL_USER="$(cat ${shellWord(userFile)})"`);
-  if (unpacked !== undefined) lines.push(`export PATH="$PATH":${shellWord(dirname(unpacked))}`);
+  if (userFile !== undefined) lines.push(`export ETCDCTL_USER="$(cat ${shellQuote(userFile)})"`);
+  if (unpacked !== undefined) lines.push(`export PATH="$PATH":${shellQuote(dirname(unpacked))}`);
   // Exempt the members from any configured proxy, so that etcdctl connects to them directly.
   const addresses = nodeAddresses.map(({ address }) => address).join(',');
-  if (proxyVariablesIn(process.env).length > 0) lines.push(...withoutProxy(addresses));
+  if (proxyVariablesIn(process.env).length > 0) lines.push(...noProxyCommands(addresses));
   return {
     document: { kind: 'Env', variables, ...(userFile && { userFile }) },
     table: lines.join('\n'),
@@ -68,20 +68,20 @@ export async function env({ stateDir }: CommandContext): Promise<View> {
  * Returns shell commands that add `addresses` to NO_PROXY. The first command defines `no_proxy` so that the second does
  * not fail under `set -u`.
  */
-export function withoutProxy(addresses: string): readonly string[] {
-  return [`no_proxy="\${no_proxy-}"`, `export NO_PROXY="\${NO_PROXY:-$no_proxy}",${shellWord(addresses)}`];
+export function noProxyCommands(addresses: string): readonly string[] {
+  return [`no_proxy="\${no_proxy-}"`, `export NO_PROXY="\${NO_PROXY:-$no_proxy}",${shellQuote(addresses)}`];
 }
 
 /**
  * Returns true if etcdctl is 3.6 or later, in which case ETCDCTL_API should not be exported. etcdctl 3.3 and earlier
  * need that variable to select the v3 API, but 3.6 and later warn about it on every invocation.
  */
-async function knowsOneApi(etcdctl: string | undefined): Promise<boolean> {
+async function isV3Only(etcdctl: string | undefined): Promise<boolean> {
   if (etcdctl === undefined) return false;
-  const told = await new Promise<string>((resolve) => {
+  const output = await new Promise<string>((resolve) => {
     const options = { env: { ETCDCTL_API: '3' }, timeout: etcdctlMsMax };
     execFile(etcdctl, ['version'], options, (_, stdout) => resolve(stdout));
   });
-  const version = parseEtcdVersion(/^etcdctl version: (\S+)/m.exec(told)?.[1] ?? '');
+  const version = parseEtcdVersion(/^etcdctl version: (\S+)/m.exec(output)?.[1] ?? '');
   return version !== undefined && isAtLeast(version, '3.6.0');
 }

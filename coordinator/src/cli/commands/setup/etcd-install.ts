@@ -5,29 +5,33 @@
 import { resolve } from 'node:path';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { ExitName } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
-import type { InstallReport } from '../../../operations/install-etcd/install-etcd.js';
+import type { ExitCodeName } from '../../../base/failure.js';
+import type { CommandView } from '../../../base/view.js';
+import type { EtcdInstallReport } from '../../../operations/install-etcd/install-etcd.js';
 import { installEtcdChange } from '../../../operations/install-etcd/install-etcd.js';
-import type { InstallOutcome } from '../../../operations/install-etcd/install-on-nodes.js';
+import type { EtcdInstallOutcome } from '../../../operations/install-etcd/install-on-nodes.js';
 import {
-  describeDecision,
+  describeInstallDecision,
   type InstallDecision,
 } from '../../../operations/install-etcd/plan/plan-install.js';
 import { runChange } from '../../../operations/runner/run-change.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
 
-export async function etcdInstall(
+export async function etcdInstallHandler(
   context: CommandContext,
-  { nodes, dryRun, file }: Options<'etcd install'>,
-): Promise<View> {
+  { nodes, dryRun, file }: CliOptions<'etcd install'>,
+): Promise<CommandView> {
   const change = installEtcdChange(context, { nodes, file: file === undefined ? undefined : resolve(file) });
   const outcome = await runChange(context, change, { dryRun });
   return view(outcome.kind === 'done' ? outcome.result : outcome.plan, dryRun, outcome.notes);
 }
 
-function view({ decisions, outcomes }: InstallReport, dryRun: boolean, notes: readonly string[]): View {
+function view(
+  { decisions, outcomes }: EtcdInstallReport,
+  dryRun: boolean,
+  notes: readonly string[],
+): CommandView {
   const rows = [
     ...decisions.map((decision) => {
       const outcome = outcomes.find(({ node }) => node === decision.node);
@@ -45,7 +49,7 @@ function view({ decisions, outcomes }: InstallReport, dryRun: boolean, notes: re
   ];
   return {
     document: { kind: 'EtcdInstall', outcome: dryRun ? 'planned' : 'done', nodes: rows },
-    table: table(
+    table: renderTable(
       ['NODE', 'RESULT', 'MESSAGE'],
       rows.map(({ node, result, message }) => [node, result, message]),
     ),
@@ -54,7 +58,7 @@ function view({ decisions, outcomes }: InstallReport, dryRun: boolean, notes: re
   };
 }
 
-function rowOf(decision: InstallDecision | undefined, outcome: InstallOutcome | undefined) {
+function rowOf(decision: InstallDecision | undefined, outcome: EtcdInstallOutcome | undefined) {
   if (outcome?.kind === 'failed') {
     const { what, cause } = outcome.failure.parts;
     return { result: 'failed', message: cause === undefined ? what : `${what} (${cause})` };
@@ -63,10 +67,13 @@ function rowOf(decision: InstallDecision | undefined, outcome: InstallOutcome | 
     const { version, path, changed } = outcome;
     return { result: changed ? 'installed' : 'present', message: `${path} ${version}`, version, path };
   }
-  return { result: decision!.kind, message: describeDecision(decision!) };
+  return { result: decision!.kind, message: describeInstallDecision(decision!) };
 }
 
-function exitOf(decisions: readonly InstallDecision[], outcomes: readonly InstallOutcome[]): ExitName {
+function exitOf(
+  decisions: readonly InstallDecision[],
+  outcomes: readonly EtcdInstallOutcome[],
+): ExitCodeName {
   const failed = outcomes.flatMap((outcome) =>
     outcome.kind === 'failed' ? [outcome.failure.parts.exit] : [],
   );

@@ -1,17 +1,20 @@
 /** `coordinator init`. */
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
-import { initState } from '../../../operations/setup/init-state.js';
+import type { CommandView } from '../../../base/view.js';
+import { initStateDirectory } from '../../../operations/setup/init-state.js';
 import { inspectedClusterId } from '../../../store/topology/inspected-cluster.js';
-import type { Options } from '../../definitions/index.js';
+import type { CliOptions } from '../../definitions/index.js';
 
-export async function init(context: CommandContext, { file }: Options<'init'>): Promise<View> {
+export async function initHandler(
+  context: CommandContext,
+  { file }: CliOptions<'init'>,
+): Promise<CommandView> {
   const { stateDir } = context;
-  const reading = await initState(context, file);
+  const reading = await initStateDirectory(context, file);
   const { topology, warnings } = reading;
   const nodes = topology.nodes.map(({ name }) => name);
   return {
@@ -28,9 +31,9 @@ export async function init(context: CommandContext, { file }: Options<'init'>): 
           ]
         : [
             nextStep(`${coordinator()} install --package FILE`),
-            `then, ${refusals.keepRunningCluster().next}`,
+            `then, ${refusalAdvice.keepRunningCluster().next}`,
           ]),
-      `to change the topology, edit ${file}, then: ${coordinator()} apply -f ${shellWord(file)}`,
+      `to change the topology, edit ${file}, then: ${coordinator()} apply -f ${shellQuote(file)}`,
     ],
   };
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { InstallResult } from '../../../operations/setup/install-agent/install-agents.js';
-import { parseProbe } from '../../../operations/setup/install-agent/plan/probe.js';
+import type { AgentInstallResult } from '../../../operations/setup/install-agent/install-agents.js';
+import { parseHostProbe } from '../../../operations/setup/install-agent/plan/probe.js';
 import { installView } from './install-view.js';
 
 test.each([
@@ -10,10 +10,10 @@ test.each([
 ])(
   'after an installation on a host that reports "%s", the suggested next command matches %s',
   (line, hint) => {
-    const reading = parseProbe(`probe begin 1\nprobe ${line}\nprobe end 1\n`);
+    const reading = parseHostProbe(`probe begin 1\nprobe ${line}\nprobe end 1\n`);
     if (reading.kind !== 'probe') throw new Error(reading.why);
     const outcome = { version: '1', before: undefined, done: [], kept: [], failure: undefined };
-    const target = { host: 'a', nodeAddress: { name: 'a' } } as InstallResult['target'];
+    const target = { host: 'a', nodeAddress: { name: 'a' } } as AgentInstallResult['target'];
     const { notes } = installView([{ target, outcome: { ...outcome, runsEtcd: reading.probe.runsEtcd } }], {
       bootstrapped: false,
     });

@@ -1,20 +1,26 @@
 /** Formats the plan and result of `coordinator install` for each host. */
 
-import { coordinator, withoutDryRun } from '../../../base/advice/coordinator.js';
-import { failureStepLine, type Note, nextStep } from '../../../base/advice/next-step.js';
-import { runAgainToResume } from '../../../base/advice/retry.js';
-import type { ExitName, Failure } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
-import type { InstallContext } from '../../../operations/setup/install-agent/context.js';
-import type { HostPlan, InstallResult } from '../../../operations/setup/install-agent/install-agents.js';
-import type { HostObservation, HostOutcome } from '../../../operations/setup/install-agent/install-host.js';
-import type { InstallStep } from '../../../operations/setup/install-agent/plan/plan.js';
-import { type Call, formatSshCall } from '../../../operations/setup/install-agent/ssh.js';
-import { table } from '../../output/table.js';
+import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
+import { failureStepLine, nextStep, type OutputNote } from '../../../base/advice/next-step.js';
+import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
+import type { ExitCodeName, Failure } from '../../../base/failure.js';
+import type { CommandView } from '../../../base/view.js';
+import type { AgentInstallContext } from '../../../operations/setup/install-agent/context.js';
+import type {
+  AgentInstallResult,
+  HostInstallPlan,
+} from '../../../operations/setup/install-agent/install-agents.js';
+import type {
+  HostInstallOutcome,
+  HostObservation,
+} from '../../../operations/setup/install-agent/install-host.js';
+import type { AgentInstallStep } from '../../../operations/setup/install-agent/plan/plan.js';
+import { formatSshCall, type SshCall } from '../../../operations/setup/install-agent/ssh.js';
+import { renderTable } from '../../output/table.js';
 
-type NextFacts = Pick<InstallContext, 'bootstrapped' | 'replacesCoordinator'>;
+type NextStepInputs = Pick<AgentInstallContext, 'bootstrapped' | 'replacesCoordinator'>;
 
-export function installView(results: readonly InstallResult[], context: NextFacts): View {
+export function installView(results: readonly AgentInstallResult[], context: NextStepInputs): CommandView {
   const failures = results.flatMap(({ outcome }) => outcome.failure ?? []);
   const exit = exitOf(failures);
   const rows = results.map(({ target, outcome }) => ({
@@ -29,7 +35,7 @@ export function installView(results: readonly InstallResult[], context: NextFact
   }));
   return {
     document: { kind: 'Install', nodes: rows },
-    table: table(
+    table: renderTable(
       ['NODE', 'HOST', 'RESULT', 'AGENT', 'DETAIL'],
       rows.map(({ node, host, result, version }, at) => [
         node,
@@ -45,14 +51,14 @@ export function installView(results: readonly InstallResult[], context: NextFact
 }
 
 /** Summarizes the outcome in one word. */
-function resultOf({ failure, done, before, version }: HostOutcome): string {
+function resultOf({ failure, done, before, version }: HostInstallOutcome): string {
   if (failure !== undefined) return failure.parts.exit === 'interrupted' ? 'interrupted' : 'failed';
   if (before !== version) return before === undefined ? 'installed' : 'upgraded';
   if (done.includes('token')) return 'enrolled';
   return done.includes('enable') && !done.includes('installFromRepository') ? 'started' : 'unchanged';
 }
 
-function detailOf({ failure, before, version, kept }: HostOutcome): string {
+function detailOf({ failure, before, version, kept }: HostInstallOutcome): string {
   if (failure !== undefined) return failure.parts.what;
   const from = before !== undefined && before !== version ? [`was ${before}`] : [];
   return [...from, ...(kept.length === 0 ? [] : [`unchanged: ${keptText(kept)}`]), 'reachable'].join('; ');
@@ -75,9 +81,9 @@ function keptText(kept: readonly string[]): string {
  * Picks one exit code for several failures. An interruption takes precedence, followed by an authentication or trust
  * error (`identity`), as in `coordinator check`. Otherwise, the first failure determines the code.
  */
-function exitOf(failures: readonly Failure[]): ExitName {
+function exitOf(failures: readonly Failure[]): ExitCodeName {
   const exits = failures.map(({ parts }) => parts.exit);
-  for (const grave of ['interrupted', 'identity'] as const) if (exits.includes(grave)) return grave;
+  for (const severe of ['interrupted', 'identity'] as const) if (exits.includes(severe)) return severe;
   return exits[0] ?? 'ok';
 }
 
@@ -92,11 +98,11 @@ function failureNotes({ parts: { exit, what, where, cause, next } }: Failure): s
 }
 
 function nextNotes(
-  exit: ExitName,
-  { bootstrapped, replacesCoordinator }: NextFacts,
-  results: readonly InstallResult[],
-): Note[] {
-  if (exit === 'interrupted') return [`interrupted; ${runAgainToResume}`];
+  exit: ExitCodeName,
+  { bootstrapped, replacesCoordinator }: NextStepInputs,
+  results: readonly AgentInstallResult[],
+): OutputNote[] {
+  if (exit === 'interrupted') return [`interrupted; ${rerunToResumeAdvice}`];
   if (exit !== 'ok') return [];
   const adopt = nextStep(`${coordinator()} adopt take, with the connection options of adopt inspect`);
   const create = `${coordinator()} check, then ${coordinator()} bootstrap`;
@@ -113,10 +119,10 @@ function nextNotes(
 
 /** Formats the dry-run output, which lists the exact commands that would run on each host. */
 export function installPlanView(
-  plans: readonly HostPlan[],
-  { tag }: Pick<InstallContext, 'tag'>,
+  plans: readonly HostInstallPlan[],
+  { tag }: Pick<AgentInstallContext, 'tag'>,
   notes: readonly string[],
-): View {
+): CommandView {
   const hosts = plans.map(({ target, observation }) => ({
     node: target.nodeAddress.name,
     host: target.host,
@@ -130,7 +136,7 @@ export function installPlanView(
     document: { kind: 'InstallPlan', nodes: hosts },
     table: hosts.map(hostText).join('\n\n'),
     exit: failures.length > 0 ? exitOf(failures) : refused ? 'refused' : 'ok',
-    notes: [...failures.flatMap(failureNotes), ...notes, nextStep(withoutDryRun())],
+    notes: [...failures.flatMap(failureNotes), ...notes, nextStep(rerunCommandWithoutDryRun())],
   };
 }
 
@@ -149,7 +155,7 @@ function planOf({ plan, calls }: HostObservation, tag: string): PlanOf {
   };
 }
 
-function callsOf(step: InstallStep, calls: HostObservation['calls'], tag: string): readonly Call[] {
+function callsOf(step: AgentInstallStep, calls: HostObservation['calls'], tag: string): readonly SshCall[] {
   // On the host, mktemp replaces the Xs with random characters.
   const someDirectory = `/var/tmp/etcd-agent-install.${tag}.XXXXXXXXXX`;
   switch (step.kind) {

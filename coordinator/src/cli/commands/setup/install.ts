@@ -2,26 +2,29 @@
 import { resolve } from 'node:path';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { runChange } from '../../../operations/runner/run-change.js';
-import type { Target } from '../../../operations/setup/install-agent/context.js';
+import type { InstallTarget } from '../../../operations/setup/install-agent/context.js';
 import { installAgentsChange } from '../../../operations/setup/install-agent/install-agents.js';
-import { manualText } from '../../../operations/setup/install-agent/manual.js';
+import { manualInstallInstructions } from '../../../operations/setup/install-agent/manual.js';
 import { readPackageFiles } from '../../../operations/setup/install-agent/package-files.js';
-import type { DesiredState } from '../../../operations/setup/install-agent/plan/plan.js';
-import { checkedSshOptions, targetsOf } from '../../../operations/setup/install-agent/targets.js';
-import type { Options } from '../../definitions/index.js';
+import type { DesiredHostState } from '../../../operations/setup/install-agent/plan/plan.js';
+import { checkedSshOptions, resolveInstallTargets } from '../../../operations/setup/install-agent/targets.js';
+import type { CliOptions } from '../../definitions/index.js';
 import { installPlanView, installView } from './install-view.js';
 
-export async function install(context: CommandContext, given: Options<'install'>): Promise<View> {
+export async function installHandler(
+  context: CommandContext,
+  given: CliOptions<'install'>,
+): Promise<CommandView> {
   const names = given.nodes.filter((word) => !isPackageFile(word));
   const flags = { ...given, packages: [...given.packages, ...given.nodes.filter(isPackageFile)] };
   const cluster = await openCluster(context.stateDir);
-  const targets = targetsOf(cluster.nodeAddresses, names, flags.hosts);
+  const targets = resolveInstallTargets(cluster.nodeAddresses, names, flags.hosts);
   const options = checkedSshOptions(flags.sshOptions);
   const source = await sourceOf(flags);
   if (flags.manual) return manual(targets, source, flags.replacesCoordinator);
@@ -52,18 +55,18 @@ function isPackageFile(word: string): boolean {
 }
 
 /** Builds the command that resumes this installation. The command uses absolute paths, so it works from any directory. */
-function resumeCommand(names: readonly string[], flags: Options<'install'>): string {
+function resumeCommand(names: readonly string[], flags: CliOptions<'install'>): string {
   const words = [
     ...names,
     ...(flags.repository ? ['--repo'] : []),
     ...(flags.replacesCoordinator ? ['--replace-coordinator'] : []),
-    ...sshWords(flags),
+    ...sshFlagArgs(flags),
   ];
-  return `${coordinator()} install ${words.map(shellWord).join(' ')}`;
+  return `${coordinator()} install ${words.map(shellQuote).join(' ')}`;
 }
 
 /** Returns the package and ssh options as command-line arguments, with absolute paths. */
-export function sshWords(flags: Options<'install' | 'apply'>): string[] {
+export function sshFlagArgs(flags: CliOptions<'install' | 'apply'>): string[] {
   return [
     ...flags.packages.flatMap((file) => ['--package', resolve(file)]),
     ...flags.hosts.flatMap((host) => ['--host', host]),
@@ -73,7 +76,10 @@ export function sshWords(flags: Options<'install' | 'apply'>): string[] {
   ];
 }
 
-async function sourceOf({ packages, repository }: Options<'install'>): Promise<DesiredState['source']> {
+async function sourceOf({
+  packages,
+  repository,
+}: CliOptions<'install'>): Promise<DesiredHostState['source']> {
   if (repository === packages.length > 0) {
     throw new Failure({
       exit: 'usage',
@@ -87,11 +93,11 @@ async function sourceOf({ packages, repository }: Options<'install'>): Promise<D
 }
 
 function manual(
-  targets: readonly Target[],
-  source: DesiredState['source'],
+  targets: readonly InstallTarget[],
+  source: DesiredHostState['source'],
   replacesCoordinator: boolean,
-): View {
-  const text = manualText(
+): CommandView {
+  const text = manualInstallInstructions(
     targets.map(({ nodeAddress }) => nodeAddress),
     source,
     replacesCoordinator,

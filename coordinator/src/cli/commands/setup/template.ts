@@ -2,11 +2,14 @@
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { topologyTemplate } from '../../../store/topology/template.js';
-import type { Options } from '../../definitions/index.js';
+import type { CliOptions } from '../../definitions/index.js';
 
-export async function template(_context: CommandContext, options: Options<'template'>): Promise<View> {
+export async function templateHandler(
+  _context: CommandContext,
+  options: CliOptions<'template'>,
+): Promise<CommandView> {
   if (!options.schema) {
     return {
       document: { kind: 'TopologyTemplate', text: topologyTemplate },

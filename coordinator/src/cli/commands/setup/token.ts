@@ -2,14 +2,17 @@
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import type { ReplacedMember } from '../../../operations/change/members/issue-token.js';
-import { tokenChange } from '../../../operations/change/members/issue-token.js';
+import { joinTokenChange } from '../../../operations/change/members/issue-token.js';
 import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';
-import type { Options } from '../../definitions/index.js';
+import type { CliOptions } from '../../definitions/index.js';
 
-export async function token(context: CommandContext, { node, ...request }: Options<'token'>): Promise<View> {
-  const outcome = await runChange(context, tokenChange(context, node, request));
+export async function tokenHandler(
+  context: CommandContext,
+  { node, ...request }: CliOptions<'token'>,
+): Promise<CommandView> {
+  const outcome = await runChange(context, joinTokenChange(context, node, request));
   const { text, tokenId: _, ...issued } = resultOfChange(outcome);
   const { enrolledAt, replaced } = outcome.observed;
   return {

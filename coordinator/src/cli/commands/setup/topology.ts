@@ -6,11 +6,11 @@
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { topologyDocument } from '../../../store/topology/schema/spellings.js';
 
-export async function topology({ stateDir }: CommandContext): Promise<View> {
+export async function topologyHandler({ stateDir }: CommandContext): Promise<CommandView> {
   const { state } = await openCluster(stateDir);
   const text = (await state.text('cluster.yaml'))!;
   return {

@@ -1,46 +1,49 @@
 /** Implements `coordinator alarm list` and `coordinator alarm disarm`. */
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
-import { alarmLines, memberSizes } from '../../../cluster/members/plan/member-states.js';
-import { healthyMember, openMaintenance } from '../../../cluster/record/open-maintenance.js';
+import type { CommandView } from '../../../base/view.js';
+import { memberAlarms, memberSizes } from '../../../cluster/members/plan/member-states.js';
+import { openMaintenanceContext, pickHealthyMember } from '../../../cluster/record/open-maintenance.js';
 import { runChange } from '../../../operations/runner/run-change.js';
-import { disarmChange } from '../../../operations/upkeep/maintenance/disarm.js';
-import type { Options } from '../../definitions/index.js';
-import { alarmLineTable, corruptSteps, memberSizeTable, noSpaceSteps } from './database-view.js';
+import { disarmAlarmsChange } from '../../../operations/upkeep/maintenance/disarm.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { corruptAlarmSteps, memberAlarmTable, memberSizeTable, noSpaceAlarmSteps } from './database-view.js';
 
-export async function alarmList({ stateDir }: CommandContext): Promise<View> {
-  const { observe, cluster } = await openMaintenance(stateDir);
-  const seen = await observe();
-  healthyMember(seen);
-  const lines = alarmLines(seen.alarms, seen.members);
+export async function alarmListHandler({ stateDir }: CommandContext): Promise<CommandView> {
+  const { observe, cluster } = await openMaintenanceContext(stateDir);
+  const observed = await observe();
+  pickHealthyMember(observed);
+  const lines = memberAlarms(observed.alarms, observed.members);
   const has = (type: string) => lines.some((line) => line.type === type);
   return {
-    document: { kind: 'Alarms', alarms: lines, members: memberSizes(seen.members) },
+    document: { kind: 'Alarms', alarms: lines, members: memberSizes(observed.members) },
     table:
       lines.length === 0
         ? 'no alarm is active'
-        : `${alarmLineTable(lines)}\n\n${memberSizeTable(seen.members)}`,
+        : `${memberAlarmTable(lines)}\n\n${memberSizeTable(observed.members)}`,
     exit: lines.length === 0 ? 'ok' : 'degraded',
     notes: [
-      ...(has('NOSPACE') ? noSpaceSteps(cluster.topology) : []),
-      ...(has('CORRUPT') ? corruptSteps() : []),
+      ...(has('NOSPACE') ? noSpaceAlarmSteps(cluster.topology) : []),
+      ...(has('CORRUPT') ? corruptAlarmSteps() : []),
     ],
   };
 }
 
-export async function alarmDisarm(context: CommandContext, { type }: Options<'alarm disarm'>): Promise<View> {
-  const outcome = await runChange(context, disarmChange(context, type?.toUpperCase()));
+export async function alarmDisarmHandler(
+  context: CommandContext,
+  { type }: CliOptions<'alarm disarm'>,
+): Promise<CommandView> {
+  const outcome = await runChange(context, disarmAlarmsChange(context, type?.toUpperCase()));
   if (outcome.kind !== 'done') return noActiveAlarm(type);
   const { plan, observed, result: left } = outcome;
-  const lines = alarmLines(plan, observed.state.members);
+  const lines = memberAlarms(plan, observed.state.members);
   const down = observed.state.members.filter(({ healthy }) => !healthy).map(({ node }) => node);
   return {
     document: {
       kind: 'AlarmDisarm',
       outcome: 'disarmed',
       alarms: lines,
-      left: alarmLines(left, observed.state.members),
+      left: memberAlarms(left, observed.state.members),
     },
     table: `${plan[0]!.type} is disarmed, and a test write succeeded on every member${down.length === 0 ? '' : ` except ${down.join(', ')}`}`,
     exit: left.length === 0 ? 'ok' : 'degraded',
@@ -48,7 +51,7 @@ export async function alarmDisarm(context: CommandContext, { type }: Options<'al
       ...(left.length === 0
         ? []
         : [
-            `${left.map((alarm) => alarm.type).join(', ')} is ${left.some((alarm) => alarm.type === plan[0]!.type) ? 'active again' : 'still active'}: ${refusals.alarmActive().next}`,
+            `${left.map((alarm) => alarm.type).join(', ')} is ${left.some((alarm) => alarm.type === plan[0]!.type) ? 'active again' : 'still active'}: ${refusalAdvice.alarmActive().next}`,
           ]),
       ...down.map(
         (node) =>
@@ -58,7 +61,7 @@ export async function alarmDisarm(context: CommandContext, { type }: Options<'al
   };
 }
 
-function noActiveAlarm(type: string | undefined): View {
+function noActiveAlarm(type: string | undefined): CommandView {
   return {
     document: { kind: 'AlarmDisarm', outcome: 'nothing', alarms: [], left: [] },
     table: type === undefined ? 'no alarm is active' : `no ${type.toUpperCase()} alarm is active`,

@@ -2,14 +2,17 @@
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { withNextStep } from '../../../base/advice/next-step.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { memberSizes } from '../../../cluster/members/plan/member-states.js';
 import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';
 import { compactChange } from '../../../operations/upkeep/maintenance/compact.js';
-import type { Options } from '../../definitions/index.js';
+import type { CliOptions } from '../../definitions/index.js';
 import { memberSizeTable } from './database-view.js';
 
-export async function compact(context: CommandContext, flags: Options<'compact'>): Promise<View> {
+export async function compactHandler(
+  context: CommandContext,
+  flags: CliOptions<'compact'>,
+): Promise<CommandView> {
   const run = await runChange(context, compactChange(context, flags), flags);
   const { outcome, members } = resultOfChange(run);
   return {

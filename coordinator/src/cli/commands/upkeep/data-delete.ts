@@ -1,25 +1,31 @@
 /** `coordinator data delete PREFIX...`. */
 
 import { kubernetes } from '@etcd-agent/etcd';
-import { coordinator, withoutDryRun } from '../../../base/advice/coordinator.js';
+import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { runChange } from '../../../operations/runner/run-change.js';
-import type { DeletionResult } from '../../../operations/upkeep/keys/delete-keys.js';
+import type { DeleteKeysResult } from '../../../operations/upkeep/keys/delete-keys.js';
 import {
-  deleteChange,
-  type PrefixCount,
+  deletePrefixesChange,
+  type PrefixKeyCount,
   type UndoSnapshot,
-  undoNotes,
+  undoDeletionNotes,
 } from '../../../operations/upkeep/keys/delete-prefixes.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
 
-export async function dataDelete(context: CommandContext, flags: Options<'data delete'>): Promise<View> {
-  const change = deleteChange(context, {
-    prefixes: [...flags.prefixes, ...(flags.preset === undefined ? [] : kubernetes.presets[flags.preset])],
+export async function dataDeleteHandler(
+  context: CommandContext,
+  flags: CliOptions<'data delete'>,
+): Promise<CommandView> {
+  const change = deletePrefixesChange(context, {
+    prefixes: [
+      ...flags.prefixes,
+      ...(flags.preset === undefined ? [] : kubernetes.resetPrefixPresets[flags.preset]),
+    ],
     snapshot: { file: flags.snapshot, directory: process.cwd(), from: undefined },
   });
   const outcome = await runChange(context, change, {
@@ -28,25 +34,27 @@ export async function dataDelete(context: CommandContext, flags: Options<'data d
   });
   const { counts } = outcome.observed;
   if (outcome.kind === 'done')
-    return deletedView(counts, outcome.result.saved, outcome.result.deletion, outcome.result);
+    return deletedKeysView(counts, outcome.result.saved, outcome.result.deletion, outcome.result);
   return {
     document: { kind: 'DataDelete', outcome: flags.dryRun ? 'planned' : 'nothing', counts },
     table: countTable(counts),
-    notes: flags.dryRun ? [...outcome.notes, nextStep(withoutDryRun())] : ['there is nothing to delete'],
+    notes: flags.dryRun
+      ? [...outcome.notes, nextStep(rerunCommandWithoutDryRun())]
+      : ['there is nothing to delete'],
   };
 }
 
-function countTable(counts: readonly PrefixCount[]): string {
+function countTable(counts: readonly PrefixKeyCount[]): string {
   const rows = counts.map(({ prefix, keys }) => [String(keys), prefix]);
-  return table(['KEYS', 'PREFIX'], rows);
+  return renderTable(['KEYS', 'PREFIX'], rows);
 }
 
-export function deletedView(
-  counts: readonly PrefixCount[],
+export function deletedKeysView(
+  counts: readonly PrefixKeyCount[],
   saved: UndoSnapshot,
-  end: DeletionResult,
+  end: DeleteKeysResult,
   { command, seconds }: { readonly command: string; readonly seconds: number },
-): View {
+): CommandView {
   const { deleted, left, transactions, longestMs, interrupted } = end;
   const head = interrupted ? 'interrupted: ' : '';
   return {
@@ -69,8 +77,8 @@ export function deletedView(
         : [
             `${left} keys were written during the deletion: stop the clients that write these keys, then: ${command}`,
           ]),
-      ...(interrupted ? [nextStep(refusals.deletionCutShort({ command }).next)] : []),
-      ...undoNotes(saved, counts),
+      ...(interrupted ? [nextStep(refusalAdvice.deletionInterrupted({ command }).next)] : []),
+      ...undoDeletionNotes(saved, counts),
       ...(left === 0
         ? [
             `deleting keys does not shrink the database file; to reclaim disk space: ${coordinator()} compact, then ${coordinator()} defrag`,

@@ -2,29 +2,36 @@
 
 import {
   coordinator,
-  pinOption,
-  sameCommand,
-  sameCommandWithOption,
+  pinRerunOption,
+  rerunCommand,
+  rerunCommandWithOption,
 } from '../../../base/advice/coordinator.js';
-import { restoreCommand } from '../../../base/advice/refusals.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { dataRestoreCommand } from '../../../base/advice/refusals.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/moments.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
-import { type LogRequest, type NodeLog, readLog } from '../../../operations/upkeep/history/read-log.js';
-import type { ListedChange } from '../../../operations/upkeep/history/search-history.js';
-import { revisionsText } from '../../../operations/upkeep/keys/restore-request.js';
-import { escapedKey, objectsCommand } from '../../../operations/upkeep/objects/find-deletion.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
+import {
+  type KeyHistoryReport,
+  type KeyHistoryRequest,
+  readKeyHistory,
+} from '../../../operations/upkeep/history/read-log.js';
+import type { ListedKeyChange } from '../../../operations/upkeep/history/search-history.js';
+import { formatRevisionRange } from '../../../operations/upkeep/keys/restore-request.js';
+import { escapedKey, restoreObjectsCommand } from '../../../operations/upkeep/objects/find-deletion.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
 
 const undoCommandsMax = 3;
 const shownValueChars = 100;
 const dayMs = 86_400_000;
 
-export async function dataLog(context: CommandContext, request: Options<'data log'>): Promise<View> {
+export async function dataLogHandler(
+  context: CommandContext,
+  request: CliOptions<'data log'>,
+): Promise<CommandView> {
   if (isEmptyPeriod(request))
     throw new Failure({
       exit: 'usage',
@@ -32,7 +39,7 @@ export async function dataLog(context: CommandContext, request: Options<'data lo
       next: `${coordinator()} data log PREFIX --since 2h --until 1h`,
     });
   const cluster = await openCluster(context.stateDir);
-  const log = await readLog(context, cluster, request);
+  const log = await readKeyHistory(context, cluster, request);
   const { node, changes, more, historyAfter, warnings } = log;
   return {
     document: {
@@ -64,13 +71,13 @@ export async function dataLog(context: CommandContext, request: Options<'data lo
   };
 }
 
-function isEmptyPeriod({ since, until }: LogRequest): boolean {
+function isEmptyPeriod({ since, until }: KeyHistoryRequest): boolean {
   if (since?.kind === 'time' && until?.kind === 'time') return since.atMs > until.atMs;
   if (since?.kind === 'revision' && until?.kind === 'revision') return since.revision > until.revision;
   return since?.kind === 'end';
 }
 
-function changeTable(changes: readonly ListedChange[], hasValues: boolean): string {
+function changeTable(changes: readonly ListedKeyChange[], hasValues: boolean): string {
   const hasHistories = changes.some(({ abandoned }) => abandoned);
   const head = [
     'TIME',
@@ -83,37 +90,37 @@ function changeTable(changes: readonly ListedChange[], hasValues: boolean): stri
   ];
   const rows = changes.map(({ value = '', ...change }) => [
     change.at === null ? '' : localTimeText(change.at),
-    revisionsText(change),
+    formatRevisionRange(change),
     ...(hasHistories ? [change.abandoned ? 'abandoned' : 'current'] : []),
     change.operation,
     change.user ?? '',
     keysText(change),
     ...(hasValues ? [value.length > shownValueChars ? `${value.slice(0, shownValueChars)}…` : value] : []),
   ]);
-  return table(head, rows);
+  return renderTable(head, rows);
 }
 
-function keysText({ operation, key, keys, leased = 0, cascade }: ListedChange): string {
+function keysText({ operation, key, keys, leased = 0, cascade }: ListedKeyChange): string {
   if (cascade !== undefined) return `${key} (${keys} object${keys === 1 ? '' : 's'})`;
   const showsLeases = operation === 'delete' && leased > 0;
   if (keys === 1) return showsLeases ? `${key} (leased)` : key;
   return `${key}* (${keys} keys${showsLeases ? `, ${leased} leased` : ''})`;
 }
 
-export function undoCommand({ undo, ...change }: Omit<ListedChange, 'at' | 'abandoned'>): string | null {
+export function undoCommand({ undo, ...change }: Omit<ListedKeyChange, 'at' | 'abandoned'>): string | null {
   if (undo.kind === 'none') return null;
-  const from = undo.from === undefined ? '' : `--from ${shellWord(undo.from)} `;
+  const from = undo.from === undefined ? '' : `--from ${shellQuote(undo.from)} `;
   if (change.cascade !== undefined) {
     const point = from === '' ? `--deleted ${change.revision}` : `${from}--until ${change.revision - 1}`;
-    return `${objectsCommand(change.cascade.target)} ${point}`;
+    return `${restoreObjectsCommand(change.cascade.target)} ${point}`;
   }
-  return `${restoreCommand(change.key)} ${from}--deleted ${revisionsText(change)}`;
+  return `${dataRestoreCommand(change.key)} ${from}--deleted ${formatRevisionRange(change)}`;
 }
 
 /** Prefers the current history, then the newest cascade, then the largest deletes, and among equals the newest. */
-function undoNotes(changes: readonly ListedChange[]): string[] {
+function undoNotes(changes: readonly ListedKeyChange[]): string[] {
   const newestCascade = changes.findLast(({ cascade }) => cascade)?.cascade;
-  const rankOf = ({ cascade, keys }: ListedChange): number =>
+  const rankOf = ({ cascade, keys }: ListedKeyChange): number =>
     cascade && cascade === newestCascade ? Number.MAX_SAFE_INTEGER : keys;
   const deletes = changes
     .flatMap((change) => (change.undo.kind === 'restore' ? [{ ...change, keys: change.undo.keys }] : []))
@@ -131,12 +138,12 @@ function undoNotes(changes: readonly ListedChange[]): string[] {
   ];
 }
 
-function subjectText({ keys, cascade }: ListedChange): string {
+function subjectText({ keys, cascade }: ListedKeyChange): string {
   if (cascade !== undefined) return `${cascade.target.kind} ${escapedKey(cascade.target.name)}`;
   return `${keys} key${keys === 1 ? '' : 's'}`;
 }
 
-function missingUndoNotes(changes: readonly ListedChange[]): string[] {
+function missingUndoNotes(changes: readonly ListedKeyChange[]): string[] {
   const notes = {
     notDeleted: [],
     leased: [
@@ -151,7 +158,7 @@ function missingUndoNotes(changes: readonly ListedChange[]): string[] {
 }
 
 function olderNotes(
-  { node, changes, more, historyAfter, hasOlderArchive, snapshot }: NodeLog,
+  { node, changes, more, historyAfter, hasOlderArchive, snapshot }: KeyHistoryReport,
   isArchived: boolean,
 ): string[] {
   if (more) {
@@ -159,11 +166,11 @@ function olderNotes(
     const oldest = changes[0]!;
     const until =
       oldest.lastRevision === changes.at(-1)!.lastRevision ? oldest.revision - 1 : oldest.lastRevision;
-    if (snapshot !== undefined) pinOption('--from', snapshot);
+    if (snapshot !== undefined) pinRerunOption('--from', snapshot);
     const isCut = changes.length > 1 && until < oldest.revision;
     return [
       ...(isCut ? [`revision ${oldest.revision} may have more changes; a higher --limit lists them`] : []),
-      `for older changes: ${sameCommandWithOption('--until', String(until))}`,
+      `for older changes: ${rerunCommandWithOption('--until', String(until))}`,
     ];
   }
   if (historyAfter === null) return [];
@@ -172,7 +179,7 @@ function olderNotes(
   if (hasOlderArchive) {
     const days = 1 + (at === null ? 0 : Math.round((Date.now() - Date.parse(at)) / dayMs));
     return [
-      `the changes up to ${point} are not listed; to search more of the archive: ${sameCommand('--since', `${days}d`)}`,
+      `the changes up to ${point} are not listed; to search more of the archive: ${rerunCommand('--since', `${days}d`)}`,
     ];
   }
   if (!isArchived)
@@ -182,10 +189,10 @@ function olderNotes(
   ];
 }
 
-function unsearchedNotes({ unsearched }: NodeLog): string[] {
+function unsearchedNotes({ unsearched }: KeyHistoryReport): string[] {
   if (unsearched === undefined) return [];
   const { where, name, until } = unsearched;
   return [
-    `to search the history before a restore, up to ${localTimeText(until.at)}: ${sameCommandWithOption('--from', `${where}:${name}`)}`,
+    `to search the history before a restore, up to ${localTimeText(until.at)}: ${rerunCommandWithOption('--from', `${where}:${name}`)}`,
   ];
 }

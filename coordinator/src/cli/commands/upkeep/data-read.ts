@@ -2,17 +2,17 @@
 import { once } from 'node:events';
 import type { KeyMetadata } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../../base/context.js';
-import type { OutputFormat, View } from '../../../base/view.js';
-import { keyText, parseEscapedKey, utf8 } from '../../../operations/upkeep/keys/key-text.js';
+import type { CommandView, OutputFormat } from '../../../base/view.js';
+import { decodeUtf8, formatKey, parseEscapedKey } from '../../../operations/upkeep/keys/key-text.js';
 import { countKeys, type KeyListing, listKeys, readKey } from '../../../operations/upkeep/keys/list-keys.js';
-import type { GroupCounts } from '../../../operations/upkeep/keys/plan/group-counts.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
+import type { KeyGroupCounter } from '../../../operations/upkeep/keys/plan/group-counts.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
 
-export async function dataList(
+export async function dataListHandler(
   context: CommandContext,
-  { prefix = '', depth, keys, format }: Options<'data list'>,
-): Promise<View> {
+  { prefix = '', depth, keys, format }: CliOptions<'data list'>,
+): Promise<CommandView> {
   if (!keys) {
     const counted = await countKeys(context, parseEscapedKey(prefix), depth);
     return countsView(prefix, counted.groups, counted, compactionNotes(counted));
@@ -30,16 +30,16 @@ function compactionNotes({ changed }: KeyListing): string[] {
 
 function countsView(
   prefix: string,
-  groups: GroupCounts,
+  groups: KeyGroupCounter,
   listing: KeyListing,
   notes: readonly string[],
-): View {
+): CommandView {
   const { total, revision } = listing;
-  const rows = groups.groups.map(({ group, keys }) => ({ group: keyText(group), keys }));
+  const rows = groups.groups.map(({ group, keys }) => ({ group: formatKey(group), keys }));
   const beyond = groups.beyondGroups;
   return {
     document: { kind: 'KeyCounts', prefix, revision, total, groups: rows, keysBeyondGroups: beyond },
-    table: table(
+    table: renderTable(
       ['KEYS', 'PREFIX'],
       [...rows.map(({ group, keys }) => [String(keys), group]), [String(total), '(all)']],
     ),
@@ -58,7 +58,7 @@ function countsView(
 /** Prints one key per line, respecting backpressure on stdout. */
 async function print(keys: readonly KeyMetadata[], format: OutputFormat): Promise<void> {
   const lines = keys.map((facts) => {
-    if (format === 'table') return keyText(facts.key);
+    if (format === 'table') return formatKey(facts.key);
     return JSON.stringify(keyMetadataView(facts));
   });
   const head = format === 'yaml' ? '- ' : '';
@@ -67,13 +67,16 @@ async function print(keys: readonly KeyMetadata[], format: OutputFormat): Promis
 }
 
 /** Prints a key's raw value. JSON and YAML output also include the key's revisions. */
-export async function dataGet(context: CommandContext, { key, format }: Options<'data get'>): Promise<View> {
+export async function dataGetHandler(
+  context: CommandContext,
+  { key, format }: CliOptions<'data get'>,
+): Promise<CommandView> {
   const { value, revision, ...facts } = await readKey(context, key);
   if (format === 'table') {
     if (!process.stdout.write(value)) await once(process.stdout, 'drain');
     return { document: undefined, table: undefined };
   }
-  const readable = utf8(value);
+  const readable = decodeUtf8(value);
   return {
     document: {
       kind: 'KeyValue',
@@ -88,5 +91,5 @@ export async function dataGet(context: CommandContext, { key, format }: Options<
 }
 
 function keyMetadataView({ key, createRevision, modRevision, version, lease }: KeyMetadata) {
-  return { key: keyText(key), createRevision, modRevision, version, lease };
+  return { key: formatKey(key), createRevision, modRevision, version, lease };
 }

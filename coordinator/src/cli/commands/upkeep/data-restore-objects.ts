@@ -1,66 +1,81 @@
 /** `coordinator data restore --namespace NAME` and `--crd NAME`. */
 import { EtcdError, kubernetes, pageBytesMax } from '@etcd-agent/etcd';
-import { pinOption } from '../../../base/advice/coordinator.js';
+import { pinRerunOption } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
-import { declined, runChange } from '../../../operations/runner/run-change.js';
-import { withKeySource } from '../../../operations/upkeep/history/key-source.js';
+import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';
+import { withKeyRestoreSource } from '../../../operations/upkeep/history/key-source.js';
 import { openKeyClient } from '../../../operations/upkeep/keys/failover-key-client.js';
-import { requestLimits } from '../../../operations/upkeep/keys/plan/restore-plan.js';
+import { etcdRequestLimits } from '../../../operations/upkeep/keys/plan/restore-plan.js';
 import { keyAccessFailure } from '../../../operations/upkeep/keys/restore-failures.js';
-import { findDeletion, findTarget } from '../../../operations/upkeep/objects/find-deletion.js';
-import { liveReader } from '../../../operations/upkeep/objects/live-reader.js';
-import { type ObjectRequest, readObjects } from '../../../operations/upkeep/objects/read-objects.js';
+import { findObjectDeletion, findTargetObject } from '../../../operations/upkeep/objects/find-deletion.js';
+import { createLiveObjectReader } from '../../../operations/upkeep/objects/live-reader.js';
+import {
+  type ObjectRestoreRequest,
+  readKubernetesObjects,
+} from '../../../operations/upkeep/objects/read-objects.js';
 import { RestoreObjectsChange } from '../../../operations/upkeep/objects/restore-objects.js';
 import { withValueSpool } from '../../../operations/upkeep/objects/value-spool.js';
-import type { Options } from '../../definitions/index.js';
-import { objectPlanText, objectsView } from './objects-view.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { objectRestorePlanText, objectRestoreView } from './objects-view.js';
 
-type Flags = Options<'data restore'>;
+type Flags = CliOptions<'data restore'>;
 
-export async function dataRestoreObjects(context: CommandContext, flags: Flags): Promise<View> {
+export async function dataRestoreObjects(context: CommandContext, flags: Flags): Promise<CommandView> {
   const named = validate(flags);
   const cluster = await openCluster(context.stateDir);
-  const reach = await openKeyClient(context, pageBytesMax + requestLimits(cluster.topology.etcd).bytes);
+  const keyClient = await openKeyClient(
+    context,
+    pageBytesMax + etcdRequestLimits(cluster.topology.etcd).bytes,
+  );
   try {
-    const target = await findTarget(liveReader(reach), named, flags.prefix ?? '');
+    const target = await findTargetObject(createLiveObjectReader(keyClient), named, flags.prefix ?? '');
     const isSourceChosen = (flags.from ?? flags.until ?? flags.revision) !== undefined;
     const revision = flags.deleted ? Number(flags.deleted.revision) : null;
-    const deletion = isSourceChosen ? undefined : await findDeletion(context, cluster, target, revision);
-    if (deletion !== undefined) pinOption('--deleted', deletion.range.revision);
+    const deletion = isSourceChosen
+      ? undefined
+      : await findObjectDeletion(context, cluster, target, revision);
+    if (deletion !== undefined) pinRerunOption('--deleted', deletion.range.revision);
     // The revision is read like a point in time, so that a compacted one is taken from the archive.
     const until = flags.revision
       ? ({ kind: 'revision', revision: Number(flags.revision), typed: flags.revision } as const)
       : flags.until;
     const options = { ...flags, until, revision: undefined, deleted: deletion?.range };
-    const prefix = Buffer.from(kubernetes.prefixesOf(target.root).length > 1 ? '/' : target.root, 'latin1');
+    const prefix = Buffer.from(
+      kubernetes.registryPrefixesOf(target.root).length > 1 ? '/' : target.root,
+      'latin1',
+    );
     return await withValueSpool(context.stateDir, (spool) =>
-      withKeySource(context, options, prefix, (source) =>
-        restore(context, { ...source, cluster, reach, spool, target, deletion }, flags),
+      withKeyRestoreSource(context, options, prefix, (source) =>
+        restore(context, { ...source, cluster, keyClient, spool, target, deletion }, flags),
       ),
     );
   } catch (error) {
     throw error instanceof EtcdError ? keyAccessFailure(error, 'cannot read the objects') : error;
   } finally {
-    reach.close();
+    keyClient.close();
   }
 }
 
-async function restore(context: CommandContext, request: ObjectRequest, flags: Flags): Promise<View> {
+async function restore(
+  context: CommandContext,
+  request: ObjectRestoreRequest,
+  flags: Flags,
+): Promise<CommandView> {
   const selection = await context.progress.phase('Read the objects', (report) =>
-    readObjects(request, report),
+    readKubernetesObjects(request, report),
   );
   const show = (plan: kubernetes.RestorePlan): void =>
-    context.terminal.show(objectPlanText(selection, plan, flags.keys));
+    context.terminal.show(objectRestorePlanText(selection, plan, flags.keys));
   const change = new RestoreObjectsChange(context, selection, flags.dryRun ? undefined : show);
   const outcome = await runChange(context, change, { ...flags, preview: () => '' });
-  if (outcome.kind === 'declined') throw declined();
-  return objectsView(selection, outcome, flags.keys);
+  if (outcome.kind === 'declined') throw declinedFailure();
+  return objectRestoreView(selection, outcome, flags.keys);
 }
 
-function validate(flags: Flags): Omit<kubernetes.Target, 'root'> {
+function validate(flags: Flags): Omit<kubernetes.CascadeTarget, 'root'> {
   const { namespace, crd, all, overwrite, from, until, revision, deleted } = flags;
   const named = { kind: namespace === undefined ? 'crd' : 'namespace', name: namespace ?? crd! } as const;
   const expected = kubernetes.invalidNameReason(named);

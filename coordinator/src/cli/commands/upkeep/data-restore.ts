@@ -1,35 +1,38 @@
 /** `coordinator data restore PREFIX`. */
 
 import { setFlagsFromString } from 'node:v8';
-import { sameCommand, withoutDryRun } from '../../../base/advice/coordinator.js';
+import { rerunCommand, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import { applyCommand } from '../../../base/advice/route.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { suggestedApplyCommand } from '../../../base/advice/route.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
-import { untilText } from '../../../operations/backup/history/point-in-time.js';
-import { declined, runChange } from '../../../operations/runner/run-change.js';
-import { withKeySource } from '../../../operations/upkeep/history/key-source.js';
+import type { CommandView } from '../../../base/view.js';
+import { formatPointInTime } from '../../../operations/backup/history/point-in-time.js';
+import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';
+import { withKeyRestoreSource } from '../../../operations/upkeep/history/key-source.js';
 import { parseEscapedKey } from '../../../operations/upkeep/keys/key-text.js';
-import { type KeyState, keyStates } from '../../../operations/upkeep/keys/plan/restore-plan.js';
+import { type KeyDiffState, keyDiffStates } from '../../../operations/upkeep/keys/plan/restore-plan.js';
 import {
-  type Comparison,
-  type KeysRestored,
+  type KeyRestoreResult,
+  keyRangesToRestore,
+  type PrefixComparison,
   RestorePrefixChange,
-  restoreRanges,
 } from '../../../operations/upkeep/keys/restore-prefix.js';
 import {
+  describeRestoreSource,
+  formatRevisionRange,
   type KeyRestoreRequest,
-  revisionsText,
-  sourceText,
-  underText,
+  underPrefixText,
 } from '../../../operations/upkeep/keys/restore-request.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
 import { dataRestoreObjects } from './data-restore-objects.js';
 
-export async function dataRestore(context: CommandContext, flags: Options<'data restore'>): Promise<View> {
+export async function dataRestoreHandler(
+  context: CommandContext,
+  flags: CliOptions<'data restore'>,
+): Promise<CommandView> {
   const { prefix = '', from, revision, until, deleted, overwrite } = flags;
   limitHeapGrowth();
   if ((flags.namespace ?? flags.crd) !== undefined) return dataRestoreObjects(context, flags);
@@ -40,7 +43,7 @@ export async function dataRestore(context: CommandContext, flags: Options<'data 
     throw new Failure({
       exit: 'usage',
       what: 'specify either a non-empty prefix or --all',
-      ...refusals.restoreUsage(),
+      ...refusalAdvice.restoreUsage(),
     });
   if (deleted !== undefined && (until ?? revision) !== undefined)
     throw new Failure({
@@ -52,11 +55,11 @@ export async function dataRestore(context: CommandContext, flags: Options<'data 
     throw new Failure({
       exit: 'usage',
       what: 'specify --until, --from or both, or else --revision or --deleted',
-      ...refusals.restoreUsage(flags.all ? { keys: '--all' } : {}),
+      ...refusalAdvice.restoreUsage(flags.all ? { keys: '--all' } : {}),
     });
   // Reject an invalid prefix before the download.
-  restoreRanges(prefix);
-  return withKeySource(context, flags, parseEscapedKey(prefix), (source) =>
+  keyRangesToRestore(prefix);
+  return withKeyRestoreSource(context, flags, parseEscapedKey(prefix), (source) =>
     restoreKeys(context, { prefix, ...source, overwrite }, flags),
   );
 }
@@ -64,16 +67,16 @@ export async function dataRestore(context: CommandContext, flags: Options<'data 
 async function restoreKeys(
   context: CommandContext,
   request: KeyRestoreRequest,
-  flags: Options<'data restore'>,
-): Promise<View> {
-  const show = (comparison: Comparison) => {
+  flags: CliOptions<'data restore'>,
+): Promise<CommandView> {
+  const show = (comparison: PrefixComparison) => {
     // A dry run prints the difference on stdout instead.
     if (!flags.dryRun) context.terminal.show(differenceText(request, comparison, flags.keys));
     for (const warning of comparison.warnings) context.terminal.show(`warning: ${warning}`);
   };
   const change = new RestorePrefixChange(context, request, show, flags.keys);
   const outcome = await runChange(context, change, flags).finally(() => change.close());
-  if (outcome.kind === 'declined') throw declined();
+  if (outcome.kind === 'declined') throw declinedFailure();
   const { comparison } = outcome.observed;
   if (outcome.kind === 'done') return keysRestoredView(request, comparison, outcome.result);
   return unchangedView(request, comparison, outcome, flags.keys);
@@ -89,18 +92,18 @@ function limitHeapGrowth(): void {
 /** Values are never printed. */
 function differenceText(
   request: KeyRestoreRequest,
-  { counts, samples, revision, sourceRevision }: Comparison,
+  { counts, samples, revision, sourceRevision }: PrefixComparison,
   listsAllKeys: boolean,
 ): string {
   const { prefix, source, overwrite, until, deleted } = request;
-  const labels: Record<KeyState, readonly [state: string, action: string]> = {
+  const labels: Record<KeyDiffState, readonly [state: string, action: string]> = {
     missing: ['missing', 'restore'],
     changed: ['changed', overwrite ? 'overwrite' : 'keep'],
     identical: ['identical', 'keep'],
     leased: ['leased', 'skip'],
     onlyInCluster: ['only in the cluster', 'keep'],
   };
-  const states = keyStates.filter((state) => deleted === undefined || state !== 'onlyInCluster');
+  const states = keyDiffStates.filter((state) => deleted === undefined || state !== 'onlyInCluster');
   const head = ['KEYS', 'STATE', 'ACTION', ...(listsAllKeys ? [] : ['SAMPLE'])];
   const rows = states.map((state) => [
     String(counts[state]),
@@ -108,40 +111,44 @@ function differenceText(
     ...(listsAllKeys ? [] : [sampleText(samples[state], counts[state], '\n')]),
   ]);
   const selection = deleted
-    ? `that were deleted at revision ${revisionsText(deleted)}`
-    : `in ${sourceText(request)}${'file' in source && !until ? ` (revision ${sourceRevision})` : ''}`;
+    ? `that were deleted at revision ${formatRevisionRange(deleted)}`
+    : `in ${describeRestoreSource(request)}${'file' in source && !until ? ` (revision ${sourceRevision})` : ''}`;
   const listed = states.filter((state) => listsAllKeys && counts[state] > 0);
   return [
-    ...(until?.at ? [untilText(until)] : []),
-    `Keys${underText(prefix)} ${selection}, compared with the cluster at revision ${revision}:`,
-    table(head, rows),
+    ...(until?.at ? [formatPointInTime(until)] : []),
+    `Keys${underPrefixText(prefix)} ${selection}, compared with the cluster at revision ${revision}:`,
+    renderTable(head, rows),
     ...listed.map((state) => `\n${labels[state].join(', ')}:\n  ${samples[state].join('\n  ')}`),
   ].join('\n');
 }
 
 function unchangedView(
   request: KeyRestoreRequest,
-  comparison: Comparison,
+  comparison: PrefixComparison,
   {
     kind,
     steps,
     notes,
   }: { readonly kind: string; readonly steps: readonly string[]; readonly notes: readonly string[] },
   listsAllKeys: boolean,
-): View {
+): CommandView {
   const isDryRun = kind === 'planned';
   return {
     document: documentOf(request, comparison, isDryRun ? 'planned' : 'nothing'),
     table: isDryRun ? differenceText(request, comparison, listsAllKeys) : 'there is nothing to restore',
     notes: [
       ...notes,
-      ...(steps.length > 0 ? [nextStep(withoutDryRun())] : []),
+      ...(steps.length > 0 ? [nextStep(rerunCommandWithoutDryRun())] : []),
       ...keptNotes(request, comparison),
     ],
   };
 }
 
-function keysRestoredView(request: KeyRestoreRequest, comparison: Comparison, result: KeysRestored): View {
+function keysRestoredView(
+  request: KeyRestoreRequest,
+  comparison: PrefixComparison,
+  result: KeyRestoreResult,
+): CommandView {
   const { interrupted, ...tally } = result;
   const { created, overwritten, conflicts, tooLarge, skipped, seconds } = tally;
   const outcome = interrupted ? 'interrupted' : tooLarge > 0 ? 'incomplete' : 'restored';
@@ -165,16 +172,18 @@ function keysRestoredView(request: KeyRestoreRequest, comparison: Comparison, re
         ? []
         : [
             `${tooLarge} skipped because of etcd's request size limit: ${sampleText(skipped.tooLarge, tooLarge, ', ')}`,
-            nextStep(`raise etcd.maxRequestBytes in the topology, then: ${applyCommand()}; ${sameCommand()}`),
+            nextStep(
+              `raise etcd.maxRequestBytes in the topology, then: ${suggestedApplyCommand()}; ${rerunCommand()}`,
+            ),
           ]),
-      ...(interrupted ? [nextStep(refusals.comparisonOutdated().next)] : keptNotes(request, comparison)),
+      ...(interrupted ? [nextStep(refusalAdvice.comparisonOutdated().next)] : keptNotes(request, comparison)),
     ],
   };
 }
 
 function documentOf(
   request: KeyRestoreRequest,
-  { sourceRevision, ...comparison }: Comparison,
+  { sourceRevision, ...comparison }: PrefixComparison,
   outcome: string,
 ) {
   return {
@@ -186,10 +195,10 @@ function documentOf(
   };
 }
 
-function keptNotes({ overwrite }: KeyRestoreRequest, { counts }: Comparison): string[] {
+function keptNotes({ overwrite }: KeyRestoreRequest, { counts }: PrefixComparison): string[] {
   return overwrite || counts.changed === 0
     ? []
-    : [`to also restore the changed keys (${counts.changed}): ${sameCommand('--overwrite')}`];
+    : [`to also restore the changed keys (${counts.changed}): ${rerunCommand('--overwrite')}`];
 }
 
 function sampleText(keys: readonly string[], total: number, separator: string): string {

@@ -1,6 +1,6 @@
 import type { WriteLoad } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
-import { loadView } from './data-top.js';
+import { clusterLoadView } from './data-top.js';
 
 it('data top shows rates, marks approximate counts and shortens long keys only in the table', () => {
   const total = { writes: 900, bytes: 4096, sampledWrites: 25, sampledBytes: 10_240 };
@@ -13,7 +13,7 @@ it('data top shows rates, marks approximate counts and shortens long keys only i
     prefixes: { rows: [], overflowed: false },
     users: { rows: [{ ...row, name: 'app' }], overflowed: false },
   };
-  const view = loadView(
+  const view = clusterLoadView(
     { members: [], isFull: false, writes: { node: 'etcd1', load }, reads: [], silent: [] },
     600_000,
   );
@@ -22,7 +22,7 @@ it('data top shows rates, marks approximate counts and shortens long keys only i
   expect(view.document).toMatchObject({ kind: 'DataTop', writes: { keys: { rows: [{ name }] } } });
   expect(view.notes?.join('\n')).toMatch(/etcd1 is not healthy.*approximate/s);
   const writes = { node: 'etcd1', load: { ...load, partial: true } };
-  const partial = loadView({ members: [], isFull: false, writes, reads: [], silent: [] }, 600_000);
+  const partial = clusterLoadView({ members: [], isFull: false, writes, reads: [], silent: [] }, 600_000);
   expect(partial.table).toContain('Writes now: unknown');
   expect(partial.notes?.[0]).toContain('etcd1: reading the WAL timed out');
   expect(view.notes?.join()).not.toContain('NOSPACE');
@@ -30,7 +30,7 @@ it('data top shows rates, marks approximate counts and shortens long keys only i
     node: 'etcd1',
     load: { ...load, keys: { rows: [{ ...row, name: ' ' }], overflowed: false } },
   };
-  const full = loadView({ members: [], isFull: true, writes: blank, reads: [], silent: [] }, 600_000);
+  const full = clusterLoadView({ members: [], isFull: true, writes: blank, reads: [], silent: [] }, 600_000);
   expect(full.notes?.[0]).toContain('NOSPACE alarm is active');
   expect(full.table).toMatch(/ \\x20$/m);
 });

@@ -1,20 +1,29 @@
 /** `coordinator data top`. The agents have already escaped all keys, users and addresses. */
-import { type ReadLoad, sizeText, timeText, type WriteLoad, type WriteRanking } from '@etcd-agent/protocol';
+import {
+  formatBytes,
+  formatDuration,
+  type ReadLoad,
+  type WriteLoad,
+  type WriteRanking,
+} from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { failedAgentNotes, failedAgentsDocument } from '../../../cluster/agents/ask-agents.js';
 import { type ClusterLoad, measureLoad } from '../../../operations/upkeep/load/measure-load.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
 
 /** JSON and YAML output have the rest of a longer key. */
 const nameCharsMax = 120;
 
-export async function dataTop(context: CommandContext, options: Options<'data top'>): Promise<View> {
-  return loadView(await measureLoad(context, options), options.periodMs);
+export async function dataTopHandler(
+  context: CommandContext,
+  options: CliOptions<'data top'>,
+): Promise<CommandView> {
+  return clusterLoadView(await measureLoad(context, options), options.periodMs);
 }
 
-export function loadView(load: ClusterLoad, periodMs: number): View {
+export function clusterLoadView(load: ClusterLoad, periodMs: number): CommandView {
   const { writes, reads, silent } = load;
   const readRows = reads
     .flatMap(({ nodeAddress, value }) => value.rows.map((row) => ({ node: nodeAddress.name, ...row })))
@@ -42,7 +51,7 @@ function writeSections(node: string, load: WriteLoad): string[] {
   const perSecond = (amount: number) => (amount * 1000) / sampleMs;
   const rates = ({ sampledWrites, sampledBytes }: WriteLoad['total']) => [
     String(Number(perSecond(sampledWrites).toPrecision(3))),
-    sizeText(Math.round(perSecond(sampledBytes))),
+    formatBytes(Math.round(perSecond(sampledBytes))),
   ];
   const [writeRate, byteRate] = rates(total);
   const kinds = Object.entries({
@@ -53,22 +62,26 @@ function writeSections(node: string, load: WriteLoad): string[] {
     'lease revocations': operations.leaseRevocations,
   }).flatMap(([kind, count]) => (count === 0 ? [] : `${kind}: ${count}`));
   const span =
-    recentMs === null ? `raft entries ${load.firstIndex} to ${load.lastIndex}` : `last ${timeText(recentMs)}`;
+    recentMs === null
+      ? `raft entries ${load.firstIndex} to ${load.lastIndex}`
+      : `last ${formatDuration(recentMs)}`;
   const summary = [
     load.partial
       ? 'Writes now: unknown'
-      : `Writes now (${timeText(sampleMs)} sample): ${total.sampledWrites === 0 ? 'none' : `${writeRate}/s, ${byteRate}/s`}`,
-    `Recent writes (WAL of ${node}, ${span}): ${total.writes === 0 ? 'none' : `${sizeText(total.bytes)}; ${kinds.join(', ')}`}`,
+      : `Writes now (${formatDuration(sampleMs)} sample): ${total.sampledWrites === 0 ? 'none' : `${writeRate}/s, ${byteRate}/s`}`,
+    `Recent writes (WAL of ${node}, ${span}): ${total.writes === 0 ? 'none' : `${formatBytes(total.bytes)}; ${kinds.join(', ')}`}`,
   ];
   const hasUsers = users.rows.some(({ name }) => name !== '');
   const ranked = (title: string, { rows }: WriteRanking, withUser: boolean) =>
     rows.length === 0
       ? []
-      : table(
+      : renderTable(
           ['WRITES/S', 'BYTES/S', 'RECENT WRITES', 'RECENT BYTES', ...(withUser ? ['USER'] : []), title],
           rows.map((row) => [
             ...rates(row),
-            ...[String(row.writes), sizeText(row.bytes)].map((cell) => (row.approximate ? `${cell}+` : cell)),
+            ...[String(row.writes), formatBytes(row.bytes)].map((cell) =>
+              row.approximate ? `${cell}+` : cell,
+            ),
             ...(withUser
               ? [`${shortened(row.user, false) || '-'}${row.otherUsers ? ' and others' : ''}`]
               : []),
@@ -86,15 +99,15 @@ function writeSections(node: string, load: WriteLoad): string[] {
 type ReadRow = ReadLoad['rows'][number] & { readonly node: string };
 
 function readSection(rows: readonly ReadRow[], periodMs: number): string {
-  const title = `Slow or large reads (last ${timeText(periodMs)}):`;
+  const title = `Slow or large reads (last ${formatDuration(periodMs)}):`;
   if (rows.length === 0) return `${title} none logged`;
-  return `${title}\n${table(
+  return `${title}\n${renderTable(
     ['NODE', 'CLIENT', 'READS', 'AVG SIZE', 'AVG TIME', 'MAX TIME', 'RANGE'],
     rows.map((row) => [
       row.node,
       row.ports.length === 1 ? `${row.client}:${row.ports[0]}` : (row.client ?? ''),
       String(row.reads),
-      sizeText(Math.round(row.bytes / row.reads)),
+      formatBytes(Math.round(row.bytes / row.reads)),
       `${Math.round(row.totalMs / row.reads)} ms`,
       `${row.slowestMs} ms`,
       rangeText(row),

@@ -1,14 +1,14 @@
 /** Formats database sizes, quotas and alarms, including the steps to clear an alarm. */
 
-import { effectiveQuota, fullRatio } from '@etcd-agent/etcd';
-import { sizeText } from '@etcd-agent/protocol';
+import { effectiveQuota, quotaFullRatio } from '@etcd-agent/etcd';
+import { formatBytes } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { doubleQuota } from '../../../base/advice/double-quota.js';
-import { type Note, nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import type { AlarmLine, ClusterState, MemberState } from '../../../cluster/members/plan/member-states.js';
+import { doubleQuotaCommand } from '../../../base/advice/double-quota.js';
+import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import type { ClusterState, MemberAlarm, MemberState } from '../../../cluster/members/plan/member-states.js';
 import type { Topology } from '../../../store/topology/read.js';
-import { table } from '../../output/table.js';
+import { renderTable } from '../../output/table.js';
 
 /** Warn when the database exceeds this fraction of the quota. The etcd maintainers recommend staying below this level. */
 const warnRatio = 0.8;
@@ -17,13 +17,13 @@ const gapRatio = 0.5;
 const gapBytesMin = 100 * 1024 * 1024;
 
 export function memberSizeTable(members: readonly MemberState[]): string {
-  return table(
+  return renderTable(
     ['NODE', 'DB SIZE', 'IN USE', 'QUOTA', 'USED', 'LEADER'],
     members.map(({ node, fileBytes, usedBytes, quotaBytes, isLeader }) => [
       node,
-      size(fileBytes),
-      size(usedBytes),
-      size(quotaBytes),
+      optionalSizeText(fileBytes),
+      optionalSizeText(usedBytes),
+      optionalSizeText(quotaBytes),
       fileBytes === undefined || quotaBytes === undefined
         ? ''
         : `${Math.round((fileBytes / quotaBytes) * 100)} %`,
@@ -33,9 +33,9 @@ export function memberSizeTable(members: readonly MemberState[]): string {
 }
 
 /** Returns recommendations about database size, starting with the most urgent. */
-export function sizeNotes({ members, alarms }: ClusterState): Note[] {
-  const silent = members.filter(({ answers }) => !answers);
-  const full = members.some((member) => ratioOf(member) >= fullRatio);
+export function databaseSizeNotes({ members, alarms }: ClusterState): OutputNote[] {
+  const unreachable = members.filter(({ answers }) => !answers);
+  const full = members.some((member) => ratioOf(member) >= quotaFullRatio);
   const nearly = members.some((member) => ratioOf(member) >= warnRatio);
   const bytes = Math.max(...members.map(({ quotaBytes = 0 }) => quotaBytes));
   const hasGaps = members.some(
@@ -43,24 +43,24 @@ export function sizeNotes({ members, alarms }: ClusterState): Note[] {
       fileBytes - usedBytes > Math.max(gapBytesMin, fileBytes * (1 - gapRatio)),
   );
   return [
-    ...silent.map(({ node, why }) => `${node} is not responding: ${why}`),
-    ...(alarms.length > 0 ? [`an alarm is active: ${refusals.alarmActive().next}`] : []),
-    ...(full || nearly ? [nextStep(refusals.databaseFull({ bytes }).next)] : []),
+    ...unreachable.map(({ node, why }) => `${node} is not responding: ${why}`),
+    ...(alarms.length > 0 ? [`an alarm is active: ${refusalAdvice.alarmActive().next}`] : []),
+    ...(full || nearly ? [nextStep(refusalAdvice.databaseFull({ bytes }).next)] : []),
     ...(hasGaps && !full && !nearly
       ? [nextStep(`${coordinator()} defrag   # reclaims unused disk space`)]
       : []),
   ];
 }
 
-export function alarmLineTable(lines: readonly AlarmLine[]): string {
-  return table(
+export function memberAlarmTable(lines: readonly MemberAlarm[]): string {
+  return renderTable(
     ['ALARM', 'MEMBER', 'NODE'],
     lines.map(({ type, memberId, node }) => [type, memberId, node ?? '']),
   );
 }
 
 /** Returns the steps for clearing a NOSPACE alarm, in the order in which they must be run. */
-export function noSpaceSteps({ etcd, maintenance }: Topology): readonly string[] {
+export function noSpaceAlarmSteps({ etcd, maintenance }: Topology): readonly string[] {
   const steps: readonly (readonly [string, string])[] = [
     [
       `${coordinator()} data list`,
@@ -78,22 +78,22 @@ export function noSpaceSteps({ etcd, maintenance }: Topology): readonly string[]
     'etcd is rejecting all writes except deletions. To recover, run these commands in order:',
     ...steps.map(([command, what], index) => `  ${index + 1}. ${command.padEnd(width)}   ${what}`),
     `To find the keys whose history fills the database, and who writes them: ${coordinator()} data top`,
-    `If you need all the data: ${doubleQuota(effectiveQuota(etcd))}, then step 4.`,
+    `If you need all the data: ${doubleQuotaCommand(effectiveQuota(etcd))}, then step 4.`,
     maintenance?.emergencyRetention === undefined
       ? 'To let the agents run steps 2 to 4, add "maintenance: { emergencyRetention: auto }" to the topology.'
       : `The agents normally run steps 2 to 4 themselves. To see what they are waiting for: ${coordinator()} heal status`,
   ];
 }
 
-export function corruptSteps(): readonly string[] {
+export function corruptAlarmSteps(): readonly string[] {
   return [
     'Members may have inconsistent data, and etcd is rejecting writes. The agents compare keys and, if only one member differs,',
     `replace it and disarm the alarm. To watch progress: ${coordinator()} heal status; ${coordinator()} events --follow`,
   ];
 }
 
-export function size(bytes: number | undefined): string {
-  return bytes === undefined ? '' : sizeText(bytes);
+export function optionalSizeText(bytes: number | undefined): string {
+  return bytes === undefined ? '' : formatBytes(bytes);
 }
 
 function ratioOf({ fileBytes, quotaBytes }: MemberState): number {

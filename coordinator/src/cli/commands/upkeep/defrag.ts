@@ -1,24 +1,27 @@
 /** Implements `coordinator defrag [NODE...]`. */
-import { withoutDryRun } from '../../../base/advice/coordinator.js';
+import { rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
 import { memberSizes } from '../../../cluster/members/plan/member-states.js';
 import { noSpaceRemedy } from '../../../operations/rolling/plan/disarm-rules.js';
-import { leaderLast, withoutNodes } from '../../../operations/rolling/plan/next-member.js';
+import { sortLeaderLast, withoutNodes } from '../../../operations/rolling/plan/next-member.js';
 import { runChange } from '../../../operations/runner/run-change.js';
 import { defragChange } from '../../../operations/upkeep/maintenance/defrag.js';
 import {
   type DefragMethod,
   defragWarnings,
 } from '../../../operations/upkeep/maintenance/plan/defrag-rules.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
-import { size } from './database-view.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
+import { optionalSizeText } from './database-view.js';
 
-export async function defrag(context: CommandContext, flags: Options<'defrag'>): Promise<View> {
+export async function defragHandler(
+  context: CommandContext,
+  flags: CliOptions<'defrag'>,
+): Promise<CommandView> {
   const outcome = await runChange(context, defragChange(context, flags), flags);
   const before = withoutNodes(outcome.observed.state, outcome.plan.skipped);
   if (outcome.kind === 'planned')
@@ -34,18 +37,18 @@ export async function defrag(context: CommandContext, flags: Options<'defrag'>):
   );
   return {
     document: { kind: 'Defrag', outcome: 'done', members: done },
-    table: table(
+    table: renderTable(
       ['NODE', 'BEFORE', 'AFTER', 'TOOK', 'METHOD'],
       done.map(({ node, beforeBytes, afterBytes, ms, method }) => [
         node,
-        size(beforeBytes),
-        size(afterBytes),
+        optionalSizeText(beforeBytes),
+        optionalSizeText(afterBytes),
         `${(ms / 1000).toFixed(1)} s`,
         method,
       ]),
     ),
     notes: before.alarms.some(({ type }) => type === 'NOSPACE')
-      ? [nextStep((remedy ?? refusals.spaceFreed()).next)]
+      ? [nextStep((remedy ?? refusalAdvice.spaceFreed()).next)]
       : [],
   };
 }
@@ -55,8 +58,8 @@ function planView(
   members: readonly MemberState[],
   methods: ReadonlyMap<string, DefragMethod>,
   notes: readonly string[],
-): View {
-  const order = leaderLast(members, nodes);
+): CommandView {
+  const order = sortLeaderLast(members, nodes);
   const warnings = order.flatMap((member) => defragWarnings(member, methods.get(member.node)!));
   return {
     document: {
@@ -67,12 +70,12 @@ function planView(
       methods: Object.fromEntries(order.map(({ node }) => [node, methods.get(node)!.kind])),
       warnings,
     },
-    table: table(
+    table: renderTable(
       ['NODE', 'DB SIZE', 'IN USE', 'METHOD', 'LEADER'],
       order.map(({ node, fileBytes, usedBytes, isLeader }) => [
         node,
-        size(fileBytes),
-        size(usedBytes),
+        optionalSizeText(fileBytes),
+        optionalSizeText(usedBytes),
         methods.get(node)!.kind,
         isLeader === true ? 'yes (transfers leadership first)' : '',
       ]),
@@ -81,7 +84,7 @@ function planView(
       'members are defragmented in this order, one at a time',
       ...warnings.map((warning) => `warning: ${warning}`),
       ...notes,
-      nextStep(withoutDryRun()),
+      nextStep(rerunCommandWithoutDryRun()),
     ],
   };
 }

@@ -3,29 +3,32 @@ import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { View } from '../../../base/view.js';
+import type { CommandView } from '../../../base/view.js';
 import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';
-import { exportChange } from '../../../operations/upkeep/monitoring/export-change.js';
-import type { ExportOptions, FileAction } from '../../../operations/upkeep/monitoring/plan/plan-export.js';
-import { fileNames } from '../../../operations/upkeep/monitoring/plan/scrape-config.js';
-import type { Options } from '../../definitions/index.js';
-import { table } from '../../output/table.js';
+import { monitoringExportChange } from '../../../operations/upkeep/monitoring/export-change.js';
+import type {
+  ExportFileAction,
+  MonitoringExportOptions,
+} from '../../../operations/upkeep/monitoring/plan/plan-export.js';
+import { monitoringFileNames } from '../../../operations/upkeep/monitoring/plan/scrape-config.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { renderTable } from '../../output/table.js';
 
-export async function monitoringExport(
+export async function monitoringExportHandler(
   context: CommandContext,
-  { dir, ...given }: Options<'monitoring export'>,
-): Promise<View> {
-  const outcome = await runChange(context, exportChange(context, dir, given));
+  { dir, ...given }: CliOptions<'monitoring export'>,
+): Promise<CommandView> {
+  const outcome = await runChange(context, monitoringExportChange(context, dir, given));
   const { certificate, movedAside } = resultOfChange(outcome);
   const { directory, cluster, nodes, levels, monitor, name, previous, options, unnamed } = outcome.observed;
   const { serial, notAfter } = readCertificate(certificate);
-  const actionOn = (existing: unknown): FileAction =>
+  const actionOn = (existing: unknown): ExportFileAction =>
     monitor.isUsable ? 'unchanged' : existing === undefined ? 'created' : 'updated';
   const files = [
-    { name: fileNames.certificate, action: actionOn(monitor.certificate) },
-    { name: fileNames.key, action: actionOn(monitor.key) },
+    { name: monitoringFileNames.certificate, action: actionOn(monitor.certificate) },
+    { name: monitoringFileNames.key, action: actionOn(monitor.key) },
     ...outcome.plan.files,
   ].map(({ name: file, action }) => ({ path: join(directory, file), action }));
   const unreachable = nodes.map((node) => node.name).filter((node) => !levels.has(node));
@@ -55,7 +58,7 @@ export async function monitoringExport(
       ...{ kind: 'MonitoringExport', cluster: cluster.topology.name, directory, changed, files, warnings },
       certificate: { name: `monitor/${name}`, serial, notAfter: notAfter.toISOString() },
     },
-    table: table(
+    table: renderTable(
       ['FILE', 'RESULT'],
       files.map(({ path, action }) => [path, action]),
     ),
@@ -73,15 +76,15 @@ export async function monitoringExport(
   };
 }
 
-function firstSteps(directory: string, { path = '.', docsUrl }: ExportOptions): string[] {
+function firstSteps(directory: string, { path = '.', docsUrl }: MonitoringExportOptions): string[] {
   const destination = path === '.' ? 'the Prometheus host' : `${path} on the Prometheus host`;
   return [
-    `to try it: prometheus --config.file=${shellWord(join(directory, fileNames.prometheus))}`,
+    `to try it: prometheus --config.file=${shellQuote(join(directory, monitoringFileNames.prometheus))}`,
     'to use an existing Prometheus:',
-    `  1. copy the directory to ${destination}, and make Prometheus's user the owner of ${fileNames.key}`,
-    `  2. list ${fileNames.scrape} under scrape_config_files and ${fileNames.rules} under rule_files, and reload Prometheus`,
-    `  3. import ${fileNames.dashboard} into Grafana`,
-    `  4. if it loads etcd's own rules (etcd-mixin), apply the two settings at the top of ${fileNames.scrape} to them`,
+    `  1. copy the directory to ${destination}, and make Prometheus's user the owner of ${monitoringFileNames.key}`,
+    `  2. list ${monitoringFileNames.scrape} under scrape_config_files and ${monitoringFileNames.rules} under rule_files, and reload Prometheus`,
+    `  3. import ${monitoringFileNames.dashboard} into Grafana`,
+    `  4. if it loads etcd's own rules (etcd-mixin), apply the two settings at the top of ${monitoringFileNames.scrape} to them`,
     ...(docsUrl === undefined
       ? [
           "for links that open from a pager, publish the manual's alerts.md and repeat this command with --docs-url URL",

@@ -1,18 +1,18 @@
 /** Shows the plan and the result of restoring a Namespace or CRD. Values are never printed. */
 
 import { kubernetes } from '@etcd-agent/etcd';
-import { sameCommand, withoutDryRun } from '../../../base/advice/coordinator.js';
+import { rerunCommand, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
 import { type NextStep, nextStep } from '../../../base/advice/next-step.js';
-import { applyCommand } from '../../../base/advice/route.js';
+import { suggestedApplyCommand } from '../../../base/advice/route.js';
 import { localTimeText } from '../../../base/moments.js';
-import type { View } from '../../../base/view.js';
-import { untilText } from '../../../operations/backup/history/point-in-time.js';
-import type { Outcome } from '../../../operations/runner/change.js';
-import type { KeysRestored } from '../../../operations/upkeep/keys/restore-prefix.js';
-import { sourceText } from '../../../operations/upkeep/keys/restore-request.js';
-import { objectsCommand } from '../../../operations/upkeep/objects/find-deletion.js';
-import type { Selection } from '../../../operations/upkeep/objects/read-objects.js';
-import { table } from '../../output/table.js';
+import type { CommandView } from '../../../base/view.js';
+import { formatPointInTime } from '../../../operations/backup/history/point-in-time.js';
+import type { ChangeOutcome } from '../../../operations/runner/change.js';
+import type { KeyRestoreResult } from '../../../operations/upkeep/keys/restore-prefix.js';
+import { describeRestoreSource } from '../../../operations/upkeep/keys/restore-request.js';
+import { restoreObjectsCommand } from '../../../operations/upkeep/objects/find-deletion.js';
+import type { ObjectSelection } from '../../../operations/upkeep/objects/read-objects.js';
+import { renderTable } from '../../output/table.js';
 
 type Plan = kubernetes.RestorePlan;
 type Objects = readonly kubernetes.PlannedObject[];
@@ -21,7 +21,7 @@ const sampleNamesMax = 5;
 const sampleCharsMax = 36;
 const actions = ['restore', 'keep', 'skip'] as const;
 
-export function objectPlanText(selection: Selection, plan: Plan, listsAll: boolean): string {
+export function objectRestorePlanText(selection: ObjectSelection, plan: Plan, listsAll: boolean): string {
   const { target, deletion, until } = selection;
   const nameOf = ({ namespace, name }: kubernetes.PlannedObject): string =>
     namespace === null || namespace === target.name ? name : `${namespace}/${name}`;
@@ -58,19 +58,19 @@ export function objectPlanText(selection: Selection, plan: Plan, listsAll: boole
     ? `, just before its deletion${deletion.at ? ` at ${localTimeText(deletion.at)}` : ''}`
     : '';
   return [
-    ...(until?.at ? [untilText(until)] : []),
-    `Objects of ${target.kind} ${target.name} in ${sourceText(selection)}${moment}:`,
-    table(['ACTION', 'KIND', 'COUNT', 'NAMES', 'REASON'], rows),
+    ...(until?.at ? [formatPointInTime(until)] : []),
+    `Objects of ${target.kind} ${target.name} in ${describeRestoreSource(selection)}${moment}:`,
+    renderTable(['ACTION', 'KIND', 'COUNT', 'NAMES', 'REASON'], rows),
     ...linesOf('detail'),
     ...warnings.map((warning) => `warning: ${warning}`),
   ].join('\n');
 }
 
-export function objectsView(
-  selection: Selection,
-  outcome: Outcome<Plan, Plan, KeysRestored>,
+export function objectRestoreView(
+  selection: ObjectSelection,
+  outcome: ChangeOutcome<Plan, Plan, KeyRestoreResult>,
   listsAll: boolean,
-): View {
+): CommandView {
   const { plan, notes, steps } = outcome;
   if (outcome.kind === 'done') return restoredView(selection, plan, outcome.result);
   if (outcome.kind !== 'planned')
@@ -80,16 +80,20 @@ export function objectsView(
       notes: [...notes, ...remainderNotes(plan)],
     };
   const next = plan.hazard
-    ? `${kubernetes.stopControllersAdvice}\nthen: ${withoutDryRun()}`
-    : withoutDryRun();
+    ? `${kubernetes.stopControllersAdvice}\nthen: ${rerunCommandWithoutDryRun()}`
+    : rerunCommandWithoutDryRun();
   return {
     document: documentOf(selection, plan, 'planned'),
-    table: objectPlanText(selection, plan, listsAll),
+    table: objectRestorePlanText(selection, plan, listsAll),
     notes: steps.length > 0 ? [...notes, nextStep(next)] : notes,
   };
 }
 
-function restoredView(selection: Selection, plan: Plan, { interrupted, ...tally }: KeysRestored): View {
+function restoredView(
+  selection: ObjectSelection,
+  plan: Plan,
+  { interrupted, ...tally }: KeyRestoreResult,
+): CommandView {
   const { created, overwritten, conflicts, tooLarge, skipped, seconds } = tally;
   const countOf = (action: string): number => plan.objects.filter((each) => each.action === action).length;
   const restored = created + overwritten;
@@ -100,7 +104,8 @@ function restoredView(selection: Selection, plan: Plan, { interrupted, ...tally 
       notes: [...remainderNotes(plan), ...(plan.hazard ? [nextStep(kubernetes.startControllersAdvice)] : [])],
     };
   const outcome = interrupted ? 'interrupted' : 'incomplete';
-  const first = tooLarge > 0 ? `raise etcd.maxRequestBytes in the topology, then: ${applyCommand()}; ` : '';
+  const first =
+    tooLarge > 0 ? `raise etcd.maxRequestBytes in the topology, then: ${suggestedApplyCommand()}; ` : '';
   return {
     document: { ...documentOf(selection, plan, outcome), ...tally },
     table: `${outcome}: ${restored} of ${countOf('restore')} objects restored`,
@@ -109,22 +114,22 @@ function restoredView(selection: Selection, plan: Plan, { interrupted, ...tally 
       ...(conflicts > 0 ? [`changed after the comparison: ${skipped.conflicts.join(', ')}`] : []),
       ...(tooLarge > 0 ? [`too large for a request: ${skipped.tooLarge.join(', ')}`] : []),
       ...(plan.hazard ? ['keep the controller manager stopped until the restore is complete'] : []),
-      nextStep(`${first}${sameCommand()}   # restores the remaining objects`),
+      nextStep(`${first}${rerunCommand()}   # restores the remaining objects`),
     ],
   };
 }
 
-function historyWarnings({ target, deletion }: Selection): string[] {
+function historyWarnings({ target, deletion }: ObjectSelection): string[] {
   if (deletion === undefined) return [];
   const { preceding, previousRevision } = deletion;
   const warnings: string[] = [];
   if (preceding.objects > 0)
     warnings.push(
-      `more objects (${preceding.objects}) were deleted just before the ${target.kind}; to include them: ${objectsCommand(target)} --until ${preceding.revision - 1}`,
+      `more objects (${preceding.objects}) were deleted just before the ${target.kind}; to include them: ${restoreObjectsCommand(target)} --until ${preceding.revision - 1}`,
     );
   if (previousRevision !== undefined)
     warnings.push(
-      `this ${target.kind} was also deleted earlier; to undo that instead: ${objectsCommand(target)} --deleted ${previousRevision}`,
+      `this ${target.kind} was also deleted earlier; to undo that instead: ${restoreObjectsCommand(target)} --deleted ${previousRevision}`,
     );
   return warnings;
 }
@@ -132,13 +137,13 @@ function historyWarnings({ target, deletion }: Selection): string[] {
 function remainderNotes({ prerequisites, hasRecreated }: Plan): (string | NextStep)[] {
   const notes: (string | NextStep)[] = [];
   if (hasRecreated)
-    notes.push(`to replace an object that was created again, delete it, and then run: ${sameCommand()}`);
+    notes.push(`to replace an object that was created again, delete it, and then run: ${rerunCommand()}`);
   if (prerequisites.length > 0)
     notes.push(
       nextStep(
         [
-          ...prerequisites.map(objectsCommand),
-          `then: ${sameCommand()}   # restores the skipped objects`,
+          ...prerequisites.map(restoreObjectsCommand),
+          `then: ${rerunCommand()}   # restores the skipped objects`,
         ].join('\n'),
       ),
     );
@@ -146,10 +151,10 @@ function remainderNotes({ prerequisites, hasRecreated }: Plan): (string | NextSt
 }
 
 function documentOf(
-  selection: Selection,
+  selection: ObjectSelection,
   { objects, risks, hazard }: Plan,
   outcome: string,
-): NonNullable<View['document']> {
+): NonNullable<CommandView['document']> {
   const { target, source, sourceRevision, until, deleted } = selection;
   return {
     kind: 'ObjectRestore',

@@ -1,56 +1,63 @@
 /** `coordinator playground break NODE`: injects a fault and shows the progress of the repair. */
 import { coordinator, setStateFlag } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { watchCommand } from '../../../base/advice/waits.js';
+import { followEventsCommand } from '../../../base/advice/waits.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { View } from '../../../base/view.js';
-import { type AdminCredentials, viewCluster } from '../../../cluster/members/probe-members.js';
+import type { CommandView } from '../../../base/view.js';
+import { type AdminCredentials, probeCluster } from '../../../cluster/members/probe-members.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
 import { memberRows } from '../../../cluster/status/members.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
-import type { Options } from '../../definitions/index.js';
-import { healthLine, memberTable } from '../../output/members.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { endpointHealthLine, memberTable } from '../../output/members.js';
 import { noPlaygroundAdvice, playgroundStoppedAdvice } from '../advice.js';
-import { breakNode, type Fault, faultDescriptions, faults, losesMember, type Victim } from '../break-node.js';
+import {
+  breakNode,
+  type FaultTarget,
+  faultDescriptions,
+  faultRequiresRejoin,
+  type PlaygroundFault,
+  playgroundFaults,
+} from '../break-node.js';
 import {
   followHealing,
-  newestEvent,
+  latestEventSequence,
   type RepairTimelineEntry,
   timelineEntryText,
 } from '../follow-healing.js';
-import { onInterruption } from '../interruption.js';
-import { layout, playgroundDir, readPlaygroundMarker, runningAgents } from '../layout.js';
-import { victimOf } from '../victim.js';
+import { trapInterruptSignals } from '../interruption.js';
+import { playgroundDir, playgroundPaths, readPlaygroundMarker, runningAgents } from '../layout.js';
+import { findFaultTarget } from '../victim.js';
 
 /**
  * Injects the fault and reports the repair's progress on stderr. Throws Failure if the member does not recover in
  * time.
  */
-export async function playgroundBreak(
+export async function playgroundBreakHandler(
   { terminal }: CommandContext,
-  flags: Options<'playground break'>,
-): Promise<View> {
+  flags: CliOptions<'playground break'>,
+): Promise<CommandView> {
   const [fault, ...more] = flags.faults;
   if (fault === undefined || more.length > 0) {
     const given = flags.faults.map((each) => `--${each}`).join(' ');
     throw new Failure({
       exit: 'usage',
       what: fault === undefined ? 'no fault specified' : `${given}: specify only one fault at a time`,
-      next: `specify exactly one of ${faults.map((each) => `--${each}`).join(', ')}`,
+      next: `specify exactly one of ${playgroundFaults.map((each) => `--${each}`).join(', ')}`,
     });
   }
   const dir = playgroundDir(flags.dir);
   const cluster = await openPlayground(dir);
   const credentials = await readAdminCredentials(cluster.state);
-  const seen = await viewCluster(cluster.nodeAddresses, credentials);
-  const victim = await victimOf(flags.node, layout(dir), cluster, seen);
+  const observed = await probeCluster(cluster.nodeAddresses, credentials);
+  const victim = await findFaultTarget(flags.node, playgroundPaths(dir), cluster, observed);
   await requireAgent(dir, victim);
-  const afterEvent = await newestEvent(cluster, victim.nodeAddress);
-  const interruption = onInterruption();
-  const story: RepairTimelineEntry[] = [];
+  const afterEvent = await latestEventSequence(cluster, victim.nodeAddress);
+  const interruption = trapInterruptSignals();
+  const timeline: RepairTimelineEntry[] = [];
   const add = (line: RepairTimelineEntry) => {
-    story.push(line);
+    timeline.push(line);
     terminal.show(timelineEntryText(line));
   };
   const faultAt = Date.now();
@@ -64,23 +71,23 @@ export async function playgroundBreak(
     nodeAddress: victim.nodeAddress,
     afterEvent,
     faultAt,
-    formerMemberId: losesMember(fault) ? victim.memberId : undefined,
+    previousMemberId: faultRequiresRejoin(fault) ? victim.memberId : undefined,
     // After a `hang` or `remove` fault, the old etcd process may keep running, so do not wait for it to exit. For
     // example, the user might resume the process after `hang`.
-    formerEtcd: fault === 'hang' || fault === 'remove' ? undefined : victim.etcd,
-    tell: add,
+    previousEtcd: fault === 'hang' || fault === 'remove' ? undefined : victim.etcd,
+    report: add,
     signal: interruption.signal,
     timeoutMs: flags.timeoutMs,
   }).catch((error: unknown) => {
-    throw interruption.signal.aborted ? leftAlone(victim) : error;
+    throw interruption.signal.aborted ? watchInterruptedFailure(victim) : error;
   });
-  return healedView(fault, victim, { ...healed, story }, { cluster, credentials });
+  return healedView(fault, victim, { ...healed, story: timeline }, { cluster, credentials });
 }
 
 async function openPlayground(dir: string): Promise<Cluster> {
-  const { state } = layout(dir);
+  const { state } = playgroundPaths(dir);
   setStateFlag(state);
-  if ((await readPlaygroundMarker(layout(dir))) !== undefined) return openCluster(state);
+  if ((await readPlaygroundMarker(playgroundPaths(dir))) !== undefined) return openCluster(state);
   throw new Failure({
     exit: 'failed',
     what: `there is no playground in ${dir}`,
@@ -89,8 +96,8 @@ async function openPlayground(dir: string): Promise<Cluster> {
 }
 
 /** Throws Failure if the node's agent is not running, because nothing would repair the injected fault. */
-async function requireAgent(dir: string, { nodeAddress }: Victim): Promise<void> {
-  const mark = await readPlaygroundMarker(layout(dir));
+async function requireAgent(dir: string, { nodeAddress }: FaultTarget): Promise<void> {
+  const mark = await readPlaygroundMarker(playgroundPaths(dir));
   if (mark !== undefined && (await runningAgents(mark)).has(nodeAddress.name)) return;
   throw new Failure({
     exit: 'failed',
@@ -99,11 +106,11 @@ async function requireAgent(dir: string, { nodeAddress }: Victim): Promise<void>
   });
 }
 
-function undoText({ topology }: Cluster, { etcd }: Victim): string {
+function undoText({ topology }: Cluster, { etcd }: FaultTarget): string {
   return `to resume etcd: kill -CONT ${etcd.pid}; otherwise the agent restarts etcd after ${topology.healing.hang} without a response, unless healing is paused`;
 }
 
-function brokenView(fault: Fault, { nodeAddress, memberId, etcd }: Victim): View {
+function brokenView(fault: PlaygroundFault, { nodeAddress, memberId, etcd }: FaultTarget): CommandView {
   return {
     document: {
       kind: 'PlaygroundBreak',
@@ -118,17 +125,17 @@ function brokenView(fault: Fault, { nodeAddress, memberId, etcd }: Victim): View
 }
 
 async function healedView(
-  fault: Fault,
-  { nodeAddress, memberId }: Victim,
+  fault: PlaygroundFault,
+  { nodeAddress, memberId }: FaultTarget,
   healed: {
     readonly healMs: number;
     readonly memberId: string;
     readonly story: readonly RepairTimelineEntry[];
   },
   { cluster, credentials }: { readonly cluster: Cluster; readonly credentials: AdminCredentials },
-): Promise<View> {
-  const seen = await viewCluster(cluster.nodeAddresses, credentials);
-  const members = memberRows(cluster.nodeAddresses, seen);
+): Promise<CommandView> {
+  const observed = await probeCluster(cluster.nodeAddresses, credentials);
+  const members = memberRows(cluster.nodeAddresses, observed);
   const { healMs, story } = healed;
   return {
     document: {
@@ -144,17 +151,17 @@ async function healedView(
     table: [
       memberTable(members),
       '',
-      ...seen.endpoints.map(healthLine),
+      ...observed.endpoints.map(endpointHealthLine),
       '',
       `time to heal  ${(healMs / 1000).toFixed(1)} s`,
     ].join('\n'),
   };
 }
 
-function leftAlone({ nodeAddress }: Victim): Failure {
+function watchInterruptedFailure({ nodeAddress }: FaultTarget): Failure {
   return new Failure({
     exit: 'interrupted',
     what: `no longer watching; the agent on ${nodeAddress.name} continues the repair`,
-    next: watchCommand(nodeAddress.name),
+    next: followEventsCommand(nodeAddress.name),
   });
 }

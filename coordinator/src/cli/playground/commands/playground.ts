@@ -3,62 +3,72 @@ import { rm } from 'node:fs/promises';
 import { systemClock } from '@etcd-agent/platform';
 import { coordinator, setStateFlag } from '../../../base/advice/coordinator.js';
 import { nextStep, withNextStep } from '../../../base/advice/next-step.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
-import { ownCommand } from '../../../base/advice/user-shell.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
+import { coordinatorExecutable } from '../../../base/advice/user-shell.js';
 import { type CommandContext, silentContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { Progress } from '../../../base/progress.js';
-import type { View } from '../../../base/view.js';
-import { viewCluster } from '../../../cluster/members/probe-members.js';
+import type { CommandView } from '../../../base/view.js';
+import { probeCluster } from '../../../cluster/members/probe-members.js';
 import { memberRows } from '../../../cluster/status/members.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { nodesMax } from '../../../store/topology/schema/schema.js';
-import { status } from '../../commands/inspect/status.js';
-import type { Options } from '../../definitions/index.js';
-import { healthLine, memberTable } from '../../output/members.js';
-import { print } from '../../output/render.js';
+import { statusHandler } from '../../commands/inspect/status.js';
+import type { CliOptions } from '../../definitions/index.js';
+import { endpointHealthLine, memberTable } from '../../output/members.js';
+import { printView } from '../../output/render.js';
 import { noPlaygroundAdvice, playgroundCommand, playgroundStoppedAdvice } from '../advice.js';
-import { findEtcd } from '../etcd-binary.js';
-import { onInterruption, settled, untilAborted } from '../interruption.js';
-import { isStoppedSince, layout, playgroundDir, readPlaygroundMarker, runningAgents } from '../layout.js';
-import { down, up } from '../playground.js';
+import { findEtcdBinary } from '../etcd-binary.js';
+import { abortableProgress, trapInterruptSignals, waitUntilSettled } from '../interruption.js';
+import {
+  isPlaygroundStoppedSince,
+  playgroundDir,
+  playgroundPaths,
+  readPlaygroundMarker,
+  runningAgents,
+} from '../layout.js';
+import { startPlayground, stopPlayground } from '../playground.js';
 
 /** How often a foreground `playground up` checks whether another command has stopped the playground. */
 const stoppedMs = 500;
 
-export async function playgroundUp(context: CommandContext, flags: Options<'playground up'>): Promise<View> {
+export async function playgroundUpHandler(
+  context: CommandContext,
+  flags: CliOptions<'playground up'>,
+): Promise<CommandView> {
   const { progress } = context;
   if (flags.nodes < 1 || flags.nodes > nodesMax) {
     throw new Failure({ exit: 'usage', what: `--nodes ${flags.nodes} is not between 1 and ${nodesMax}` });
   }
   const dir = playgroundDir(flags.dir);
-  setStateFlag(layout(dir).state);
-  const before = await readPlaygroundMarker(layout(dir));
+  setStateFlag(playgroundPaths(dir).state);
+  const before = await readPlaygroundMarker(playgroundPaths(dir));
   // Ctrl-C removes the playground only if this run created it. An existing playground keeps its data.
   const keep = before !== undefined;
-  const interruption = onInterruption();
-  const etcd = findEtcd(flags.etcd, before?.etcd);
-  const coming = comeUp(dir, untilAborted(progress, interruption.signal), etcd, flags.nodes);
+  const interruption = trapInterruptSignals();
+  const etcd = findEtcdBinary(flags.etcd, before?.etcd);
+  const coming = startUp(dir, abortableProgress(progress, interruption.signal), etcd, flags.nodes);
   const view = await Promise.race([coming, interruption.happened]).catch((error: unknown) => {
     if (!interruption.signal.aborted) throw error;
   });
   if (!view) {
-    await settled(coming);
+    await waitUntilSettled(coming);
     const leave = before === undefined ? new Set<string>() : new Set((await runningAgents(before)).keys());
-    throw await stopHalfUp(dir, progress, { remove: !keep && !flags.detach, leave, coming });
+    throw await stopPartiallyStarted(dir, progress, { remove: !keep && !flags.detach, leave, coming });
   }
   if (flags.detach) {
     const more = ['break leader --wipe', 'down'].map(
-      (words) => `      ${ownCommand} playground ${words} --dir ${shellWord(dir)}`,
+      (words) => `      ${coordinatorExecutable} playground ${words} --dir ${shellQuote(dir)}`,
     );
     return { ...view, notes: [...view.notes, ...more] };
   }
-  const ending = keep
+  const stopHint = keep
     ? 'Press Ctrl-C to stop the playground and keep its data.'
     : 'Press Ctrl-C to stop and remove the playground.';
-  print({ ...view, notes: [...view.notes, ending] }, flags.format);
-  const made = await readPlaygroundMarker(layout(dir));
-  const isStopped = async () => made === undefined || (await isStoppedSince(layout(dir), made));
+  printView({ ...view, notes: [...view.notes, stopHint] }, flags.format);
+  const marker = await readPlaygroundMarker(playgroundPaths(dir));
+  const isStopped = async () =>
+    marker === undefined || (await isPlaygroundStoppedSince(playgroundPaths(dir), marker));
   while (!interruption.signal.aborted && !(await isStopped()))
     await systemClock.sleep(stoppedMs, interruption.signal).catch(() => {});
   // Skip the cleanup if another command stopped the playground. A new playground may already be using the directory.
@@ -68,7 +78,7 @@ export async function playgroundUp(context: CommandContext, flags: Options<'play
       table: undefined,
       notes: ['the playground was stopped by another command'],
     };
-  const { table, notes = [] } = await playgroundDown(context, { dir, keep });
+  const { table, notes = [] } = await playgroundDownHandler(context, { dir, keep });
   // Report the shutdown on stderr rather than stdout. A command may print only one JSON or YAML document, and `up`
   // already printed one at startup.
   return {
@@ -78,14 +88,14 @@ export async function playgroundUp(context: CommandContext, flags: Options<'play
   };
 }
 
-async function comeUp(dir: string, progress: Progress, etcd: string, nodes: number) {
-  const { state } = layout(dir);
-  const cluster = await up({ dir, nodes, etcd, progress });
-  const seen = await viewCluster(cluster.nodeAddresses, await readAdminCredentials(cluster.state));
-  const members = memberRows(cluster.nodeAddresses, seen);
+async function startUp(dir: string, progress: Progress, etcd: string, nodes: number) {
+  const { state } = playgroundPaths(dir);
+  const cluster = await startPlayground({ dir, nodes, etcd, progress });
+  const observed = await probeCluster(cluster.nodeAddresses, await readAdminCredentials(cluster.state));
+  const members = memberRows(cluster.nodeAddresses, observed);
   return {
     document: { kind: 'Playground', dir, state, members },
-    table: [memberTable(members), '', ...seen.endpoints.map(healthLine)].join('\n'),
+    table: [memberTable(members), '', ...observed.endpoints.map(endpointHealthLine)].join('\n'),
     notes: [
       nextStep(`eval "$(${coordinator()} env)"; etcdctl member list`),
       `      ${coordinator()} status`,
@@ -98,7 +108,7 @@ async function comeUp(dir: string, progress: Progress, etcd: string, nodes: numb
  * Cleans up after `playground up` is interrupted. Stops only the processes that this run started. Returns the error to
  * report.
  */
-async function stopHalfUp(
+async function stopPartiallyStarted(
   dir: string,
   progress: Progress,
   options: {
@@ -109,11 +119,12 @@ async function stopHalfUp(
 ): Promise<Failure> {
   const { remove, leave, coming } = options;
   // If there is no marker file, nothing has been started or written.
-  if ((await readPlaygroundMarker(layout(dir))) !== undefined) await down(dir, progress, { remove, leave });
+  if ((await readPlaygroundMarker(playgroundPaths(dir))) !== undefined)
+    await stopPlayground(dir, progress, { remove, leave });
   if (remove) {
     // A slow startup phase may have written more files since the directory was deleted. Give that phase time to finish,
     // then delete the directory again.
-    await settled(coming);
+    await waitUntilSettled(coming);
     await rm(dir, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
     return new Failure({ exit: 'interrupted', what: 'interrupted; everything was stopped and removed' });
   }
@@ -124,12 +135,12 @@ async function stopHalfUp(
   });
 }
 
-export async function playgroundStatus(
+export async function playgroundStatusHandler(
   { progress }: CommandContext,
-  flags: Options<'playground status'>,
-): Promise<View> {
+  flags: CliOptions<'playground status'>,
+): Promise<CommandView> {
   const dir = playgroundDir(flags.dir);
-  const mark = await readPlaygroundMarker(layout(dir));
+  const mark = await readPlaygroundMarker(playgroundPaths(dir));
   if (mark === undefined) {
     throw new Failure({
       exit: 'failed',
@@ -138,9 +149,9 @@ export async function playgroundStatus(
     });
   }
   const agents = await runningAgents(mark);
-  const { state } = layout(dir);
+  const { state } = playgroundPaths(dir);
   setStateFlag(state);
-  const view = await status({ ...silentContext(state), progress });
+  const view = await statusHandler({ ...silentContext(state), progress });
   const dead = mark.nodes.filter(({ name }) => !agents.has(name)).map(({ name }) => name);
   return {
     ...view,
@@ -154,12 +165,12 @@ export async function playgroundStatus(
   };
 }
 
-export async function playgroundDown(
+export async function playgroundDownHandler(
   { progress }: CommandContext,
-  flags: Options<'playground down'>,
-): Promise<View> {
+  flags: CliOptions<'playground down'>,
+): Promise<CommandView> {
   const dir = playgroundDir(flags.dir);
-  const { stopped } = await down(dir, progress, { remove: !flags.keep });
+  const { stopped } = await stopPlayground(dir, progress, { remove: !flags.keep });
   return {
     document: { kind: 'PlaygroundDown', dir, stopped, removed: !flags.keep },
     table: flags.keep

@@ -1,17 +1,17 @@
 /** Describes the systemd units that depend on etcd, for plans, `check` and rolling changes. */
-import type { DependentView } from '@etcd-agent/protocol';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import type { DependentUnitView } from '@etcd-agent/protocol';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 
-export interface NodeDependents {
+export interface NodeDependentUnits {
   readonly node: string;
-  readonly units: readonly DependentView[];
+  readonly units: readonly DependentUnitView[];
 }
 
-export const useWants =
+export const useWantsDirectiveAdvice =
   'replace Requires=, BindsTo= or PartOf=etcd.service with Wants=etcd.service, keep After=, and run systemctl daemon-reload';
 
 /** Returns one sentence for the units that the agent's stops reach, and one for the others. */
-export function dependentEffects(units: readonly DependentView[]): string[] {
+export function dependentUnitEffects(units: readonly DependentUnitView[]): string[] {
   const bound = unitNames(units.filter(({ isBound }) => isBound));
   const others = unitNames(units.filter(({ isBound }) => !isBound));
   return [
@@ -23,8 +23,8 @@ export function dependentEffects(units: readonly DependentView[]): string[] {
 }
 
 /** Returns the warnings for a plan that may stop etcd on these nodes. Nodes with the same units share a line. */
-export function dependentWarnings(
-  dependents: readonly NodeDependents[],
+export function dependentUnitWarnings(
+  dependents: readonly NodeDependentUnits[],
   removed: readonly string[] = [],
 ): string[] {
   const nodesByEffect = new Map<string, string[]>();
@@ -33,16 +33,19 @@ export function dependentWarnings(
     if (running.length === 0) continue;
     const effects = removed.includes(node)
       ? [`removing the member stops ${unitNames(running)}, which cannot start without it`]
-      : dependentEffects(running);
+      : dependentUnitEffects(running);
     for (const effect of effects) nodesByEffect.set(effect, [...(nodesByEffect.get(effect) ?? []), node]);
   }
   const lines = [...nodesByEffect].map(([effect, nodes]) => `warning: on ${nodes.join(', ')}, ${effect}`);
-  return lines.length === 0 ? [] : [...lines, `  to avoid that, ${useWants}`];
+  return lines.length === 0 ? [] : [...lines, `  to avoid that, ${useWantsDirectiveAdvice}`];
 }
 
 /** Describes units that are not running again after etcd's restart. */
-export function failedRestart({ node, units }: NodeDependents): { what: string; next: string } {
-  const words = units.map(({ name }) => shellWord(name)).join(' ');
+export function describeFailedUnitRestart({ node, units }: NodeDependentUnits): {
+  what: string;
+  next: string;
+} {
+  const words = units.map(({ name }) => shellQuote(name)).join(' ');
   return {
     what: `${unitNames(units)} on ${node} stopped with etcd and did not start again`,
     next: [
@@ -53,6 +56,6 @@ export function failedRestart({ node, units }: NodeDependents): { what: string; 
   };
 }
 
-function unitNames(units: readonly DependentView[]): string {
+function unitNames(units: readonly DependentUnitView[]): string {
   return units.map(({ name }) => name).join(', ');
 }

@@ -1,6 +1,6 @@
 /** Checks that the agent versions support a planned change. */
-import { type EtcdVersion, replayObjection } from '@etcd-agent/etcd';
-import { editTopology, refusals } from '../../../base/advice/refusals.js';
+import { type EtcdVersion, replayBlocker } from '@etcd-agent/etcd';
+import { editTopologyAdvice, refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { Topology } from '../../../store/topology/read.js';
 
@@ -8,18 +8,22 @@ import type { Topology } from '../../../store/topology/read.js';
  * Throws Failure if any agent's feature level (see `agentLevels`) is below `needed`. `change` names the operation in
  * the error message, for example "an upgrade".
  */
-export function requireAgents(levels: ReadonlyMap<string, number>, needed: number, change: string): void {
+export function requireAgentFeatureLevel(
+  levels: ReadonlyMap<string, number>,
+  needed: number,
+  change: string,
+): void {
   const nodes = [...levels].flatMap(([node, level]) => (level < needed ? [node] : []));
   if (nodes.length > 0)
     throw new Failure({
       exit: 'refused',
       what: `${change} requires a newer etcd-agent on ${nodes.join(', ')}`,
-      ...refusals.agentsTooOld(),
+      ...refusalAdvice.agentsTooOld(),
     });
 }
 
 /** Throws Failure if any agent would reject the policies that this topology puts in its spec. */
-export function requirePolicyAgents(
+export function requireAgentPolicySupport(
   levels: ReadonlyMap<string, number>,
   { maintenance, healing, snapshots }: Pick<Topology, 'maintenance' | 'healing' | 'snapshots'>,
 ): void {
@@ -30,17 +34,17 @@ export function requirePolicyAgents(
     [healing.moveSlowLeader !== undefined, 9, 'healing.moveSlowLeader'],
     [snapshots?.continuous, 10, 'snapshots.continuous'],
   ] as const;
-  for (const [isUsed, level, name] of policies) if (isUsed) requireAgents(levels, level, name);
+  for (const [isUsed, level, name] of policies) if (isUsed) requireAgentFeatureLevel(levels, level, name);
 }
 
 /** Throws Failure if the log of one of these etcd versions could not be replayed. */
-export function requireReplayable(versions: Iterable<EtcdVersion | undefined>): void {
-  const cause = [...versions].map((version) => version && replayObjection(version)).find(Boolean);
+export function requireLogReplaySupport(versions: Iterable<EtcdVersion | undefined>): void {
+  const cause = [...versions].map((version) => version && replayBlocker(version)).find(Boolean);
   if (cause !== undefined)
     throw new Failure({
       exit: 'refused',
       what: 'snapshots.continuous cannot be used with this etcd version',
       cause,
-      next: editTopology('remove snapshots.continuous'),
+      next: editTopologyAdvice('remove snapshots.continuous'),
     });
 }

@@ -1,16 +1,16 @@
 /** Compares the nodes' etcd versions, which can differ during an upgrade, and checks what they support. */
 import { compareVersions, type EtcdVersion, featuresOf, isAtLeast, parseEtcdVersion } from '@etcd-agent/etcd';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import { sharesPort } from '../../../store/topology/plaintext.js';
+import { servesHttpOnTlsPort } from '../../../store/topology/plaintext.js';
 
 /** Returns the oldest of the given versions. A cluster can use only the features that its oldest member supports. */
-export function oldestOf(versions: readonly EtcdVersion[]): EtcdVersion | undefined {
+export function oldestVersion(versions: readonly EtcdVersion[]): EtcdVersion | undefined {
   return [...versions].sort(compareVersions)[0];
 }
 
-export function newestOf(versions: readonly EtcdVersion[]): EtcdVersion | undefined {
+export function newestVersion(versions: readonly EtcdVersion[]): EtcdVersion | undefined {
   return [...versions].sort(compareVersions).at(-1);
 }
 
@@ -21,7 +21,7 @@ export function newestOf(versions: readonly EtcdVersion[]): EtcdVersion | undefi
 export function versionToRecord(recorded: string, running: readonly (string | undefined)[]): string {
   const versions = running.map((text) => parseEtcdVersion(text ?? ''));
   if (versions.includes(undefined)) return recorded;
-  const oldest = oldestOf(versions as EtcdVersion[]);
+  const oldest = oldestVersion(versions as EtcdVersion[]);
   const before = parseEtcdVersion(recorded);
   if (oldest === undefined || (before !== undefined && compareVersions(oldest, before) === 0))
     return recorded;
@@ -34,9 +34,9 @@ type Members = readonly { readonly version?: string | undefined }[];
  * Returns the oldest etcd version among the members. That version determines which requests are safe to send.
  * Unreachable members are assumed to be running the `recorded` version.
  */
-export function oldestRunning(members: Members, recorded: string): EtcdVersion {
+export function oldestRunningVersion(members: Members, recorded: string): EtcdVersion {
   const fallback = parseEtcdVersion(recorded)!;
-  return oldestOf(members.map(({ version = '' }) => parseEtcdVersion(version) ?? fallback)) ?? fallback;
+  return oldestVersion(members.map(({ version = '' }) => parseEtcdVersion(version) ?? fallback)) ?? fallback;
 }
 
 /** Returns the distinct versions of the reachable members, oldest first. */
@@ -48,20 +48,20 @@ export function runningVersions(members: Members): EtcdVersion[] {
 }
 
 /** Returns false if the version is unknown. */
-export function canSharePort(version = ''): boolean {
+export function supportsSharedClientPort(version = ''): boolean {
   const etcd = parseEtcdVersion(version);
   return etcd !== undefined && isAtLeast(etcd, '3.3.0') && featuresOf(etcd).sharesClientPort;
 }
 
 /** Throws Failure if a node shares its client port between http and https, and one of `versions` cannot do that. */
 export function refuseSharedPort(nodes: readonly NodeAddress[], versions: readonly string[]): void {
-  const where = nodes.filter(sharesPort).map(({ name, clientPort }) => `${name} port ${clientPort}`);
-  const version = versions.find((each) => !canSharePort(each));
+  const where = nodes.filter(servesHttpOnTlsPort).map(({ name, clientPort }) => `${name} port ${clientPort}`);
+  const version = versions.find((each) => !supportsSharedClientPort(each));
   if (where.length === 0 || version === undefined) return;
   throw new Failure({
     exit: 'refused',
     what: `etcd ${version} cannot reliably serve http and https on the same port`,
     where,
-    ...refusals.sharedClientPort(),
+    ...refusalAdvice.sharedClientPort(),
   });
 }

@@ -6,11 +6,11 @@ import {
   type EtcdVersion,
   featuresOf,
 } from '@etcd-agent/etcd';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { Topology } from '../../../store/topology/read.js';
 
 /** A cluster's authentication settings. `users` is undefined if the user list could not be read due to quorum loss. */
-export interface KnownAuth {
+export interface KnownAuthSettings {
   readonly enabled: boolean;
   readonly users?: AuthSettings['users'] | undefined;
 }
@@ -19,7 +19,7 @@ export interface KnownAuth {
  * Describes each difference between the old and new authentication settings. Ignores changes to users if authentication
  * was disabled and still is.
  */
-export function authChanges(before: KnownAuth, after: AuthSettings): string[] {
+export function authChanges(before: KnownAuthSettings, after: AuthSettings): string[] {
   if (!before.enabled && !after.enabled) return [];
   const switched = after.enabled
     ? 'authentication is enabled, so clients without an etcd user are rejected'
@@ -57,17 +57,17 @@ export function authRisks(versions: readonly EtcdVersion[], { etcd, pkiSettings 
     const { text } = version;
     const fixed = authFixedIn(version);
     if (fixed !== undefined) {
-      const advice = refusals.upgradeForAuth({ version: fixed });
+      const advice = refusalAdvice.upgradeForAuth({ version: fixed });
       risks.push(
         divergesWithAuth(version)
-          ? { isFatal: true, why: divergenceText(version), ...advice }
+          ? { isFatal: true, why: authDivergenceWarning(version), ...advice }
           : {
               why: `etcd ${text} has published vulnerabilities in its role checks, fixed in ${fixed}`,
               ...advice,
             },
       );
     }
-    if (servesV2(version, etcd.options?.ETCD_ENABLE_V2))
+    if (servesV2Api(version, etcd.options?.ETCD_ENABLE_V2))
       risks.push({
         why: `etcd ${text} serves the v2 API, which authentication does not cover`,
         next: 'run etcd 3.4 or later, without ETCD_ENABLE_V2 in etcd.options',
@@ -81,12 +81,12 @@ export function authRisks(versions: readonly EtcdVersion[], { etcd, pkiSettings 
   return risks;
 }
 
-export function divergenceText({ text }: EtcdVersion): string {
+export function authDivergenceWarning({ text }: EtcdVersion): string {
   return `with authentication enabled, a member running etcd ${text} becomes inconsistent after receiving a snapshot`;
 }
 
 /** `option` is the value of `enable-v2`. */
-export function servesV2(version: EtcdVersion, option: string | undefined): boolean {
+export function servesV2Api(version: EtcdVersion, option: string | undefined): boolean {
   const { v2Api } = featuresOf(version);
   return option === undefined ? v2Api === 'onByDefault' : v2Api !== 'removed' && /^[t1]/i.test(option);
 }

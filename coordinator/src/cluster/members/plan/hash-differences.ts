@@ -4,21 +4,21 @@
  */
 import type { EtcdError, KeyHash } from '@etcd-agent/etcd';
 
-export interface KnownHash extends Pick<KeyHash, 'hash' | 'compactRevision'> {
+export interface KnownMemberHash extends Pick<KeyHash, 'hash' | 'compactRevision'> {
   readonly node: string;
 }
 
-export type MemberHash = KnownHash | { readonly node: string; readonly error: EtcdError };
+export type MemberHash = KnownMemberHash | { readonly node: string; readonly error: EtcdError };
 
-export function isKnown(hash: MemberHash): hash is KnownHash {
+export function isHashKnown(hash: MemberHash): hash is KnownMemberHash {
   return !('error' in hash);
 }
 
 /** Returns the reasons to suspect inconsistent data. The result is empty only if all hashes are known and equal. */
 export function hashDifferences(hashes: readonly MemberHash[]): string[] {
-  if (!hashes.every(isKnown))
+  if (!hashes.every(isHashKnown))
     return hashes.flatMap((each) =>
-      isKnown(each) ? [] : `cannot get the keyspace hash from ${each.node}: ${each.error.message}`,
+      isHashKnown(each) ? [] : `cannot get the keyspace hash from ${each.node}: ${each.error.message}`,
     );
   if (new Set(hashes.map(({ hash, compactRevision }) => `${hash} ${compactRevision}`)).size <= 1) return [];
   const each = hashes.map(

@@ -49,13 +49,13 @@ export function memberSizes(members: readonly MemberState[]) {
   }));
 }
 
-export interface AlarmLine {
+export interface MemberAlarm {
   readonly type: string;
   readonly memberId: string;
   readonly node: string | null;
 }
 
-export function alarmLines(alarms: readonly Alarm[], members: readonly MemberState[]): AlarmLine[] {
+export function memberAlarms(alarms: readonly Alarm[], members: readonly MemberState[]): MemberAlarm[] {
   return alarms.map(({ type, memberId }) => ({
     type,
     memberId,
@@ -63,7 +63,7 @@ export function alarmLines(alarms: readonly Alarm[], members: readonly MemberSta
   }));
 }
 
-export function hasNoSpace({ alarms }: ClusterState): boolean {
+export function hasNoSpaceAlarm({ alarms }: ClusterState): boolean {
   return alarms.some(({ type }) => type === 'NOSPACE');
 }
 

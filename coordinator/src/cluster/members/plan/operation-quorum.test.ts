@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { dispensableNodes } from './operation-quorum.js';
+import { tolerableNodeFailures } from './operation-quorum.js';
 
 const names = (count: number) => Array.from({ length: count }, (_, at) => `etcd${at}`);
 const dispensable = (all: number, participating: number, change: object = {}, kind = 'restore') =>
-  dispensableNodes({
+  tolerableNodeFailures({
     members: names(all).map((name) => ({ name })),
     unwanted: [],
     underWay: { kind, nodes: names(participating) } as never,

@@ -2,7 +2,7 @@
 import { quorum } from '@etcd-agent/etcd';
 import type { ClusterRecord } from '../../../store/state/records.js';
 
-type Facts = Pick<ClusterRecord, 'underWay' | 'readdressing'> & {
+type QuorumInputs = Pick<ClusterRecord, 'underWay' | 'readdressing'> & {
   readonly members: readonly { readonly name: string }[];
   readonly unwanted: readonly string[];
 };
@@ -12,8 +12,8 @@ type Facts = Pick<ClusterRecord, 'underWay' | 'readdressing'> & {
  * that the restored cluster has quorum and the previous one cannot. An undo, and an address change that has yet to
  * choose its snapshot, depend on the data of particular nodes and therefore need all participants.
  */
-export function dispensableNodes({ underWay, readdressing, members, unwanted }: Facts): number {
+export function tolerableNodeFailures({ underWay, readdressing, members, unwanted }: QuorumInputs): number {
   if (underWay?.kind !== 'restore' || readdressing !== undefined) return 0;
-  const wanted = members.filter(({ name }) => !unwanted.includes(name));
-  return Math.max(0, underWay.nodes.length - quorum(wanted.length));
+  const desired = members.filter(({ name }) => !unwanted.includes(name));
+  return Math.max(0, underWay.nodes.length - quorum(desired.length));
 }

@@ -4,17 +4,17 @@
  */
 import { quorum } from '@etcd-agent/etcd';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { MemberState } from './member-states.js';
 
-export type Contact = Pick<MemberState, 'node' | 'answers' | 'healthy' | 'tlsError' | 'commits'>;
+export type MemberConnectivity = Pick<MemberState, 'node' | 'answers' | 'healthy' | 'tlsError' | 'commits'>;
 
 /**
  * Returns true if a majority of the members are running and the cluster only appears to have lost quorum because of TLS
  * failures.
  */
-export function tlsHidesQuorum(members: readonly Contact[]): boolean {
+export function isQuorumMaskedByTlsErrors(members: readonly MemberConnectivity[]): boolean {
   const failing = members.filter(({ tlsError }) => tlsError !== undefined);
   if (failing.length === 0) return false;
   const needed = quorum(members.length);
@@ -26,19 +26,22 @@ export function tlsHidesQuorum(members: readonly Contact[]): boolean {
  * Throws Failure if an apparent quorum loss is explained by slow members or TLS errors. Call this before concluding that
  * quorum is lost. `ignored` lists nodes whose certificates are not expected to match their addresses.
  */
-export function refuseApparentLoss(all: readonly Contact[], ignored: readonly string[] = []): void {
-  if (all.some(({ commits }) => commits)) throw new Failure(readsTimeOut());
+export function refuseApparentQuorumLoss(
+  all: readonly MemberConnectivity[],
+  ignored: readonly string[] = [],
+): void {
+  if (all.some(({ commits }) => commits)) throw new Failure(readTimeoutFailureDetails());
   const members = all.map((each) => (ignored.includes(each.node) ? { ...each, tlsError: undefined } : each));
-  if (!tlsHidesQuorum(members)) return;
+  if (!isQuorumMaskedByTlsErrors(members)) return;
   throw new Failure({
     exit: 'identity',
     what: 'etcd is running, but the TLS handshake fails',
     where: members.flatMap(({ node, tlsError }) => (tlsError === undefined ? [] : `${node}: ${tlsError}`)),
-    ...refusals.tlsFails(),
+    ...refusalAdvice.tlsFails(),
   });
 }
 
-export function readsTimeOut(): Failure['parts'] {
+export function readTimeoutFailureDetails(): Failure['parts'] {
   return {
     exit: 'refused',
     what: 'the cluster still has a quorum and commits writes, but its reads time out',

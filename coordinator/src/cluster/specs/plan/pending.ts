@@ -2,12 +2,12 @@
 import { minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { PendingRestart } from '@etcd-agent/protocol';
 
-export function isPending({ settings, trust, program }: PendingRestart): boolean {
+export function isRestartPending({ settings, trust, program }: PendingRestart): boolean {
   return settings.length > 0 || trust || program;
 }
 
 /** Summarizes the pending changes, for example `ETCD_SNAPSHOT_COUNT, the new etcd binary (3.5.30)`. */
-export function pendingText({ settings, trust, program, etcd }: PendingRestart): string {
+export function pendingRestartText({ settings, trust, program, etcd }: PendingRestart): string {
   const other = `the new etcd binary${etcd === undefined ? '' : ` (${etcd})`}`;
   return [...settings, ...(trust ? ['the updated CA bundle'] : []), ...(program ? [other] : [])].join(', ');
 }
@@ -16,7 +16,7 @@ export function pendingText({ settings, trust, program, etcd }: PendingRestart):
  * Returns true if a restart would switch the member to a different etcd minor version. `running` is the current
  * version.
  */
-export function isUpgrade({ etcd = '' }: Pick<PendingRestart, 'etcd'>, running = ''): boolean {
+export function isMinorVersionChange({ etcd = '' }: Pick<PendingRestart, 'etcd'>, running = ''): boolean {
   const before = parseEtcdVersion(running);
   const after = parseEtcdVersion(etcd);
   return before !== undefined && after !== undefined && minorOf(before) !== minorOf(after);

@@ -1,8 +1,8 @@
 /** Derives each node's etcd settings from the topology. */
-import type { RehearsedSettings, Tuning } from '@etcd-agent/protocol';
+import type { EtcdTuning, RehearsedSettings } from '@etcd-agent/protocol';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import { tuningOf } from '../../../store/topology/schema/etcd-settings.js';
+import { etcdTuningOf } from '../../../store/topology/schema/etcd-settings.js';
 import type { TopologyFile } from '../../../store/topology/schema/schema.js';
 
 type WithEtcd = Pick<TopologyFile, 'etcd'>;
@@ -11,16 +11,16 @@ type WithEtcd = Pick<TopologyFile, 'etcd'>;
  * Returns a node's etcd settings from the stored topology. If a rollout is in progress and has already updated this
  * node, returns the new settings instead.
  */
-export function tuningOfNode(
+export function nodeEtcdTuning(
   topology: WithEtcd,
   { rollout }: Pick<ClusterRecord, 'rollout'>,
   name: string,
-): Tuning {
-  return rollout?.find(({ node }) => node === name)?.settings ?? tuningOf(topology);
+): EtcdTuning {
+  return rollout?.find(({ node }) => node === name)?.settings ?? etcdTuningOf(topology);
 }
 
-export function sameTuning(a: Tuning, b: Tuning): boolean {
-  const text = ({ options, ...keys }: Tuning) =>
+export function isSameEtcdTuning(a: EtcdTuning, b: EtcdTuning): boolean {
+  const text = ({ options, ...keys }: EtcdTuning) =>
     JSON.stringify(
       Object.entries({ ...keys, ...options })
         .filter(([, value]) => value !== undefined)
@@ -33,7 +33,7 @@ export function sameTuning(a: Tuning, b: Tuning): boolean {
  * Returns one node's etcd settings. Do not reorder the properties. Their order affects the hash of the member spec,
  * which would then no longer match the hash stored in the cluster record.
  */
-export function etcdSettingsOf(tuning: Tuning, nodeAddress: NodeAddress): RehearsedSettings {
+export function etcdSettingsOf(tuning: EtcdTuning, nodeAddress: NodeAddress): RehearsedSettings {
   return {
     ...tuning,
     dataDir: nodeAddress.dataDir,

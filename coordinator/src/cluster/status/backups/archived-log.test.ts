@@ -1,11 +1,11 @@
 import type { ArchiveStatus } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
-import { archiveAdvice, archivedLog, archiveLines } from './archived-log.js';
+import { archiveAdvice, logArchiveLines, logArchiveStatus } from './archived-log.js';
 
-const wanted = [{ name: 'n1' }, { name: 'n2' }];
+const desired = [{ name: 'n1' }, { name: 'n2' }];
 const archiveWith = (lagMs: number, problem: ArchiveStatus['problem'] = null, node = 'n2') =>
-  archivedLog(
-    wanted,
+  logArchiveStatus(
+    desired,
     new Map([
       ['n1', { lagMs: 0, problem: null }],
       [node, { lagMs, problem }],
@@ -13,16 +13,16 @@ const archiveWith = (lagMs: number, problem: ArchiveStatus['problem'] = null, no
   );
 
 test('a healthy archive takes one line with the longest lag, and a disabled one takes none', () => {
-  expect(archiveLines(archiveWith(60_000))).toEqual(['log archive: the lag is 60s']);
+  expect(logArchiveLines(archiveWith(60_000))).toEqual(['log archive: the lag is 60s']);
   expect(archiveAdvice(archiveWith(60_000))).toEqual([]);
-  expect([...archiveLines(undefined), ...archiveAdvice(undefined)]).toEqual([]);
+  expect([...logArchiveLines(undefined), ...archiveAdvice(undefined)]).toEqual([]);
 });
 
 test('an agent without a report is named, and a removed node is ignored', () => {
-  expect(archiveLines(archiveWith(90_000, null, 'removed'))).toEqual([
+  expect(logArchiveLines(archiveWith(90_000, null, 'removed'))).toEqual([
     'log archive: the lag is 0s; no report from n2',
   ]);
-  expect(archivedLog(wanted, new Map())).toMatchObject({ lagMs: null, degraded: false });
+  expect(logArchiveStatus(desired, new Map())).toMatchObject({ lagMs: null, degraded: false });
 });
 
 test.each([
@@ -36,7 +36,7 @@ test.each([
   (lagMs, problem, degraded, line, next) => {
     const archive = archiveWith(lagMs, problem);
     expect(archive.degraded).toBe(degraded);
-    expect(archiveLines(archive).slice(1)).toEqual([`  n2: ${line}`]);
+    expect(logArchiveLines(archive).slice(1)).toEqual([`  n2: ${line}`]);
     expect(archiveAdvice(archive)).toEqual([expect.stringContaining(next)]);
   },
 );

@@ -1,5 +1,5 @@
 /** Summarizes the agents' disk budgets for `status`. They do not affect the verdict. */
-import { type DiskBudgetView, sizeText } from '@etcd-agent/protocol';
+import { type DiskBudgetView, formatBytes } from '@etcd-agent/protocol';
 
 export type DiskBudgetRow = { readonly node: string } & DiskBudgetView;
 
@@ -7,7 +7,7 @@ export function retentionLines(budgets: readonly DiskBudgetRow[]): string[] {
   return budgets.flatMap(({ node, shortRetention }) => {
     if (shortRetention === null) return [];
     const { directory, fits, keep, missingBytes } = shortRetention;
-    return `retention: ${node} has disk space for ${fits} of ${keep} snapshots; add ${sizeText(missingBytes)} to ${directory}`;
+    return `retention: ${node} has disk space for ${fits} of ${keep} snapshots; add ${formatBytes(missingBytes)} to ${directory}`;
   });
 }
 
@@ -20,7 +20,7 @@ export function quarantineLines(budgets: readonly DiskBudgetRow[]): string[] {
   return Object.entries(reasons).flatMap(([reason, text]) => {
     const sizes = budgets.flatMap(({ node, kept }) => {
       const total = kept.filter((each) => each.reason === reason).reduce((sum, { bytes }) => sum + bytes, 0);
-      return total === 0 ? [] : `${sizeText(total)} on ${node}`;
+      return total === 0 ? [] : `${formatBytes(total)} on ${node}`;
     });
     return sizes.length === 0 ? [] : `quarantined data: ${sizes.join(', ')}; kept ${text}`;
   });

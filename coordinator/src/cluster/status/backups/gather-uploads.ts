@@ -3,25 +3,28 @@ import { isDeepStrictEqual } from 'node:util';
 import { modifiedAt } from '@etcd-agent/platform';
 import type { PeerView, S3Settings } from '@etcd-agent/protocol';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import { askAgents, withAgents } from '../../agents/ask-agents.js';
+import { queryAgents, withAgents } from '../../agents/ask-agents.js';
 import { readNewestEvents } from '../../events/read-events.js';
 import type { NodeLink } from '../../link/dial-node.js';
-import { wantedNodes } from '../../record/finished-record.js';
+import { desiredNodes } from '../../record/finished-record.js';
 import type { Cluster } from '../../record/open-cluster.js';
 import { secretDigest } from '../../secrets/agent-secrets.js';
-import { readUploadConfig, uploadSecret } from '../../secrets/configure-uploads.js';
+import { readUploadConfig, s3UploadSecret } from '../../secrets/configure-uploads.js';
 import {
-  isRestored,
-  missedRestore,
+  agentMissedRestore,
   newestSnapshot,
-  type ScheduleEvent,
-  type ScheduleHistory,
+  type SnapshotScheduleEvent,
+  type SnapshotScheduleHistory,
   snapshotGraceMs,
+  wasClusterRestored,
 } from './scheduled-snapshots.js';
 import type { AgentUploads, UploadFacts } from './uploaded-snapshots.js';
 
 /** Returns undefined if the agent does not answer. */
-export async function agentUploads(link: NodeLink, settings: S3Settings): Promise<AgentUploads | undefined> {
+export async function queryAgentUploads(
+  link: NodeLink,
+  settings: S3Settings,
+): Promise<AgentUploads | undefined> {
   const status = await link.call('s3.status', {}).catch(() => undefined);
   if (status === undefined) return undefined;
   const node = link.nodeAddress.name;
@@ -39,7 +42,7 @@ export async function agentUploads(link: NodeLink, settings: S3Settings): Promis
 }
 
 /** Returns undefined while the agents take no snapshots: before the bootstrap completes and during a restore. */
-export async function uploadFacts(
+export async function gatherUploadFacts(
   cluster: Cluster,
   record: ClusterRecord | undefined,
   reported: readonly AgentUploads[],
@@ -48,16 +51,16 @@ export async function uploadFacts(
   const settings = cluster.topology.snapshots?.s3;
   if (settings === undefined) return undefined;
   if (record?.completedAt === undefined || record.underWay !== undefined) return undefined;
-  const wanted = wantedNodes(cluster.nodeAddresses, record);
+  const desired = desiredNodes(cluster.nodeAddresses, record);
   // If the coordinator's files are unreadable, the agents' configuration may still be current.
   const current = await readUploadConfig(cluster.state, settings).then(
-    (config) => secretDigest(uploadSecret, config),
+    (config) => secretDigest(s3UploadSecret, config),
     () => undefined,
   );
-  const agents = wanted
+  const agents = desired
     .flatMap(({ name }) => reported.find(({ node }) => node === name) ?? [])
     .map((agent) =>
-      views.some((view) => view.node === agent.node && missedRestore(view, record))
+      views.some((view) => view.node === agent.node && agentMissedRestore(view, record))
         ? { ...agent, newest: null }
         : agent,
     )
@@ -66,8 +69,8 @@ export async function uploadFacts(
     );
   return {
     agents,
-    isRestored: isRestored(record),
-    isComplete: agents.length === wanted.length,
+    isRestored: wasClusterRestored(record),
+    isComplete: agents.length === desired.length,
     unchangedMs: await unchangedMs(cluster),
   };
 }
@@ -76,34 +79,34 @@ export async function uploadFacts(
  * Returns undefined, without contacting any agent, if snapshots cannot be overdue: there is no schedule, a recent
  * snapshot exists, or the cluster was bootstrapped or adopted within the grace period.
  */
-export async function scheduleHistory(
+export async function gatherSnapshotScheduleHistory(
   cluster: Cluster,
   record: ClusterRecord | undefined,
   views: readonly PeerView[],
-): Promise<ScheduleHistory | undefined> {
+): Promise<SnapshotScheduleHistory | undefined> {
   if (record?.completedAt === undefined || record.underWay !== undefined) return undefined;
   if (record.adoption?.stage === 'taking') return undefined;
   const clusterAgeMs = Math.abs(
     Date.now() - Math.max(Date.parse(record.completedAt), Date.parse(record.recordedAt)),
   );
-  const newest = newestSnapshot(views.filter((view) => !missedRestore(view, record)));
+  const newest = newestSnapshot(views.filter((view) => !agentMissedRestore(view, record)));
   const withoutSnapshotMs = Math.min(clusterAgeMs, newest?.ageMs ?? clusterAgeMs);
   const { snapshots: settings } = cluster.topology;
-  const isAwaited = settings !== undefined && newest === null && isRestored(record);
+  const isAwaited = settings !== undefined && newest === null && wasClusterRestored(record);
   if (!isAwaited && withoutSnapshotMs <= snapshotGraceMs(settings)) return undefined;
 
-  const wanted = wantedNodes(cluster.nodeAddresses, record);
-  const responding = wanted.filter(({ name }) => views.some(({ node }) => node === name));
+  const desired = desiredNodes(cluster.nodeAddresses, record);
+  const responding = desired.filter(({ name }) => views.some(({ node }) => node === name));
   const { answered } = await withAgents(
     cluster,
     responding,
-    (reached) => askAgents(reached, (link) => readScheduleEvents(link, withoutSnapshotMs)),
+    (connections) => queryAgents(connections, (link) => readScheduleEvents(link, withoutSnapshotMs)),
     true,
   );
   return {
     unchangedMs: await unchangedMs(cluster),
-    isRestored: isRestored(record),
-    isComplete: responding.length === wanted.length,
+    isRestored: wasClusterRestored(record),
+    isComplete: responding.length === desired.length,
     agents: answered.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, events: value })),
   };
 }
@@ -116,7 +119,7 @@ async function unchangedMs({ state }: Cluster): Promise<number> {
   return Math.abs(Date.now() - Math.max(...changes.map(Number)));
 }
 
-async function readScheduleEvents(link: NodeLink, ageMsMax: number): Promise<ScheduleEvent[]> {
+async function readScheduleEvents(link: NodeLink, ageMsMax: number): Promise<SnapshotScheduleEvent[]> {
   const nowMs = Date.now() + link.clock.offsetMs;
   const { events } = await readNewestEvents(link, { sinceMs: nowMs - ageMsMax, limit: undefined });
   return events

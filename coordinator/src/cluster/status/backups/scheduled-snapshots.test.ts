@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { snapshotsSchema } from '../../../store/topology/schema/snapshot-settings.js';
-import { type ScheduleEvent, scheduledSnapshots } from './scheduled-snapshots.js';
+import { type SnapshotScheduleEvent, scheduledSnapshots } from './scheduled-snapshots.js';
 
 const hourMs = 3_600_000;
 const hourly = snapshotsSchema.parse({ every: '1h' });
@@ -10,10 +10,10 @@ interface Situation {
   readonly newest?: number;
   readonly unchanged: number;
   readonly isComplete?: boolean;
-  readonly events?: readonly (readonly [ScheduleEvent['kind'], number])[];
+  readonly events?: readonly (readonly [SnapshotScheduleEvent['kind'], number])[];
 }
 
-function judge({ newest, unchanged, isComplete = true, events = [] }: Situation) {
+function evaluate({ newest, unchanged, isComplete = true, events = [] }: Situation) {
   const recorded = events.map(([kind, age]) => ({ kind, ageMs: age * hourMs, message: `${kind} ${age}` }));
   return scheduledSnapshots(
     hourly,
@@ -33,7 +33,7 @@ test.each<[string, Situation]>([
   ['an attempt never finished', { unchanged: 0, events: [['decided', 3]] }],
   ['one agent is down and another fails', { unchanged: 9, isComplete: false, events: [['failed', 3]] }],
 ])('scheduled snapshots are reported as overdue if %s', (_, situation) => {
-  expect(judge(situation).overdue).toBe(true);
+  expect(evaluate(situation).overdue).toBe(true);
 });
 
 test.each<[string, Situation]>([
@@ -53,11 +53,11 @@ test.each<[string, Situation]>([
     },
   ],
 ])('scheduled snapshots are not reported as overdue if %s', (_, situation) => {
-  expect(judge(situation)).toMatchObject({ overdue: false, failures: [] });
+  expect(evaluate(situation)).toMatchObject({ overdue: false, failures: [] });
 });
 
 test("an agent's latest snapshot failure is still reported while its next attempt is running", () => {
-  const { failures } = judge({
+  const { failures } = evaluate({
     unchanged: 9,
     events: [
       ['failed', 3],

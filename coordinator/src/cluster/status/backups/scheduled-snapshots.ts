@@ -18,12 +18,12 @@ export interface ScheduledSnapshots {
 }
 
 /** An event of the snapshot scheduler. Its age is measured on the agent's clock, so clock skew does not affect it. */
-export interface ScheduleEvent extends Pick<AgentEvent, 'kind' | 'message'> {
+export interface SnapshotScheduleEvent extends Pick<AgentEvent, 'kind' | 'message'> {
   readonly ageMs: number;
 }
 
 /** Shows how long the schedule has been in effect. An agent restart resets none of these values. */
-export interface ScheduleHistory {
+export interface SnapshotScheduleHistory {
   /** The time since the topology or the cluster record last changed. */
   readonly unchangedMs: number;
   /** False if an agent did not respond. That agent may have a newer snapshot. */
@@ -31,7 +31,7 @@ export interface ScheduleHistory {
   /** See `isRestored`. */
   readonly isRestored?: boolean;
   /** Each agent's events, oldest first. */
-  readonly agents: readonly { readonly node: string; readonly events: readonly ScheduleEvent[] }[];
+  readonly agents: readonly { readonly node: string; readonly events: readonly SnapshotScheduleEvent[] }[];
 }
 
 type Views = readonly Pick<PeerView, 'node' | 'snapshotAgeMs'>[];
@@ -44,19 +44,19 @@ export function snapshotGraceMs(settings: SnapshotSettings): number {
 }
 
 /** Whether a restore, an undo or a recovery has ever replaced the cluster's data. */
-export function isRestored(record: ClusterRecord): boolean {
+export function wasClusterRestored(record: ClusterRecord): boolean {
   return record.previous.length > 0;
 }
 
 /** Whether the agent missed a restore, so that all of its snapshots predate it. */
-export function missedRestore(
+export function agentMissedRestore(
   view: Pick<PeerView, 'bootstrapId'>,
   record: ClusterRecord | undefined,
 ): boolean {
   return record?.previous.some(({ bootstrapId }) => bootstrapId === view.bootstrapId) === true;
 }
 
-export const noneSinceRestoreText = 'OVERDUE: none since the last restore, undo or recovery';
+export const noSnapshotSinceRestoreText = 'OVERDUE: none since the last restore, undo or recovery';
 
 export function newestSnapshot(views: Views): ScheduledSnapshots['newest'] {
   const ages = views.flatMap(({ node, snapshotAgeMs }) =>
@@ -69,7 +69,7 @@ export function newestSnapshot(views: Views): ScheduledSnapshots['newest'] {
 export function scheduledSnapshots(
   settings: SnapshotSettings,
   views: Views,
-  history: ScheduleHistory | undefined,
+  history: SnapshotScheduleHistory | undefined,
 ): ScheduledSnapshots {
   const newest = newestSnapshot(views);
   const onTime = { every: settings?.every ?? null, newest, overdue: false, failures: [] };
@@ -94,16 +94,18 @@ export function scheduledSnapshots(
 }
 
 /** `isComplete` is false if an agent did not respond. That agent may have a snapshot. */
-export function noneText(isComplete: boolean): string {
+export function noSnapshotText(isComplete: boolean): string {
   return isComplete ? 'none yet' : 'the newest is unknown, because not all agents respond';
 }
 
-export function scheduledLines(
+export function scheduledSnapshotLines(
   { every, newest, overdue, noneSinceRestore, failures }: ScheduledSnapshots,
   isComplete: boolean,
 ): string[] {
   const age =
-    newest === null ? noneText(isComplete) : `the newest is ${ageText(newest.ageMs)} old (${newest.node})`;
+    newest === null
+      ? noSnapshotText(isComplete)
+      : `the newest is ${ageText(newest.ageMs)} old (${newest.node})`;
   if (every === null)
     return [
       `snapshots: not scheduled (the topology has no snapshots section)${newest === null ? '' : `; ${age}`}`,
@@ -111,7 +113,7 @@ export function scheduledLines(
   if (!overdue) return [`snapshots: every ${every}; ${age}`];
   return [
     noneSinceRestore
-      ? `snapshots: every ${every}; ${noneSinceRestoreText}; the agents take one as soon as they can`
+      ? `snapshots: every ${every}; ${noSnapshotSinceRestoreText}; the agents take one as soon as they can`
       : `snapshots: every ${every}; ${age}; OVERDUE: no snapshot has succeeded for ${snapshotGracePeriods} intervals`,
     ...failures.map(({ node, message }) => `  ${node}: ${message}`),
   ];

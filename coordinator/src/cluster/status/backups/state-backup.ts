@@ -1,11 +1,11 @@
 /** Determines whether the bucket has the current state, from local files only. */
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { type Note, nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { destinationDigest, readBackupKey } from '../../../store/state/backup-key.js';
 import { readBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
 import { readStateFiles } from '../../../store/state/state-files.js';
-import { readLostCluster } from '../../record/finished-record.js';
+import { readLostClusterRecord } from '../../record/finished-record.js';
 import type { Cluster } from '../../record/open-cluster.js';
 
 export interface StateBackupStatus {
@@ -28,7 +28,7 @@ export async function stateBackupStatus({
   const [key, receipt, lost] = await Promise.all([
     readBackupKey(state),
     readBackupReceipt(state),
-    readLostCluster(state),
+    readLostClusterRecord(state),
   ]);
   const details = {
     uploadedAt: receipt.uploads.at(-1) ?? null,
@@ -55,14 +55,14 @@ export function stateBackupLine({ state, uploadedAt, error }: StateBackupStatus)
   }
 }
 
-export function stateBackupNotes({ state, recoveryFileOutdated }: StateBackupStatus): Note[] {
+export function stateBackupNotes({ state, recoveryFileOutdated }: StateBackupStatus): OutputNote[] {
   return [
     ...(state === 'pending' ? [nextStep(`${coordinator()} backup state`)] : []),
-    ...(state === 'noKey' ? [nextStep(refusals.noRecoveryFile().next)] : []),
+    ...(state === 'noKey' ? [nextStep(refusalAdvice.noRecoveryFile().next)] : []),
     ...(recoveryFileOutdated
       ? [
           'warning: the recovery file names the previous S3 destination',
-          nextStep(refusals.rotateRecoveryFile().next),
+          nextStep(refusalAdvice.rotateRecoveryFile().next),
         ]
       : []),
   ];

@@ -29,12 +29,12 @@ test('snapshot uploads are overdue if the newest is more than two intervals old,
 });
 
 test('after a configuration change or with an unreachable agent, uploads are overdue only if they have failed for two intervals', () => {
-  for (const excuse of [{ unchangedMs: hourMs }, { isComplete: false }]) {
-    expect(summary([agent('a', { failing: 1 })], excuse)).toMatchObject({
+  for (const exemption of [{ unchangedMs: hourMs }, { isComplete: false }]) {
+    expect(summary([agent('a', { failing: 1 })], exemption)).toMatchObject({
       overdue: false,
       failures: [{ node: 'a' }],
     });
-    expect(summary([agent('a', { failing: 2.1 })], excuse).overdue).toBe(true);
+    expect(summary([agent('a', { failing: 2.1 })], exemption).overdue).toBe(true);
   }
 });
 

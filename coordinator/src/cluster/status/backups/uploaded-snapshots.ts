@@ -2,7 +2,7 @@
 import { isBackupOverdue, type UploadProblem } from '@etcd-agent/protocol';
 import { ageText } from '../../../base/durations.js';
 import type { SnapshotSettings } from '../../../store/topology/schema/snapshot-settings.js';
-import { noneSinceRestoreText, noneText, snapshotGraceMs } from './scheduled-snapshots.js';
+import { noSnapshotSinceRestoreText, noSnapshotText, snapshotGraceMs } from './scheduled-snapshots.js';
 
 /** One agent's uploads. Ages are measured on that agent's clock, so clock skew does not affect them. */
 export interface AgentUploads {
@@ -67,13 +67,15 @@ export function uploadedSnapshots(
   };
 }
 
-export function uploadLines(uploads: UploadedSnapshots | null, isComplete: boolean): string[] {
+export function uploadStatusLines(uploads: UploadedSnapshots | null, isComplete: boolean): string[] {
   if (uploads === null) return [];
   const { destination, newest, overdue, noneSinceRestore, failures, unconfigured } = uploads;
   const age =
-    newest === null ? noneText(isComplete) : `the newest is ${ageText(newest.ageMs)} old (s3:${newest.name})`;
+    newest === null
+      ? noSnapshotText(isComplete)
+      : `the newest is ${ageText(newest.ageMs)} old (s3:${newest.name})`;
   return [
-    `uploads: to ${destination}; ${noneSinceRestore ? noneSinceRestoreText : `${age}${overdue ? '; OVERDUE' : ''}`}`,
+    `uploads: to ${destination}; ${noneSinceRestore ? noSnapshotSinceRestoreText : `${age}${overdue ? '; OVERDUE' : ''}`}`,
     ...failures.map(({ node, forMs, message }) => `  ${node}: failing for ${ageText(forMs)}: ${message}`),
     ...new Set(failures.map(({ likelyCause }) => `  ${likelyCause}`)),
     ...(unconfigured.length === 0

@@ -1,13 +1,13 @@
 /** Findings about members and agents that are down, slow or unreachable. */
 
-import { slownessText } from '@etcd-agent/protocol';
-import { adviceOn, stepsOf } from '../../../base/advice/advice.js';
-import { applyCommand } from '../../../base/advice/route.js';
+import { formatSlowness } from '@etcd-agent/protocol';
+import { adviceForSituation, adviceStepTexts } from '../../../base/advice/advice.js';
+import { suggestedApplyCommand } from '../../../base/advice/route.js';
 import { readdressAdvice } from '../../../base/advice/waits.js';
 import { findMemberEntry } from '../../members/plan/member-states.js';
 import { type ClusterSummary, isDesired } from '../cluster-summary.js';
 import { reachabilityProblems } from '../reachability.js';
-import { readsTimeOutText } from '../verdict.js';
+import { readTimeoutText } from '../verdict.js';
 import type { Finding } from './finding.js';
 
 export function checkNodes({ facts, members, agents }: ClusterSummary): Finding {
@@ -28,7 +28,7 @@ export function checkNodes({ facts, members, agents }: ClusterSummary): Finding 
 export function checkQuorum({ availability, record }: ClusterSummary): Finding {
   // A restore stops the members on purpose, and the agents do not start them until it is resumed.
   if (availability !== 'noQuorum' || record?.underWay !== undefined) return {};
-  return { next: stepsOf(adviceOn('quorumLost', { node: 'NODE' })) };
+  return { next: adviceStepTexts(adviceForSituation('quorumLost', { node: 'NODE' })) };
 }
 
 /** The page shows unreachable agents in its agent table. */
@@ -43,7 +43,7 @@ export function checkConnections({ availability, agents, record }: ClusterSummar
 
 export function checkReads({ readsTimeOut }: ClusterSummary): Finding {
   const json = { readsTimeOut };
-  return readsTimeOut ? { severity: 'degraded', headline: [readsTimeOutText], json } : { json };
+  return readsTimeOut ? { severity: 'degraded', headline: [readTimeoutText], json } : { json };
 }
 
 /** Reports the members that can serve reads but failed the test write. */
@@ -56,7 +56,7 @@ export function checkWrites({ facts: { observed } }: ClusterSummary): Finding {
     lines: failedWrites.map(({ node, reason }) => `${node}: writes fail: ${reason}`),
     json: { failedWrites },
     next: failedWrites.some(({ kind }) => kind === 'tooLarge')
-      ? [`raise or remove etcd.maxRequestBytes in the topology, then: ${applyCommand()}`]
+      ? [`raise or remove etcd.maxRequestBytes in the topology, then: ${suggestedApplyCommand()}`]
       : [],
     node: failedWrites[0]?.node,
   };
@@ -69,10 +69,10 @@ export function checkLatency({ slowMembers, latency }: ClusterSummary): Finding 
   return {
     severity: 'degraded',
     headline: [
-      slownessText(first.node, first),
+      formatSlowness(first.node, first),
       ...(others.length === 0 ? [] : [`also slow: ${others.map(({ node }) => node).join(', ')}`]),
     ],
-    lines: others.map((slow) => slownessText(slow.node, slow)),
+    lines: others.map((slow) => formatSlowness(slow.node, slow)),
     json,
     node: first.node,
   };

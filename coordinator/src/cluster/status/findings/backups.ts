@@ -1,10 +1,10 @@
 /** Findings about scheduled snapshots, their uploads and the log archive. */
 
-import { refusals } from '../../../base/advice/refusals.js';
-import { applyCommand } from '../../../base/advice/route.js';
-import { archiveAdvice, archiveLines, archiveProblems } from '../backups/archived-log.js';
-import { scheduledLines } from '../backups/scheduled-snapshots.js';
-import { type UploadedSnapshots, uploadLines } from '../backups/uploaded-snapshots.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { suggestedApplyCommand } from '../../../base/advice/route.js';
+import { archiveAdvice, archiveProblems, logArchiveLines } from '../backups/archived-log.js';
+import { scheduledSnapshotLines } from '../backups/scheduled-snapshots.js';
+import { type UploadedSnapshots, uploadStatusLines } from '../backups/uploaded-snapshots.js';
 import type { ClusterSummary } from '../cluster-summary.js';
 import type { Finding } from './finding.js';
 
@@ -15,10 +15,10 @@ export function checkSnapshots({ snapshots, agents }: ClusterSummary): Finding {
     severity: overdue ? 'degraded' : 'info',
     headline: overdue ? ['scheduled snapshots are overdue'] : [],
     section: 'backups',
-    lines: scheduledLines(snapshots, isComplete),
+    lines: scheduledSnapshotLines(snapshots, isComplete),
     problems: failures.map(({ node, message }) => `${node}: no snapshot: ${message}`),
     json: { snapshots },
-    next: overdue ? [refusals.snapshotsOverdue().next] : [],
+    next: overdue ? [refusalAdvice.snapshotsOverdue().next] : [],
     isUnrelatedToRepairs: overdue,
   };
 }
@@ -26,7 +26,7 @@ export function checkSnapshots({ snapshots, agents }: ClusterSummary): Finding {
 export function checkUploads({ snapshots, uploads, agents }: ClusterSummary): Finding {
   if (uploads === null) return { json: { uploads } };
   const isComplete = agents.every(({ connected }) => connected);
-  const lines = uploadLines(uploads, isComplete);
+  const lines = uploadStatusLines(uploads, isComplete);
   // Without a recent snapshot, there is nothing to upload.
   const isBehind = uploads.overdue && !snapshots.overdue;
   return {
@@ -43,9 +43,10 @@ export function checkUploads({ snapshots, uploads, agents }: ClusterSummary): Fi
 
 function uploadAdvice({ failures, unconfigured }: UploadedSnapshots, isBehind: boolean): readonly string[] {
   if (failures.some(({ kind }) => kind === 'wrongCredentials'))
-    return [refusals.correctCredentials({ file: 'the S3 credentials file' }).next];
-  if (unconfigured.length > 0) return [`${applyCommand()}   # sends the S3 credentials to the agents`];
-  return failures.length > 0 || isBehind ? [refusals.uploadNow().next] : [];
+    return [refusalAdvice.correctCredentials({ file: 'the S3 credentials file' }).next];
+  if (unconfigured.length > 0)
+    return [`${suggestedApplyCommand()}   # sends the S3 credentials to the agents`];
+  return failures.length > 0 || isBehind ? [refusalAdvice.uploadNow().next] : [];
 }
 
 export function checkLogArchive({ archive }: ClusterSummary): Finding {
@@ -54,7 +55,7 @@ export function checkLogArchive({ archive }: ClusterSummary): Finding {
     severity: archive.degraded ? 'degraded' : 'info',
     headline: archive.degraded ? ['the log archive is degraded'] : [],
     section: 'backups',
-    lines: archiveLines(archive),
+    lines: logArchiveLines(archive),
     problems: archiveProblems(archive).map((line) => `log archive: ${line}`),
     json: { archive },
     next: archiveAdvice(archive),

@@ -1,12 +1,12 @@
 /** Findings about changes that are in progress or were interrupted. */
 
-import { coordinator, storedCommand } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { coordinator, formatStoredCommand } from '../../../base/advice/coordinator.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { runningVersions } from '../../agents/plan/versions.js';
 import { isUndoing } from '../../record/finished-record.js';
-import { isPending, isUpgrade, pendingText } from '../../specs/plan/pending.js';
+import { isMinorVersionChange, isRestartPending, pendingRestartText } from '../../specs/plan/pending.js';
 import type { ClusterSummary } from '../cluster-summary.js';
-import { resumeRotation } from '../security/rotation.js';
+import { resumeCaRotationAdvice } from '../security/rotation.js';
 import { isPartlyApplied } from '../unfinished-change.js';
 import type { Finding, StatusCheck } from './finding.js';
 import { checkMissedQuota } from './storage.js';
@@ -18,7 +18,7 @@ export function checkAdoption({ record }: ClusterSummary): Finding {
     section: 'adoption',
     lines: stage === 'taken' ? ['all nodes are taken; the adoption can still be undone'] : [],
     json: { adoption: { stage, taken } },
-    next: [refusals.finishAdoption().next],
+    next: [refusalAdvice.finishAdoption().next],
   };
 }
 
@@ -31,7 +31,7 @@ export function checkRestore({ record }: ClusterSummary): Finding {
   return {
     section: 'restore',
     lines: [
-      `${what} on ${nodes.join(', ')} (operation ${id}); healing is suspended until it finishes: ${storedCommand(command)}`,
+      `${what} on ${nodes.join(', ')} (operation ${id}); healing is suspended until it finishes: ${formatStoredCommand(command)}`,
     ],
     json: { underWay: record.underWay },
   };
@@ -76,7 +76,7 @@ export function checkVersions({ facts, members, record }: ClusterSummary): Findi
 }
 
 export function checkInterruptedRotation({ facts }: ClusterSummary): Finding {
-  return { next: resumeRotation(facts.rotation) };
+  return { next: resumeCaRotationAdvice(facts.rotation) };
 }
 
 /** The checks whose next step resumes a change. */
@@ -94,9 +94,9 @@ export function hasChangeToResume(summary: ClusterSummary): boolean {
 
 export function checkPendingRestarts(summary: ClusterSummary): Finding {
   const lines = summary.agents.flatMap(({ name, pendingRestart }) =>
-    pendingRestart === null || !isPending(pendingRestart)
+    pendingRestart === null || !isRestartPending(pendingRestart)
       ? []
-      : [`${name} has a pending restart: ${pendingText(pendingRestart)}`],
+      : [`${name} has a pending restart: ${pendingRestartText(pendingRestart)}`],
   );
   if (lines.length === 0) return {};
   const command = upgradeWaits(summary) ? `${coordinator()} upgrade` : `${coordinator()} restart --pending`;
@@ -106,7 +106,7 @@ export function checkPendingRestarts(summary: ClusterSummary): Finding {
 /** Returns true if simply restarting a member would upgrade etcd, bypassing the pre-upgrade checks. */
 function upgradeWaits({ agents, members }: ClusterSummary): boolean {
   return agents.some(({ name, pendingRestart }) =>
-    isUpgrade(pendingRestart ?? {}, members.find((member) => member.name === name)?.version),
+    isMinorVersionChange(pendingRestart ?? {}, members.find((member) => member.name === name)?.version),
   );
 }
 

@@ -1,8 +1,8 @@
 /** Defines how a check contributes to the text, JSON, next steps and exit code of `status`. */
 
-import type { Note } from '../../../base/advice/next-step.js';
+import type { OutputNote } from '../../../base/advice/next-step.js';
 import type { ClusterSummary } from '../cluster-summary.js';
-import type { Headline } from '../verdict.js';
+import type { StatusHeadline } from '../verdict.js';
 
 /** A pure function that detects and describes one condition. It takes effect once it is listed in `checks.ts`. */
 export type StatusCheck = (summary: ClusterSummary) => Finding;
@@ -30,10 +30,10 @@ export interface Finding {
   readonly isUnrelatedToRepairs?: boolean;
   /** Replaces output that this condition makes misleading. For each field, the first finding that sets it wins. */
   readonly overrides?: {
-    readonly headline?: Headline;
+    readonly headline?: StatusHeadline;
     /** Replaces the text of all findings. Only the member table is still shown. */
     readonly lines?: readonly string[];
-    readonly notes?: readonly Note[];
+    readonly notes?: readonly OutputNote[];
   };
 }
 

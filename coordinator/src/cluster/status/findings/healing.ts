@@ -1,15 +1,15 @@
 /** Findings from the agents' self-healing and webhook reports. */
 
-import { stepsOf } from '../../../base/advice/advice.js';
+import { adviceStepTexts } from '../../../base/advice/advice.js';
 import {
-  adviceOnNodes,
-  forClusterWithQuorum,
-  type SharedAdvice,
-  withoutHangWait,
+  adviceForNodes,
+  adviceGivenQuorum,
+  type GroupedAdvice,
+  withoutHungMemberWait,
 } from '../../agents/node-advice.js';
 import { type ClusterSummary, isPartlyAdopted } from '../cluster-summary.js';
-import { remedyFor } from '../security/trust.js';
-import { webhookAdvice, webhookLines } from '../webhook-deliveries.js';
+import { certificateRemedy } from '../security/trust.js';
+import { webhookAdvice, webhookStatusLines } from '../webhook-deliveries.js';
 import type { Finding } from './finding.js';
 import { missedQuotaChange } from './storage.js';
 
@@ -44,11 +44,11 @@ export function checkBlockedRepairs(summary: ClusterSummary): Finding {
       advice: advice.map((each) => ({
         situation: each.situation,
         cause: each.cause,
-        next: stepsOf(each),
+        next: adviceStepTexts(each),
         nodes: each.nodes,
       })),
     },
-    next: advice.flatMap((each) => stepsOf(each, 'status')),
+    next: advice.flatMap((each) => adviceStepTexts(each, 'status')),
   };
 }
 
@@ -59,30 +59,30 @@ function repairAdvice({
   slowMembers,
   trust,
   quorum,
-}: ClusterSummary): SharedAdvice[] {
+}: ClusterSummary): GroupedAdvice[] {
   if (record === undefined || facts.stale !== undefined) return [];
   const advised = healing.map((each) =>
-    slowMembers.some(({ node }) => node === each.node) ? withoutHangWait(each) : each,
+    slowMembers.some(({ node }) => node === each.node) ? withoutHungMemberWait(each) : each,
   );
   const missedQuota = missedQuotaChange(facts);
   return (
-    adviceOnNodes(advised, facts.cluster.nodeAddresses, (node) => remedyFor(node, trust))
+    adviceForNodes(advised, facts.cluster.nodeAddresses, (node) => certificateRemedy(node, trust))
       // The agents only watch because of the adoption, not because of the topology.
       .filter(({ situation }) => !isPartlyAdopted(record) || situation !== 'mode')
       // That advice would discard history, or suggest a quota that is based on the previous one.
       .filter(({ situation }) => missedQuota === undefined || !aboutQuota.includes(situation))
-      .map((each) => (quorum.healthy > 0 ? forClusterWithQuorum(each) : each))
+      .map((each) => (quorum.healthy > 0 ? adviceGivenQuorum(each) : each))
       .map((each) => (facts.isRebuildRestore ? withoutRollback(each) : each))
   );
 }
 
 /** New hosts have no previous data to roll back to, so only the first step, which resumes the restore, applies. */
-function withoutRollback(advice: SharedAdvice): SharedAdvice {
+function withoutRollback(advice: GroupedAdvice): GroupedAdvice {
   return advice.situation === 'operation' ? { ...advice, steps: advice.steps.slice(0, 1) } : advice;
 }
 
 export function checkWebhook({ facts: { webhook } }: ClusterSummary): Finding {
-  const lines = webhookLines(webhook);
+  const lines = webhookStatusLines(webhook);
   return {
     section: 'webhook',
     lines,

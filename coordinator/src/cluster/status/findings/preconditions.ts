@@ -1,8 +1,8 @@
 /** Findings that the operator must resolve first, because they make all other advice misleading. */
 
 import { distinctNotes, nextStep } from '../../../base/advice/next-step.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import { stageCommand } from '../../../base/advice/route.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { suggestedStageCommand } from '../../../base/advice/route.js';
 import type { ClusterSummary } from '../cluster-summary.js';
 import type { Finding } from './finding.js';
 
@@ -13,7 +13,7 @@ export function checkStateCa({ trust }: ClusterSummary): Finding {
 export function checkStaleState({ facts: { stale }, trust }: ClusterSummary): Finding {
   const json = { staleState: stale ?? null };
   if (stale === undefined || trust.stateOutdated) return { json };
-  const { cause, next } = refusals.stateStale();
+  const { cause, next } = refusalAdvice.stateStale();
   const state = `this state directory is stale: it has configuration generation ${stale.generation}, but the agents have ${stale.agentGeneration}`;
   return {
     severity: 'degraded',
@@ -26,8 +26,8 @@ export function checkBootstrap({ facts, record, agents }: ClusterSummary): Findi
   if (record !== undefined) return {};
   const notes = [
     ...facts.agents.notes,
-    ...(agents.some(({ state }) => state === 'active') ? [refusals.keepRunningCluster().next] : []),
-    nextStep(facts.unfinished?.next ?? stageCommand('bootstrap')),
+    ...(agents.some(({ state }) => state === 'active') ? [refusalAdvice.keepRunningCluster().next] : []),
+    nextStep(facts.unfinished?.next ?? suggestedStageCommand('bootstrap')),
   ];
   return { overrides: { notes } };
 }
@@ -41,7 +41,7 @@ export function checkPartialAdoption({ facts, record, agents }: ClusterSummary):
         state: `partly adopted: ${record.adoption.taken.length} of ${agents.length} nodes taken`,
         findings: ['healing is off'],
       },
-      notes: [...facts.agents.notes, nextStep(refusals.takeRemaining().next)],
+      notes: [...facts.agents.notes, nextStep(refusalAdvice.takeRemaining().next)],
     },
   };
 }

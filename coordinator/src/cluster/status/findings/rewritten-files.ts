@@ -2,8 +2,8 @@
 
 import type { RewrittenFile } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { applyCommand } from '../../../base/advice/route.js';
-import { isPending } from '../../specs/plan/pending.js';
+import { suggestedApplyCommand } from '../../../base/advice/route.js';
+import { isRestartPending } from '../../specs/plan/pending.js';
 import type { ClusterSummary } from '../cluster-summary.js';
 import { hasChangeToResume } from './changes.js';
 import type { Finding } from './finding.js';
@@ -36,7 +36,7 @@ export function checkRewrittenFiles(summary: ClusterSummary): Finding {
     problems: files.map(({ node, path }) => `${node}: another program changed ${path}`),
     json,
     next: [
-      `stop Ansible, Puppet or any other tool from managing the listed files; to keep a setting, put it in the topology, then: ${applyCommand()}`,
+      `stop Ansible, Puppet or any other tool from managing the listed files; to keep a setting, put it in the topology, then: ${suggestedApplyCommand()}`,
       ...restartAdvice(files, summary),
     ],
   };
@@ -45,7 +45,7 @@ export function checkRewrittenFiles(summary: ClusterSummary): Finding {
 /** Omits the nodes that the next step of another finding restarts. */
 function restartAdvice(files: readonly RewrittenFileRow[], summary: ClusterSummary): string[] {
   const pending = summary.agents
-    .filter(({ pendingRestart }) => pendingRestart !== null && isPending(pendingRestart))
+    .filter(({ pendingRestart }) => pendingRestart !== null && isRestartPending(pendingRestart))
     .map(({ name }) => name);
   const loaded = files.filter(({ node, restartPending }) => restartPending && !pending.includes(node));
   const nodes = [...new Set(loaded.map(({ node }) => node))];

@@ -1,12 +1,17 @@
 /** Findings about authentication, certificates and CAs. */
 
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rotationAdvice } from '../../../store/ca/rotation-record.js';
 import { type ClusterSummary, isPartlyAdopted } from '../cluster-summary.js';
-import { certificateExit, certificateLine, certificateWarnings, renewals } from '../security/certificates.js';
+import {
+  certificateExitCode,
+  certificateExpiryLine,
+  certificateWarnings,
+  renewalCommands,
+} from '../security/certificates.js';
 import { hardeningItems, hardeningLines } from '../security/hardening.js';
-import { rotationLines } from '../security/rotation.js';
+import { caRotationLines } from '../security/rotation.js';
 import type { Finding } from './finding.js';
 
 export function checkAuthDrift({ facts: { authDrift } }: ClusterSummary): Finding {
@@ -19,7 +24,9 @@ export function checkTrust({ trust }: ClusterSummary): Finding {
   return {
     severity: next.length > 0 ? 'degraded' : 'info',
     lines: [
-      ...(stateOutdated ? [`this state directory is outdated: ${refusals.stateCaOutdated().cause}`] : []),
+      ...(stateOutdated
+        ? [`this state directory is outdated: ${refusalAdvice.stateCaOutdated().cause}`]
+        : []),
       ...tlsFailures.map(({ node, reason }) => `${node}: TLS failure: ${reason}`),
       ...stale.map(
         ({ node, ca, installed }) =>
@@ -34,12 +41,12 @@ export function checkTrust({ trust }: ClusterSummary): Finding {
 export function checkCertificates({ certificates }: ClusterSummary): Finding {
   const problems = certificateWarnings(certificates);
   return {
-    severity: certificateExit(certificates) === 'ok' ? 'info' : 'degraded',
+    severity: certificateExitCode(certificates) === 'ok' ? 'info' : 'degraded',
     section: 'certificates',
-    lines: [certificateLine(certificates), ...problems],
+    lines: [certificateExpiryLine(certificates), ...problems],
     problems,
     json: { certificates },
-    next: renewals(certificates).map((command) => `${coordinator()} ${command}`),
+    next: renewalCommands(certificates).map((command) => `${coordinator()} ${command}`),
   };
 }
 
@@ -49,7 +56,7 @@ export function checkCaRotation({ facts: { rotation } }: ClusterSummary): Findin
     // The cluster may still trust the compromised CA.
     severity: rotation.stolen ? 'degraded' : 'info',
     section: 'certificates',
-    lines: rotationLines(rotation),
+    lines: caRotationLines(rotation),
     json: { caExchange: rotation },
     next: [rotationAdvice(rotation).next],
   };

@@ -1,13 +1,13 @@
 /** Findings about etcd's alarms, its quota and disk space. */
 
 import { effectiveQuota } from '@etcd-agent/etcd';
-import { sizeText } from '@etcd-agent/protocol';
+import { formatBytes } from '@etcd-agent/protocol';
 import { findWritersAdvice } from '../../../base/advice/find-writers.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { alarmNotes } from '../alarms.js';
 import { quarantineLines, retentionLines } from '../backups/disk-budgets.js';
 import type { ClusterSummary } from '../cluster-summary.js';
-import type { StatusFacts } from '../gather.js';
+import type { ClusterStatusInputs } from '../gather.js';
 import type { Finding } from './finding.js';
 
 /** Low enough to leave time to find the writer before NOSPACE. */
@@ -34,13 +34,18 @@ export function checkMissedQuota({ facts }: ClusterSummary): Finding {
     severity: 'degraded',
     lines: missedQuota.nodes.map((node) => `${node}: still uses the previous, smaller quota`),
     json: { missedQuota },
-    next: [refusals.otherQuotaRuns(missedQuota).next],
+    next: [refusalAdvice.otherQuotaRuns(missedQuota).next],
     isUnrelatedToRepairs: true,
   };
 }
 
 /** Returns the nodes that were down when the quota was raised to `bytes`. They would raise NOSPACE too early. */
-export function missedQuotaChange({ cluster, record, wanted, agents }: StatusFacts): MissedQuota | undefined {
+export function missedQuotaChange({
+  cluster,
+  record,
+  wanted,
+  agents,
+}: ClusterStatusInputs): MissedQuota | undefined {
   const bytes = effectiveQuota(cluster.topology.etcd);
   const nodes = agents.olderSpecs
     .filter(
@@ -61,7 +66,9 @@ export function checkNearQuota({ facts }: ClusterSummary): Finding {
   );
   if (usedBytes < nearQuotaRatio * quotaBytes) return { json: { nearQuota: null } };
   return {
-    lines: [`the data and its history take ${sizeText(usedBytes)} of the ${sizeText(quotaBytes)} quota`],
+    lines: [
+      `the data and its history take ${formatBytes(usedBytes)} of the ${formatBytes(quotaBytes)} quota`,
+    ],
     json: { nearQuota: { usedBytes, quotaBytes } },
     next: [findWritersAdvice()],
   };

@@ -7,12 +7,15 @@ import type { NodeLink } from '../../link/dial-node.js';
 import type { HashedCertificate } from './trust.js';
 
 /** Best effort: an agent that is too old or fails reports no files. */
-export async function caKeyFilesOn(link: NodeLink): Promise<readonly string[]> {
+export async function queryCaKeyFiles(link: NodeLink): Promise<readonly string[]> {
   return (await link.call('pki.caKeyFiles', {}).catch(() => undefined))?.paths ?? [];
 }
 
 /** Marks the certificates that `certs renew` cannot replace, with the topology key that keeps them in use. */
-export function markAdopted(row: HashedCertificate, adopted: AdoptedPki | undefined): HashedCertificate {
+export function markAdoptedCertificate(
+  row: HashedCertificate,
+  adopted: AdoptedPki | undefined,
+): HashedCertificate {
   if (adopted === undefined) return row;
   const { name, node, sha256 } = row;
   const isPrevious = (ca: 'etcd' | 'peer') =>

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { certificateLine, certificateRows } from './certificates.js';
+import { certificateExpiryLine, certificateRows } from './certificates.js';
 
 const certificate = (node: string, name: string, notAfter: string) => ({ node, name, notAfter });
 
@@ -8,7 +8,7 @@ it('names the certificate that expires first', () => {
     certificate('etcd0', 'server', '2036-12-21T08:00:00.000Z'),
     certificate('etcd1', 'peer', '2027-01-02T08:00:00.000Z'),
   ];
-  expect(certificateLine(certificates)).toBe(
+  expect(certificateExpiryLine(certificates)).toBe(
     'certificates: 2 in total; the earliest expires on 2027-01-02: peer (etcd1)',
   );
 });
@@ -18,7 +18,7 @@ it('prints a single date if all certificates expire on the same day', () => {
     certificate('etcd0', 'server', '2036-12-21T08:00:00.000Z'),
     certificate('etcd1', 'peer', '2036-12-21T09:00:00.000Z'),
   ];
-  expect(certificateLine(certificates)).toBe('certificates: all 2 expire on 2036-12-21');
+  expect(certificateExpiryLine(certificates)).toBe('certificates: all 2 expire on 2036-12-21');
 });
 
 it.each([

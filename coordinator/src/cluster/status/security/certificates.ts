@@ -1,7 +1,7 @@
 /** Reports when the cluster's certificates expire and how to renew them. This module has no side effects. */
 import { classifyExpiry, type ExpiryStatus, isDueForRenewal } from '@etcd-agent/pki';
 import { type CertificateUse, certificateUse, clientCertificateName } from '@etcd-agent/protocol';
-import type { ExitName } from '../../../base/failure.js';
+import type { ExitCodeName } from '../../../base/failure.js';
 import type { CertificateRow } from '../../../store/ca/ledger/certificate-row.js';
 
 const dayMs = 24 * 3_600_000;
@@ -71,7 +71,7 @@ export function certificateRows(certificates: readonly CertificateRow[], now: Da
   return rows.sort((a, b) => Date.parse(a.notAfter) - Date.parse(b.notAfter));
 }
 
-export function certificateExit(rows: readonly Pick<CertificateView, 'standing'>[]): ExitName {
+export function certificateExitCode(rows: readonly Pick<CertificateView, 'standing'>[]): ExitCodeName {
   if (rows.some(({ standing }) => standing === 'expired')) return 'identity';
   return rows.some(({ standing }) => standing === 'urgent') ? 'degraded' : 'ok';
 }
@@ -80,9 +80,9 @@ export function certificateExit(rows: readonly Pick<CertificateView, 'standing'>
  * Returns the commands that renew expiring certificates. If the CA certificate that etcd loaded at startup has already
  * expired, suggests `certs renew`, which also restarts etcd to load the renewed certificate.
  */
-export function renewals(rows: readonly CertificateView[]): string[] {
-  const ending = rows.filter(({ standing, renewalOverdue }) => standing !== 'good' || renewalOverdue);
-  const needed = ending.map(({ name, standing, renewedBy, replacedSerial, keptBy }) => {
+export function renewalCommands(rows: readonly CertificateView[]): string[] {
+  const expiring = rows.filter(({ standing, renewalOverdue }) => standing !== 'good' || renewalOverdue);
+  const needed = expiring.map(({ name, standing, renewedBy, replacedSerial, keptBy }) => {
     if (keptBy !== undefined) return `${renewedBy}   # after removing ${keptBy}; status lists the steps`;
     if (replacedSerial !== undefined) return `${renewedBy}   # after deploying its replacement`;
     return standing === 'expired' && certificateUse(name) === 'loaded' ? commands.current : renewedBy;
@@ -102,14 +102,14 @@ export function certificateWarnings(rows: readonly CertificateView[]): string[] 
 }
 
 function expiryWarnings(rows: readonly CertificateView[]): string[] {
-  return (['untrusted', 'expired', 'urgent', 'soon'] as const).flatMap((standing) => {
-    const of = rows.filter((row) => row.standing === standing);
+  return (['untrusted', 'expired', 'urgent', 'soon'] as const).flatMap((expiryStatus) => {
+    const of = rows.filter((row) => row.standing === expiryStatus);
     if (of.length === 0) return [];
     const names = of.map(({ node, name }) => `${name} (${node})`).join(', ');
-    if (standing === 'untrusted') return [`certificates whose CA is no longer trusted: ${names}`];
+    if (expiryStatus === 'untrusted') return [`certificates whose CA is no longer trusted: ${names}`];
     const last = Math.max(...of.map(({ daysLeft }) => daysLeft));
     return [
-      standing === 'expired'
+      expiryStatus === 'expired'
         ? `certificates that have expired: ${names}`
         : `certificates that expire within ${last + 1} ${last === 0 ? 'day' : 'days'}: ${names}`,
     ];
@@ -117,7 +117,7 @@ function expiryWarnings(rows: readonly CertificateView[]): string[] {
 }
 
 /** Returns a one-line summary of the certificate that expires first. */
-export function certificateLine(certificates: readonly CertificateRow[]): string {
+export function certificateExpiryLine(certificates: readonly CertificateRow[]): string {
   const [first, ...others] = [...certificates].sort(
     (a, b) => Date.parse(a.notAfter) - Date.parse(b.notAfter),
   );

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import { parseTopology } from '../../../store/topology/read.js';
-import { threeNodes } from '../../../testing/topologies.js';
+import { threeNodeTopology } from '../../../testing/topologies.js';
 import { type HardeningFacts, hardeningItems } from './hardening.js';
 
-const { topology } = parseTopology(threeNodes, 'c.yaml', () => '');
+const { topology } = parseTopology(threeNodeTopology, 'c.yaml', () => '');
 const cluster = { topology, nodeAddresses: nodeAddressesOf(topology) };
 const items = (facts: Partial<HardeningFacts>) =>
   hardeningItems({ cluster, adopted: undefined, certificates: [], caKeyFiles: [], ...facts });

@@ -1,8 +1,8 @@
 /** Lists what is weaker in an adopted cluster than in a bootstrapped one. This module has no side effects. */
 
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals, removeSetting } from '../../../base/advice/refusals.js';
-import { applyCommand } from '../../../base/advice/route.js';
+import { refusalAdvice, removeSettingAdvice } from '../../../base/advice/refusals.js';
+import { suggestedApplyCommand } from '../../../base/advice/route.js';
 import type { AdoptedPki } from '../../../store/ca/adopted.js';
 import { isHttp } from '../../../store/topology/addresses.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
@@ -47,8 +47,8 @@ function adoptedSwitches({ cluster: { topology }, adopted }: HardeningFacts): Ha
     nodes: [],
     what,
     next: [
-      ...(needsClientFiles ? [refusals.newClientFiles().next] : []),
-      refusals.removeSetting({ setting: `pki.adopted.${key}` }).next,
+      ...(needsClientFiles ? [refusalAdvice.newClientFiles().next] : []),
+      refusalAdvice.removeSetting({ setting: `pki.adopted.${key}` }).next,
     ],
   });
   return [
@@ -71,7 +71,7 @@ function clientCertificates({ cluster: { topology } }: HardeningFacts): Hardenin
       what: mode === 'ignore' ? 'clients need no certificate' : 'client certificates do not identify users',
       next: [
         prepareClientsAdvice({ enabled: mode === 'require' }),
-        refusals.removeSetting({ setting: id }).next,
+        refusalAdvice.removeSetting({ setting: id }).next,
       ],
     },
   ];
@@ -92,7 +92,7 @@ function sharedKeys({ adopted, certificates }: HardeningFacts): HardeningItem[] 
     .filter(({ node, sha256 }) => certificates.some((each) => each.node === node && each.sha256 === sha256))
     .map(({ node }) => node);
   if (nodes.length === 0) return [];
-  const { next } = refusals.removeSetting({ setting: 'pki.adopted.keepCertificates' });
+  const { next } = refusalAdvice.removeSetting({ setting: 'pki.adopted.keepCertificates' });
   return [
     {
       id: 'sharedKey',
@@ -122,7 +122,7 @@ function plaintextURLs({ cluster: { nodeAddresses } }: HardeningFacts): Hardenin
     id: `etcd.${key}`,
     nodes: nodeAddresses.filter(has).map(({ name }) => name),
     what,
-    next: [...before, refusals.removeSetting({ setting: key }).next],
+    next: [...before, refusalAdvice.removeSetting({ setting: key }).next],
   });
   const clientFiles = [
     `${coordinator()} certs client NAME --out DIR   # for each http application; deploy the files and switch it to https`,
@@ -190,6 +190,6 @@ function caKeysOnHostsAdvice(): string {
 
 function turnOffV2Advice({ isOnByDefault }: { readonly isOnByDefault: boolean }): string {
   return isOnByDefault
-    ? `set enable-v2: false in etcd.options, then: ${applyCommand()}`
-    : removeSetting('etcd.options.enable-v2');
+    ? `set enable-v2: false in etcd.options, then: ${suggestedApplyCommand()}`
+    : removeSettingAdvice('etcd.options.enable-v2');
 }

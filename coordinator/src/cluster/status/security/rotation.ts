@@ -1,5 +1,9 @@
 /** Describes a CA rotation for `status`. This module has no side effects. */
-import { authoritiesOf, type RotationStage, stageOf } from '../../../store/ca/plan/rotation-stages.js';
+import {
+  type RotationStage,
+  rotatedAuthorities,
+  rotationStageOf,
+} from '../../../store/ca/plan/rotation-stages.js';
 import { rotationAdvice } from '../../../store/ca/rotation-record.js';
 import type { RotationRecord } from '../../../store/state/records.js';
 
@@ -17,11 +21,11 @@ const remainingWork: Readonly<Record<RotationStage, string>> = {
   aborting: 'the rollback to the previous CAs is incomplete',
 };
 
-export function rotationLines(rotation: RotationRecord | undefined): readonly string[] {
+export function caRotationLines(rotation: RotationRecord | undefined): readonly string[] {
   if (rotation === undefined) return [];
-  const stage = stageOf(rotation);
+  const stage = rotationStageOf(rotation);
   return [
-    `CA rotation (${authoritiesOf(rotation).join(', ')}), stage ${stage}: ${remainingWork[stage]}`,
+    `CA rotation (${rotatedAuthorities(rotation).join(', ')}), stage ${stage}: ${remainingWork[stage]}`,
     ...(rotation.stolen ? ['a compromised CA may be trusted until the rotation has finished'] : []),
   ];
 }
@@ -30,6 +34,8 @@ export function rotationLines(rotation: RotationRecord | undefined): readonly st
  * Returns the command that resumes an unfinished CA rotation, unless the rotation is just waiting for applications to
  * get new certificates.
  */
-export function resumeRotation(rotation: RotationRecord | undefined): string[] {
-  return rotation === undefined || stageOf(rotation) === 'overlapping' ? [] : [rotationAdvice(rotation).next];
+export function resumeCaRotationAdvice(rotation: RotationRecord | undefined): string[] {
+  return rotation === undefined || rotationStageOf(rotation) === 'overlapping'
+    ? []
+    : [rotationAdvice(rotation).next];
 }

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { nodeAddresses } from '../../../testing/situations.js';
-import { refuseApparentLoss } from '../../members/plan/tls-failure.js';
+import { refuseApparentQuorumLoss } from '../../members/plan/tls-failure.js';
 import { clusterStatus } from '../cluster-status.js';
-import type { StatusFacts } from '../gather.js';
-import { diagnoseTrust, type TrustFacts } from './trust.js';
+import type { ClusterStatusInputs } from '../gather.js';
+import { diagnoseTlsTrust, type TlsTrustInputs } from './trust.js';
 
 const members = (kinds: string) =>
   kinds.split(' ').map((kind, at) => ({
@@ -20,8 +20,8 @@ const row = (name: string, sha256: string, notBefore = '2020', notAfter = '2040'
   notAfter,
 });
 const current = row('etcd CA', 'current');
-const diagnose = (kinds: string, facts: Partial<TrustFacts> = {}) =>
-  diagnoseTrust({
+const diagnose = (kinds: string, facts: Partial<TlsTrustInputs> = {}) =>
+  diagnoseTlsTrust({
     members: members(kinds),
     reported: [current],
     known: [current],
@@ -46,8 +46,8 @@ test.each([
 );
 
 test('a TLS error blocks the recover command, unless it comes from a node that is abandoned with --without', () => {
-  expect(() => refuseApparentLoss(members('leaderless tls down'))).toThrow('TLS');
-  expect(() => refuseApparentLoss(members('leaderless tls down'), ['n1', 'n2'])).not.toThrow();
+  expect(() => refuseApparentQuorumLoss(members('leaderless tls down'))).toThrow('TLS');
+  expect(() => refuseApparentQuorumLoss(members('leaderless tls down'), ['n1', 'n2'])).not.toThrow();
 });
 
 test('if members have no leader and a peer certificate has expired, the diagnosis blames TLS and suggests certs renew', () => {
@@ -102,7 +102,7 @@ test('without a member list, removed members do not count as voters', () => {
     },
     certificates: [],
     knownCas: [],
-  } as unknown as StatusFacts);
+  } as unknown as ClusterStatusInputs);
   expect(status.quorum).toEqual({ voters: 1, healthy: 0, tolerates: 0 });
   expect(status.members.map(({ name }) => name)).toEqual(['n0']);
 });

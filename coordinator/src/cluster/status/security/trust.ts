@@ -2,17 +2,17 @@
 
 import { caNames } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import { applyCommand } from '../../../base/advice/route.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { suggestedApplyCommand } from '../../../base/advice/route.js';
 import type { CertificateRow } from '../../../store/ca/ledger/certificate-row.js';
 import type { RotationRecord } from '../../../store/state/records.js';
-import { type Contact, tlsHidesQuorum } from '../../members/plan/tls-failure.js';
-import { resumeRotation } from './rotation.js';
+import { isQuorumMaskedByTlsErrors, type MemberConnectivity } from '../../members/plan/tls-failure.js';
+import { resumeCaRotationAdvice } from './rotation.js';
 
 export type HashedCertificate = CertificateRow & { readonly sha256: string };
 
-export interface TrustFacts {
-  readonly members: readonly Contact[];
+export interface TlsTrustInputs {
+  readonly members: readonly MemberConnectivity[];
   /** The certificates and CAs reported by the nodes. Reports from removed nodes are excluded. */
   readonly reported: readonly HashedCertificate[];
   /** All CA certificates in the state directory. If several share a name, the one used for signing comes first. */
@@ -24,7 +24,7 @@ export interface TrustFacts {
   readonly at: Date;
 }
 
-export interface Trust {
+export interface TlsTrustDiagnosis {
   readonly tlsFailures: readonly { readonly node: string; readonly reason: string }[];
   readonly hidesQuorum: boolean;
   /** Whether the CAs were renewed or rotated from another copy of the state directory. */
@@ -41,7 +41,7 @@ const authorities = Object.values(caNames);
 /** The certificates that a member's peer connections depend on. */
 const peerCertificates = ['peer', caNames.peer.current, caNames.peer.loaded];
 
-export function diagnoseTrust(facts: TrustFacts): Trust {
+export function diagnoseTlsTrust(facts: TlsTrustInputs): TlsTrustDiagnosis {
   const members = facts.members.map((member) => ({
     ...member,
     tlsError: member.tlsError ?? peerError(member, facts),
@@ -49,12 +49,17 @@ export function diagnoseTrust(facts: TrustFacts): Trust {
   const tlsFailures = members.flatMap(({ node, tlsError: reason }) =>
     reason === undefined ? [] : [{ node, reason }],
   );
-  const found = { tlsFailures, hidesQuorum: tlsHidesQuorum(members) };
+  const found = { tlsFailures, hidesQuorum: isQuorumMaskedByTlsErrors(members) };
   // Skip the CA comparison during a rotation, because the CAs on the nodes are expected to differ from those in the
   // state directory.
   const isSettled = facts.rotation === undefined;
   if (facts.agentCaOutdated || (isSettled && authorities.some((ca) => isSuperseded(ca, facts))))
-    return { ...found, stateOutdated: true, stale: [], next: refusals.stateCaOutdated().next.split('\n') };
+    return {
+      ...found,
+      stateOutdated: true,
+      stale: [],
+      next: refusalAdvice.stateCaOutdated().next.split('\n'),
+    };
   const stale = isSettled ? staleTrust(facts) : [];
   const needsRemedy = tlsFailures.length > 0 || stale.some(({ installed }) => installed);
   return { ...found, stateOutdated: false, stale, next: needsRemedy ? remedy(facts) : [] };
@@ -64,7 +69,10 @@ export function diagnoseTrust(facts: TrustFacts): Trust {
  * Returns an error message if an unhealthy member's peer certificate or peer CA has expired. The coordinator cannot
  * test a peer connection because it has no peer certificate, so it relies on the expiry dates that the agents report.
  */
-function peerError({ node, answers, healthy }: Contact, { reported, at }: TrustFacts): string | undefined {
+function peerError(
+  { node, answers, healthy }: MemberConnectivity,
+  { reported, at }: TlsTrustInputs,
+): string | undefined {
   if (healthy || !answers) return undefined;
   const expired = reported.find(
     (row) => row.node === node && peerCertificates.includes(row.name) && isExpired(row, at),
@@ -78,7 +86,7 @@ function peerError({ node, answers, healthy }: Contact, { reported, at }: TrustF
  */
 function isSuperseded(
   ca: (typeof authorities)[number],
-  { reported, known, members, at }: TrustFacts,
+  { reported, known, members, at }: TlsTrustInputs,
 ): boolean {
   const own = known.find(({ name }) => name === ca.current);
   const current = reported.filter(({ name }) => name === ca.current);
@@ -86,11 +94,11 @@ function isSuperseded(
   return (
     reported.some((row) => row.name === ca.previous && isAmong(known, row)) ||
     current.some(({ notBefore = '' }) => Date.parse(notBefore) > Date.parse(own.notBefore ?? '')) ||
-    (ca === caNames.etcd && current.length > 0 && tlsHidesQuorum(members))
+    (ca === caNames.etcd && current.length > 0 && isQuorumMaskedByTlsErrors(members))
   );
 }
 
-function staleTrust({ reported, known }: TrustFacts): Trust['stale'] {
+function staleTrust({ reported, known }: TlsTrustInputs): TlsTrustDiagnosis['stale'] {
   const unknown = reported.filter((row) => !isAmong(known, row));
   return [...new Set(unknown.map(({ node }) => node))].flatMap((node) =>
     authorities.flatMap((ca) => {
@@ -101,8 +109,8 @@ function staleTrust({ reported, known }: TrustFacts): Trust['stale'] {
   );
 }
 
-function remedy({ rotation, operatorRevoked, known, at }: TrustFacts): string[] {
-  const resume = resumeRotation(rotation);
+function remedy({ rotation, operatorRevoked, known, at }: TlsTrustInputs): string[] {
+  const resume = resumeCaRotationAdvice(rotation);
   if (resume.length > 0) return resume;
   if (operatorRevoked)
     return [
@@ -111,7 +119,7 @@ function remedy({ rotation, operatorRevoked, known, at }: TrustFacts): string[] 
   const ownCaExpired = known.some((row) => row.isOwn && isExpired(row, at));
   return [
     ...(ownCaExpired
-      ? [`configure a renewed CA certificate under pki in the topology, then: ${applyCommand()}`]
+      ? [`configure a renewed CA certificate under pki in the topology, then: ${suggestedApplyCommand()}`]
       : []),
     `${coordinator()} certs renew`,
   ];
@@ -126,9 +134,9 @@ function isExpired({ notAfter }: CertificateRow, at: Date): boolean {
 }
 
 /** Returns the commands that fix a certificate problem affecting `node`, or undefined if there is no such problem. */
-export function remedyFor(
+export function certificateRemedy(
   node: string,
-  { hidesQuorum, tlsFailures, stale, next }: Trust,
+  { hidesQuorum, tlsFailures, stale, next }: TlsTrustDiagnosis,
 ): readonly string[] | undefined {
   const affected = [...tlsFailures, ...stale.filter(({ installed }) => installed)];
   return hidesQuorum || affected.some((each) => each.node === node) ? next : undefined;

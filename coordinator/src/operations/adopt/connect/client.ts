@@ -1,29 +1,29 @@
 /** Opens read-only connections to the members of a cluster that this coordinator does not manage. */
 import { get as getHttp } from 'node:http';
 import { get as getHttps } from 'node:https';
-import { connectForeign, type ForeignClient } from '@etcd-agent/etcd';
-import { grpcStream, openGrpc } from '@etcd-agent/platform';
+import { connectForeignEtcd, type ForeignEtcdClient } from '@etcd-agent/etcd';
+import { grpcStream, openGrpcClient } from '@etcd-agent/platform';
 import type { ForeignConnection } from './connection.js';
 
 type Credentials = Omit<ForeignConnection, 'endpoints'>;
 
 /** Large enough for a page of keys with their values, or for a listing of the v2 store. */
-const answerBytesMax = 64 * 1024 * 1024;
+const responseBytesMax = 64 * 1024 * 1024;
 
 /** Starts connecting to one endpoint. The client does not reconnect, and the caller must close it. */
-export function openForeign(
+export function openForeignClient(
   endpoint: string,
   { tls, login }: Credentials,
   deadlineMs = 10_000,
-): ForeignClient {
-  const channel = openGrpc({ endpoint, ...tls, answerBytesMax });
-  return connectForeign({ endpoint, login, deadlineMs }, channel, (call, signal) =>
+): ForeignEtcdClient {
+  const channel = openGrpcClient({ endpoint, ...tls, responseBytesMax });
+  return connectForeignEtcd({ endpoint, login, deadlineMs }, channel, (call, signal) =>
     grpcStream({ endpoint, ...tls, ...call }, signal),
   );
 }
 
 /** Sends a GET request, for example for /version or /metrics. Rejects if there is no complete response in time. */
-export function getForeign(
+export function httpGetForeignEndpoint(
   url: string,
   { tls }: Credentials,
   deadlineMs = 10_000,
@@ -32,17 +32,17 @@ export function getForeign(
     const chunks: Buffer[] = [];
     let bytes = 0;
     const options = { ...tls, agent: false, signal: AbortSignal.timeout(deadlineMs) } as const;
-    const request = (url.startsWith('https:') ? getHttps : getHttp)(url, options, (answer) => {
-      answer.on('data', (chunk: Buffer) => {
+    const request = (url.startsWith('https:') ? getHttps : getHttp)(url, options, (response) => {
+      response.on('data', (chunk: Buffer) => {
         bytes += chunk.length;
-        if (bytes > answerBytesMax)
-          request.destroy(new Error(`the response exceeds ${answerBytesMax} bytes`));
+        if (bytes > responseBytesMax)
+          request.destroy(new Error(`the response exceeds ${responseBytesMax} bytes`));
         else chunks.push(chunk);
       });
-      answer.on('end', () =>
-        resolve({ status: answer.statusCode ?? 0, body: Buffer.concat(chunks).toString() }),
+      response.on('end', () =>
+        resolve({ status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() }),
       );
-      answer.on('error', reject);
+      response.on('error', reject);
     });
     request.on('error', reject);
   });
@@ -66,10 +66,15 @@ export async function readV2Store(
   const count = (nodes: readonly V2Node[] = []): number =>
     nodes.reduce((sum, each) => sum + Math.max(1, count(each.nodes)), 0);
   try {
-    const { status, body } = await getForeign(`${endpoint}/v2/keys/?recursive=true`, credentials, deadlineMs);
+    const { status, body } = await httpGetForeignEndpoint(
+      `${endpoint}/v2/keys/?recursive=true`,
+      credentials,
+      deadlineMs,
+    );
     if (status === 404) {
       // A peer port can serve the v3 API, but never the v2 API. Only peer ports serve /members.
-      const isPeer = (await getForeign(`${endpoint}/members`, credentials, deadlineMs)).status === 200;
+      const isPeer =
+        (await httpGetForeignEndpoint(`${endpoint}/members`, credentials, deadlineMs)).status === 200;
       return isPeer ? { kind: 'unknown', reason: 'the endpoint is a peer URL' } : { kind: 'disabled' };
     }
     if (status !== 200) return { kind: 'unknown', reason: `HTTP status ${status}` };

@@ -1,11 +1,11 @@
 import { inspect } from 'node:util';
 import { expect, it } from 'vitest';
 import type { Failure } from '../../../base/failure.js';
-import { type ForeignOptions, resolveConnection } from './connection.js';
+import { type ForeignClusterOptions, resolveForeignConnection } from './connection.js';
 
 it('--endpoints overrides ETCDCTL_ENDPOINTS, and the endpoints are normalized and deduplicated', async () => {
   const env = { ETCDCTL_ENDPOINTS: 'http://other:1' };
-  const { endpoints } = await resolveConnection(
+  const { endpoints } = await resolveForeignConnection(
     { endpoints: 'A:2379, https://[::1]:443/,http://a:2379' },
     env,
     undefined,
@@ -20,13 +20,13 @@ it.each([
 ])(
   'with the environment %j, the password is read but never appears in the serialized connection',
   async (env, password) => {
-    const connection = await resolveConnection({ endpoints: 'a:1' }, env, async () => 'hunter2 typed');
+    const connection = await resolveForeignConnection({ endpoints: 'a:1' }, env, async () => 'hunter2 typed');
     expect([connection.login?.name, connection.login?.password()]).toEqual(['ann', password]);
     expect(inspect(connection) + JSON.stringify(connection)).not.toContain('hunter2');
   },
 );
 
-it.each<ForeignOptions>([
+it.each<ForeignClusterOptions>([
   { endpoints: '' },
   { endpoints: 'a' },
   { endpoints: 'unix://a:1' },
@@ -39,7 +39,7 @@ it.each<ForeignOptions>([
   { cacert: import.meta.filename },
   { cacert: '/nonexistent' },
 ])('the connection options %j are a usage error that reveals no password', async (options) => {
-  const { parts } = (await resolveConnection({ endpoints: 'a:1', ...options }, {}, undefined).catch(
+  const { parts } = (await resolveForeignConnection({ endpoints: 'a:1', ...options }, {}, undefined).catch(
     (error) => error,
   )) as Failure;
   expect(parts.exit).toBe('usage');

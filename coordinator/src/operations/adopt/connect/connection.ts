@@ -7,7 +7,7 @@ import type { Login } from '@etcd-agent/etcd';
 import { Failure } from '../../../base/failure.js';
 
 /** The command-line options. Each one takes precedence over its ETCDCTL_* variable. */
-export interface ForeignOptions {
+export interface ForeignClusterOptions {
   readonly endpoints?: string | undefined;
   readonly cacert?: string | undefined;
   readonly cert?: string | undefined;
@@ -26,11 +26,11 @@ export interface ForeignConnection {
   readonly login?: Login;
 }
 
-/** Throws a usage Failure for invalid input. `askPassword` is undefined if there is no terminal. */
-export async function resolveConnection(
-  options: ForeignOptions,
+/** Throws a usage Failure for invalid input. `promptPassword` is undefined if there is no terminal. */
+export async function resolveForeignConnection(
+  options: ForeignClusterOptions,
   env: Readonly<Record<string, string | undefined>>,
-  askPassword: ((prompt: string) => Promise<string>) | undefined,
+  promptPassword: ((prompt: string) => Promise<string>) | undefined,
 ): Promise<ForeignConnection> {
   if (options.password !== undefined || options.user?.includes(':'))
     throw usage(`a password on the command line is visible to other users; ${passwordSources}`);
@@ -45,7 +45,7 @@ export async function resolveConnection(
   const tls = await readTls(setting('cacert'), setting('cert'), setting('key'));
   const scheme = Object.keys(tls).length > 0 ? 'https' : 'http';
   const endpoints = listed.map((text) => {
-    const endpoint = endpointOf(text.includes('://') ? text : `${scheme}://${text}`);
+    const endpoint = normalizeEndpoint(text.includes('://') ? text : `${scheme}://${text}`);
     if (endpoint !== undefined) return endpoint;
     const shown = text.includes('@') ? 'an endpoint with a user name' : JSON.stringify(text);
     throw usage(`${shown} is not a valid endpoint; expected http://HOST:PORT or https://HOST:PORT`);
@@ -60,14 +60,14 @@ export async function resolveConnection(
   if (name === '') throw usage('the user name is empty');
   const password =
     options.passwordFile === undefined
-      ? env.ETCDCTL_PASSWORD || rest.join(':') || (await askPassword?.(`Password for ${name}: `))
+      ? env.ETCDCTL_PASSWORD || rest.join(':') || (await promptPassword?.(`Password for ${name}: `))
       : (await readOption('--password-file', options.passwordFile)).split(/\r?\n/, 1)[0];
   if (!password) throw usage(`no password was given for user ${name}; ${passwordSources}`);
   return { ...connection, login: { name, password: () => password } };
 }
 
 /** Normalizes an http or https URL to `scheme://host:port`. Returns undefined for anything else, or without a port. */
-export function endpointOf(text: string): string | undefined {
+export function normalizeEndpoint(text: string): string | undefined {
   const port = Number(/^https?:\/\/[^/?#@\s]+:(\d+)\/?$/i.exec(text)?.[1] ?? 0);
   if (port === 0 || !URL.canParse(text)) return undefined;
   const { protocol, hostname } = new URL(text);

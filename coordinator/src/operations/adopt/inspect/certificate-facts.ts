@@ -3,7 +3,7 @@ import { certificateName, classifyExpiry, isIssuedBy, PkiError, readCertificate 
 import type { CertificateFacts } from './plan/facts.js';
 
 /** Summarizes a certificate, or returns null if it cannot be parsed. `authorities` are the known CAs, as PEM. */
-export function certificateFacts(
+export function summarizeCertificate(
   pem: string,
   authorities: readonly string[],
   now: Date,

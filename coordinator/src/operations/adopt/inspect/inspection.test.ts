@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { parseTopology } from '../../../store/topology/read.js';
-import { factsOf, layouts } from '../../../testing/inspected-layouts.js';
+import { inspectedLayouts, inspectionOfLayout } from '../../../testing/inspected-layouts.js';
 import { draftTopology } from './plan/draft-topology.js';
-import type { EtcdFacts, Facts } from './plan/facts.js';
+import type { EtcdFacts, InspectionFacts } from './plan/facts.js';
 import { planInspection } from './plan/plan-inspection.js';
 import { renderTopology } from './topology-file.js';
 
-const ids = (facts: Facts) => [...new Set(planInspection(facts).findings.map(({ id }) => id))];
+const ids = (facts: InspectionFacts) => [...new Set(planInspection(facts).findings.map(({ id }) => id))];
 
-function written(facts: Facts) {
+function written(facts: InspectionFacts) {
   const draft = draftTopology(facts, planInspection(facts).members, 'found');
   const text = renderTopology(draft, facts.clusterId);
   return {
@@ -43,10 +43,10 @@ describe('inspecting common etcd installations', () => {
   ] as const)(
     'a %s installation yields the expected findings, exit status and a valid topology',
     (name, exit, expected) => {
-      const facts = factsOf(layouts[name]);
+      const facts = inspectionOfLayout(inspectedLayouts[name]);
       expect(ids(facts)).toEqual(expected);
       expect(planInspection(facts).exit).toBe(exit);
-      expect(written(facts).etcd.dataDir).toBe(layouts[name].dataDir);
+      expect(written(facts).etcd.dataDir).toBe(inspectedLayouts[name].dataDir);
       expect(written({ ...facts, hosts: [] }).nodes.map(({ address }) => address)).toEqual([
         '10.0.0.1',
         '10.0.0.2',
@@ -56,7 +56,7 @@ describe('inspecting common etcd installations', () => {
   );
 
   it('the draft topology keeps timings, quota, options and certificate names, and lists the settings that it omits', () => {
-    const runbook = written(factsOf(layouts.runbook));
+    const runbook = written(inspectionOfLayout(inspectedLayouts.runbook));
     expect(runbook.etcd).toMatchObject({
       heartbeatInterval: 500,
       plaintext: { listenClient: ['127.0.0.1'] },
@@ -64,13 +64,13 @@ describe('inspecting common etcd installations', () => {
     expect(runbook.nodes[0]).toEqual({ name: 'etcd0', address: '10.0.0.1', dns: ['etcd.example.org'] });
     expect(runbook.omitted).toContain('ETCD_AUTO_TLS');
     expect(runbook.text).toMatch(/^#.*\/etc\/etcd\/etcd-root-ca-key.pem/m);
-    expect(written(factsOf(layouts.kubespray)).etcd).toMatchObject({
+    expect(written(inspectionOfLayout(inspectedLayouts.kubespray)).etcd).toMatchObject({
       heartbeatInterval: 100,
       autoCompactionRetention: '8',
       options: { ETCD_METRICS: 'basic' },
     });
-    expect(written(factsOf(layouts.pigsty)).etcd.quotaBackendBytes).toBe(16 * 1024 ** 3);
-    expect(written(factsOf(layouts.kubeadm)).omitted).toContain('INITIAL_CORRUPT_CHECK');
+    expect(written(inspectionOfLayout(inspectedLayouts.pigsty)).etcd.quotaBackendBytes).toBe(16 * 1024 ** 3);
+    expect(written(inspectionOfLayout(inspectedLayouts.kubeadm)).omitted).toContain('INITIAL_CORRUPT_CHECK');
   });
 
   it.each([
@@ -81,21 +81,24 @@ describe('inspecting common etcd installations', () => {
   ])(
     'the draft topology has both the auto-compaction mode and retention, or neither, for %j',
     (settings, expected) => {
-      const { etcd } = written(factsOf({ ...layouts.debian, settings }));
+      const { etcd } = written(inspectionOfLayout({ ...inspectedLayouts.debian, settings }));
       expect([etcd.autoCompactionMode, etcd.autoCompactionRetention]).toEqual(expected);
     },
   );
 
   it('the draft topology omits a WAL directory that lies inside the data directory', () => {
     const { etcd, omitted } = written(
-      factsOf({ ...layouts.debian, settings: { ETCD_WAL_DIR: '/var/lib/etcd/default/member/wal' } }),
+      inspectionOfLayout({
+        ...inspectedLayouts.debian,
+        settings: { ETCD_WAL_DIR: '/var/lib/etcd/default/member/wal' },
+      }),
     );
     expect([etcd.dataDir, etcd.walDir]).toEqual(['/var/lib/etcd/default', undefined]);
     expect(omitted).toContain('walDir');
   });
 
   it('values that are invalid in a topology are listed as omitted instead of being written to the draft', () => {
-    const facts = factsOf({
+    const facts = inspectionOfLayout({
       version: '3.5.16',
       dataDir: '/my data',
       settings: { ETCD_QUOTA_BACKEND_BYTES: '99999999999' },
@@ -111,7 +114,7 @@ describe('inspecting common etcd installations', () => {
 });
 
 describe('problems in an otherwise healthy cluster', () => {
-  const baseline = factsOf(layouts.kubeadm);
+  const baseline = inspectionOfLayout(inspectedLayouts.kubeadm);
   const etcd = baseline.hosts[0]!.etcds[0]!;
   const withEtcds = (...changes: Partial<EtcdFacts>[]) => ({
     hosts: first(baseline.hosts, { etcds: changes.map((change) => ({ ...etcd, ...change })) }),
@@ -124,7 +127,7 @@ describe('problems in an otherwise healthy cluster', () => {
     error: { kind: 'unreachable', reason: 'refused' },
   } as const;
 
-  it.each<[string, Partial<Facts>]>([
+  it.each<[string, Partial<InspectionFacts>]>([
     ['severalEtcds', withEtcds({ pid: 8, wal: otherWal, settings: [] }, {})],
     ['hostInOtherCluster', withEtcds({ wal: otherWal })],
     ['etcdNotRunning', withEtcds()],
@@ -170,8 +173,8 @@ describe('problems in an otherwise healthy cluster', () => {
         }),
       },
     ],
-    ['versionUnsafe', factsOf({ ...layouts.kubeadm, version: '3.5.2' })],
-    ['versionUnsupported', factsOf({ ...layouts.kubeadm, version: '3.2.15' })],
+    ['versionUnsafe', inspectionOfLayout({ ...inspectedLayouts.kubeadm, version: '3.5.2' })],
+    ['versionUnsupported', inspectionOfLayout({ ...inspectedLayouts.kubeadm, version: '3.2.15' })],
   ])('a cluster with the problem %s gets that finding and no other', (id, change) => {
     expect(ids({ ...baseline, ...change }).filter((each) => !ids(baseline).includes(each))).toEqual([id]);
   });
@@ -202,14 +205,17 @@ describe('problems in an otherwise healthy cluster', () => {
   });
 
   it('reports quorum loss only if no voter answers a linearizable read', () => {
-    const silent: Facts['endpoints'] = baseline.endpoints.map((each) => ({ ...each, ...down }));
-    expect(planInspection({ ...baseline, endpoints: first(silent, baseline.endpoints[0]!) }).exit).toBe(
+    const unreachable: InspectionFacts['endpoints'] = baseline.endpoints.map((each) => ({
+      ...each,
+      ...down,
+    }));
+    expect(planInspection({ ...baseline, endpoints: first(unreachable, baseline.endpoints[0]!) }).exit).toBe(
       'degraded',
     );
     expect(
       planInspection({
         ...baseline,
-        endpoints: first(silent, { ...baseline.endpoints[0]!, isHealthy: false }),
+        endpoints: first(unreachable, { ...baseline.endpoints[0]!, isHealthy: false }),
       }).exit,
     ).toBe('noQuorum');
   });

@@ -1,14 +1,14 @@
 /** Observes a cluster as an ordinary client: the given endpoints first, then the URLs in the member list. */
 import { type Alarm, EtcdError, isAtLeast, memberIdFromUint64, parseEtcdVersion } from '@etcd-agent/etcd';
 import { splitCertificates } from '@etcd-agent/pki';
-import { probeAnonymous } from '@etcd-agent/platform';
-import { ifExpiredWithoutState, refusals } from '../../../base/advice/refusals.js';
+import { probeAnonymousTls } from '@etcd-agent/platform';
+import { expiredWithoutStateAdvice, refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
-import { getForeign, openForeign, readV2Store } from '../connect/client.js';
-import { endpointOf, type ForeignConnection } from '../connect/connection.js';
-import { certificateFacts } from './certificate-facts.js';
-import type { ClusterFacts, EndpointFacts, PortFacts } from './plan/facts.js';
-import { addressOf, isLocalOnly } from './plan/match-members.js';
+import { httpGetForeignEndpoint, openForeignClient, readV2Store } from '../connect/client.js';
+import { type ForeignConnection, normalizeEndpoint } from '../connect/connection.js';
+import { summarizeCertificate } from './certificate-facts.js';
+import type { ClusterFacts, EndpointFacts, TlsPortFacts } from './plan/facts.js';
+import { isLocalOnlyUrl, parseHostPort } from './plan/match-members.js';
 
 /** Throws Failure if no given endpoint returns the member list, or if the password is wrong. */
 export async function observeCluster(
@@ -22,9 +22,12 @@ export async function observeCluster(
 
   // An advertised loopback URL means this host, which is the member's host only if the whole cluster is local.
   const isLocal =
-    members.every(({ peerURLs }) => peerURLs.every(isLocalOnly)) && connection.endpoints.some(isLocalOnly);
+    members.every(({ peerURLs }) => peerURLs.every(isLocalOnlyUrl)) &&
+    connection.endpoints.some(isLocalOnlyUrl);
   const usable = (urls: readonly string[]) =>
-    [...new Set(urls.flatMap((url) => endpointOf(url) ?? []))].filter((url) => isLocal || !isLocalOnly(url));
+    [...new Set(urls.flatMap((url) => normalizeEndpoint(url) ?? []))].filter(
+      (url) => isLocal || !isLocalOnlyUrl(url),
+    );
   // Never send a password in plaintext unless the operator already chose to.
   const mayUseHttp =
     connection.login === undefined || connection.endpoints.some((url) => url.startsWith('http:'));
@@ -45,7 +48,7 @@ export async function observeCluster(
   const own = endpoints.filter((each) => each.clusterId === clusterId);
   const best =
     own.find((each) => each.isHealthy && each.members !== null) ?? own.find((each) => each.members !== null)!;
-  const client = openForeign(best.url, connection, timeoutMs);
+  const client = openForeignClient(best.url, connection, timeoutMs);
   // The alarm list goes through raft, so it is requested only from versions whose status does not include alarms.
   const reporting = own.filter(({ status }) =>
     isAtLeast(parseEtcdVersion(status?.version ?? '') ?? parseEtcdVersion('0.0.0')!, '3.4.0'),
@@ -105,8 +108,14 @@ function chooseCluster(given: readonly EndpointFacts[]): Pick<ClusterFacts, 'clu
     });
   if (has('permissionDenied')) throw new Failure({ exit: 'identity', what, where, ...inspectDeniedAdvice() });
   if (has('tls')) {
-    const { cause, next } = refusals.inspectTlsFails();
-    throw new Failure({ exit: 'identity', what, where, cause, next: `${next}\n${ifExpiredWithoutState}` });
+    const { cause, next } = refusalAdvice.inspectTlsFails();
+    throw new Failure({
+      exit: 'identity',
+      what,
+      where,
+      cause,
+      next: `${next}\n${expiredWithoutStateAdvice}`,
+    });
   }
   throw new Failure({
     exit: 'unreachable',
@@ -114,15 +123,21 @@ function chooseCluster(given: readonly EndpointFacts[]): Pick<ClusterFacts, 'clu
     where,
     cause:
       'etcd is down, the URL is not the client URL of a voter, or the port requires TLS or a client certificate',
-    next: `check the same options with: etcdctl member list\n${ifExpiredWithoutState}`,
+    next: `check the same options with: etcdctl member list\n${expiredWithoutStateAdvice}`,
   });
 }
 
-async function observePort(url: string, { tls }: ForeignConnection, timeoutMs: number): Promise<PortFacts> {
-  const { host, port } = addressOf(url)!;
-  const { certificate, clientCertificate } = await probeAnonymous(host, port, timeoutMs);
+async function observePort(
+  url: string,
+  { tls }: ForeignConnection,
+  timeoutMs: number,
+): Promise<TlsPortFacts> {
+  const { host, port } = parseHostPort(url)!;
+  const { certificate, clientCertificate } = await probeAnonymousTls(host, port, timeoutMs);
   const facts =
-    certificate === undefined ? null : certificateFacts(certificate, knownAuthorities(tls.ca), new Date());
+    certificate === undefined
+      ? null
+      : summarizeCertificate(certificate, knownAuthorities(tls.ca), new Date());
   return { url, certificate: facts, clientCertificate };
 }
 
@@ -168,9 +183,9 @@ async function observeEndpoint(
   connection: ForeignConnection,
   timeoutMs: number,
 ): Promise<EndpointFacts> {
-  const client = openForeign(url, connection, timeoutMs);
+  const client = openForeignClient(url, connection, timeoutMs);
   const text = (path: string) =>
-    getForeign(url + path, connection, timeoutMs).then(
+    httpGetForeignEndpoint(url + path, connection, timeoutMs).then(
       ({ body }) => body,
       () => '',
     );

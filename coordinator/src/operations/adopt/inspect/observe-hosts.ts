@@ -5,14 +5,18 @@ import type { HostInspection } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { askAgents } from '../../../cluster/agents/ask-agents.js';
-import { type Reached, reachAll } from '../../../cluster/link/connect.js';
-import { readToken } from '../../../cluster/link/join-tokens.js';
-import { readNode } from '../../../cluster/link/node-records.js';
-import { credentialsOf, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
+import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { type AgentConnections, connectToNodes } from '../../../cluster/link/connect.js';
+import { readJoinToken } from '../../../cluster/link/join-tokens.js';
+import { readNodeRecord } from '../../../cluster/link/node-records.js';
+import {
+  clusterLinkCredentials,
+  openCluster,
+  readClusterRecord,
+} from '../../../cluster/record/open-cluster.js';
 import { canonicalAddress } from '../../../store/topology/addresses.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import { certificateFacts } from './certificate-facts.js';
+import { summarizeCertificate } from './certificate-facts.js';
 import type { EtcdFacts, HostFacts } from './plan/facts.js';
 
 export type HostsObservation =
@@ -35,42 +39,42 @@ export async function observeHosts({ stateDir, progress }: CommandContext): Prom
   if ((await readClusterRecord(state)) !== undefined)
     return { kind: 'skipped', why: `${stateDir} belongs to the bootstrapped cluster ${topology.name}` };
   const records = await Promise.all(
-    nodeAddresses.flatMap(({ name }) => [readNode(state, name), readToken(state, name)]),
+    nodeAddresses.flatMap(({ name }) => [readNodeRecord(state, name), readJoinToken(state, name)]),
   );
   if (records.every((record) => record === undefined))
     return { kind: 'skipped', why: `${stateDir} has no agents yet` };
 
-  const credentials = await credentialsOf(cluster);
-  const reached = await state.whileLocked('coordinator adopt inspect', () =>
+  const credentials = await clusterLinkCredentials(cluster);
+  const connections = await state.whileLocked('coordinator adopt inspect', () =>
     progress.phase('Connect to the agents', () =>
-      reachAll(nodeAddresses, { state, cluster: topology.name, credentials, mayEnrol: true }),
+      connectToNodes(nodeAddresses, { state, cluster: topology.name, credentials, mayEnrol: true }),
     ),
   );
-  const hosts = await inspectHosts(nodeAddresses, reached).finally(() => {
-    for (const link of reached.links) link.close();
+  const hosts = await inspectHosts(nodeAddresses, connections).finally(() => {
+    for (const link of connections.links) link.close();
   });
   return { kind: 'asked', cluster: topology.name, hosts };
 }
 
 export async function inspectHosts(
   nodeAddresses: readonly NodeAddress[],
-  reached: Reached,
+  connections: AgentConnections,
 ): Promise<HostFacts[]> {
-  const { answered, silent } = await askAgents(reached, (link) =>
+  const { answered, silent } = await queryAgents(connections, (link) =>
     ignoreUnknownMethod(link.call('adopt.inspect', {})),
   );
   return nodeAddresses.map(({ name, peerAddress, peerPort, agentPort }) => {
-    const answer = answered.find(({ nodeAddress }) => nodeAddress.name === name)?.value;
+    const response = answered.find(({ nodeAddress }) => nodeAddress.name === name)?.value;
     const failure = silent.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
     return {
       node: name,
       peerAddress: canonicalAddress(peerAddress),
       peerPort,
       agentPort,
-      hostname: answer?.hostname ?? null,
-      etcds: answer?.etcds.map(etcdFacts) ?? [],
+      hostname: response?.hostname ?? null,
+      etcds: response?.etcds.map(etcdFacts) ?? [],
       error:
-        answer === undefined ? (failure?.parts.what ?? 'the agent is too old to inspect its host') : null,
+        response === undefined ? (failure?.parts.what ?? 'the agent is too old to inspect its host') : null,
     };
   });
 }
@@ -78,7 +82,7 @@ export async function inspectHosts(
 function etcdFacts(etcd: HostInspection['etcds'][number]): EtcdFacts {
   const authorities = etcd.certificates.map(({ pem }) => pem);
   const certificates = etcd.certificates.flatMap(({ setting, path, pem }) => {
-    const facts = certificateFacts(pem, authorities, new Date());
+    const facts = summarizeCertificate(pem, authorities, new Date());
     return facts === null ? [] : [{ setting, path, ...facts }];
   });
   return { ...etcd, certificates };

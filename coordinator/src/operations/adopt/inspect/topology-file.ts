@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { linuxFiles } from '@etcd-agent/platform';
 import { stringify } from 'yaml';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { inspectedClusterComment } from '../../../store/topology/inspected-cluster.js';
 import { parseTopology } from '../../../store/topology/read.js';
@@ -40,7 +40,7 @@ export function renderTopology({ document, authorities, omitted }: TopologyDraft
 }
 
 /** Throws Failure if `writeTopology` would not be allowed to write the file. */
-export async function checkTarget(file: string, mayReplace: boolean): Promise<void> {
+export async function checkTopologyWritable(file: string, mayReplace: boolean): Promise<void> {
   const [target, directory] = await Promise.all([
     linuxFiles.stat(resolve(file)),
     linuxFiles.stat(dirname(resolve(file))),
@@ -49,11 +49,15 @@ export async function checkTarget(file: string, mayReplace: boolean): Promise<vo
     throw new Failure({
       exit: 'usage',
       what: `cannot write ${file}: its directory is missing or inaccessible`,
-      ...refusals.noDirectory(),
+      ...refusalAdvice.noDirectory(),
     });
   if (target.kind === 'missing' || (target.kind === 'file' && mayReplace)) return;
   if (target.kind !== 'file')
-    throw new Failure({ exit: 'usage', what: `${file} is not a regular file`, ...refusals.fileExists() });
+    throw new Failure({
+      exit: 'usage',
+      what: `${file} is not a regular file`,
+      ...refusalAdvice.fileExists(),
+    });
   throw new Failure({
     exit: 'refused',
     what: `${file} already exists`,
@@ -65,7 +69,7 @@ export async function writeTopology(file: string, text: string, mayReplace: bool
   if (mayReplace) return linuxFiles.writeAtomic(resolve(file), text, { mode: 0o644 });
   await writeFile(file, text, { flag: 'wx', flush: true }).catch((cause: NodeJS.ErrnoException) => {
     throw new Failure(
-      { exit: 'failed', what: `cannot write ${file} (${cause.code})`, ...refusals.fileExists() },
+      { exit: 'failed', what: `cannot write ${file} (${cause.code})`, ...refusalAdvice.fileExists() },
       { cause },
     );
   });

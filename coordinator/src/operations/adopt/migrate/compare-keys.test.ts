@@ -2,7 +2,7 @@ import { EtcdError, type RangePage } from '@etcd-agent/etcd';
 import { ResponseTooLarge } from '@etcd-agent/platform';
 import { expect, it } from 'vitest';
 import { compareKeys, type KeyReader } from './compare-keys.js';
-import { changesBetween } from './source.js';
+import { changesBetweenRevisions } from './source.js';
 
 type Stored = RangePage['keys'][number];
 
@@ -72,10 +72,10 @@ it.each([
   'the source cluster counts as still being written to unless its only changes are expired leases: %s',
   async (_change, revision, keys, kind) => {
     const reader = readerOf({ 5: [plain, first, second], [revision]: keys });
-    expect(await changesBetween(reader, '5', revision)).toMatchObject({ kind });
+    expect(await changesBetweenRevisions(reader, '5', revision)).toMatchObject({ kind });
   },
 );
 
 it('the source cluster counts as still being written to if its recent revisions were compacted and cannot be checked', async () => {
-  expect(await changesBetween(readerOf({ 6: [] }), '5', '6')).toMatchObject({ kind: 'writing' });
+  expect(await changesBetweenRevisions(readerOf({ 6: [] }), '5', '6')).toMatchObject({ kind: 'writing' });
 });

@@ -1,10 +1,10 @@
 /** Compares two key-value stores at fixed revisions, holding one page of each in memory. */
 
-import { EtcdError, type ForeignClient, type RangePage } from '@etcd-agent/etcd';
+import { EtcdError, type ForeignEtcdClient, type RangePage } from '@etcd-agent/etcd';
 import { ResponseTooLarge } from '@etcd-agent/platform';
-import type { PhaseReport } from '../../../base/progress.js';
+import type { PhaseReporter } from '../../../base/progress.js';
 
-export type KeyReader = Pick<ForeignClient, 'range'>;
+export type KeyReader = Pick<ForeignEtcdClient, 'range'>;
 type StoredKey = RangePage['keys'][number];
 
 interface KeySpace {
@@ -20,7 +20,7 @@ interface KeyPair {
 
 type Difference = 'missing' | 'unexpected' | `different ${'value' | 'lease' | 'revision'}`;
 
-export interface Comparison {
+export interface KeyspaceComparison {
   readonly keys: number;
   /** The number of keys that are attached to a lease. */
   readonly leasedKeys: number;
@@ -41,21 +41,21 @@ const pageKeysMax = 500;
 export async function compareKeys(
   source: KeySpace,
   target: KeySpace,
-  report: PhaseReport,
-): Promise<Comparison> {
+  report: PhaseReporter,
+): Promise<KeyspaceComparison> {
   const found = { keys: 0, leasedKeys: 0, differences: 0, examples: [] as string[] };
-  for await (const pair of pairKeys(source, target)) {
+  for await (const pair of joinKeyspaces(source, target)) {
     if (++found.keys % keysPerReport === 0) report.note(`${found.keys} keys`);
     if ((pair.left?.lease ?? '0') !== '0') found.leasedKeys += 1;
-    const difference = differenceOf(pair);
+    const difference = keyPairDifference(pair);
     if (difference !== undefined && ++found.differences <= examplesMax)
-      found.examples.push(`${keyTextOf(pair)}: ${difference}`);
+      found.examples.push(`${printableKey(pair)}: ${difference}`);
   }
   return found;
 }
 
 /** Yields every key that exists in either store, in ascending order. */
-export async function* pairKeys(leftSpace: KeySpace, rightSpace: KeySpace): AsyncGenerator<KeyPair> {
+export async function* joinKeyspaces(leftSpace: KeySpace, rightSpace: KeySpace): AsyncGenerator<KeyPair> {
   const lefts = scan(leftSpace);
   const rights = scan(rightSpace);
   let left = (await lefts.next()).value;
@@ -69,7 +69,7 @@ export async function* pairKeys(leftSpace: KeySpace, rightSpace: KeySpace): Asyn
 }
 
 /** Returns how the right side differs from the left, or undefined if they are identical. */
-export function differenceOf({ left, right }: KeyPair): Difference | undefined {
+export function keyPairDifference({ left, right }: KeyPair): Difference | undefined {
   if (left === undefined) return 'unexpected';
   if (right === undefined) return 'missing';
   if (Buffer.compare(left.value, right.value) !== 0) return 'different value';
@@ -79,7 +79,7 @@ export function differenceOf({ left, right }: KeyPair): Difference | undefined {
 }
 
 /** Returns the key as printable ASCII, with other bytes escaped as `\xNN`. */
-export function keyTextOf({ left, right }: KeyPair): string {
+export function printableKey({ left, right }: KeyPair): string {
   return Buffer.from((left ?? right)!.key)
     .toString('latin1', 0, 200)
     .replace(/[^ -[\]-~]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);

@@ -1,37 +1,37 @@
 /** The steps of a migration that follow the restore: compare every key, and check that the source is still unchanged. */
 import { connectEtcd, EtcdError } from '@etcd-agent/etcd';
-import { coordinator, sameCommandEnsuring } from '../../../base/advice/coordinator.js';
-import { runAgainToResume } from '../../../base/advice/retry.js';
+import { coordinator, rerunCommandWithFlag } from '../../../base/advice/coordinator.js';
+import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
-import type { PhaseReport } from '../../../base/progress.js';
+import type { PhaseReporter } from '../../../base/progress.js';
 import { confirmAuth } from '../../../cluster/auth/auth-drift.js';
 import {
-  healthyMember,
-  type Maintenance,
-  openMaintenance,
+  type MaintenanceContext,
+  openMaintenanceContext,
+  pickHealthyMember,
 } from '../../../cluster/record/open-maintenance.js';
-import { clearMigration, type Migration } from '../../../store/state/migration-record.js';
-import type { OperationResult } from '../../recovery/from-snapshot/run-operation.js';
-import type { Steps } from '../../runner/change.js';
-import { openForeign } from '../connect/client.js';
+import { clearMigration, type MigrationRecord } from '../../../store/state/migration-record.js';
+import type { ClusterOperationResult } from '../../recovery/from-snapshot/run-operation.js';
+import type { AuditedSteps } from '../../runner/change.js';
+import { openForeignClient } from '../connect/client.js';
 import type { ForeignConnection } from '../connect/connection.js';
-import { type Comparison, compareKeys } from './compare-keys.js';
+import { compareKeys, type KeyspaceComparison } from './compare-keys.js';
 import type { CertificateReuse } from './plan/plan-migration.js';
-import { changesSince, readMsMax } from './source.js';
-import { tryCertificates } from './target.js';
+import { changesSinceRevision, sourceReadMsMax } from './source.js';
+import { testSourceCertificates } from './target.js';
 
 export interface MigrationResult {
-  readonly migration: Migration;
-  readonly target: Maintenance;
+  readonly migration: MigrationRecord;
+  readonly target: MaintenanceContext;
   /** Undefined if an earlier command finished the restore. */
-  readonly restored: OperationResult | undefined;
-  readonly comparison: Comparison;
+  readonly restored: ClusterOperationResult | undefined;
+  readonly comparison: KeyspaceComparison;
   readonly certificates: CertificateReuse;
 }
 
-export const finishSteps = [
+export const finishMigrationSteps = [
   'compare the value, lease and revisions of every key with the source',
   'check that no client has written to the source since the snapshot',
 ];
@@ -40,11 +40,11 @@ export async function finishMigration(
   { stateDir, progress }: CommandContext,
   source: ForeignConnection,
   { migration, restored }: Pick<MigrationResult, 'migration' | 'restored'>,
-  audited: Steps,
+  audited: AuditedSteps,
 ): Promise<MigrationResult> {
-  const target = await openMaintenance(stateDir);
+  const target = await openMaintenanceContext(stateDir);
   const { state } = target.cluster;
-  const phase = <T>(title: string, run: (report: PhaseReport) => Promise<T>) =>
+  const phase = <T>(title: string, run: (report: PhaseReporter) => Promise<T>) =>
     audited.step(title, () => progress.phase(title, run));
   // Resuming cannot fix these failures, so let the next run start over.
   const invalid = async (what: string, where: readonly string[]) => {
@@ -58,7 +58,7 @@ export async function finishMigration(
       const where = [error.message];
       if (error.kind === 'compacted') throw await invalid(what, where);
       throw new Failure(
-        { exit: 'failed', what, where, next: `${runAgainToResume} the migration` },
+        { exit: 'failed', what, where, next: `${rerunToResumeAdvice} the migration` },
         { cause: error },
       );
     });
@@ -69,13 +69,13 @@ export async function finishMigration(
     );
   });
   await phase('Check that the source has not changed', async () => {
-    const changes = await changesSince(source, migration.revision);
+    const changes = await changesSinceRevision(source, migration.revision);
     if (changes.kind === 'writing')
       throw await invalid('a client wrote to the source after the snapshot, so the target lacks that write', [
         changes.evidence,
       ]);
   });
-  const certificates = await tryCertificates(source, target);
+  const certificates = await testSourceCertificates(source, target);
   await audited.step('record the migration as finished', async () => {
     // The plan listed the source's users, so `status` must not report them as an unexpected change.
     if (migration.auth.enabled) await confirmAuth(state, true);
@@ -91,20 +91,20 @@ export function auditMigration({ target: { record }, comparison: { keys } }: Mig
 /** Reads both clusters as of the snapshot, so that leases expiring on either side do not affect the result. */
 async function compare(
   source: ForeignConnection,
-  { observe, credentials }: Maintenance,
-  { revision, bumpRevision }: Migration,
-  report: PhaseReport,
-): Promise<Comparison> {
-  const { endpoint } = healthyMember(await observe());
+  { observe, credentials }: MaintenanceContext,
+  { revision, bumpRevision }: MigrationRecord,
+  report: PhaseReporter,
+): Promise<KeyspaceComparison> {
+  const { endpoint } = pickHealthyMember(await observe());
   let first = BigInt(revision) + BigInt(bumpRevision);
   if (bumpRevision > 0) {
     // etcd adds the bump to the newest stored key, which predates `revision` if a final deletion was compacted away.
-    const admin = await connectEtcd({ endpoint, ...credentials, deadlineMs: readMsMax });
+    const admin = await connectEtcd({ endpoint, ...credentials, deadlineMs: sourceReadMsMax });
     const compacted = BigInt((await admin.hashKV('0').finally(() => admin.close())).compactRevision);
     if (compacted > BigInt(revision) && compacted < first) first = compacted;
   }
-  const left = openForeign(source.endpoints[0]!, source, readMsMax);
-  const right = openForeign(endpoint, { tls: credentials }, readMsMax);
+  const left = openForeignClient(source.endpoints[0]!, source, sourceReadMsMax);
+  const right = openForeignClient(endpoint, { tls: credentials }, sourceReadMsMax);
   try {
     return await compareKeys({ reader: left, revision }, { reader: right, revision: String(first) }, report);
   } finally {
@@ -117,6 +117,6 @@ async function compare(
 function migrationInvalidAdvice(): Remedy {
   return {
     cause: 'the target now has the data of the snapshot; do not point applications at it',
-    next: `stop every writer, then: ${sameCommandEnsuring('--replace')}\nor roll back: ${coordinator()} restore undo`,
+    next: `stop every writer, then: ${rerunCommandWithFlag('--replace')}\nor roll back: ${coordinator()} restore undo`,
   };
 }

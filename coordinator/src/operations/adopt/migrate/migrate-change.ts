@@ -4,29 +4,42 @@ import { rm } from 'node:fs/promises';
 import { systemClock } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
 import { durationText } from '../../../base/durations.js';
-import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
+import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { saveMigration } from '../../../store/state/migration-record.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import type { RestorePlan } from '../../recovery/from-snapshot/plan/plan-restore.js';
-import { type RestorableFile, readRestorable } from '../../recovery/from-snapshot/restorable-file.js';
-import { type ObservedRestore, RestoreChange } from '../../recovery/from-snapshot/restore-change.js';
-import type { Change, Outline, Scope, Steps } from '../../runner/change.js';
+import {
+  type RestorableSnapshot,
+  readRestorableSnapshot,
+} from '../../recovery/from-snapshot/restorable-file.js';
+import { RestoreChange, type RestoreObservation } from '../../recovery/from-snapshot/restore-change.js';
+import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
 import type { ForeignConnection } from '../connect/connection.js';
-import { auditMigration, finishMigration, finishSteps, type MigrationResult } from './finish-migration.js';
+import {
+  auditMigration,
+  finishMigration,
+  finishMigrationSteps,
+  type MigrationResult,
+} from './finish-migration.js';
 import {
   type CertificateReuse,
-  keyCount,
-  requireAccess,
+  keyCountText,
+  type MigrationSourceChanges,
+  type MigrationSourceFacts,
+  type MigrationTargetFacts,
   requireMigratable,
-  requireStopped,
-  type SourceChanges,
-  type SourceFacts,
-  type TargetFacts,
-  v2Warnings,
+  requireNoAuthLockout,
+  requireWritesStopped,
+  v2KeyWarnings,
 } from './plan/plan-migration.js';
-import { changesSince, downloadSource, observeSource, removeDownloads } from './source.js';
-import { agentsWithoutCertificate, observeTarget, tryCertificates } from './target.js';
+import {
+  changesSinceRevision,
+  downloadSourceSnapshot,
+  observeMigrationSource,
+  removeSnapshotDownloads,
+} from './source.js';
+import { agentsWithoutCertificate, observeMigrationTarget, testSourceCertificates } from './target.js';
 
 export interface MigrateRequest {
   readonly source: ForeignConnection;
@@ -39,12 +52,12 @@ export interface MigrateRequest {
 }
 
 export interface ObservedMigration {
-  readonly source: SourceFacts;
-  readonly target: TargetFacts;
-  readonly changes: SourceChanges;
+  readonly source: MigrationSourceFacts;
+  readonly target: MigrationTargetFacts;
+  readonly changes: MigrationSourceChanges;
   readonly certificates: CertificateReuse;
   readonly withoutCertificate: readonly string[];
-  readonly restore: ObservedRestore;
+  readonly restore: RestoreObservation;
 }
 
 /** Call `close` after the run. */
@@ -56,18 +69,18 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
   readonly audit = auditMigration;
   private download: string | undefined;
   /** The snapshot is taken once. `since` is the source's revision when the check for writers began. */
-  private taken: { file: RestorableFile; change: RestoreChange; since: string } | undefined;
+  private taken: { file: RestorableSnapshot; change: RestoreChange; since: string } | undefined;
 
   constructor(
     private readonly context: CommandContext,
     private readonly request: MigrateRequest,
   ) {}
 
-  async observe(scope: Scope): Promise<ObservedMigration> {
+  async observe(scope: ResourceScope): Promise<ObservedMigration> {
     const { source: connection, replace, dryRun } = this.request;
-    const maintenance = await openMaintenance(this.context.stateDir);
-    const source = await observeSource(connection, maintenance.cluster, maintenance.record);
-    const target = await observeTarget(maintenance);
+    const maintenance = await openMaintenanceContext(this.context.stateDir);
+    const source = await observeMigrationSource(connection, maintenance.cluster, maintenance.record);
+    const target = await observeMigrationTarget(maintenance);
     requireMigratable(source, target, replace, dryRun);
     this.taken ??= await this.takeSnapshot(maintenance.cluster.state, source.revision);
     const restore = await this.taken.change.observe(scope);
@@ -75,17 +88,17 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
       source,
       target,
       restore,
-      certificates: await tryCertificates(connection, maintenance),
+      certificates: await testSourceCertificates(connection, maintenance),
       withoutCertificate: restore.auth.snapshot.enabled
         ? await agentsWithoutCertificate(restore.reached)
         : [],
-      changes: await changesSince(connection, this.taken.since),
+      changes: await changesSinceRevision(connection, this.taken.since),
     };
   }
 
   plan({ source, target, changes, restore, withoutCertificate }: ObservedMigration): RestorePlan {
-    if (!this.request.dryRun) requireStopped(changes);
-    requireAccess(restore.auth.snapshot, restore.etcd.version, withoutCertificate);
+    if (!this.request.dryRun) requireWritesStopped(changes);
+    requireNoAuthLockout(restore.auth.snapshot, restore.etcd.version, withoutCertificate);
     // Omit the restore's warning that the snapshot is from another cluster.
     const plan = this.taken!.change.plan({ ...restore, tested: { ...restore.tested, warnings: [] } });
     const writers =
@@ -95,13 +108,15 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
     return {
       ...plan,
       losses:
-        target.keys === 0 ? [] : [`${target.name} has ${keyCount(target.keys)}, which will be moved aside`],
-      warnings: [...writers, ...v2Warnings(source), ...plan.warnings],
-      steps: [...plan.steps, ...finishSteps],
+        target.keys === 0
+          ? []
+          : [`${target.name} has ${keyCountText(target.keys)}, which will be moved aside`],
+      warnings: [...writers, ...v2KeyWarnings(source), ...plan.warnings],
+      steps: [...plan.steps, ...finishMigrationSteps],
     };
   }
 
-  outline(plan: RestorePlan, { source, target, restore }: ObservedMigration): Outline {
+  outline(plan: RestorePlan, { source, target, restore }: ObservedMigration): ChangeOutline {
     const outline = this.taken!.change.outline(plan, restore);
     const question = `This replaces all data in ${target.name} with the data of cluster ${source.clusterId} at ${source.endpoint}.`;
     return {
@@ -118,7 +133,7 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
   async execute(
     plan: RestorePlan,
     { source, restore }: ObservedMigration,
-    audited: Steps,
+    audited: AuditedSteps,
   ): Promise<MigrationResult> {
     const { file, change } = this.taken!;
     const migration = {
@@ -143,12 +158,12 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
     const { source, dryRun, settleMs, timeoutMs } = this.request;
     await progress.phase(`Watch the source for writes for ${durationText(settleMs)}`, async () => {
       await systemClock.sleep(settleMs);
-      if (!dryRun) requireStopped(await changesSince(source, since));
+      if (!dryRun) requireWritesStopped(await changesSinceRevision(source, since));
     });
-    if (!dryRun) await removeDownloads(state);
+    if (!dryRun) await removeSnapshotDownloads(state);
     const file = await progress.phase('Save a snapshot of the source', async (report) => {
-      this.download = await downloadSource(source, state, report);
-      return readRestorable(this.download);
+      this.download = await downloadSourceSnapshot(source, state, report);
+      return readRestorableSnapshot(this.download);
     });
     const restore = {
       file,

@@ -1,33 +1,33 @@
 /** Reads the source of a migration. Every request is a read, so the source's keys, users and members never change. */
 import { randomUUID } from 'node:crypto';
-import { EtcdError, type ForeignClient, type KeyRange, parseEtcdVersion } from '@etcd-agent/etcd';
-import { sizeText } from '@etcd-agent/protocol';
+import { EtcdError, type ForeignEtcdClient, type KeyRange, parseEtcdVersion } from '@etcd-agent/etcd';
+import { formatBytes } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import { runAgain } from '../../../base/advice/retry.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { rerunAdvice } from '../../../base/advice/retry.js';
 import { Failure } from '../../../base/failure.js';
-import { byPercent, type PhaseReport } from '../../../base/progress.js';
+import { type PhaseReporter, throttleByPercent } from '../../../base/progress.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { downloadSnapshot } from '../../backup/snapshots/save-snapshot.js';
-import { openForeign, readV2Store } from '../connect/client.js';
+import { openForeignClient, readV2Store } from '../connect/client.js';
 import type { ForeignConnection } from '../connect/connection.js';
-import { differenceOf, type KeyReader, keyTextOf, pairKeys } from './compare-keys.js';
-import type { SourceChanges, SourceFacts } from './plan/plan-migration.js';
+import { joinKeyspaces, type KeyReader, keyPairDifference, printableKey } from './compare-keys.js';
+import type { MigrationSourceChanges, MigrationSourceFacts } from './plan/plan-migration.js';
 
 /** Timeout for one request. Counting or listing keys scans etcd's whole index. */
-export const readMsMax = 60_000;
+export const sourceReadMsMax = 60_000;
 const healthMsMax = 15_000;
 const percentStep = 10;
 const allKeys: KeyRange = { from: Uint8Array.of(0), end: 'toLast' };
 
 /** Checks every given endpoint. Throws Failure if one is unhealthy or belongs to the target or to another cluster. */
-export async function observeSource(
+export async function observeMigrationSource(
   source: ForeignConnection,
   { nodeAddresses }: Cluster,
   record: ClusterRecord,
-): Promise<SourceFacts> {
+): Promise<MigrationSourceFacts> {
   const isTarget = (endpoint: string) =>
     new Failure({
       exit: 'refused',
@@ -39,7 +39,7 @@ export async function observeSource(
     nodeAddresses.some(({ clientURL }) => clientURL === endpoint),
   );
   if (own !== undefined) throw isTarget(own);
-  const onEach = <T>(read: (client: ForeignClient) => Promise<T>, deadlineMs: number) =>
+  const onEach = <T>(read: (client: ForeignEtcdClient) => Promise<T>, deadlineMs: number) =>
     Promise.all(source.endpoints.map((endpoint) => withSource(source, read, endpoint, deadlineMs)));
   const members = await onEach(async (client) => {
     const status = await client.status();
@@ -57,7 +57,7 @@ export async function observeSource(
       exit: 'refused',
       what: 'the endpoints belong to different clusters',
       where: members.map(({ endpoint, clusterId }) => `${endpoint}: cluster ${clusterId}`),
-      ...refusals.sourcesDiffer(),
+      ...refusalAdvice.sourcesDiffer(),
     });
   const { endpoint, clusterId, dbSizeBytes, alarms, version: text } = members[0]!;
   const version = parseEtcdVersion(text);
@@ -69,7 +69,7 @@ export async function observeSource(
   const revision = members.map((each) => each.revision).sort((a, b) => Number(BigInt(a) - BigInt(b)))[0]!;
   const counts = await onEach(
     async (client) => ({ endpoint: client.endpoint, keys: await countKeys(client, revision) }),
-    readMsMax,
+    sourceReadMsMax,
   );
   const v2 = await readV2Store(endpoint, source);
   return {
@@ -85,15 +85,20 @@ export async function observeSource(
 }
 
 /** Reports what has changed on the source since `revision`. */
-export function changesSince(source: ForeignConnection, revision: string): Promise<SourceChanges> {
-  return withSource(source, async (client) => changesBetween(client, revision, await revisionOf(client)));
+export function changesSinceRevision(
+  source: ForeignConnection,
+  revision: string,
+): Promise<MigrationSourceChanges> {
+  return withSource(source, async (client) =>
+    changesBetweenRevisions(client, revision, await revisionOf(client)),
+  );
 }
 
 /** Downloads a snapshot into the state directory and returns its path. The caller removes the file. */
-export async function downloadSource(
+export async function downloadSourceSnapshot(
   source: ForeignConnection,
   state: StateDir,
-  report: PhaseReport,
+  report: PhaseReporter,
 ): Promise<string> {
   const name = `migrate-${randomUUID()}.snapshot.db`;
   const { file } = await withSource(source, (client) =>
@@ -107,8 +112,8 @@ export async function downloadSource(
         node: 'the source',
         directory: state.file(),
         nameOf: () => name,
-        onProgress: byPercent(percentStep, (percent, total) =>
-          report.note(`${percent}% of ${sizeText(total)}`),
+        onProgress: throttleByPercent(percentStep, (percent, total) =>
+          report.note(`${percent}% of ${formatBytes(total)}`),
         ),
       },
     ).catch((error: unknown) => {
@@ -119,7 +124,7 @@ export async function downloadSource(
 }
 
 /** Removes the downloads of interrupted runs. The caller must hold the state lock. */
-export async function removeDownloads(state: StateDir): Promise<void> {
+export async function removeSnapshotDownloads(state: StateDir): Promise<void> {
   for (const name of await state.names())
     if (/^\.?migrate-.+\.snapshot\.db/.test(name)) await state.remove(name);
 }
@@ -127,11 +132,11 @@ export async function removeDownloads(state: StateDir): Promise<void> {
 /** Runs `read` on a new connection, by default to the first endpoint. Converts an EtcdError to a Failure. */
 async function withSource<T>(
   source: ForeignConnection,
-  read: (client: ForeignClient) => Promise<T>,
+  read: (client: ForeignEtcdClient) => Promise<T>,
   endpoint = source.endpoints[0]!,
-  deadlineMs = readMsMax,
+  deadlineMs = sourceReadMsMax,
 ): Promise<T> {
-  const client = openForeign(endpoint, source, deadlineMs);
+  const client = openForeignClient(endpoint, source, deadlineMs);
   try {
     return await read(client);
   } catch (error) {
@@ -150,9 +155,9 @@ async function withSource<T>(
               next: 'pass --user root with the correct password, or a client certificate whose common name is root',
             }
           : kind === 'tls'
-            ? refusals.inspectTlsFails()
+            ? refusalAdvice.inspectTlsFails()
             : {
-                next: `check the source with etcdctl endpoint health, repair it or correct the connection options, then ${runAgain}`,
+                next: `check the source with etcdctl endpoint health, repair it or correct the connection options, then ${rerunAdvice}`,
               }),
       },
       { cause: error },
@@ -163,11 +168,11 @@ async function withSource<T>(
 }
 
 /** Uses a linearizable read, which also proves that the member is part of a quorum. */
-async function revisionOf(client: ForeignClient): Promise<string> {
+async function revisionOf(client: ForeignEtcdClient): Promise<string> {
   return (await client.range({ from: Uint8Array.of(0), end: Uint8Array.of(0, 0), countOnly: true })).revision;
 }
 
-async function countKeys(client: ForeignClient, revision: string): Promise<number> {
+async function countKeys(client: ForeignEtcdClient, revision: string): Promise<number> {
   return (await client.range({ ...allKeys, revision, countOnly: true })).count;
 }
 
@@ -176,7 +181,11 @@ async function countKeys(client: ForeignClient, revision: string): Promise<numbe
  *
  * Leases expire after their owners stop, which also raises the revision.
  */
-export async function changesBetween(reader: KeyReader, from: string, to: string): Promise<SourceChanges> {
+export async function changesBetweenRevisions(
+  reader: KeyReader,
+  from: string,
+  to: string,
+): Promise<MigrationSourceChanges> {
   const revisions = BigInt(to) - BigInt(from);
   if (revisions === 0n) return { kind: 'stopped', expiredKeys: 0 };
   const written = (evidence = '') =>
@@ -185,11 +194,11 @@ export async function changesBetween(reader: KeyReader, from: string, to: string
   const leases = new Set<string>();
   let expiredKeys = 0;
   try {
-    for await (const pair of pairKeys({ reader, revision: from }, { reader, revision: to })) {
-      const difference = differenceOf(pair);
+    for await (const pair of joinKeyspaces({ reader, revision: from }, { reader, revision: to })) {
+      const difference = keyPairDifference(pair);
       if (difference === undefined) continue;
       if (difference !== 'missing' || pair.left!.lease === '0')
-        return written(`, and the key ${keyTextOf(pair)} changed`);
+        return written(`, and the key ${printableKey(pair)} changed`);
       leases.add(pair.left!.lease);
       expiredKeys += 1;
     }

@@ -6,19 +6,19 @@ import * as pki from '@etcd-agent/pki';
 import { expect, onTestFinished, test } from 'vitest';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { markAdopted } from '../../../cluster/status/security/adopted-certificates.js';
+import { markAdoptedCertificate } from '../../../cluster/status/security/adopted-certificates.js';
 import { certificateRows } from '../../../cluster/status/security/certificates.js';
 import { readAdoptedPki } from '../../../store/ca/adopted.js';
 import { createAuthorities, readAdminCredentials } from '../../../store/ca/authority.js';
-import { rowOf } from '../../../store/ca/ledger/certificate-row.js';
-import { readLedger, revokeRecorded } from '../../../store/ca/ledger/ledger.js';
+import { certificateRowOf } from '../../../store/ca/ledger/certificate-row.js';
+import { readLedger, revokeLedgerEntries } from '../../../store/ca/ledger/ledger.js';
 import { planRenewal } from '../../../store/ca/plan/renewal.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import { parseTopology } from '../../../store/topology/read.js';
-import { threeNodes } from '../../../testing/topologies.js';
-import { issue } from '../../security/certificates/certify-nodes.js';
-import { newNodeWarnings } from '../../security/certificates/plan/kept-certificates.js';
+import { threeNodeTopology } from '../../../testing/topologies.js';
+import { issueCertificatesForNodes } from '../../security/certificates/certify-nodes.js';
+import { newNodeTrustWarnings } from '../../security/certificates/plan/kept-certificates.js';
 import { localCertificateFacts } from '../../security/certificates/renew-local.js';
 import { nodeCertificateFacts } from '../../security/certificates/renew-nodes.js';
 import { observeAdoptedPki } from './observe-pki.js';
@@ -28,7 +28,7 @@ import { storeAdoptedPki } from './store-pki.js';
 const now = new Date();
 const key = { algo: 'ecdsa', size: 256 } as const;
 const subject = { CN: 'etcd', names: [] };
-const request = await pki.createRequest({ key: await pki.generateKey(key), subject });
+const request = await pki.createCsr({ key: await pki.generateKey(key), subject });
 const previous = await pki.createAuthority({
   subject: { CN: 'previous', names: [] },
   key,
@@ -36,9 +36,9 @@ const previous = await pki.createAuthority({
   now,
 });
 const hosts = ['10.0.0.10', '10.0.0.11', '10.0.0.12', '10.0.0.99', '*.example.org'];
-const shared = await pki.issue({
+const shared = await pki.issueCertificate({
   ...{ authority: previous, subject, hosts, uris: [], expiry: '24h', now },
-  publicKey: (await pki.readRequest(request)).publicKey,
+  publicKey: (await pki.readCertificateRequest(request)).publicKey,
   usages: ['signing', 'server auth', 'client auth'],
 });
 
@@ -46,12 +46,12 @@ async function adopt(hasKey: boolean) {
   const dir = await mkdtemp(join(tmpdir(), 'adopted-pki-'));
   const { state, lock } = await StateDir.create(join(dir, 'state'), 'test');
   onTestFinished(() => lock.release().then(() => rm(dir, { recursive: true })));
-  const { topology } = parseTopology(threeNodes, 'cluster.yaml', () => '');
+  const { topology } = parseTopology(threeNodeTopology, 'cluster.yaml', () => '');
   await createAuthorities(state, topology.name, topology.pkiSettings, now);
   const kept = { path: 'etcd.pem', chain: shared, trusted: previous.certificate };
   const { publicKeySha256 } = pki.readCertificate(previous.certificate);
   const caKeys = hasKey ? [{ path: 'ca-key.pem', publicKeySha256 }] : [];
-  const answers: Record<string, unknown> = {
+  const responses: Record<string, unknown> = {
     'pki.existing': { etcd: kept, peer: kept, caKeys, problems: [], warnings: [] },
     'pki.caKey': { key: previous.key },
     'pki.request': { etcd: request, peer: request },
@@ -60,14 +60,14 @@ async function adopt(hasKey: boolean) {
   const nodeAddresses = nodeAddressesOf(topology);
   const links = nodeAddresses.map(
     (nodeAddress) =>
-      ({ nodeAddress, call: async (method: string) => answers[method] }) as unknown as NodeLink,
+      ({ nodeAddress, call: async (method: string) => responses[method] }) as unknown as NodeLink,
   );
   const hardened: Cluster = { state, topology, nodeAddresses };
   const plan = planAdoptedPki(await observeAdoptedPki(hardened, links));
   await storeAdoptedPki(hardened, plan, links);
   const adopted = { ...hardened, topology: { ...topology, pki: { ...topology.pki, adopted: plan.adopted } } };
   const reissue = async (cluster: Cluster) =>
-    (await issue(cluster, [links[0]!], { note: () => {} }))[0]!.certificates;
+    (await issueCertificatesForNodes(cluster, [links[0]!], { note: () => {} }))[0]!.certificates;
   return { state, adopted, hardened, reissue, record: await readAdoptedPki(state) };
 }
 
@@ -98,8 +98,8 @@ test("without the adopted cluster's CA key, the server certificate is kept until
   expect((await reissue(adopted)).etcd).toBe(shared);
   expect((await reissue(hardened)).etcd).not.toBe(shared);
   expect((await readAdminCredentials(state)).ca).toContain(previous.certificate);
-  expect(newNodeWarnings(adopted.topology, record, ['n3'])).not.toEqual([]);
-  expect(newNodeWarnings(hardened.topology, record, ['n3'])).toEqual([]);
+  expect(newNodeTrustWarnings(adopted.topology, record, ['n3'])).not.toEqual([]);
+  expect(newNodeTrustWarnings(hardened.topology, record, ['n3'])).toEqual([]);
 });
 
 test.each([
@@ -110,19 +110,19 @@ test.each([
   async (hasKey, members, command) => {
     const { adopted, record } = await adopt(hasKey);
     const later = new Date(now.getTime() + 23 * 3_600_000);
-    const row = { ...rowOf('n0', 'etcd', shared), sha256: pki.certificateSha256(shared) };
+    const row = { ...certificateRowOf('n0', 'etcd', shared), sha256: pki.certificateSha256(shared) };
     const nodes = [nodeCertificateFacts('n0', [row], record)];
     expect(
       planRenewal({ ...(await localCertificateFacts(adopted, now)), nodes }, false, later).members,
     ).toEqual(members);
-    expect(certificateRows([markAdopted(row, record)], later)[0]!.renewedBy).toBe(command);
+    expect(certificateRows([markAdoptedCertificate(row, record)], later)[0]!.renewedBy).toBe(command);
   },
 );
 
 test('a shared adopted certificate is revoked only after all its nodes are removed, and only for peer connections', async () => {
   const { state } = await adopt(true);
-  await revokeRecorded(state, ({ node }) => node === 'n0');
+  await revokeLedgerEntries(state, ({ node }) => node === 'n0');
   expect((await readLedger(state)).revoked).toEqual({ etcd: [], peer: [] });
-  await revokeRecorded(state, ({ node }) => node !== null);
+  await revokeLedgerEntries(state, ({ node }) => node !== null);
   expect((await readLedger(state)).revoked).toEqual({ etcd: [], peer: pki.serialsOf(shared) });
 });

@@ -1,7 +1,7 @@
 /** Asks the agents for the TLS files of the members that are about to be adopted. Changes nothing. */
-import { pathToRoot } from '@etcd-agent/pki';
+import { chainToRoot } from '@etcd-agent/pki';
 import type { ExistingMember } from '@etcd-agent/protocol';
-import { askAgents } from '../../../cluster/agents/ask-agents.js';
+import { queryAgents } from '../../../cluster/agents/ask-agents.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -13,12 +13,12 @@ export async function observeAdoptedPki(
   links: readonly NodeLink[],
 ): Promise<AdoptedPkiFacts> {
   const now = new Date();
-  const { answered, silent } = await askAgents({ links, failures: [] }, (link) =>
-    link.call('pki.existing', memberAt(link)),
+  const { answered, silent } = await queryAgents({ links, failures: [] }, (link) =>
+    link.call('pki.existing', existingMemberOf(link)),
   );
   if (silent.length > 0) throw combineNodeFailures(silent);
   const signing = async (name: 'etcd' | 'peer') =>
-    pathToRoot((await readAuthority(state, name, now)).known).join('');
+    chainToRoot((await readAuthority(state, name, now)).known).join('');
   return {
     nodes: answered.map(({ nodeAddress, value }) => ({ nodeAddress, tls: value })),
     signing: { etcd: await signing('etcd'), peer: await signing('peer') },
@@ -27,6 +27,6 @@ export async function observeAdoptedPki(
   };
 }
 
-export function memberAt({ nodeAddress: { peerAddress, peerPort } }: NodeLink): ExistingMember {
+export function existingMemberOf({ nodeAddress: { peerAddress, peerPort } }: NodeLink): ExistingMember {
   return { peerAddress, peerPort };
 }

@@ -1,15 +1,18 @@
 /** Stores the CAs of an adopted cluster in one commit, and certifies the nodes. Safe to repeat. */
-import { type Authority, pathToRoot } from '@etcd-agent/pki';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
+import { type Authority, chainToRoot } from '@etcd-agent/pki';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { saveAdoptedPki } from '../../../store/ca/adopted.js';
 import { type LedgerEntry, updateLedger } from '../../../store/ca/ledger/ledger.js';
 import { markOwnCa } from '../../../store/ca/own-ca.js';
-import { keyId, readAuthority, saveAuthority, saveCaBundle } from '../../../store/ca/signing-authority.js';
-import { type IssuedNode, issue } from '../../security/certificates/certify-nodes.js';
+import { caKeyId, readAuthority, saveAuthority, saveCaBundle } from '../../../store/ca/signing-authority.js';
+import {
+  type IssuedNodeCertificates,
+  issueCertificatesForNodes,
+} from '../../security/certificates/certify-nodes.js';
 import { syncLocalCertificates } from '../../security/certificates/renew-local.js';
-import { memberAt } from './observe-pki.js';
+import { existingMemberOf } from './observe-pki.js';
 import type { AdoptedPkiPlan } from './plan/pki-facts.js';
 
 export async function storeAdoptedPki(
@@ -19,14 +22,14 @@ export async function storeAdoptedPki(
 ): Promise<void> {
   const draft = state.draft();
   const isStored = async (chain: string) =>
-    keyId((await readAuthority(state, 'etcd', new Date())).certificate) === keyId(chain);
+    caKeyId((await readAuthority(state, 'etcd', new Date())).certificate) === caKeyId(chain);
   if (caKey !== undefined && !(await isStored(caKey.chain))) {
     await saveAuthority(draft, 'etcd', await fetchAuthority(caKey, links), '');
     await markOwnCa(draft, caKey.chain);
   }
   for (const name of ['etcd', 'peer'] as const) {
     const { known } = await readAuthority(draft, name, new Date());
-    await saveCaBundle(draft, name, [...pathToRoot(known), ...record.previous[name]].join(''));
+    await saveCaBundle(draft, name, [...chainToRoot(known), ...record.previous[name]].join(''));
   }
   await saveAdoptedPki(draft, record);
   // A serial number in the ledger is in use, so no other certificate with that number can be revoked.
@@ -55,10 +58,13 @@ async function fetchAuthority(
 ): Promise<Authority> {
   const link = links.find(({ nodeAddress }) => nodeAddress.name === node)!;
   try {
-    const { key } = await link.call('pki.caKey', { member: memberAt(link), publicKeySha256: keyId(chain) });
+    const { key } = await link.call('pki.caKey', {
+      member: existingMemberOf(link),
+      publicKeySha256: caKeyId(chain),
+    });
     return { certificate: chain, key };
   } catch (error) {
-    throw nodeFailure(link.nodeAddress, error);
+    throw toNodeFailure(link.nodeAddress, error);
   }
 }
 
@@ -66,11 +72,14 @@ async function fetchAuthority(
  * Has the agent import the keys of the etcd that still runs, and issues the certificates that the node lacks. Writes
  * nothing on the host outside the agent's state directory.
  */
-export async function certifyForTake(cluster: Cluster, link: NodeLink): Promise<IssuedNode['certificates']> {
-  const { etcd, peer } = await link.call('pki.import', memberAt(link)).catch((error: unknown) => {
-    throw nodeFailure(link.nodeAddress, error);
+export async function issueTakeoverCertificates(
+  cluster: Cluster,
+  link: NodeLink,
+): Promise<IssuedNodeCertificates['certificates']> {
+  const { etcd, peer } = await link.call('pki.import', existingMemberOf(link)).catch((error: unknown) => {
+    throw toNodeFailure(link.nodeAddress, error);
   });
   const kept = { etcd: etcd?.chain, peer: peer?.chain };
-  const [issued] = await issue(cluster, [link], { note: () => {} }, kept);
+  const [issued] = await issueCertificatesForNodes(cluster, [link], { note: () => {} }, kept);
   return issued!.certificates;
 }

@@ -1,6 +1,6 @@
 /** Writes the progress of an adoption to the state directory, and sends the resulting member specs. */
 import * as z from 'zod';
-import { removeLogin } from '../../../cluster/auth/etcd-login.js';
+import { removeEtcdLogin } from '../../../cluster/auth/etcd-login.js';
 import { runOnAllAgents } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
@@ -80,7 +80,7 @@ export class AdoptionState {
     await runOnAllAgents(this.links, (link) => link.call('adopt.undo', {}));
     // Agents that still run their members for a previous coordinator keep using their login.
     const specs = await runOnAllAgents(this.links, (link) => link.call('spec.get', {}));
-    if (specs.every(({ spec }) => spec === null)) await removeLogin(state, this.links, operator);
+    if (specs.every(({ spec }) => spec === null)) await removeEtcdLogin(state, this.links, operator);
     const originals = (await state.json(originalsSchema, originalsFile)) ?? {};
     const draft = state.draft();
     if (Object.keys(originals).length > 0)

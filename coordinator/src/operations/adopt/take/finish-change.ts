@@ -1,23 +1,23 @@
 /** Implements `coordinator adopt finish`. */
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
-import { type Reached, runOnAllAgents } from '../../../cluster/link/connect.js';
+import { type AgentConnections, runOnAllAgents } from '../../../cluster/link/connect.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
-import { isPublished, publish } from '../../../cluster/specs/publish-specs.js';
+import { areSpecsPublished, publishSpecs } from '../../../cluster/specs/publish-specs.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { Change } from '../../runner/change.js';
 import { AdoptionState } from './adoption-state.js';
-import { observeAgents } from './observe-agents.js';
-import type { Statuses } from './plan/taken-nodes.js';
+import { observeAdoptionAgents } from './observe-agents.js';
+import type { AdoptionStatuses } from './plan/taken-nodes.js';
 
 interface Observed {
   readonly cluster: Cluster;
   readonly record: ClusterRecord | undefined;
-  readonly reached: Reached;
-  readonly statuses: Statuses;
+  readonly connections: AgentConnections;
+  readonly statuses: AdoptionStatuses;
   readonly silent: readonly FailedAgent[];
 }
 
@@ -42,11 +42,11 @@ export function finishAdoptionChange({
     async observe(scope) {
       const cluster = await openCluster(stateDir);
       const record = await readClusterRecord(cluster.state);
-      const reached = await scope.agents(
+      const connections = await scope.agents(
         cluster,
         record?.adoption === undefined ? [] : cluster.nodeAddresses,
       );
-      return { cluster, record, reached, ...(await observeAgents(reached)) };
+      return { cluster, record, connections, ...(await observeAdoptionAgents(connections)) };
     },
     plan({ cluster, record, statuses }) {
       if (record !== undefined && record.adoption === undefined) return false;
@@ -64,7 +64,7 @@ export function finishAdoptionChange({
           remaining.length === 0
             ? 'adopt take was interrupted'
             : `these nodes are not taken yet: ${remaining.join(', ')}`,
-        ...refusals.takeRemaining(),
+        ...refusalAdvice.takeRemaining(),
       });
     },
     outline(isOpen, { cluster, silent }) {
@@ -82,12 +82,12 @@ export function finishAdoptionChange({
         },
       };
     },
-    async execute(_isOpen, { cluster, record: stored, reached, statuses }, operation) {
-      const links = reached.links.filter(({ nodeAddress }) => statuses.has(nodeAddress.name));
+    async execute(_isOpen, { cluster, record: stored, connections, statuses }, operation) {
+      const links = connections.links.filter(({ nodeAddress }) => statuses.has(nodeAddress.name));
       // An interrupted take may not have turned healing on everywhere.
-      const { record } = (await isPublished(cluster, stored!, reached))
+      const { record } = (await areSpecsPublished(cluster, stored!, connections))
         ? { record: stored! }
-        : await operation.step('update the agents', () => publish(cluster, stored!, reached));
+        : await operation.step('update the agents', () => publishSpecs(cluster, stored!, connections));
       const backups = await operation.step('finish on the hosts', () =>
         runOnAllAgents(links, async ({ nodeAddress, call }) => ({
           node: nodeAddress.name,

@@ -1,21 +1,21 @@
 /** Asks the agents how far the adoption of their nodes has progressed. */
 
 import { observeUntil, systemClock } from '@etcd-agent/platform';
-import { ignoreUnknownMethod, limits as linkLimits } from '@etcd-agent/protocol';
-import { askAgents, type FailedAgent } from '../../../cluster/agents/ask-agents.js';
-import { requireAgents } from '../../../cluster/agents/plan/require-agents.js';
-import type { Reached } from '../../../cluster/link/connect.js';
-import type { Statuses } from './plan/taken-nodes.js';
+import { ignoreUnknownMethod, rpcLimits as linkLimits } from '@etcd-agent/protocol';
+import { type FailedAgent, queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
+import type { AdoptionStatuses } from './plan/taken-nodes.js';
 
 /** The agent waits while etcd loads its database, and switches the member back if that stalls. */
-export const switchMsMax: number = linkLimits.dataRequestMsMax;
+export const memberSwitchMsMax: number = linkLimits.dataRequestMsMax;
 
 /** Waits for an agent that is still executing the request of an interrupted command. */
-export async function observeAgents(
-  reached: Reached,
-): Promise<{ readonly statuses: Statuses; readonly silent: readonly FailedAgent[] }> {
-  const limits = { clock: systemClock, everyMs: 250, untilMs: systemClock.monotonicMs() + switchMsMax };
-  const { answered, silent } = await askAgents(reached, (link) =>
+export async function observeAdoptionAgents(
+  connections: AgentConnections,
+): Promise<{ readonly statuses: AdoptionStatuses; readonly silent: readonly FailedAgent[] }> {
+  const limits = { clock: systemClock, everyMs: 250, untilMs: systemClock.monotonicMs() + memberSwitchMsMax };
+  const { answered, silent } = await queryAgents(connections, (link) =>
     observeUntil(
       () => ignoreUnknownMethod(link.call('adopt.status', {})),
       (status) => status?.isBusy !== true,
@@ -25,6 +25,6 @@ export async function observeAgents(
   const levels = answered.map(
     ({ nodeAddress, value }) => [nodeAddress.name, value === undefined ? 4 : 5] as const,
   );
-  requireAgents(new Map(levels), 5, 'adoption');
+  requireAgentFeatureLevel(new Map(levels), 5, 'adoption');
   return { statuses: new Map(answered.map(({ nodeAddress, value }) => [nodeAddress.name, value!])), silent };
 }

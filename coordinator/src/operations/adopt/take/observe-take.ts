@@ -1,27 +1,30 @@
 /** Observes the cluster and its hosts for `adopt take`. Before the first node is taken, also derives the topology. */
 import { stringify } from 'yaml';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import { runAgain } from '../../../base/advice/retry.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { rerunAdvice } from '../../../base/advice/retry.js';
 import { Failure } from '../../../base/failure.js';
-import { agentLevels } from '../../../cluster/agents/ask-agents.js';
-import { requireAgents, requirePolicyAgents } from '../../../cluster/agents/plan/require-agents.js';
-import { reachAll, runOnAllAgents } from '../../../cluster/link/connect.js';
-import { SlowAgent } from '../../../cluster/link/dial-error.js';
+import { agentFeatureLevels } from '../../../cluster/agents/ask-agents.js';
+import {
+  requireAgentFeatureLevel,
+  requireAgentPolicySupport,
+} from '../../../cluster/agents/plan/require-agents.js';
+import { connectToNodes, runOnAllAgents } from '../../../cluster/link/connect.js';
+import { SlowAgentFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import {
   type Cluster,
-  credentialsOf,
+  clusterLinkCredentials,
   openCluster,
   parseStoredTopology,
   readClusterRecord,
 } from '../../../cluster/record/open-cluster.js';
-import { refuseOlderState } from '../../../cluster/specs/publish-specs.js';
+import { refuseStaleState } from '../../../cluster/specs/publish-specs.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import { topologyDocument } from '../../../store/topology/schema/spellings.js';
-import type { Scope } from '../../runner/change.js';
+import type { ResourceScope } from '../../runner/change.js';
 import type { ForeignConnection } from '../connect/connection.js';
 import { observeCluster } from '../inspect/observe-cluster.js';
 import { inspectHosts } from '../inspect/observe-hosts.js';
@@ -29,16 +32,16 @@ import { observeAdoptedPki } from '../pki/observe-pki.js';
 import type { AdoptedPkiPlan } from '../pki/plan/pki-facts.js';
 import { planAdoptedPki } from '../pki/plan/plan-pki.js';
 import { originalTopology } from './adoption-state.js';
-import { observeAgents } from './observe-agents.js';
-import { deriveTopology, type StoredDocument } from './plan/derive-topology.js';
-import type { TakeFacts } from './plan/plan-take.js';
+import { observeAdoptionAgents } from './observe-agents.js';
+import { deriveTopology, type StoredTopologyDocument } from './plan/derive-topology.js';
+import type { TakeoverFacts } from './plan/plan-take.js';
 import { withPreviousSpecs } from './plan/previous-specs.js';
-import { requireTakeable } from './plan/refuse-take.js';
-import { refuseUnsettled, takenNodes } from './plan/taken-nodes.js';
+import { requireAdoptableMembers } from './plan/refuse-take.js';
+import { adoptedNodes, refuseUnfinishedTakeover } from './plan/taken-nodes.js';
 
 const etcdMsMax = 10_000;
 
-export interface TakeObserved extends TakeFacts {
+export interface TakeoverObservation extends TakeoverFacts {
   /** The cluster with the derived topology. */
   readonly cluster: Cluster;
   readonly topologyText: string;
@@ -50,12 +53,12 @@ export interface TakeObserved extends TakeFacts {
 }
 
 /** Like `adopt inspect`, this completes the enrolment of an agent that has a join token. */
-export async function observeTake(
+export async function observeTakeover(
   stateDir: string,
   connection: ForeignConnection,
-  scope: Scope,
+  scope: ResourceScope,
   isLocked: boolean,
-): Promise<TakeObserved> {
+): Promise<TakeoverObservation> {
   const stored = await openCluster(stateDir);
   const { state, topology, nodeAddresses } = stored;
   const record = await readClusterRecord(state);
@@ -65,29 +68,31 @@ export async function observeTake(
       what: `${stateDir} already manages the cluster ${topology.name}`,
       next: `${coordinator()} status`,
     });
-  const credentials = await credentialsOf(stored);
-  const reach = () => reachAll(nodeAddresses, { state, cluster: topology.name, credentials, mayEnrol: true });
-  const reached = await (isLocked ? reach() : state.whileLocked('coordinator adopt take', reach));
-  for (const link of reached.links) scope.defer(() => link.close());
-  if (record !== undefined) refuseOlderState(record, reached);
-  const { statuses, silent } = await observeAgents(reached);
+  const credentials = await clusterLinkCredentials(stored);
+  const connect = () =>
+    connectToNodes(nodeAddresses, { state, cluster: topology.name, credentials, mayEnrol: true });
+  const connections = await (isLocked ? connect() : state.whileLocked('coordinator adopt take', connect));
+  for (const link of connections.links) scope.defer(() => link.close());
+  if (record !== undefined) refuseStaleState(record, connections);
+  const { statuses, silent } = await observeAdoptionAgents(connections);
   if (silent.length > 0)
     throw new Failure({
       exit: 'unreachable',
       what: 'every member needs an agent before any of them is taken',
       where: silent.map(({ failure }) => failure.parts.what),
-      ...(silent.every(({ failure }) => failure instanceof SlowAgent)
-        ? refusals.agentSlow({ node: silent[0]!.nodeAddress.name })
+      ...(silent.every(({ failure }) => failure instanceof SlowAgentFailure)
+        ? refusalAdvice.agentSlow({ node: silent[0]!.nodeAddress.name })
         : {
-            next: `install or start the missing agents: ${coordinator()} install --package FILE\nthen ${runAgain}`,
+            next: `install or start the missing agents: ${coordinator()} install --package FILE\nthen ${rerunAdvice}`,
           }),
     });
-  refuseUnsettled(statuses);
-  requirePolicyAgents(await agentLevels(reached), topology);
-  if (topology.webhook !== undefined) requireAgents(await agentLevels(reached), 7, 'the webhook section');
-  const taken = takenNodes(record, statuses);
+  refuseUnfinishedTakeover(statuses);
+  requireAgentPolicySupport(await agentFeatureLevels(connections), topology);
+  if (topology.webhook !== undefined)
+    requireAgentFeatureLevel(await agentFeatureLevels(connections), 7, 'the webhook section');
+  const taken = adoptedNodes(record, statuses);
   const [hosts, found] = await Promise.all([
-    inspectHosts(nodeAddresses, reached),
+    inspectHosts(nodeAddresses, connections),
     observeCluster(connection, etcdMsMax),
   ]);
   const { clusterId } = found;
@@ -95,16 +100,16 @@ export async function observeTake(
     throw new Failure({
       exit: 'refused',
       what: `the endpoints belong to cluster ${clusterId}, but ${record?.clusterId} is being adopted`,
-      ...refusals.sourcesDiffer(),
+      ...refusalAdvice.sourcesDiffer(),
     });
   const facts = { ...found, hosts };
   // An agent that has a spec writes etcd's files itself, even if the spec comes from a previous coordinator.
-  const managed = reached.links
+  const managed = connections.links
     .filter(({ hello }) => hello.generation > 0)
     .map(({ nodeAddress }) => nodeAddress.name);
-  const members = requireTakeable(facts, [...taken, ...managed]);
+  const members = requireAdoptableMembers(facts, [...taken, ...managed]);
   const version = members[0]!.endpoint.version!;
-  const remaining = reached.links.filter(({ nodeAddress }) => !taken.includes(nodeAddress.name));
+  const remaining = connections.links.filter(({ nodeAddress }) => !taken.includes(nodeAddress.name));
   const checks = new Map(
     await runOnAllAgents(remaining, async ({ nodeAddress: { name }, call }) => {
       const memberId = members.find(({ node }) => node === name)!.id;
@@ -114,7 +119,7 @@ export async function observeTake(
   const common = { members, version, taken, checks, clusterId, record, v2Keys: found.v2.keys };
   if (taken.length > 0) {
     const topologyText = (await state.text('cluster.yaml'))!;
-    return { ...common, cluster: stored, topology, topologyText, links: reached.links, pki: undefined };
+    return { ...common, cluster: stored, topology, topologyText, links: connections.links, pki: undefined };
   }
 
   const walDisks = new Map([...checks].map(([node, { walDisk }]) => [node, walDisk]));
@@ -122,15 +127,15 @@ export async function observeTake(
     deriveTopology(topologyDocument(await originalTopology(state)).toJS(), facts, members, walDisks),
     [...checks.values()].flatMap(({ previous }) => previous ?? []),
   );
-  const draft = await withTopology(state, document, clusterId, reached.links);
+  const draft = await withTopology(state, document, clusterId, connections.links);
   const pki = planAdoptedPki(await observeAdoptedPki(draft.cluster, draft.links));
   const complete = { ...document, pki: { ...document.pki, adopted: pki.adopted } };
-  return { ...common, ...(await withTopology(state, complete, clusterId, reached.links)), pki };
+  return { ...common, ...(await withTopology(state, complete, clusterId, connections.links)), pki };
 }
 
 async function withTopology(
   state: StateDir,
-  document: StoredDocument,
+  document: StoredTopologyDocument,
   clusterId: string,
   links: readonly NodeLink[],
 ) {
@@ -145,7 +150,7 @@ async function withTopology(
         exit: 'refused',
         what,
         where,
-        next: `correct these settings on the members and restart them one at a time, then ${runAgain}`,
+        next: `correct these settings on the members and restart them one at a time, then ${rerunAdvice}`,
       },
       { cause },
     );

@@ -2,15 +2,15 @@
  * Reaches the members the way applications do: at their original URLs, with the operator's original credentials. That
  * works for taken and untaken members alike.
  */
-import { EtcdError, type ForeignClient, hashAt, type Member } from '@etcd-agent/etcd';
+import { EtcdError, type ForeignEtcdClient, hashAtRevision, type Member } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
-import { comparedBytesMax } from '@etcd-agent/protocol';
-import { runAgain } from '../../../base/advice/retry.js';
+import { hashCheckDbBytesMax } from '@etcd-agent/protocol';
+import { rerunAdvice } from '../../../base/advice/retry.js';
 import { Failure } from '../../../base/failure.js';
 import { hashDifferences, type MemberHash } from '../../../cluster/members/plan/hash-differences.js';
 import type { ClusterState, MemberState } from '../../../cluster/members/plan/member-states.js';
-import type { Connect } from '../../rolling/transfer-leadership.js';
-import { openForeign } from '../connect/client.js';
+import type { MemberConnector } from '../../rolling/transfer-leadership.js';
+import { openForeignClient } from '../connect/client.js';
 import type { ForeignConnection } from '../connect/connection.js';
 
 const callMsMax = 5_000;
@@ -19,7 +19,7 @@ const hashMsMax = 60_000;
 const compareMsMax = 5_000;
 const oneKey = { from: Uint8Array.of(0), end: Uint8Array.of(0, 0), countOnly: true } as const;
 
-export class OldAccess {
+export class OriginalClusterAccess {
   constructor(
     readonly connection: ForeignConnection,
     private readonly members: readonly {
@@ -30,12 +30,12 @@ export class OldAccess {
   ) {}
 
   readonly observe = async (): Promise<ClusterState> => {
-    const seen = await Promise.all(this.members.map(({ node }) => this.observeMember(node)));
-    const listed = seen.find(({ member }) => member.healthy)?.listed ?? [];
-    return { members: seen.map(({ member }) => member), listed, alarms: [] };
+    const observations = await Promise.all(this.members.map(({ node }) => this.observeMember(node)));
+    const listed = observations.find(({ member }) => member.healthy)?.listed ?? [];
+    return { members: observations.map(({ member }) => member), listed, alarms: [] };
   };
 
-  readonly connect: Connect = async (endpoint) => openForeign(endpoint, this.connection);
+  readonly connect: MemberConnector = async (endpoint) => openForeignClient(endpoint, this.connection);
 
   /** Returns the member's last observed state once it is healthy, or after `waitMs`. */
   async waitUntilHealthy(node: string, waitMs: number): Promise<MemberState> {
@@ -64,18 +64,18 @@ export class OldAccess {
         exit: 'refused',
         what: 'cannot confirm that the members have the same data',
         where,
-        next: `compare the members with etcdctl endpoint hashkv --cluster, replace one that differs, then ${runAgain}`,
+        next: `compare the members with etcdctl endpoint hashkv --cluster, replace one that differs, then ${rerunAdvice}`,
       });
   }
 
   private async differences(): Promise<string[]> {
-    const clients = this.members.map(({ url }) => openForeign(url, this.connection, hashMsMax));
+    const clients = this.members.map(({ url }) => openForeignClient(url, this.connection, hashMsMax));
     try {
       const { revision, dbSizeBytes } = await clients[0]!.status();
-      if (clients.length < 2 || dbSizeBytes > comparedBytesMax) return [];
-      const hashOf = async (client: ForeignClient, at: number): Promise<MemberHash> => {
+      if (clients.length < 2 || dbSizeBytes > hashCheckDbBytesMax) return [];
+      const hashOf = async (client: ForeignEtcdClient, at: number): Promise<MemberHash> => {
         await client.range(oneKey);
-        return { node: this.members[at]!.node, ...(await hashAt(client, revision)) };
+        return { node: this.members[at]!.node, ...(await hashAtRevision(client, revision)) };
       };
       return hashDifferences(await Promise.all(clients.map(hashOf)));
     } finally {
@@ -85,7 +85,7 @@ export class OldAccess {
 
   private async observeMember(node: string): Promise<{ member: MemberState; listed: readonly Member[] }> {
     const { url: endpoint, memberId } = this.members.find((each) => each.node === node)!;
-    const client = openForeign(endpoint, this.connection, callMsMax);
+    const client = openForeignClient(endpoint, this.connection, callMsMax);
     try {
       await client.range(oneKey);
       const [status, { members }] = await Promise.all([client.status(), client.memberList()]);

@@ -3,33 +3,37 @@
  * with it, and save a snapshot.
  */
 
-import { sizeText } from '@etcd-agent/protocol';
+import { formatBytes } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { runAgain } from '../../../base/advice/retry.js';
+import { rerunAdvice } from '../../../base/advice/retry.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { byPercent, type Progress } from '../../../base/progress.js';
+import { type Progress, throttleByPercent } from '../../../base/progress.js';
 import { runOnAllAgents } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { downloadSnapshot } from '../../backup/snapshots/save-snapshot.js';
 import {
-  snapshotTarget,
+  resolveSnapshotDestination,
   type TakenSnapshot,
   verifyTakenSnapshot,
 } from '../../backup/snapshots/take-snapshot.js';
-import { decideInstalls, installEtcdOnNodes, refusalOf } from '../../install-etcd/install-on-nodes.js';
-import { rehearse } from '../../rehearsal/rehearse.js';
-import { openForeign } from '../connect/client.js';
+import {
+  decideEtcdInstalls,
+  installEtcdOnNodes,
+  installRefusalFailure,
+} from '../../install-etcd/install-on-nodes.js';
+import { rehearseTopology } from '../../rehearsal/rehearse.js';
+import { openForeignClient } from '../connect/client.js';
 import type { ForeignConnection } from '../connect/connection.js';
-import type { TakeObserved } from './observe-take.js';
-import type { FoundMember } from './plan/refuse-take.js';
+import type { TakeoverObservation } from './observe-take.js';
+import type { DiscoveredMember } from './plan/refuse-take.js';
 
 const copyMsMax = 5 * 60_000;
 
 /** Writes only to the agents' own directories. Returns warnings. */
-export async function rehearseTake(
+export async function rehearseTakeover(
   context: CommandContext,
-  { links, members, version, cluster: { topology } }: TakeObserved,
+  { links, members, version, cluster: { topology } }: TakeoverObservation,
   nodes: readonly string[],
 ): Promise<string[]> {
   await runOnAllAgents(
@@ -39,20 +43,25 @@ export async function rehearseTake(
       return call('adopt.prepare', { memberId, version }, copyMsMax);
     },
   );
-  return rehearse(context, { reached: { links, failures: [] }, topology, nodes, isUnmanaged: true });
+  return rehearseTopology(context, {
+    connections: { links, failures: [] },
+    topology,
+    nodes,
+    isUnmanaged: true,
+  });
 }
 
 /** Installs etcd from `etcd.install` without starting it. Throws Failure if that is not the running version. */
 export function installEtcd(
   { progress }: CommandContext,
-  { cluster: { state, topology }, links: all, version }: TakeObserved,
+  { cluster: { state, topology }, links: all, version }: TakeoverObservation,
   nodes: readonly string[],
 ): Promise<void> {
   return progress.phase(`Install etcd on ${nodes.join(', ')}`, async (report) => {
     const links = all.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
     const source = topology.etcd.install!;
-    const decisions = await decideInstalls(links, source);
-    const refusal = refusalOf(decisions);
+    const decisions = await decideEtcdInstalls(links, source);
+    const refusal = installRefusalFailure(decisions);
     if (refusal !== undefined) throw refusal;
     for (const outcome of await installEtcdOnNodes(state, links, source, decisions, report)) {
       if (outcome.kind === 'failed') throw outcome.failure;
@@ -61,7 +70,7 @@ export function installEtcd(
           exit: 'refused',
           what: `etcd.install provides etcd ${outcome.version}, but the members run ${version}`,
           cause: 'adoption never changes the etcd version',
-          next: `install the running version with ${coordinator()} etcd install, then ${runAgain}`,
+          next: `install the running version with ${coordinator()} etcd install, then ${rerunAdvice}`,
         });
     }
   });
@@ -74,14 +83,14 @@ const readMsMax = 60_000;
 export async function saveVerifiedSnapshot(
   cluster: Cluster,
   connection: ForeignConnection,
-  members: readonly FoundMember[],
+  members: readonly DiscoveredMember[],
   directory: string,
   progress: Progress,
 ): Promise<TakenSnapshot> {
   const follower = members.find(({ id, endpoint }) => endpoint.status?.leader !== id);
   const { node, endpoint } = follower ?? members[0]!;
-  const target = await snapshotTarget(cluster, { file: undefined, directory, from: undefined });
-  const client = openForeign(endpoint.url, connection, readMsMax);
+  const target = await resolveSnapshotDestination(cluster, { file: undefined, directory, from: undefined });
+  const client = openForeignClient(endpoint.url, connection, readMsMax);
   const allKeys = { from: Uint8Array.of(0), end: 'toLast', countOnly: true } as const;
   const saved = await progress
     .phase(`Save a snapshot from ${node}`, (report) =>
@@ -94,8 +103,8 @@ export async function saveVerifiedSnapshot(
           ...target,
           node,
           endpoint: endpoint.url,
-          onProgress: byPercent(percentStep, (percent, total) =>
-            report.note(`${percent}% of ${sizeText(total)}`),
+          onProgress: throttleByPercent(percentStep, (percent, total) =>
+            report.note(`${percent}% of ${formatBytes(total)}`),
           ),
         },
       ),

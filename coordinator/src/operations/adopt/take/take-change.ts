@@ -1,28 +1,28 @@
 /** Implements `coordinator adopt take`. */
 import { systemClock } from '@etcd-agent/platform';
-import { sameCommand } from '../../../base/advice/coordinator.js';
+import { rerunCommand } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
-import { ensureLogin } from '../../../cluster/auth/etcd-login.js';
-import { newRecord } from '../../../cluster/record/cluster-record.js';
+import { ensureEtcdLogin } from '../../../cluster/auth/etcd-login.js';
+import { newClusterRecord } from '../../../cluster/record/cluster-record.js';
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import { recordInstalledCertificates } from '../../../cluster/revocation/node-ledger.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import { openDependentGate } from '../../rolling/await-dependents.js';
-import { oneMemberAtATime } from '../../rolling/one-member-at-a-time.js';
-import { outageText } from '../../rolling/plan/check-restarts.js';
-import type { Change, Steps } from '../../runner/change.js';
+import { createDependentUnitGate } from '../../rolling/await-dependents.js';
+import { runRollingChange } from '../../rolling/one-member-at-a-time.js';
+import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
+import type { AuditedSteps, Change } from '../../runner/change.js';
 import { awaitAllIssued } from '../../security/certificates/certify-nodes.js';
 import type { ForeignConnection } from '../connect/connection.js';
 import { writeTopology } from '../inspect/topology-file.js';
-import { certifyForTake, storeAdoptedPki } from '../pki/store-pki.js';
+import { issueTakeoverCertificates, storeAdoptedPki } from '../pki/store-pki.js';
 import { AdoptionState } from './adoption-state.js';
-import { observeTake, type TakeObserved } from './observe-take.js';
-import { OldAccess } from './old-access.js';
-import { planTake, type TakePlan, type TakeRequest } from './plan/plan-take.js';
-import { installEtcd, rehearseTake, saveVerifiedSnapshot } from './prepare-hosts.js';
-import { takeNode } from './take-node.js';
+import { observeTakeover, type TakeoverObservation } from './observe-take.js';
+import { OriginalClusterAccess } from './old-access.js';
+import { planTakeover, type TakeoverPlan, type TakeoverRequest } from './plan/plan-take.js';
+import { installEtcd, rehearseTakeover, saveVerifiedSnapshot } from './prepare-hosts.js';
+import { takeOverNode } from './take-node.js';
 
-export interface TakeOrder extends TakeRequest {
+export interface TakeoverOptions extends TakeoverRequest {
   readonly connection: ForeignConnection;
   readonly dryRun: boolean;
   readonly yes: boolean;
@@ -32,19 +32,19 @@ export interface TakeOrder extends TakeRequest {
   readonly topologyFile: string;
 }
 
-export interface TakeResult {
+export interface TakeoverResult {
   readonly snapshot: string | null;
 }
 
-export function takeChange(
+export function takeoverChange(
   context: CommandContext,
-  order: TakeOrder,
-): Change<TakeObserved, TakePlan, TakeResult> {
+  order: TakeoverOptions,
+): Change<TakeoverObservation, TakeoverPlan, TakeoverResult> {
   const { connection, dryRun, node } = order;
-  const rehearse = async ({ nodes, installs, warnings }: TakePlan, observed: TakeObserved) => {
+  const rehearse = async ({ nodes, installs, warnings }: TakeoverPlan, observed: TakeoverObservation) => {
     const ready = nodes.filter((each) => !installs.includes(each));
     const [notes] = await Promise.all([
-      rehearseTake(context, observed, ready),
+      rehearseTakeover(context, observed, ready),
       accessTo(connection, observed).requireEqualHashes(),
     ]);
     return [...warnings, ...(observed.pki?.warnings ?? []), ...notes];
@@ -56,11 +56,11 @@ export function takeChange(
     duringAdoption: 'allowed',
     observe: (scope) =>
       context.progress.phase('Inspect the cluster and its hosts', () =>
-        observeTake(context.stateDir, connection, scope, !dryRun),
+        observeTakeover(context.stateDir, connection, scope, !dryRun),
       ),
     plan(observed) {
       if (node !== undefined) nodeAddressOf(observed.cluster, node, 'adopt take');
-      return planTake(order, observed);
+      return planTakeover(order, observed);
     },
     outline({ nodes, installs, completes }, { cluster, record, version, pki, taken }) {
       const startsHealing = completes && (nodes.length > 0 || record?.adoption?.stage !== 'taken');
@@ -74,11 +74,11 @@ export function takeChange(
           : []),
         ...(startsHealing ? ['start healing'] : []),
       ];
-      const question = `${outageText(cluster.nodeAddresses)}Take ${nodes.join(', ')} of cluster ${cluster.topology.name}?`;
+      const question = `${downtimeWarning(cluster.nodeAddresses)}Take ${nodes.join(', ')} of cluster ${cluster.topology.name}?`;
       return {
         steps,
         nodes,
-        resume: sameCommand(),
+        resume: rerunCommand(),
         confirmation: nodes.length > 0 ? { question } : undefined,
       };
     },
@@ -94,17 +94,17 @@ export function takeChange(
 
 async function execute(
   context: CommandContext,
-  { connection, directory, topologyFile }: TakeOrder,
-  { nodes, installs, completes }: TakePlan,
-  observed: TakeObserved,
-  operation: Steps,
-): Promise<TakeResult> {
+  { connection, directory, topologyFile }: TakeoverOptions,
+  { nodes, installs, completes }: TakeoverPlan,
+  observed: TakeoverObservation,
+  operation: AuditedSteps,
+): Promise<TakeoverResult> {
   const { progress, cancellation, terminal } = context;
   const { cluster, links, members, taken, pki, topologyText } = observed;
   if (installs.length > 0)
     await operation.step('install etcd', async () => {
       await installEtcd(context, observed, installs);
-      for (const warning of await rehearseTake(context, observed, installs)) terminal.show(warning);
+      for (const warning of await rehearseTakeover(context, observed, installs)) terminal.show(warning);
     });
   const adoption = new AdoptionState(
     cluster,
@@ -123,7 +123,7 @@ async function execute(
     if (nodes.length > 0) {
       // The snapshot must contain the agents' etcd user, or they could not use a cluster that is restored from it.
       await operation.step('give the agents access', () =>
-        ensureLogin(cluster.state, cluster.topology, links, connection),
+        ensureEtcdLogin(cluster.state, cluster.topology, links, connection),
       );
       snapshot = await operation.step('save a snapshot', async () => {
         return (await saveVerifiedSnapshot(cluster, connection, members, directory, progress)).file;
@@ -132,20 +132,20 @@ async function execute(
     const certificates = await operation.step('prepare the certificates', () =>
       progress.phase('Prepare the certificates', async () => {
         if (pki !== undefined) await storeAdoptedPki(cluster, pki, links);
-        return awaitAllIssued(nodes.map((node) => certifyForTake(cluster, linkOf(node))));
+        return awaitAllIssued(nodes.map((node) => issueTakeoverCertificates(cluster, linkOf(node))));
       }),
     );
-    await oneMemberAtATime({
+    await runRollingChange({
       ...{ nodes, operation, cancellation, observe: access.observe, connect: access.connect },
       clock: systemClock,
-      dependents: await openDependentGate(context, links),
+      dependents: await createDependentUnitGate(context, links),
       verb: 'take',
       moreBlockers: () => [],
-      resume: () => sameCommand(),
+      resume: () => rerunCommand(),
       changeMember: (member) =>
         cancellation.protect(`${member.node} is being taken`, () =>
           progress.phase(`Take ${member.node}`, () =>
-            takeNode(
+            takeOverNode(
               { cluster, adoption, access, link: linkOf(member.node) },
               member,
               certificates[nodes.indexOf(member.node)]!,
@@ -166,16 +166,23 @@ async function execute(
   return { snapshot };
 }
 
-function accessTo(connection: ForeignConnection, { members }: TakeObserved): OldAccess {
-  return new OldAccess(
+function accessTo(connection: ForeignConnection, { members }: TakeoverObservation): OriginalClusterAccess {
+  return new OriginalClusterAccess(
     connection,
     members.map(({ node, id, endpoint }) => ({ node, url: endpoint.url, memberId: id })),
   );
 }
 
 /** The IDs are those of the running cluster. The new token is used only if a member is ever started without data. */
-function firstRecord({ cluster, clusterId, members, version, links, record }: TakeObserved): ClusterRecord {
-  const base = newRecord(cluster, version);
+function firstRecord({
+  cluster,
+  clusterId,
+  members,
+  version,
+  links,
+  record,
+}: TakeoverObservation): ClusterRecord {
+  const base = newClusterRecord(cluster, version);
   return {
     ...base,
     clusterId,

@@ -1,33 +1,33 @@
 /** Takes one node and verifies its member. If anything fails, restores the previous configuration of that node. */
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { Failure } from '../../../base/failure.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { observeMembers } from '../../../cluster/members/observe-members.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
-import type { IssuedNode } from '../../security/certificates/certify-nodes.js';
+import type { IssuedNodeCertificates } from '../../security/certificates/certify-nodes.js';
 import type { AdoptionState } from './adoption-state.js';
-import { switchMsMax } from './observe-agents.js';
-import type { OldAccess } from './old-access.js';
+import { memberSwitchMsMax } from './observe-agents.js';
+import type { OriginalClusterAccess } from './old-access.js';
 
 /** The agent has already seen the member serve requests, so this only has to outlast an election. */
 const verifyMsMax = 20_000;
 /** Includes the time that a kubelet needs to notice the manifest and start the pod. */
 const restoredMsMax = 180_000;
 
-export interface NodeChange {
+export interface NodeTakeoverContext {
   readonly cluster: Cluster;
   readonly adoption: AdoptionState;
-  readonly access: OldAccess;
+  readonly access: OriginalClusterAccess;
   readonly link: NodeLink;
 }
 
-export async function takeNode(
-  change: NodeChange,
+export async function takeOverNode(
+  change: NodeTakeoverContext,
   before: MemberState,
-  certificates: IssuedNode['certificates'],
+  certificates: IssuedNodeCertificates['certificates'],
 ): Promise<void> {
   const { adoption, link } = change;
   const { name } = link.nodeAddress;
@@ -36,12 +36,12 @@ export async function takeNode(
     await link.call(
       'adopt.take',
       { spec: specs.find(({ node }) => node === name)!, certificates },
-      switchMsMax,
+      memberSwitchMsMax,
     );
     await verify(change, before);
   } catch (error) {
-    const { parts } = error instanceof Failure ? error : nodeFailure(link.nodeAddress, error);
-    const outcome = await releaseNode(change).then(
+    const { parts } = error instanceof Failure ? error : toNodeFailure(link.nodeAddress, error);
+    const outcome = await rollBackNodeTakeover(change).then(
       () => `${name} runs with its previous configuration again`,
       (second: Error) =>
         `cannot confirm that ${name} runs with its previous configuration: ${second.message}`,
@@ -55,10 +55,13 @@ export async function takeNode(
 }
 
 /** Restores the previous configuration of a node. Unless `waits` is false, also waits until its member is healthy. */
-export async function releaseNode({ adoption, access, link }: NodeChange, waits = true): Promise<void> {
+export async function rollBackNodeTakeover(
+  { adoption, access, link }: NodeTakeoverContext,
+  waits = true,
+): Promise<void> {
   const { name } = link.nodeAddress;
-  await link.call('adopt.undo', {}, switchMsMax).catch((error: unknown) => {
-    throw nodeFailure(link.nodeAddress, error);
+  await link.call('adopt.undo', {}, memberSwitchMsMax).catch((error: unknown) => {
+    throw toNodeFailure(link.nodeAddress, error);
   });
   await adoption.publish({ taken: adoption.taken.filter((node) => node !== name) });
   const member = await access.waitUntilHealthy(name, waits ? restoredMsMax : 0);
@@ -72,7 +75,7 @@ export async function releaseNode({ adoption, access, link }: NodeChange, waits 
 }
 
 async function verify(
-  { cluster, access, link: { nodeAddress } }: NodeChange,
+  { cluster, access, link: { nodeAddress } }: NodeTakeoverContext,
   before: MemberState,
 ): Promise<void> {
   const { name } = nodeAddress;

@@ -1,6 +1,6 @@
 /** Implements `coordinator adopt undo`. */
 import { systemClock } from '@etcd-agent/platform';
-import { coordinator, sameCommand } from '../../../base/advice/coordinator.js';
+import { coordinator, rerunCommand } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
@@ -14,33 +14,38 @@ import {
 } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import { openDependentGate } from '../../rolling/await-dependents.js';
-import { oneMemberAtATime } from '../../rolling/one-member-at-a-time.js';
-import type { Change, Scope } from '../../runner/change.js';
+import { createDependentUnitGate } from '../../rolling/await-dependents.js';
+import { runRollingChange } from '../../rolling/one-member-at-a-time.js';
+import type { Change, ResourceScope } from '../../runner/change.js';
 import type { ForeignConnection } from '../connect/connection.js';
 import { AdoptionState } from './adoption-state.js';
-import { observeAgents } from './observe-agents.js';
-import { OldAccess } from './old-access.js';
-import { planUndo, type UndoFacts, type UndoPlan, type UndoRequest } from './plan/plan-undo.js';
-import { refuseUnsettled, takenNodes } from './plan/taken-nodes.js';
-import { releaseNode } from './take-node.js';
+import { observeAdoptionAgents } from './observe-agents.js';
+import { OriginalClusterAccess } from './old-access.js';
+import {
+  type AdoptionUndoFacts,
+  type AdoptionUndoPlan,
+  type AdoptionUndoRequest,
+  planAdoptionUndo,
+} from './plan/plan-undo.js';
+import { adoptedNodes, refuseUnfinishedTakeover } from './plan/taken-nodes.js';
+import { rollBackNodeTakeover } from './take-node.js';
 
-interface UndoOrder extends UndoRequest {
+interface UndoOptions extends AdoptionUndoRequest {
   readonly connection: ForeignConnection;
 }
 
-interface Observed extends UndoFacts {
+interface Observed extends AdoptionUndoFacts {
   readonly cluster: Cluster;
   readonly record: ClusterRecord;
   readonly links: readonly NodeLink[];
-  readonly access: OldAccess;
+  readonly access: OriginalClusterAccess;
 }
 
 /** The observation is undefined if no adoption has begun. */
 export function undoAdoptionChange(
   context: CommandContext,
-  order: UndoOrder,
-): Change<Observed | undefined, UndoPlan, void> {
+  order: UndoOptions,
+): Change<Observed | undefined, AdoptionUndoPlan, void> {
   const { progress, cancellation } = context;
   return {
     action: 'adopt undo',
@@ -49,7 +54,7 @@ export function undoAdoptionChange(
     duringAdoption: 'allowed',
     observe: (scope) => observe(context.stateDir, order, scope),
     plan: (observed) =>
-      observed ? planUndo(order, observed) : { unchecked: [], rolling: [], completes: false },
+      observed ? planAdoptionUndo(order, observed) : { unchecked: [], rolling: [], completes: false },
     outline({ unchecked, rolling, completes }, observed) {
       const nodes = [...unchecked, ...rolling];
       const restore = 'restore the previous configuration of';
@@ -65,7 +70,7 @@ export function undoAdoptionChange(
       return {
         steps,
         nodes,
-        resume: sameCommand(),
+        resume: rerunCommand(),
         confirmation: nodes.length > 0 ? { question } : undefined,
       };
     },
@@ -76,7 +81,7 @@ export function undoAdoptionChange(
         const link = links.find(({ nodeAddress }) => nodeAddress.name === node)!;
         return cancellation.protect(`${node} is being restored`, () =>
           progress.phase(`Restore the previous configuration of ${node}`, () =>
-            releaseNode({ cluster, adoption, access, link }, waits),
+            rollBackNodeTakeover({ cluster, adoption, access, link }, waits),
           ),
         );
       };
@@ -85,13 +90,13 @@ export function undoAdoptionChange(
       for (const node of unchecked)
         await operation.step(`undo ${node}`, () => release(node, node === unchecked.at(-1)));
       if (rolling.length > 0)
-        await oneMemberAtATime({
+        await runRollingChange({
           ...{ nodes: rolling, operation, cancellation, observe: access.observe, connect: access.connect },
           clock: systemClock,
-          dependents: await openDependentGate(context, links),
+          dependents: await createDependentUnitGate(context, links),
           verb: 'undo',
           moreBlockers: () => [],
-          resume: () => sameCommand(),
+          resume: () => rerunCommand(),
           changeMember: ({ node }) => release(node, true),
         });
       if (completes)
@@ -102,8 +107,8 @@ export function undoAdoptionChange(
 
 async function observe(
   stateDir: string,
-  { node, connection }: UndoOrder,
-  scope: Scope,
+  { node, connection }: UndoOptions,
+  scope: ResourceScope,
 ): Promise<Observed | undefined> {
   const cluster = await openCluster(stateDir);
   if (node !== undefined) nodeAddressOf(cluster, node, 'adopt undo');
@@ -115,16 +120,16 @@ async function observe(
       what: `cluster ${cluster.topology.name} has no unfinished adoption to undo`,
       next: `${coordinator()} status`,
     });
-  const reached = await scope.agents(cluster, cluster.nodeAddresses);
-  const { statuses, silent } = await observeAgents(reached);
-  refuseUnsettled(statuses);
-  const taken = takenNodes(record, statuses);
+  const connections = await scope.agents(cluster, cluster.nodeAddresses);
+  const { statuses, silent } = await observeAdoptionAgents(connections);
+  refuseUnfinishedTakeover(statuses);
+  const taken = adoptedNodes(record, statuses);
   // While healing is on, every agent has to stop it first. Afterward, only the restored nodes are needed.
   const needed = taken.filter((each) => record.adoption?.stage === 'taken' || (node ?? each) === each);
   const missing = silent.filter(({ nodeAddress }) => needed.includes(nodeAddress.name));
   if (missing.length > 0) throw combineNodeFailures(missing);
   const idOf = (name: string) => record.members.find((each) => each.name === name)!.memberId;
-  const access = new OldAccess(
+  const access = new OriginalClusterAccess(
     connection,
     record.adoption.endpoints.map((each) => ({ ...each, memberId: idOf(each.node) })),
   );
@@ -134,5 +139,5 @@ async function observe(
     observeMembers(addresses, await readAdminCredentials(cluster.state)),
   ]);
   const serving = own.members.filter(({ healthy }) => healthy).map((each) => each.node);
-  return { cluster, record, links: reached.links, access, taken, statuses, state, serving };
+  return { cluster, record, links: connections.links, access, taken, statuses, state, serving };
 }

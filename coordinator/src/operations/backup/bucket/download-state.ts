@@ -6,16 +6,16 @@ import type { Bucket } from '@etcd-agent/offsite';
 import {
   describeDestination,
   isOffsiteError,
-  parseStateKey,
-  type Recovery,
-  statePrefix,
+  parseStateBackupObjectKey,
+  type RecoveryFile,
+  stateBackupPrefix,
 } from '@etcd-agent/offsite/formats';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
-import { offsiteFailure, readCredentials } from '../../../cluster/secrets/s3-access.js';
-import { type StateFiles, unseal } from '../../../store/state/sealed.js';
+import { offsiteFailure, readS3Credentials } from '../../../cluster/secrets/s3-access.js';
+import { decryptStateFiles, type StateFiles } from '../../../store/state/sealed.js';
 
 export interface StateBackup {
   /** As `state import` accepts it: `s3:NAME`. */
@@ -33,32 +33,35 @@ const backupBytesMax = 256 * 1024 ** 2;
 const attemptsMax = 20;
 
 /** Opens the bucket that the recovery file names. */
-export async function recoveryBucket({ destination }: Recovery, credentialsFile: string): Promise<Bucket> {
+export async function openRecoveryBucket(
+  { destination }: RecoveryFile,
+  credentialsFile: string,
+): Promise<Bucket> {
   if (destination === undefined)
     throw new Failure({
       exit: 'usage',
       what: 'the recovery file names no S3 destination',
-      ...refusals.recoveryFileNeeded(),
+      ...refusalAdvice.recoveryFileNeeded(),
     });
   const { Bucket } = await import('@etcd-agent/offsite');
-  return new Bucket(destination, await readCredentials(credentialsFile), { attempts: 2 });
+  return new Bucket(destination, await readS3Credentials(credentialsFile), { attempts: 2 });
 }
 
 /**
  * Never substitutes an earlier backup for an unusable one. Instead, the Failure suggests `importCommand` with the name
  * of the newest intact backup.
  */
-export async function downloadState(
+export async function downloadStateBackup(
   bucket: Bucket,
-  recovery: Recovery,
+  recovery: RecoveryFile,
   name: string,
   importCommand: (name: string) => string,
 ): Promise<StateBackup> {
   try {
     const listed = await listBackups(bucket, recovery.cluster);
     const index = name === 's3:latest' ? 0 : listed.findIndex((each) => each.name === name);
-    const wanted = listed[index];
-    if (wanted === undefined)
+    const requested = listed[index];
+    if (requested === undefined)
       throw new Failure({
         exit: 'failed',
         what: `there is no state backup ${name} of ${recovery.cluster} in ${describeDestination(bucket.destination)}`,
@@ -69,8 +72,8 @@ export async function downloadState(
             }
           : { next: importCommand(listed[0].name) }),
       });
-    const files = await open(bucket, recovery, wanted);
-    if (!(files instanceof Failure)) return { name: wanted.name, at: wanted.at, files };
+    const files = await open(bucket, recovery, requested);
+    if (!(files instanceof Failure)) return { name: requested.name, at: requested.at, files };
     const earlier = await firstIntact(bucket, recovery, listed.slice(index + 1, index + 1 + attemptsMax));
     throw new Failure({
       exit: 'identity',
@@ -84,27 +87,32 @@ export async function downloadState(
 
 /** Returns the backups, newest first. */
 async function listBackups(bucket: Bucket, cluster: string): Promise<Listed[]> {
-  const prefix = statePrefix(bucket.destination, cluster);
+  const prefix = stateBackupPrefix(bucket.destination, cluster);
   return (await bucket.list(prefix))
     .flatMap(({ key }) => {
-      const at = parseStateKey(key);
+      const at = parseStateBackupObjectKey(key);
       return at === undefined ? [] : [{ key, at, name: `s3:${key.slice(prefix.length)}` }];
     })
     .sort((a, b) => b.at.localeCompare(a.at));
 }
 
-async function firstIntact(bucket: Bucket, recovery: Recovery, candidates: readonly Listed[]) {
+async function firstIntact(bucket: Bucket, recovery: RecoveryFile, candidates: readonly Listed[]) {
   for (const each of candidates) if (!((await open(bucket, recovery, each)) instanceof Failure)) return each;
   return undefined;
 }
 
 async function open(
   bucket: Bucket,
-  { passphrase }: Recovery,
+  { passphrase }: RecoveryFile,
   { key, name, at }: Listed,
 ): Promise<StateFiles | Failure> {
   try {
-    return await unseal((await bucket.get(key, backupBytesMax)).toString('utf8'), passphrase, name, at);
+    return await decryptStateFiles(
+      (await bucket.get(key, backupBytesMax)).toString('utf8'),
+      passphrase,
+      name,
+      at,
+    );
   } catch (error) {
     if (error instanceof Failure) return error;
     if (isOffsiteError(error) && error.kind === 'damagedObject')

@@ -1,17 +1,17 @@
 /** Creates or rotates the backup key. The state refers to a key only after its recovery file is safely on disk. */
 
 import { randomBytes } from 'node:crypto';
-import { statePrefix } from '@etcd-agent/offsite/formats';
+import { stateBackupPrefix } from '@etcd-agent/offsite/formats';
 import { ignoreErrors } from '@etcd-agent/platform';
 import type { S3Settings } from '@etcd-agent/protocol';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { readEditedTopology } from '../../../cluster/record/finished-record.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
-import { claimPrefix } from '../../../cluster/secrets/claim-prefix.js';
-import { offsiteFailure, readCredentials, readDestination } from '../../../cluster/secrets/s3-access.js';
-import { audit } from '../../../store/audit/audit.js';
+import { claimBucketPrefix } from '../../../cluster/secrets/claim-prefix.js';
+import { offsiteFailure, readS3Credentials, readS3Destination } from '../../../cluster/secrets/s3-access.js';
+import { appendAuditEntry } from '../../../store/audit/audit.js';
 import { destinationDigest, readBackupKey, saveBackupKey } from '../../../store/state/backup-key.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import type { Topology } from '../../../store/topology/read.js';
@@ -24,7 +24,7 @@ export interface BackupInitRequest {
   readonly rotate?: boolean;
 }
 
-export interface BackupInit {
+export interface BackupInitResult {
   readonly cluster: Cluster;
   readonly outcome: 'created' | 'rotated' | 'unchanged';
   readonly recipient: string;
@@ -33,7 +33,7 @@ export interface BackupInit {
 export async function initBackup(
   { stateDir, progress }: CommandContext,
   { recoveryFile, file, rotate = false }: BackupInitRequest,
-): Promise<BackupInit> {
+): Promise<BackupInitResult> {
   const cluster = await openCluster(stateDir);
   const { state, topology } = cluster;
   const settings = settingsOf(file === undefined ? topology : readEditedTopology(file, stateDir).topology);
@@ -47,15 +47,15 @@ export async function initBackup(
         throw new Failure({
           exit: 'refused',
           what: `${topology.name} already has a recovery file, created at ${existing.createdAt}`,
-          ...refusals.rotateRecoveryFile(),
+          ...refusalAdvice.rotateRecoveryFile(),
         });
     }
     // A recovery file that names a mistyped destination, or the prefix of another cluster, would be useless.
     const destination = await progress.phase('Test the destination', () =>
-      testDestination(settings, topology.name, state),
+      testBackupDestination(settings, topology.name, state),
     );
-    const { generateIdentity } = await import('@etcd-agent/offsite');
-    const { identity, recipient } = await generateIdentity();
+    const { generateAgeIdentity } = await import('@etcd-agent/offsite');
+    const { identity, recipient } = await generateAgeIdentity();
     const passphrase = randomBytes(24).toString('base64url');
     const recovery = { identity, recipient, passphrase, cluster: topology.name, destination };
     await writeRecoveryFile(recoveryFile, recovery, stateDir);
@@ -66,24 +66,24 @@ export async function initBackup(
       createdAt,
       destination: destinationDigest(settings),
     });
-    await audit(state, { action: 'backup init', outcome: 'ok', detail: { recipient, rotate } });
+    await appendAuditEntry(state, { action: 'backup init', outcome: 'ok', detail: { recipient, rotate } });
     return { cluster, outcome: existing === undefined ? 'created' : 'rotated', recipient };
   });
 }
 
 /** Throws Failure unless the coordinator can write to the bucket. With `owner`, also claims the cluster's prefix. */
-export async function testDestination(
+export async function testBackupDestination(
   settings: S3Settings,
   cluster: string,
   owner?: StateDir,
-): ReturnType<typeof readDestination> {
+): ReturnType<typeof readS3Destination> {
   const { Bucket, probeBucket } = await import('@etcd-agent/offsite');
-  const destination = await readDestination(settings);
-  const credentials = await readCredentials(settings.stateCredentialsFile ?? settings.credentialsFile);
+  const destination = await readS3Destination(settings);
+  const credentials = await readS3Credentials(settings.stateCredentialsFile ?? settings.credentialsFile);
   const bucket = new Bucket(destination, credentials, { idleMs: 10_000, attempts: 2 });
   try {
-    await probeBucket(bucket, cluster, 'coordinator', statePrefix(destination, cluster));
-    if (owner !== undefined) await claimPrefix(owner, bucket, cluster);
+    await probeBucket(bucket, cluster, 'coordinator', stateBackupPrefix(destination, cluster));
+    if (owner !== undefined) await claimBucketPrefix(owner, bucket, cluster);
   } catch (error) {
     throw offsiteFailure(error, 'cannot write to the bucket');
   }
@@ -95,6 +95,6 @@ function settingsOf({ snapshots }: Topology): S3Settings {
   throw new Failure({
     exit: 'usage',
     what: 'the topology has no S3 destination',
-    ...refusals.noBackupDestination(),
+    ...refusalAdvice.noBackupDestination(),
   });
 }

@@ -1,7 +1,7 @@
 /** Finds the newest snapshot in the bucket, for `backup verify`. */
 
 import type { Bucket } from '@etcd-agent/offsite';
-import { isOffsiteError, type Recovery } from '@etcd-agent/offsite/formats';
+import { isOffsiteError, type RecoveryFile } from '@etcd-agent/offsite/formats';
 import { offsiteFailure } from '../../../cluster/secrets/s3-access.js';
 
 export interface NewestSnapshot {
@@ -16,13 +16,13 @@ export interface NewestSnapshot {
 /** Reads only the snapshot's description. Returns undefined if the bucket has no complete snapshot. */
 export async function newestSnapshot(
   bucket: Bucket,
-  { cluster, recipient }: Recovery,
+  { cluster, recipient }: RecoveryFile,
 ): Promise<NewestSnapshot | undefined> {
-  const { listSnapshots, readDescription } = await import('@etcd-agent/offsite');
+  const { listSnapshots, readSnapshotDescription } = await import('@etcd-agent/offsite');
   try {
     const newest = (await listSnapshots(bucket, cluster)).find(({ complete }) => complete);
     if (newest === undefined) return undefined;
-    const { takenAt, revision, incarnationId, recipients } = await readDescription(
+    const { takenAt, revision, incarnationId, recipients } = await readSnapshotDescription(
       bucket,
       cluster,
       newest.name,

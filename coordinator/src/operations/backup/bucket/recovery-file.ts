@@ -5,35 +5,35 @@ import {
   formatRecoveryFile,
   lastRecoveryText,
   parseRecoveryFile,
-  type Recovery,
+  type RecoveryFile,
 } from '@etcd-agent/offsite/formats';
 import { missingAsUndefined } from '@etcd-agent/platform';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { readPipeOnce } from '../../../cluster/secrets/read-once.js';
 
-export function readRecoveryFile(file: string): Promise<Recovery> {
+export function readRecoveryFile(file: string): Promise<RecoveryFile> {
   return readRecovery(file, (text) => text);
 }
 
 /** Also accepts several concatenated recovery files, which a restore needs soon after a key rotation. */
-export function readLastRecovery(file: string): Promise<Recovery> {
+export function readLastRecoveryFile(file: string): Promise<RecoveryFile> {
   return readRecovery(file, lastRecoveryText);
 }
 
-async function readRecovery(file: string, select: (text: string) => string): Promise<Recovery> {
+async function readRecovery(file: string, select: (text: string) => string): Promise<RecoveryFile> {
   try {
     const bytes = await readPipeOnce(file, () => readFile(file));
     return parseRecoveryFile(select(bytes.toString('utf8')), file);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     const what = code === undefined ? message : `cannot read the recovery file ${file} (${code})`;
-    throw new Failure({ exit: 'usage', what, ...refusals.recoveryFileNeeded() }, { cause: error });
+    throw new Failure({ exit: 'usage', what, ...refusalAdvice.recoveryFileNeeded() }, { cause: error });
   }
 }
 
 /** Returns what the operator must know about a new recovery file. */
-export function safekeepingNotes(file: string): string[] {
+export function recoveryFileNotes(file: string): string[] {
   return [
     `Move ${file} off this host, for example to a password manager, and keep S3 credentials that can read the bucket with it.`,
     'The backups cannot be restored without it. Anyone who has the file and can read the bucket has all data and the CA keys.',
@@ -66,7 +66,11 @@ export async function checkNewRecoveryFile(file: string, stateDir: string): Prom
 }
 
 /** Creates the file with mode 0600, makes it durable and reads it back. Never overwrites a file. */
-export async function writeRecoveryFile(file: string, recovery: Recovery, stateDir: string): Promise<void> {
+export async function writeRecoveryFile(
+  file: string,
+  recovery: RecoveryFile,
+  stateDir: string,
+): Promise<void> {
   const text = formatRecoveryFile(recovery);
   await checkNewRecoveryFile(file, stateDir);
   await createDurably(file, text).catch((error) => Promise.reject(cannotWrite(file, error)));

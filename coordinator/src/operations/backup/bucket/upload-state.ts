@@ -1,12 +1,12 @@
 /** Uploads the sealed state directory to the bucket, and prunes earlier uploads. */
-import { stateKey } from '@etcd-agent/offsite/formats';
+import { stateBackupObjectKey } from '@etcd-agent/offsite/formats';
 import { Failure } from '../../../base/failure.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { claimPrefix } from '../../../cluster/secrets/claim-prefix.js';
-import { offsiteFailure, readCredentials, readDestination } from '../../../cluster/secrets/s3-access.js';
+import { claimBucketPrefix } from '../../../cluster/secrets/claim-prefix.js';
+import { offsiteFailure, readS3Credentials, readS3Destination } from '../../../cluster/secrets/s3-access.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
 import { readBackupReceipt, saveBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
-import { seal } from '../../../store/state/sealed.js';
+import { encryptStateFiles } from '../../../store/state/sealed.js';
 import { readStateFiles } from '../../../store/state/state-files.js';
 
 const uploadsKept = 50;
@@ -15,7 +15,11 @@ const uploadsKept = 50;
  * Returns the object's key. Requires an S3 destination and a backup key. A failure is recorded for `status`. The state
  * lock is held only while the files are read, so a slow bucket blocks no other command.
  */
-export async function uploadState(cluster: Cluster, msMax: number, cancel: AbortSignal): Promise<string> {
+export async function uploadStateBackup(
+  cluster: Cluster,
+  msMax: number,
+  cancel: AbortSignal,
+): Promise<string> {
   let timeout: AbortSignal | undefined;
   const startTimeout = () => {
     timeout = AbortSignal.timeout(msMax);
@@ -42,25 +46,25 @@ export async function uploadState(cluster: Cluster, msMax: number, cancel: Abort
 async function upload({ state, topology }: Cluster, startTimeout: () => AbortSignal): Promise<string> {
   const settings = topology.snapshots!.s3!;
   const { Bucket } = await import('@etcd-agent/offsite');
-  const destination = await readDestination(settings);
-  const credentials = await readCredentials(settings.stateCredentialsFile ?? settings.credentialsFile);
+  const destination = await readS3Destination(settings);
+  const credentials = await readS3Credentials(settings.stateCredentialsFile ?? settings.credentialsFile);
   const connect = () => new Bucket(destination, credentials, { signal: startTimeout(), attempts: 2 });
-  await claimPrefix(state, connect(), topology.name);
+  await claimBucketPrefix(state, connect(), topology.name);
   const { files, backupKey, at } = await state.whileLocked('coordinator backup state', async () => ({
     files: await readStateFiles(state),
     backupKey: await readBackupKey(state),
     at: new Date().toISOString(),
   }));
-  const key = stateKey(destination, topology.name, at);
-  const sealed = await seal(files, topology.name, backupKey!.passphrase, at);
+  const key = stateBackupObjectKey(destination, topology.name, at);
+  const encrypted = await encryptStateFiles(files, topology.name, backupKey!.passphrase, at);
   // Deriving the key takes seconds on a busy host, which must not count toward the bucket's timeout.
   const bucket = connect();
-  await bucket.put(key, Buffer.from(sealed));
+  await bucket.put(key, Buffer.from(encrypted));
   const uploads = [...(await readBackupReceipt(state)).uploads, at];
   await saveBackupReceipt(state, { sha256: stateDigest(files), uploads: uploads.slice(-uploadsKept) });
   // Delete only what this directory uploaded, so that no other object in the bucket can displace a good backup. A
   // failure is ignored, because the credentials may not allow deletion.
   for (const old of uploads.slice(0, -uploadsKept))
-    await bucket.delete(stateKey(destination, topology.name, old)).catch(() => {});
+    await bucket.delete(stateBackupObjectKey(destination, topology.name, old)).catch(() => {});
   return key;
 }

@@ -1,13 +1,13 @@
 /** Reports what the archive has after a snapshot that is restored without `--until`. */
-import { coordinator, sameCommandWith } from '../../../base/advice/coordinator.js';
+import { coordinator, rerunCommandWithArgument } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/moments.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { BucketSnapshots } from '../snapshots/sources/bucket-snapshots.js';
-import { BucketLog } from './bucket-log.js';
-import { hostRanges } from './from-hosts.js';
+import { BucketLogArchive } from './bucket-log.js';
+import { queryRecoverableRanges } from './from-hosts.js';
 import { type OmittedWrites, omittedWrites } from './plan/omitted-writes.js';
-import type { LocatedRange } from './plan/windows.js';
+import type { ArchiveRange } from './plan/windows.js';
 import { withHistoryAgents } from './resolve-point.js';
 
 interface RestoredSnapshot {
@@ -19,7 +19,7 @@ interface RestoredSnapshot {
   readonly listing: BucketSnapshots | undefined;
 }
 
-export interface AfterSnapshot {
+export interface WritesAfterSnapshot {
   readonly omitted?: OmittedWrites;
   readonly lines: readonly string[];
 }
@@ -27,9 +27,12 @@ export interface AfterSnapshot {
 const limits = { idleMs: 15_000, attempts: 2 };
 
 /** An unreadable archive is only reported, because it may be the reason for restoring a snapshot. */
-export async function archivedAfter(cluster: Cluster, snapshot: RestoredSnapshot): Promise<AfterSnapshot> {
+export async function findWritesAfterSnapshot(
+  cluster: Cluster,
+  snapshot: RestoredSnapshot,
+): Promise<WritesAfterSnapshot> {
   const { argument, sha256, revision, listing } = snapshot;
-  let ranges: LocatedRange[];
+  let ranges: ArchiveRange[];
   try {
     ranges = await (listing ? rangesInBucket(cluster, listing, argument) : rangesOnHosts(cluster, sha256));
   } catch (error) {
@@ -45,12 +48,12 @@ export async function archivedAfter(cluster: Cluster, snapshot: RestoredSnapshot
     omitted,
     lines: [
       `this restore omits ${revisions} archived revision${revisions === 1 ? '' : 's'}, up to ${localTimeText(at)}`,
-      `to include them: ${sameCommandWith(argument, omitted.snapshot, '--until', until)}`,
+      `to include them: ${rerunCommandWithArgument(argument, omitted.snapshot, '--until', until)}`,
     ],
   };
 }
 
-function uncounted({ topology }: Cluster, why: string): AfterSnapshot {
+function uncounted({ topology }: Cluster, why: string): WritesAfterSnapshot {
   if (!topology.snapshots?.continuous) return { lines: [] };
   return {
     lines: [
@@ -60,9 +63,9 @@ function uncounted({ topology }: Cluster, why: string): AfterSnapshot {
   };
 }
 
-async function rangesOnHosts(cluster: Cluster, sha256: string): Promise<LocatedRange[]> {
+async function rangesOnHosts(cluster: Cluster, sha256: string): Promise<ArchiveRange[]> {
   if (cluster.topology.snapshots === undefined) return [];
-  const { ranges } = await withHistoryAgents(cluster, hostRanges);
+  const { ranges } = await withHistoryAgents(cluster, queryRecoverableRanges);
   const history = ranges.find((range) => range.sha256 === sha256)?.history;
   return ranges.filter((range) => range.history === history);
 }
@@ -72,8 +75,8 @@ async function rangesInBucket(
   { topology }: Cluster,
   { snapshots, open }: BucketSnapshots,
   argument: string,
-): Promise<LocatedRange[]> {
-  const log = new BucketLog(open(limits), topology.name);
+): Promise<ArchiveRange[]> {
+  const log = new BucketLogArchive(open(limits), topology.name);
   const at = snapshots.findIndex(({ name }) => `s3:${name}` === argument);
   const restored = await log.describe(snapshots[at]!);
   for (const snapshot of snapshots.slice(0, at + 1)) {

@@ -1,31 +1,31 @@
 /** Lists and reads the archived log in the bucket. Listing needs no private key. */
 import { buffer } from 'node:stream/consumers';
 import {
+  contiguousSegmentsAfter,
   decodeSegment,
+  type LogSegment,
   logExtent,
-  Malformed,
+  MalformedDataError,
   parseSegmentName,
-  type Segment,
   type SegmentName,
   segmentBytesMax,
   segmentNamePrefix,
-  unbrokenAfter,
 } from '@etcd-agent/etcd';
 import type { Bucket, RemoteSnapshot, StoredObject } from '@etcd-agent/offsite';
 import { isOffsiteError, logPrefix } from '@etcd-agent/offsite/formats';
-import { runAgain } from '../../../base/advice/retry.js';
+import { rerunAdvice } from '../../../base/advice/retry.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
 import { type DescribedSnapshot, describeSnapshot } from '../snapshots/sources/bucket-backups.js';
-import { readFailure } from '../snapshots/sources/read-failure.js';
-import type { LocatedRange } from './plan/windows.js';
+import { backupReadFailure } from '../snapshots/sources/read-failure.js';
+import type { ArchiveRange } from './plan/windows.js';
 
-export type BucketBase = Omit<LocatedRange, 'until' | 'afterGap'> & { readonly index: number };
-export type RemoteSegment = SegmentName & StoredObject & { readonly history: string };
+export type BucketBaseSnapshot = Omit<ArchiveRange, 'until' | 'afterGap'> & { readonly index: number };
+export type RemoteLogSegment = SegmentName & StoredObject & { readonly history: string };
 
 /** Each base costs a few requests, so `snapshot list` covers only the newest ones. */
 const listedBasesMax = 64;
 
-export class BucketLog {
+export class BucketLogArchive {
   constructor(
     readonly bucket: Bucket,
     private readonly cluster: string,
@@ -36,7 +36,7 @@ export class BucketLog {
   }
 
   /** Returns undefined unless the log can continue this snapshot. */
-  async baseOf(snapshot: RemoteSnapshot): Promise<BucketBase | undefined> {
+  async baseOf(snapshot: RemoteSnapshot): Promise<BucketBaseSnapshot | undefined> {
     const description = await this.describe(snapshot);
     if (description?.logIndex === undefined) return undefined;
     const { history, logIndex: index, sha256, revision, takenAt: at } = description;
@@ -45,12 +45,12 @@ export class BucketLog {
 
   /** Lists the unbroken log after a snapshot, at least up to the first segment for which `isEnough` is true. */
   async after(
-    base: BucketBase,
+    base: BucketBaseSnapshot,
     isEnough: (segment: SegmentName) => boolean,
-  ): Promise<{ chain: RemoteSegment[]; range: LocatedRange }> {
+  ): Promise<{ chain: RemoteLogSegment[]; range: ArchiveRange }> {
     const { history, index, from } = base;
     const prefix = `${logPrefix(this.bucket.destination, this.cluster)}${history}/`;
-    const parse = (object: StoredObject): RemoteSegment[] => {
+    const parse = (object: StoredObject): RemoteLogSegment[] => {
       const name = parseSegmentName(object.key.slice(prefix.length), '.age');
       return name === undefined ? [] : [{ ...object, ...name, history }];
     };
@@ -60,14 +60,17 @@ export class BucketLog {
         isEnough: (object) => parse(object).some(isEnough),
       })
       .catch((error: unknown) => {
-        throw readFailure(error, 'cannot list the archived log');
+        throw backupReadFailure(error, 'cannot list the archived log');
       });
     const segments = objects.flatMap(parse).sort((a, b) => a.last - b.last || b.revision - a.revision);
-    return { chain: unbrokenAfter(segments, index), range: { ...base, ...logExtent(segments, index, from) } };
+    return {
+      chain: contiguousSegmentsAfter(segments, index),
+      range: { ...base, ...logExtent(segments, index, from) },
+    };
   }
 
   /** @param snapshots newest first */
-  async ranges(snapshots: readonly RemoteSnapshot[]): Promise<LocatedRange[]> {
+  async ranges(snapshots: readonly RemoteSnapshot[]): Promise<ArchiveRange[]> {
     const bases = (
       await Promise.all(snapshots.slice(0, listedBasesMax).map((each) => this.baseOf(each)))
     ).flatMap((base) => base ?? []);
@@ -81,10 +84,10 @@ export class BucketLog {
 
   /** Downloads, decrypts and verifies a segment. `otherSnapshot` is the advice if it is damaged. */
   async read(
-    remote: RemoteSegment,
+    remote: RemoteLogSegment,
     identities: readonly string[],
     otherSnapshot: Remedy,
-  ): Promise<{ bytes: Buffer } & Pick<Segment, 'samples' | 'entries'>> {
+  ): Promise<{ bytes: Buffer } & Pick<LogSegment, 'samples' | 'entries'>> {
     const { decrypt } = await import('@etcd-agent/offsite');
     const what = `cannot read the log segment s3://${this.bucket.destination.bucket}/${remote.key}`;
     try {
@@ -94,10 +97,10 @@ export class BucketLog {
       const { samples, entries } = decodeSegment(bytes, 'the object', remote);
       const { revision, atMs } = samples.at(-1) ?? remote;
       if (revision !== remote.revision || atMs !== remote.atMs)
-        throw new Malformed('the object has another revision or time than its name says');
+        throw new MalformedDataError('the object has another revision or time than its name says');
       return { bytes, samples, entries };
     } catch (error) {
-      if (error instanceof Malformed)
+      if (error instanceof MalformedDataError)
         throw new Failure({ exit: 'failed', what: `${what}: ${error.message}`, ...otherSnapshot });
       if (isOffsiteError(error) && error.kind === 'wrongKey')
         throw new Failure({
@@ -105,9 +108,9 @@ export class BucketLog {
           what: `${what}: ${error.message}`,
           cause:
             'the recovery file is the wrong one, or the key was rotated after the snapshot and both keys are needed',
-          next: `${runAgain} with another --recovery-file; for both keys, use --recovery-file <(cat OLD NEW)`,
+          next: `${rerunAdvice} with another --recovery-file; for both keys, use --recovery-file <(cat OLD NEW)`,
         });
-      throw readFailure(error, what, { otherSnapshot });
+      throw backupReadFailure(error, what, { otherSnapshot });
     }
   }
 }

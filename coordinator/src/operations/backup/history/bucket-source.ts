@@ -1,89 +1,104 @@
 /** Selects the snapshot and the segments in the bucket that lead to a point in time. */
 import {
-  earlyMsMax,
-  resolveTime,
+  resolveTimeToRevision,
   type SegmentName,
+  sampleAgeMsMax,
   segmentAtTime,
   type TimeResolution,
 } from '@etcd-agent/etcd';
 import type { RemoteSnapshot } from '@etcd-agent/offsite';
-import { timeText } from '@etcd-agent/protocol';
+import { formatDuration } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/moments.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { type LatestHistory, latestHistory } from '../snapshots/sources/latest-history.js';
 import { predatesRestoreText } from '../snapshots/sources/plan/remote-snapshot.js';
-import type { BucketBase, BucketLog, RemoteSegment } from './bucket-log.js';
+import type { BucketBaseSnapshot, BucketLogArchive, RemoteLogSegment } from './bucket-log.js';
 import {
-  abandonedAdvice,
+  abandonedHistoryAdvice,
+  commandWithBaseSnapshot,
+  commandWithUntil,
   noArchiveFailure,
-  outsideFailure,
-  type UntilRequest,
+  outsideRecoveryWindowFailure,
+  type PointInTimeRequest,
   withAdvice,
-  withBase,
-  withUntil,
 } from './failures.js';
-import { latenessOf } from './plan/lateness.js';
-import { type LocatedRange, type Point, reaches, startsBy, windowsOf } from './plan/windows.js';
-import { clockMsMax, currentHistory, revisionPoint, timePoint } from './resolve-point.js';
+import { recoveryPointLateness } from './plan/lateness.js';
+import {
+  type ArchiveRange,
+  type RecoveryTarget,
+  rangeReachesTarget,
+  rangeStartsByTarget,
+  recoveryWindowsOf,
+} from './plan/windows.js';
+import {
+  clockSkewMsMax,
+  currentHistoryId,
+  recoveryTargetAtRevision,
+  recoveryTargetAtTime,
+} from './resolve-point.js';
 
 /** If no segment reached the bucket sooner than this after its last sample, the uploader's clock may be behind. */
 const uploadMsMax = 60_000;
 
-export interface Source {
-  readonly base: BucketBase;
-  readonly chain: readonly RemoteSegment[];
-  readonly point: Point;
+export interface ReplaySource {
+  readonly base: BucketBaseSnapshot;
+  readonly chain: readonly RemoteLogSegment[];
+  readonly point: RecoveryTarget;
   /** Doubts about the history or the point, which the plan must show. */
   readonly warnings?: readonly string[];
 }
 
-export type ReadSegment = (
-  source: Omit<Source, 'point'>,
-  segment: RemoteSegment,
+export type LogSegmentReader = (
+  source: Omit<ReplaySource, 'point'>,
+  segment: RemoteLogSegment,
   signal?: AbortSignal,
-) => ReturnType<BucketLog['read']>;
+) => ReturnType<BucketLogArchive['read']>;
 
-export interface Search {
-  readonly log: BucketLog;
-  readonly read: ReadSegment;
+export interface BucketSearch {
+  readonly log: BucketLogArchive;
+  readonly read: LogSegmentReader;
   /** Newest first. */
   readonly snapshots: readonly RemoteSnapshot[];
-  readonly request: UntilRequest;
+  readonly request: PointInTimeRequest;
 }
 
-export async function findSource(cluster: Cluster, search: Search, wanted: string): Promise<Source> {
+export async function findReplaySource(
+  cluster: Cluster,
+  search: BucketSearch,
+  snapshotName: string,
+): Promise<ReplaySource> {
   const { log, read, request } = search;
   const { until } = request;
-  const snapshots = search.snapshots.filter(({ name }) => wanted === 'latest' || name === wanted);
+  const snapshots = search.snapshots.filter(({ name }) => snapshotName === 'latest' || name === snapshotName);
   const isPast = ({ atMs, revision }: Pick<SegmentName, 'atMs' | 'revision'>) =>
     until.kind === 'time' ? atMs > until.atMs : until.kind === 'revision' && revision > until.revision;
-  const commandFor = (snapshot: string) => withBase(request, snapshot);
+  const commandFor = (snapshot: string) => commandWithBaseSnapshot(request, snapshot);
   const latest =
-    wanted === 'latest'
+    snapshotName === 'latest'
       ? await latestHistory(cluster, log.bucket, snapshots, { commandFor, isPast })
       : undefined;
-  const current = latest?.history ?? (await currentHistory(cluster));
-  const isWanted = ({ history }: { history: string }) => wanted !== 'latest' || history === current;
+  const current = latest?.history ?? (await currentHistoryId(cluster));
+  const isSelected = ({ history }: { history: string }) => snapshotName !== 'latest' || history === current;
   const warnings = latest?.warning === undefined ? [] : [latest.warning];
-  let point = until.kind === 'time' ? undefined : revisionPoint(until);
+  let point = until.kind === 'time' ? undefined : recoveryTargetAtRevision(until);
   for (const snapshot of snapshots.filter(
     ({ takenAt, revision }) => !isPast({ atMs: Date.parse(takenAt), revision }),
   )) {
     const base = await log.baseOf(snapshot);
-    if (base === undefined || !isWanted(base)) continue;
+    if (base === undefined || !isSelected(base)) continue;
     const { chain, range } = await log.after(base, isPast);
     if (until.kind === 'time')
       point ??= pointInGap(range, until.atMs) ?? (await resolveInChain({ base, chain }, read, until.atMs));
-    if (!startsBy(base, point!)) continue;
+    if (!rangeStartsByTarget(base, point!)) continue;
     const { target } = point!;
     // A segment's name can understate its revision, so a position is located by its index.
     const index = until.kind === 'revision' && target !== 'end' ? target.index : 0;
     if (index > 0 && base.index > index) continue;
-    const endsThere = chain.some(({ last }) => last === index);
-    if (!endsThere && !reaches(range, point!)) break;
+    const endsAtIndex = chain.some(({ last }) => last === index);
+    if (!endsAtIndex && !rangeReachesTarget(range, point!)) break;
     if (target === 'end') {
       await refuseOutdatedEnd(log, snapshots, range);
       return { base, chain, point: { target, resolvedMs: Date.parse(range.until.at) }, warnings };
@@ -96,8 +111,8 @@ export async function findSource(cluster: Cluster, search: Search, wanted: strin
     if (until.kind === 'time') warnings.push(...(await clockWarnings(source, snapshot, read, until.atMs)));
     return { ...source, warnings };
   }
-  const all = windowsOf(await log.ranges(snapshots), current);
-  const windows = all.filter(isWanted);
+  const all = recoveryWindowsOf(await log.ranges(snapshots), current);
+  const windows = all.filter(isSelected);
   if (until.kind === 'end' && windows.length === 0) await refuseOtherHistory(search, latest);
   point ??= {
     target: { revision: 0, index: 0 },
@@ -105,29 +120,31 @@ export async function findSource(cluster: Cluster, search: Search, wanted: strin
   };
   throw withAdvice(
     windows.length === 0
-      ? noArchiveFailure(cluster, `the bucket has no archived log that continues s3:${wanted}`)
-      : outsideFailure(point, windows),
-    abandonedAdvice(request, all),
+      ? noArchiveFailure(cluster, `the bucket has no archived log that continues s3:${snapshotName}`)
+      : outsideRecoveryWindowFailure(point, windows),
+    abandonedHistoryAdvice(request, all),
   );
 }
 
 /** The advice if `base` is damaged. A snapshot of another history would restore other data. */
-export async function olderBaseAdvice(
-  { log, snapshots, request }: Search,
-  base: BucketBase,
+export async function olderBaseSnapshotAdvice(
+  { log, snapshots, request }: BucketSearch,
+  base: BucketBaseSnapshot,
 ): Promise<{ next: string }> {
   const previous = snapshots
     .slice(snapshots.findIndex(({ name }) => name === base.name) + 1)
     .find(({ complete }) => complete);
   const older = previous && (await log.baseOf(previous));
   return older?.history === base.history
-    ? { next: `${withBase(request, `s3:${older.name}`)}   # replays from the previous snapshot` }
+    ? {
+        next: `${commandWithBaseSnapshot(request, `s3:${older.name}`)}   # replays from the previous snapshot`,
+      }
     : { next: `${coordinator()} snapshot list` };
 }
 
 /** Names the newest snapshot if the current history has none. */
 async function refuseOtherHistory(
-  { log, request }: Search,
+  { log, request }: BucketSearch,
   latest: LatestHistory | undefined,
 ): Promise<void> {
   const newest = latest?.snapshots.find(({ complete }) => complete);
@@ -136,15 +153,15 @@ async function refuseOtherHistory(
   throw new Failure({
     exit: 'refused',
     what: `s3:${base.name} ${predatesRestoreText}`,
-    ...refusals.latestPredatesRestore({ command: withBase(request, `s3:${base.name}`) }),
+    ...refusalAdvice.latestPredatesRestore({ command: commandWithBaseSnapshot(request, `s3:${base.name}`) }),
   });
 }
 
 /** The log stays in the bucket after archiving is disabled, and its end is then older than the newest snapshot. */
 async function refuseOutdatedEnd(
-  log: BucketLog,
+  log: BucketLogArchive,
   snapshots: readonly RemoteSnapshot[],
-  { history, until }: LocatedRange,
+  { history, until }: ArchiveRange,
 ): Promise<void> {
   for (const snapshot of snapshots.filter(({ revision }) => revision > until.revision))
     if ((await log.describe(snapshot))?.history === history)
@@ -152,45 +169,47 @@ async function refuseOutdatedEnd(
         exit: 'refused',
         what: `the log in the bucket ends at revision ${until.revision}, but s3:${snapshot.name} is newer`,
         cause: 'snapshots.continuous was probably disabled before that snapshot',
-        next: `for the newest data, use s3:${snapshot.name} without --until\n${withUntil(until.revision, 'the end of the log')}`,
+        next: `for the newest data, use s3:${snapshot.name} without --until\n${commandWithUntil(until.revision, 'the end of the log')}`,
       });
 }
 
 /** The revision at a time beyond a gap is unknown, so the first unreachable one stands for it. */
-function pointInGap({ until, afterGap }: LocatedRange, atMs: number): Point | undefined {
-  if (afterGap === null || atMs <= Date.parse(until.at) + earlyMsMax) return undefined;
+function pointInGap({ until, afterGap }: ArchiveRange, atMs: number): RecoveryTarget | undefined {
+  if (afterGap === null || atMs <= Date.parse(until.at) + sampleAgeMsMax) return undefined;
   return { target: { revision: until.revision + 1, index: 0 }, at: new Date(atMs).toISOString() };
 }
 
 async function resolveInChain(
-  source: Omit<Source, 'point'>,
-  read: ReadSegment,
+  source: Omit<ReplaySource, 'point'>,
+  read: LogSegmentReader,
   atMs: number,
-): Promise<Point> {
+): Promise<RecoveryTarget> {
   const {
     base: { from, index },
     chain,
   } = source;
   const segment = segmentAtTime(chain, atMs);
   const before = { atMs: Date.parse(from.at), revision: from.revision, minIndex: index, maxIndex: index };
-  const resolveIn = async (each: RemoteSegment | undefined): Promise<TimeResolution> =>
-    each ? resolveTime((await read(source, each)).samples, atMs) : { kind: 'unknown', before, after: null };
-  const answers = [await resolveIn(segment)];
+  const resolveIn = async (each: RemoteLogSegment | undefined): Promise<TimeResolution> =>
+    each
+      ? resolveTimeToRevision((await read(source, each)).samples, atMs)
+      : { kind: 'unknown', before, after: null };
+  const resolutions = [await resolveIn(segment)];
   // After a handover, a segment does not repeat its predecessor's last sample, because another host took that.
-  if (segment && answers[0]!.kind === 'unknown')
-    answers.push(await resolveIn(chain[chain.indexOf(segment) - 1]));
-  const point = timePoint(atMs, answers, []);
+  if (segment && resolutions[0]!.kind === 'unknown')
+    resolutions.push(await resolveIn(chain[chain.indexOf(segment) - 1]));
+  const point = recoveryTargetAtTime(atMs, resolutions, []);
   const delayMs = chain.reduce(
     (min, each) => Math.min(min, Date.parse(each.modifiedAt) - each.atMs),
     Number.POSITIVE_INFINITY,
   );
   // The bucket rounds its times down to the second.
-  if (delayMs >= -clockMsMax - 1_000 && delayMs <= uploadMsMax) return point;
+  if (delayMs >= -clockSkewMsMax - 1_000 && delayMs <= uploadMsMax) return point;
   throw new Failure({
     exit: 'refused',
     what: `cannot determine the revision at ${localTimeText(atMs)}`,
-    cause: `the log is dated ${timeText(Math.abs(delayMs))} ${delayMs < 0 ? 'after' : 'before'} its upload, so the host's clock may have been wrong`,
-    next: withUntil(
+    cause: `the log is dated ${formatDuration(Math.abs(delayMs))} ${delayMs < 0 ? 'after' : 'before'} its upload, so the host's clock may have been wrong`,
+    next: commandWithUntil(
       point.target === 'end' ? 'end' : point.target.revision,
       "the revision at that time by the host's clock",
     ),
@@ -199,9 +218,9 @@ async function resolveInChain(
 
 /** Warns unless the bucket's own timestamps prove that the point is not after the requested time. */
 async function clockWarnings(
-  source: Source,
+  source: ReplaySource,
   snapshot: RemoteSnapshot,
-  read: ReadSegment,
+  read: LogSegmentReader,
   atMs: number,
 ): Promise<string[]> {
   const { base, chain, point } = source;
@@ -213,16 +232,16 @@ async function clockWarnings(
   // After an idle period, the last segment only shows that nothing had changed.
   if (target !== 'end' && uploads.at(-2)?.revision === target.revision) {
     const { entries } = await read(source, chain.at(-1)!);
-    const reached = chain.at(-2)?.last ?? base.index;
-    if (!entries.some(({ index }) => index > reached && index <= target.index)) uploads.pop();
+    const lastIndex = chain.at(-2)?.last ?? base.index;
+    if (!entries.some(({ index }) => index > lastIndex && index <= target.index)) uploads.pop();
   }
-  const lateness = latenessOf(uploads, resolvedMs, atMs);
+  const lateness = recoveryPointLateness(uploads, resolvedMs, atMs);
   if (lateness === undefined) return [];
   const { lateMsMax, safeRevision } = lateness;
   const advice =
     safeRevision === undefined
       ? 'use a time that much earlier'
-      : withUntil(safeRevision, 'was in the bucket by then');
+      : commandWithUntil(safeRevision, 'was in the bucket by then');
   return [
     `if the uploading host's clock was behind, this state may include writes from up to ${Math.ceil(lateMsMax / 1_000)} s after ${localTimeText(atMs)}; to exclude them: ${advice}`,
   ];

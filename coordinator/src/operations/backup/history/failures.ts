@@ -1,19 +1,19 @@
 /** Explains why a point in time cannot be recovered, and suggests the nearest one that can. */
-import { earlyMsMax, type TimeResolution } from '@etcd-agent/etcd';
+import { sampleAgeMsMax, type TimeResolution } from '@etcd-agent/etcd';
 import {
   coordinator,
-  sameCommand,
-  sameCommandWith,
-  sameCommandWithOption,
+  rerunCommand,
+  rerunCommandWithArgument,
+  rerunCommandWithOption,
 } from '../../../base/advice/coordinator.js';
-import { editTopology } from '../../../base/advice/refusals.js';
+import { editTopologyAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import { localTimeText, type Moment } from '../../../base/moments.js';
+import { localTimeText, type PointInTime } from '../../../base/moments.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import type { Point, RecoveryWindow } from './plan/windows.js';
+import type { RecoveryTarget, RecoveryWindow } from './plan/windows.js';
 
-export interface UntilRequest {
-  readonly until: Moment;
+export interface PointInTimeRequest {
+  readonly until: PointInTime;
   /** The snapshot to start from. `latest` and `s3:latest` only select where to look. */
   readonly argument: string | undefined;
   /** The option that takes the snapshot, if it is not positional. */
@@ -28,15 +28,15 @@ export interface UntilRequest {
   readonly credentialsFile?: string | undefined;
 }
 
-export function withUntil(value: number | 'end', comment: string): string {
-  return `${sameCommandWithOption('--until', String(value))}   # ${comment}`;
+export function commandWithUntil(value: number | 'end', comment: string): string {
+  return `${rerunCommandWithOption('--until', String(value))}   # ${comment}`;
 }
 
 /** Returns the same command with another snapshot to start from. */
-export function withBase({ argument, option }: UntilRequest, snapshot: string): string {
+export function commandWithBaseSnapshot({ argument, option }: PointInTimeRequest, snapshot: string): string {
   return argument === undefined
-    ? sameCommand(...(option ? [option] : []), snapshot)
-    : sameCommandWith(argument, snapshot);
+    ? rerunCommand(...(option ? [option] : []), snapshot)
+    : rerunCommandWithArgument(argument, snapshot);
 }
 
 export function noArchiveFailure(
@@ -57,14 +57,14 @@ export function noArchiveFailure(
         }
       : {
           cause: 'snapshots.continuous is not enabled, so only snapshots reach back beyond a compaction',
-          next: `${list}   # then use a snapshot without --until\nfor future restores, ${editTopology('set snapshots.continuous: true')}`,
+          next: `${list}   # then use a snapshot without --until\nfor future restores, ${editTopologyAdvice('set snapshots.continuous: true')}`,
         }),
   });
 }
 
 /** @param windows those that were searched */
-export function outsideFailure(
-  { target, at }: Point,
+export function outsideRecoveryWindowFailure(
+  { target, at }: RecoveryTarget,
   windows: readonly RecoveryWindow[],
   where: readonly string[] = [],
 ): Failure {
@@ -90,9 +90,11 @@ export function outsideFailure(
     where: [...windows.map(windowText), ...where],
     next: [
       ...(before
-        ? [withUntil(before.revision, `the nearest earlier state, at ${localTimeText(before.at)}`)]
+        ? [commandWithUntil(before.revision, `the nearest earlier state, at ${localTimeText(before.at)}`)]
         : []),
-      ...(after ? [withUntil(after.revision, `the nearest later state, at ${localTimeText(after.at)}`)] : []),
+      ...(after
+        ? [commandWithUntil(after.revision, `the nearest later state, at ${localTimeText(after.at)}`)]
+        : []),
       `${coordinator()} snapshot list`,
     ].join('\n'),
   });
@@ -100,14 +102,14 @@ export function outsideFailure(
 
 export function unknownTimeFailure(
   atMs: number,
-  answers: readonly TimeResolution[],
+  resolutions: readonly TimeResolution[],
   where: readonly string[],
 ): Failure {
-  const unknown = answers.filter((each) => each.kind === 'unknown');
+  const unknown = resolutions.filter((each) => each.kind === 'unknown');
   const before = unknown.flatMap((each) => each.before ?? []).sort((a, b) => b.atMs - a.atMs)[0];
   const after = unknown.flatMap((each) => each.after ?? []).sort((a, b) => a.atMs - b.atMs)[0];
   const causes = [
-    [unknown.length < answers.length, 'the clock was set back, so that time occurred twice'],
+    [unknown.length < resolutions.length, 'the clock was set back, so that time occurred twice'],
     [
       before && after,
       `no revision was recorded between ${localTimeText(before?.atMs ?? 0)} and ${localTimeText(after?.atMs ?? 0)}`,
@@ -123,7 +125,7 @@ export function unknownTimeFailure(
     cause: causes.find(([applies]) => applies)![1],
     next: [
       ...(before
-        ? [withUntil(before.revision, `the nearest earlier state, at ${localTimeText(before.atMs)}`)]
+        ? [commandWithUntil(before.revision, `the nearest earlier state, at ${localTimeText(before.atMs)}`)]
         : []),
       `${coordinator()} data log PREFIX   # lists revisions, which --until also accepts`,
       `${coordinator()} snapshot list`,
@@ -132,7 +134,10 @@ export function unknownTimeFailure(
 }
 
 /** Returns the command that selects an abandoned history, if that contains the target. */
-export function abandonedAdvice(request: UntilRequest, windows: readonly RecoveryWindow[]): string[] {
+export function abandonedHistoryAdvice(
+  request: PointInTimeRequest,
+  windows: readonly RecoveryWindow[],
+): string[] {
   const { until, argument = 'latest' } = request;
   const found = windows.findLast(({ current, from, until: last }) => {
     if (current || until.kind === 'end') return false;
@@ -141,7 +146,7 @@ export function abandonedAdvice(request: UntilRequest, windows: readonly Recover
       : from.revision <= until.revision && until.revision <= last.revision;
   });
   if (found === undefined || !['latest', 's3:latest'].includes(argument)) return [];
-  return [`${withBase(request, found.snapshot)}   # uses the data from before a restore`];
+  return [`${commandWithBaseSnapshot(request, found.snapshot)}   # uses the data from before a restore`];
 }
 
 /** Puts more suggestions before those of a Failure. */
@@ -154,10 +159,10 @@ export function withAdvice(error: unknown, lines: readonly string[]): unknown {
 }
 
 function windowText({ where, from, until }: RecoveryWindow): string {
-  return `${where} has revisions ${from.revision} to ${until.revision} (${startText({ from, until })} to ${localTimeText(until.at)})`;
+  return `${where} has revisions ${from.revision} to ${until.revision} (${formatWindowStart({ from, until })} to ${localTimeText(until.at)})`;
 }
 
 /** A time can resolve early, so the first one that is certainly inside a window is later than its snapshot. */
-export function startText({ from, until }: Pick<RecoveryWindow, 'from' | 'until'>): string {
-  return localTimeText(Math.min(Date.parse(from.at) + earlyMsMax, Date.parse(until.at)));
+export function formatWindowStart({ from, until }: Pick<RecoveryWindow, 'from' | 'until'>): string {
+  return localTimeText(Math.min(Date.parse(from.at) + sampleAgeMsMax, Date.parse(until.at)));
 }

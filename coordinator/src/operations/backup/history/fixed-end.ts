@@ -3,26 +3,26 @@
 import { ignoreErrors } from '@etcd-agent/platform';
 import { Fault, LinkError } from '@etcd-agent/protocol';
 import type { LogPosition } from '../../../base/log-position.js';
-import type { Reached } from '../../../cluster/link/connect.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { hostRanges, selectRanges } from './from-hosts.js';
-import { newestRevision, rangesToTry } from './plan/windows.js';
-import { currentHistory, queryMsMax } from './resolve-point.js';
+import { queryRecoverableRanges, selectRecoverableRanges } from './from-hosts.js';
+import { candidateReplayRanges, newestRevision } from './plan/windows.js';
+import { currentHistoryId, historyQueryMsMax } from './resolve-point.js';
 
 /**
  * Returns undefined unless a member is serving and its archive is up to date. The log of a member that has stopped can
  * extend beyond its last sample, so only a replay finds that end.
  */
-export async function fixedEnd(
+export async function resolveLogEnd(
   cluster: Cluster,
-  reached: Reached,
+  connections: AgentConnections,
   argument: string | undefined,
 ): Promise<{ position: LogPosition; atMs: number; problems: string[] } | undefined> {
-  const history = await currentHistory(cluster);
+  const history = await currentHistoryId(cluster);
   const startMs = Date.now();
-  const { ranges: all, problems } = await hostRanges(reached);
-  const ranges = await selectRanges(cluster, all, history, argument);
-  const best = rangesToTry(ranges, { target: 'end' }).find(
+  const { ranges: all, problems } = await queryRecoverableRanges(connections);
+  const ranges = await selectRecoverableRanges(cluster, all, history, argument);
+  const best = candidateReplayRanges(ranges, { target: 'end' }).find(
     ({ until, link: { clock } }) =>
       until.revision >= newestRevision(ranges) &&
       Date.parse(until.at) >= startMs + clock.offsetMs - clock.uncertainMs,
@@ -32,7 +32,7 @@ export async function fixedEnd(
   const atMs = Date.parse(best.until.at);
   // The replay reports an agent that fails.
   const found = await link
-    .call('history.resolve', { history: best.history, atMs }, queryMsMax)
+    .call('history.resolve', { history: best.history, atMs }, historyQueryMsMax)
     .catch(ignoreErrors(Fault, LinkError));
   if (found?.kind !== 'resolved') return undefined;
   return { position: { revision: found.sample.revision, index: found.sample.minIndex }, atMs, problems };

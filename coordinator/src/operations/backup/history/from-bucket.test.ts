@@ -4,13 +4,13 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Source } from './bucket-source.js';
-import { joinedSegments, openSearch } from './from-bucket.js';
+import type { ReplaySource } from './bucket-source.js';
+import { concatLogSegments, openBucketSearch } from './from-bucket.js';
 
 test('a log above 64 GiB is refused before the download, with the last revision that fits', () => {
   const chain = [10, 20, 30].map((revision) => ({ revision, sizeBytes: 30 * 1024 ** 3 }));
-  const source = { base: { name: 'base' }, chain } as unknown as Source;
-  expect(() => joinedSegments(source, vi.fn())).toThrow(
+  const source = { base: { name: 'base' }, chain } as unknown as ReplaySource;
+  expect(() => concatLogSegments(source, vi.fn())).toThrow(
     expect.objectContaining({
       parts: expect.objectContaining({ exit: 'refused', next: expect.stringContaining('--until 20') }),
     }),
@@ -33,7 +33,7 @@ test('the segments are read over shared connections', async () => {
   writeFileSync(credentialsFile, 'aws_access_key_id = a\naws_secret_access_key = b');
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const s3 = { endpoint, bucket: 'b', prefix: '', region: 'r', credentialsFile };
-  const { read } = await openSearch(
+  const { read } = await openBucketSearch(
     { topology: { name: 'c', snapshots: { s3 } } } as never,
     {} as never,
     { identities: [] } as never,

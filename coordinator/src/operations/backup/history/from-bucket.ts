@@ -3,45 +3,51 @@
 import { stat } from 'node:fs/promises';
 import { isOffsiteError } from '@etcd-agent/offsite/formats';
 import { ignoreErrors, sha256OfFile } from '@etcd-agent/platform';
-import { Fault, historyLimits, LinkError, sizeText, snapshotBytesMax } from '@etcd-agent/protocol';
-import { runAgain } from '../../../base/advice/retry.js';
+import { Fault, formatBytes, historyLimits, LinkError, snapshotBytesMax } from '@etcd-agent/protocol';
+import { rerunAdvice } from '../../../base/advice/retry.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { Reached } from '../../../cluster/link/connect.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { followTask } from '../../../cluster/link/follow-task.js';
+import { followTaskProgress } from '../../../cluster/link/follow-task.js';
 import { openLocalFile, sendFile } from '../../../cluster/link/send-file.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { type BucketSnapshots, listBucket } from '../snapshots/sources/bucket-snapshots.js';
+import { type BucketSnapshots, listBucketSnapshots } from '../snapshots/sources/bucket-snapshots.js';
 import { type DecryptionKeys, readDecryptionKeys } from '../snapshots/sources/decryption-keys.js';
-import { locateInBucket } from '../snapshots/sources/locate-in-bucket.js';
-import { type LocatedSnapshot, withPlaintext } from '../snapshots/sources/located-snapshot.js';
-import { BucketLog } from './bucket-log.js';
-import { findSource, olderBaseAdvice, type ReadSegment, type Search, type Source } from './bucket-source.js';
-import { type UntilRequest, withUntil } from './failures.js';
-import { onFirstThatWorks, type Replayed, requestReplay } from './from-hosts.js';
+import { locateSnapshotInBucket } from '../snapshots/sources/locate-in-bucket.js';
+import { type LocatedSnapshot, withPlaintextSnapshot } from '../snapshots/sources/located-snapshot.js';
+import { BucketLogArchive } from './bucket-log.js';
+import {
+  type BucketSearch,
+  findReplaySource,
+  type LogSegmentReader,
+  olderBaseSnapshotAdvice,
+  type ReplaySource,
+} from './bucket-source.js';
+import { commandWithUntil, type PointInTimeRequest } from './failures.js';
+import { type ReplayedSnapshot, requestReplay, tryHostsInOrder } from './from-hosts.js';
 
 const limits = { idleMs: 15_000, attempts: 3 };
 const concurrentReads = 8;
 
-/** @param wanted a snapshot's name in the bucket, or `latest` for the best one of the newest history */
+/** @param snapshotName a snapshot's name in the bucket, or `latest` for the best one of the newest history */
 export async function replayFromBucket(
   context: CommandContext,
   cluster: Cluster,
-  { links }: Reached,
-  request: UntilRequest,
-  wanted: string,
-): Promise<Replayed & Pick<Source, 'warnings'>> {
+  { links }: AgentConnections,
+  request: PointInTimeRequest,
+  snapshotName: string,
+): Promise<ReplayedSnapshot & Pick<ReplaySource, 'warnings'>> {
   const { progress } = context;
   const keys = await readDecryptionKeys(request.recoveryFile, 'the log in the bucket');
   const { source, read, ifDamaged } = await progress.phase('Find the log in the bucket', async () => {
-    const search = await openSearch(cluster, request, keys);
-    const source = await findSource(cluster, search, wanted);
-    return { source, read: search.read, ifDamaged: await olderBaseAdvice(search, source.base) };
+    const search = await openBucketSearch(cluster, request, keys);
+    const source = await findReplaySource(cluster, search, snapshotName);
+    return { source, read: search.read, ifDamaged: await olderBaseSnapshotAdvice(search, source.base) };
   });
   const { base, point, warnings = [] } = source;
   const argument = `s3:${base.name}`;
-  const snapshot = await locateInBucket(
+  const snapshot = await locateSnapshotInBucket(
     context,
     cluster,
     { ...request, argument },
@@ -64,41 +70,41 @@ export async function replayFromBucket(
       await link.call('snapshot.forget', { sha256 }).catch(ignoreErrors(Fault, LinkError));
     }
   };
-  return withPlaintext(context, joinedSegments(source, read), (logPath) =>
-    withPlaintext(context, snapshot, (basePath) =>
-      onFirstThatWorks(
+  return withPlaintextSnapshot(context, concatLogSegments(source, read), (logPath) =>
+    withPlaintextSnapshot(context, snapshot, (basePath) =>
+      tryHostsInOrder(
         context,
         links.map((link) => ({ link })),
         ({ link }) =>
           progress.phase(`Replay the log on ${link.nodeAddress.name}`, (report) =>
-            followTask(link, report, replayOn(link, basePath, logPath)),
+            followTaskProgress(link, report, replayOn(link, basePath, logPath)),
           ),
       ),
     ),
   );
 }
 
-export async function openSearch(
+export async function openBucketSearch(
   cluster: Cluster,
-  request: UntilRequest,
+  request: PointInTimeRequest,
   keys: DecryptionKeys,
-): Promise<Search> {
+): Promise<BucketSearch> {
   const { name, snapshots: policy } = cluster.topology;
   const list = (credentialsFile: string | undefined) =>
-    listBucket(cluster, { credentialsFile, recorded: keys.destination, limits });
+    listBucketSnapshots(cluster, { credentialsFile, recorded: keys.destination, limits });
   const listed = await list(request.credentialsFile);
   // The agents' credentials may read snapshots but not the log, in which case the coordinator's own are tried.
   const fallbackFile = request.credentialsFile ? undefined : policy?.s3?.stateCredentialsFile;
   let fallback: Promise<BucketSnapshots> | undefined;
   // The segments share a client, and with it its connections.
-  let reader: { access: BucketSnapshots; signal: AbortSignal | undefined; log: BucketLog } | undefined;
-  const read: ReadSegment = async ({ base, chain }, segment, signal) => {
+  let reader: { access: BucketSnapshots; signal: AbortSignal | undefined; log: BucketLogArchive } | undefined;
+  const read: LogSegmentReader = async ({ base, chain }, segment, signal) => {
     const intact = Math.max(base.from.revision, chain[chain.indexOf(segment) - 1]?.revision ?? 0);
-    const advice = { next: withUntil(intact, 'stops before that segment') };
+    const advice = { next: commandWithUntil(intact, 'stops before that segment') };
     const readWith = (access: BucketSnapshots) => {
       if (reader?.access !== access || reader.signal !== signal) {
         const bucket = access.open({ ...limits, ...(signal && { signal }) });
-        reader = { access, signal, log: new BucketLog(bucket, name) };
+        reader = { access, signal, log: new BucketLogArchive(bucket, name) };
       }
       return reader.log.read(segment, keys.identities, advice);
     };
@@ -109,11 +115,11 @@ export async function openSearch(
       return readWith(await fallback);
     });
   };
-  return { log: new BucketLog(listed.open(limits), name), read, snapshots: listed.snapshots, request };
+  return { log: new BucketLogArchive(listed.open(limits), name), read, snapshots: listed.snapshots, request };
 }
 
 /** The format is that of the agent's `readUploadedSegments`. Encryption adds more bytes than the lengths do. */
-export function joinedSegments(source: Source, read: ReadSegment): LocatedSnapshot {
+export function concatLogSegments(source: ReplaySource, read: LogSegmentReader): LocatedSnapshot {
   const { chain } = source;
   let bytes = 4;
   for (const [at, { sizeBytes }] of chain.entries()) {
@@ -121,13 +127,13 @@ export function joinedSegments(source: Source, read: ReadSegment): LocatedSnapsh
     if (bytes > snapshotBytesMax)
       throw new Failure({
         exit: 'refused',
-        what: `the log after s3:${source.base.name} exceeds the limit of ${sizeText(snapshotBytesMax)} for one replay`,
-        next: `start from a newer snapshot, or: ${withUntil((chain[at - 1] ?? source.base.from).revision, 'is within the limit')}`,
+        what: `the log after s3:${source.base.name} exceeds the limit of ${formatBytes(snapshotBytesMax)} for one replay`,
+        next: `start from a newer snapshot, or: ${commandWithUntil((chain[at - 1] ?? source.base.from).revision, 'is within the limit')}`,
       });
   }
   return {
     ...{ name: 'the archived log', bytes, sha256: undefined },
-    title: `Download and decrypt ${sizeText(bytes)} of log`,
+    title: `Download and decrypt ${formatBytes(bytes)} of log`,
     async *read(signal) {
       for (let at = 0; at < chain.length; at += concurrentReads)
         for (const result of await Promise.allSettled(
@@ -144,7 +150,7 @@ export function joinedSegments(source: Source, read: ReadSegment): LocatedSnapsh
       new Failure({
         exit: 'failed',
         what: 'the log in the bucket changed during the download',
-        next: runAgain,
+        next: rerunAdvice,
       }),
   };
 }

@@ -5,44 +5,53 @@ import {
   type AgentMethods,
   historyLimits,
   ignoreUnknownMethod,
-  type Params,
-  type ResultOf,
+  type RpcParams,
+  type RpcResult,
 } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { askAgents } from '../../../cluster/agents/ask-agents.js';
-import type { Reached } from '../../../cluster/link/connect.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
+import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { followTask } from '../../../cluster/link/follow-task.js';
+import { followTaskProgress } from '../../../cluster/link/follow-task.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { checkSnapshotFile } from '../snapshots/snapshot-file.js';
 import { parseSnapshotArgument } from '../snapshots/sources/plan/snapshot-argument.js';
 import {
-  abandonedAdvice,
+  abandonedHistoryAdvice,
   noArchiveFailure,
-  outsideFailure,
-  type UntilRequest,
+  outsideRecoveryWindowFailure,
+  type PointInTimeRequest,
   withAdvice,
 } from './failures.js';
-import { type LocatedRange, newestRevision, type Point, rangesToTry, windowsOf } from './plan/windows.js';
-import { currentHistory, queryMsMax, resolvePoint } from './resolve-point.js';
+import {
+  type ArchiveRange,
+  candidateReplayRanges,
+  newestRevision,
+  type RecoveryTarget,
+  recoveryWindowsOf,
+} from './plan/windows.js';
+import { currentHistoryId, historyQueryMsMax, resolveRecoveryTarget } from './resolve-point.js';
 
-type HostRange = LocatedRange & { readonly link: NodeLink };
+type HostRange = ArchiveRange & { readonly link: NodeLink };
 
 /** A replayed snapshot, which the agent keeps until `link` is closed. */
-export interface Replayed extends ResultOf<AgentMethods, 'history.replay'> {
+export interface ReplayedSnapshot extends RpcResult<AgentMethods, 'history.replay'> {
   readonly link: NodeLink;
   /** The argument that selects the base snapshot. */
   readonly base: string;
-  readonly point: Point;
+  readonly point: RecoveryTarget;
 }
 
 /** `problems` names the agents that could not be queried. */
-export async function hostRanges(reached: Reached): Promise<{ ranges: HostRange[]; problems: string[] }> {
-  const { answered, silent } = await askAgents(reached, async (link) => {
-    const { ranges = [] } = (await ignoreUnknownMethod(link.call('history.ranges', {}, queryMsMax))) ?? {};
+export async function queryRecoverableRanges(
+  connections: AgentConnections,
+): Promise<{ ranges: HostRange[]; problems: string[] }> {
+  const { answered, silent } = await queryAgents(connections, async (link) => {
+    const { ranges = [] } =
+      (await ignoreUnknownMethod(link.call('history.ranges', {}, historyQueryMsMax))) ?? {};
     return ranges.map((range) => ({ ...range, link, where: link.nodeAddress.name }));
   });
   return {
@@ -54,15 +63,15 @@ export async function hostRanges(reached: Reached): Promise<{ ranges: HostRange[
 export async function replayOnHosts(
   context: CommandContext,
   cluster: Cluster,
-  reached: Reached,
-  request: UntilRequest,
-): Promise<Replayed> {
+  connections: AgentConnections,
+  request: PointInTimeRequest,
+): Promise<ReplayedSnapshot> {
   const { progress, terminal } = context;
-  const current = await currentHistory(cluster);
+  const current = await currentHistoryId(cluster);
   const { point, candidates, revisionMin } = await progress.phase('Find the archived log', async () => {
-    const { ranges: all, problems } = await hostRanges(reached);
+    const { ranges: all, problems } = await queryRecoverableRanges(connections);
     try {
-      const ranges = await selectRanges(cluster, all, current, request.argument);
+      const ranges = await selectRecoverableRanges(cluster, all, current, request.argument);
       if (ranges[0] === undefined)
         throw noArchiveFailure(
           cluster,
@@ -71,21 +80,22 @@ export async function replayOnHosts(
         );
       if (!cluster.topology.snapshots?.continuous)
         terminal.show('warning: snapshots.continuous is disabled, so the newest writes are not archived');
-      const point = await resolvePoint(reached, ranges[0].history, request.until);
-      const candidates = rangesToTry(ranges, point);
-      if (candidates.length === 0) throw outsideFailure(point, windowsOf(ranges, current), problems);
+      const point = await resolveRecoveryTarget(connections, ranges[0].history, request.until);
+      const candidates = candidateReplayRanges(ranges, point);
+      if (candidates.length === 0)
+        throw outsideRecoveryWindowFailure(point, recoveryWindowsOf(ranges, current), problems);
       if (point.target === 'end')
         for (const why of problems) terminal.show(`warning: newer writes may be archived elsewhere: ${why}`);
       return { point, candidates, revisionMin: point.target === 'end' ? newestRevision(ranges) : 0 };
     } catch (error) {
-      throw withAdvice(error, abandonedAdvice(request, windowsOf(all, current)));
+      throw withAdvice(error, abandonedHistoryAdvice(request, recoveryWindowsOf(all, current)));
     }
   });
-  return onFirstThatWorks(context, candidates, async ({ link, where, name, sha256, from, until }) => {
+  return tryHostsInOrder(context, candidates, async ({ link, where, name, sha256, from, until }) => {
     const { target } = point;
     const replayed = await progress.phase(
       `Replay revisions ${from.revision} to ${(target === 'end' ? until : target).revision} on ${where}`,
-      (report) => followTask(link, report, requestReplay(link, { sha256, target }, request)),
+      (report) => followTaskProgress(link, report, requestReplay(link, { sha256, target }, request)),
     );
     if (replayed.revision < revisionMin)
       throw new Failure({
@@ -104,9 +114,9 @@ export async function replayOnHosts(
 /** An older agent cannot select keys, and returns the whole database instead. */
 export async function requestReplay(
   link: NodeLink,
-  params: Params<AgentMethods, 'history.replay'>,
-  request: Pick<UntilRequest, 'prefix' | 'deletedAfter'>,
-): Promise<ResultOf<AgentMethods, 'history.replay'>> {
+  params: RpcParams<AgentMethods, 'history.replay'>,
+  request: Pick<PointInTimeRequest, 'prefix' | 'deletedAfter'>,
+): Promise<RpcResult<AgentMethods, 'history.replay'>> {
   const { keyBytesMax, replayMsMax } = historyLimits;
   const prefix = Buffer.from(request.prefix ?? []).toString('base64', 0, keyBytesMax);
   const keys = { prefix, deletedAfter: request.deletedAfter };
@@ -118,7 +128,7 @@ export async function requestReplay(
 }
 
 /** Prints a warning for each host that failed, or throws Failure if all of them did. */
-export async function onFirstThatWorks<Candidate extends { readonly link: NodeLink }, T>(
+export async function tryHostsInOrder<Candidate extends { readonly link: NodeLink }, T>(
   { terminal }: CommandContext,
   candidates: readonly Candidate[],
   act: (candidate: Candidate) => Promise<T>,
@@ -130,7 +140,7 @@ export async function onFirstThatWorks<Candidate extends { readonly link: NodeLi
       for (const why of where) terminal.show(`warning: ${why}`);
       return result;
     } catch (error) {
-      const failure = error instanceof Failure ? error : nodeFailure(candidate.link.nodeAddress, error);
+      const failure = error instanceof Failure ? error : toNodeFailure(candidate.link.nodeAddress, error);
       if (failure.parts.exit === 'interrupted') throw failure;
       where.push(failure.parts.what);
     }
@@ -144,7 +154,7 @@ export async function onFirstThatWorks<Candidate extends { readonly link: NodeLi
 }
 
 /** A file is accepted if it is a copy of a scheduled snapshot, as `snapshot fetch` makes. */
-export async function selectRanges(
+export async function selectRecoverableRanges(
   cluster: Cluster,
   ranges: readonly HostRange[],
   current: string | undefined,

@@ -5,37 +5,42 @@
 import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { FileError, ignoreErrors, linuxFiles, modifiedAt, sha256OfFile } from '@etcd-agent/platform';
-import { sizeText } from '@etcd-agent/protocol';
+import { formatBytes } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import { runAgain } from '../../../base/advice/retry.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { rerunAdvice } from '../../../base/advice/retry.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
 import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
-import { fetchSnapshot, isInterrupted } from '../../../cluster/link/fetch-file.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
+import { fetchSnapshot, isFetchInterrupted } from '../../../cluster/link/fetch-file.js';
 import { requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { snapshotGraceMs } from '../../../cluster/status/backups/scheduled-snapshots.js';
-import { fetchedName, fetchedToPrune, partialFiles, partialName } from './plan/fetched-files.js';
+import {
+  fetchedFileName,
+  fetchedFilesToPrune,
+  partialDownloadFiles,
+  partialDownloadName,
+} from './plan/fetched-files.js';
 import {
   type AgentSnapshot,
-  newestPredatesRestore,
-  requireScheduled,
+  newestSnapshotPredatesRestore,
+  requireScheduledSnapshots,
   withAgentSnapshots,
 } from './sources/agent-snapshots.js';
 
 /** A running download writes at least once a minute. The margin covers the clock skew of a file server. */
 const abandonedAfterMs = 30 * 60_000;
 
-export interface FetchRequest {
+export interface SnapshotFetchRequest {
   readonly to: string;
   readonly keep: number;
 }
 
-export interface Fetched {
+export interface FetchedSnapshot {
   readonly file: string;
   readonly snapshot: AgentSnapshot;
   /** False if the directory already had an intact copy. */
@@ -52,7 +57,10 @@ export interface Fetched {
   readonly silent: readonly FailedAgent[];
 }
 
-export async function fetchNewest(context: CommandContext, { to, keep }: FetchRequest): Promise<Fetched> {
+export async function fetchNewestSnapshot(
+  context: CommandContext,
+  { to, keep }: SnapshotFetchRequest,
+): Promise<FetchedSnapshot> {
   const cluster = await openCluster(context.stateDir);
   const directory = await requireDirectory(to);
   // An unfinished restore does not block the command, because the agents' snapshots matter most at that time.
@@ -60,13 +68,13 @@ export async function fetchNewest(context: CommandContext, { to, keep }: FetchRe
     (await readClusterRecord(cluster.state)) ?? (await requireBootstrappedRecord(cluster));
   const settings = cluster.topology.snapshots;
   return withAgentSnapshots(cluster, async (found) => {
-    const candidates = requireScheduled(cluster, found);
-    const predatesRestore = await newestPredatesRestore(cluster, candidates[0]!);
-    await removeAbandoned(directory, partialFiles(await linuxFiles.list(directory), bootstrapId));
-    const skipped: Fetched['skipped'][number][] = [];
+    const candidates = requireScheduledSnapshots(cluster, found);
+    const predatesRestore = await newestSnapshotPredatesRestore(cluster, candidates[0]!);
+    await removeAbandoned(directory, partialDownloadFiles(await linuxFiles.list(directory), bootstrapId));
+    const skipped: FetchedSnapshot['skipped'][number][] = [];
     const damaged: string[] = [];
     for (const snapshot of candidates) {
-      const name = fetchedName(snapshot, bootstrapId);
+      const name = fetchedFileName(snapshot, bootstrapId);
       const file = join(directory, name);
       damaged.push(...(await moveAsideIfDamaged(file, snapshot)));
       const copied = !(await linuxFiles.exists(file));
@@ -75,7 +83,7 @@ export async function fetchNewest(context: CommandContext, { to, keep }: FetchRe
         skipped.push({ node: snapshot.link.nodeAddress.name, name: snapshot.name, why });
         continue;
       }
-      const old = fetchedToPrune(await linuxFiles.list(directory), bootstrapId, name, keep);
+      const old = fetchedFilesToPrune(await linuxFiles.list(directory), bootstrapId, name, keep);
       return {
         ...{ file, snapshot, predatesRestore, copied, damaged, skipped, silent: found.silent },
         every: settings?.every ?? null,
@@ -87,7 +95,7 @@ export async function fetchNewest(context: CommandContext, { to, keep }: FetchRe
       exit: 'failed',
       what: 'no scheduled snapshot could be downloaded',
       where: skipped.map(({ node, name, why }) => `${node}:${name}: ${why}`),
-      next: `${coordinator()} snapshot save ${shellWord(directory)} --verify`,
+      next: `${coordinator()} snapshot save ${shellQuote(directory)} --verify`,
     });
   });
 }
@@ -134,17 +142,17 @@ async function tryDownload(
   if (freeBytes <= bytes)
     throw new Failure({
       exit: 'failed',
-      what: `the snapshot needs ${sizeText(bytes)}, but only ${sizeText(freeBytes)} is free in ${directory}`,
-      ...refusals.ownDiskFull({ path: directory }),
+      what: `the snapshot needs ${formatBytes(bytes)}, but only ${formatBytes(freeBytes)} is free in ${directory}`,
+      ...refusalAdvice.localDiskFull({ path: directory }),
     });
-  const part = partialName(file, randomBytes(6).toString('hex'));
+  const part = partialDownloadName(file, randomBytes(6).toString('hex'));
   try {
-    await progress.phase(`Download ${sizeText(bytes)} from ${link.nodeAddress.name}`, () =>
+    await progress.phase(`Download ${formatBytes(bytes)} from ${link.nodeAddress.name}`, () =>
       cancellation.abortable((signal) => fetchSnapshot(link, sha256, file, { signal, part })),
     );
   } catch (error) {
-    if (isInterrupted(error)) throw error;
-    if (!(error instanceof FileError)) return nodeFailure(link.nodeAddress, error).parts.what;
+    if (isFetchInterrupted(error)) throw error;
+    if (!(error instanceof FileError)) return toNodeFailure(link.nodeAddress, error).parts.what;
     // If a concurrent run finished first, its copy is checked instead.
     if (error.code !== 'EEXIST') throw error;
   }
@@ -153,7 +161,7 @@ async function tryDownload(
   throw new Failure({
     exit: 'failed',
     what: `${file} changed after it was written`,
-    next: runAgain,
+    next: rerunAdvice,
   });
 }
 

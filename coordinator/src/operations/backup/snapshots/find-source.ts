@@ -1,22 +1,29 @@
 /** Queries the members to decide which one to take a snapshot from. */
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import { refuseApparentLoss } from '../../../cluster/members/plan/tls-failure.js';
-import { contactsOf, type EndpointView, viewCluster } from '../../../cluster/members/probe-members.js';
-import { wantedNodes } from '../../../cluster/record/finished-record.js';
+import { refuseApparentQuorumLoss } from '../../../cluster/members/plan/tls-failure.js';
+import {
+  type EndpointView,
+  memberConnectivity,
+  probeCluster,
+} from '../../../cluster/members/probe-members.js';
+import { desiredNodes } from '../../../cluster/record/finished-record.js';
 import { type Cluster, nodeAddressOf, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
-import { pickSource, type Source } from './plan/pick-source.js';
+import { pickSnapshotSourceMember, type SnapshotSourceMember } from './plan/pick-source.js';
 
 /**
  * Returns the member to snapshot: the one named by `from`, or else the best candidate. Throws Failure if no member is
  * available.
  */
-export async function findSource(cluster: Cluster, from: string | undefined): Promise<Source> {
+export async function findSnapshotSourceMember(
+  cluster: Cluster,
+  from: string | undefined,
+): Promise<SnapshotSourceMember> {
   const credentials = await readAdminCredentials(cluster.state);
   if (from !== undefined) {
-    const { endpoints } = await viewCluster(
+    const { endpoints } = await probeCluster(
       [nodeAddressOf(cluster, from, 'snapshot save --from')],
       credentials,
       undefined,
@@ -24,11 +31,11 @@ export async function findSource(cluster: Cluster, from: string | undefined): Pr
     );
     return named(endpoints[0]!);
   }
-  const nodeAddresses = wantedNodes(cluster.nodeAddresses, await readClusterRecord(cluster.state));
-  const { endpoints } = await viewCluster(nodeAddresses, credentials);
-  const source = pickSource(endpoints);
+  const nodeAddresses = desiredNodes(cluster.nodeAddresses, await readClusterRecord(cluster.state));
+  const { endpoints } = await probeCluster(nodeAddresses, credentials);
+  const source = pickSnapshotSourceMember(endpoints);
   if (source !== undefined) return source;
-  refuseApparentLoss(contactsOf(endpoints));
+  refuseApparentQuorumLoss(memberConnectivity(endpoints));
   throw noSourceFailure(endpoints);
 }
 
@@ -36,13 +43,13 @@ export async function findSource(cluster: Cluster, from: string | undefined): Pr
  * Returns the snapshot source for the member that the operator selected. The member may be partitioned from the
  * cluster, in which case its `role` is reported as `out of touch`.
  */
-function named({ name, endpoint, health, status }: EndpointView): Source {
+function named({ name, endpoint, health, status }: EndpointView): SnapshotSourceMember {
   if (status === undefined)
     throw new Failure({
       exit: 'unreachable',
       what: `etcd is not responding on ${name}`,
       where: [endpoint],
-      ...refusals.memberUnhealthy({ node: name }),
+      ...refusalAdvice.memberUnhealthy({ node: name }),
     });
   const role = status.leader === status.memberId ? 'leader' : 'follower';
   return {
@@ -55,19 +62,19 @@ function named({ name, endpoint, health, status }: EndpointView): Source {
 }
 
 function noSourceFailure(endpoints: readonly EndpointView[]): Failure {
-  const answering = endpoints.filter(({ status }) => status !== undefined);
+  const responding = endpoints.filter(({ status }) => status !== undefined);
   return new Failure({
-    exit: answering.length === 0 ? 'unreachable' : 'noQuorum',
+    exit: responding.length === 0 ? 'unreachable' : 'noQuorum',
     what: 'no member can serve a linearizable read, so a snapshot could be stale',
     where: endpoints.map(({ name, endpoint, health }) =>
       health.kind === 'healthy' ? `${name} ${endpoint}` : `${name} ${endpoint}: ${health.why}`,
     ),
-    ...(answering[0] === undefined
+    ...(responding[0] === undefined
       ? { next: `${coordinator()} status` }
       : {
           next: [
             `${coordinator()} status`,
-            `to save one member's data anyway: ${coordinator()} snapshot save --from ${answering[0].name}`,
+            `to save one member's data anyway: ${coordinator()} snapshot save --from ${responding[0].name}`,
           ].join('\n'),
         }),
   });

@@ -8,18 +8,18 @@ import * as authority from '../../../store/ca/authority.js';
 import { tryUpdateSnapshotIndex } from '../../../store/state/saved-snapshots.js';
 import { bootstrappedTestCluster } from '../../../testing/fake-agents.js';
 import { runChange } from '../../runner/run-change.js';
-import { pruneChange } from './prune.js';
+import { pruneSnapshotsChange } from './prune.js';
 
 // Test files share loaded modules, so vi.mock would depend on their order.
 beforeEach(() => {
   vi.spyOn(authority, 'readLinkCredentials').mockResolvedValue(undefined as never);
   vi.spyOn(authority, 'readAdminCredentials').mockResolvedValue(undefined as never);
-  vi.spyOn(connect, 'reachAll').mockResolvedValue({ links: [], failures: [] });
+  vi.spyOn(connect, 'connectToNodes').mockResolvedValue({ links: [], failures: [] });
   return () => vi.restoreAllMocks();
 });
 
-/** Prunes the older of two verified snapshots. `meanwhile` runs while the prompt is open, before the operator confirms. */
-async function prune(meanwhile: (newer: string) => void, underWay?: object) {
+/** Prunes the older of two verified snapshots. `duringPrompt` runs while the prompt is open, before the operator confirms. */
+async function prune(duringPrompt: (newer: string) => void, underWay?: object) {
   const { cluster, record } = await bootstrappedTestCluster();
   await cluster.state.writeJson({ ...record, underWay }, 'bootstrap.json');
   const [older, newer] = ['older', 'newer'].map((name) => cluster.state.file(`${name}.db`)) as [
@@ -39,12 +39,12 @@ async function prune(meanwhile: (newer: string) => void, underWay?: object) {
       { ...note, verified: { at, on: 'n0', content } },
     ]);
   }
-  const ask = async () => {
-    meanwhile(newer);
+  const prompt = async () => {
+    duringPrompt(newer);
     return 'y';
   };
-  const context = { ...silentContext(cluster.state.path), terminal: { show() {}, ask } };
-  await runChange(context, pruneChange(context, { keep: 1, maxAgeMs: 1e12 }));
+  const context = { ...silentContext(cluster.state.path), terminal: { show() {}, prompt } };
+  await runChange(context, pruneSnapshotsChange(context, { keep: 1, maxAgeMs: 1e12 }));
   return { older, newer };
 }
 
@@ -68,7 +68,7 @@ it('pruning is refused during an unfinished restore, which may need a snapshot t
     ...{ kind: 'restore', id: randomUUID(), command: 'coordinator restore --resume', nodes: ['n0'] },
     snapshot: { sha256: '0'.repeat(64), bytes: 1, bumpRevision: 0 },
   };
-  const asked = vi.fn();
-  await expect(prune(asked, restoring)).rejects.toMatchObject({ parts: { exit: 'refused' } });
-  expect(asked).not.toHaveBeenCalled();
+  const onPrompt = vi.fn();
+  await expect(prune(onPrompt, restoring)).rejects.toMatchObject({ parts: { exit: 'refused' } });
+  expect(onPrompt).not.toHaveBeenCalled();
 });

@@ -5,9 +5,9 @@
 import { unlink } from 'node:fs/promises';
 import { type StoredSnapshot, snapshotsToPrune } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
-import type { Answers } from '../../../cluster/agents/ask-agents.js';
-import { askAgents } from '../../../cluster/agents/ask-agents.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
+import type { AgentResponses } from '../../../cluster/agents/ask-agents.js';
+import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { refuseDuringRestore } from '../../../cluster/record/finished-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
@@ -20,7 +20,7 @@ import {
 import type { StateDir } from '../../../store/state/state-dir.js';
 import type { Change } from '../../runner/change.js';
 
-export interface PruneRequest {
+export interface SnapshotPruneRequest {
   readonly keep: number;
   readonly maxAgeMs: number;
 }
@@ -31,16 +31,16 @@ export type PrunedSnapshot =
   | ({ readonly where: string; readonly file: string } & StoredSnapshot);
 
 interface Observed
-  extends Answers<{ readonly link: NodeLink; readonly snapshots: readonly StoredSnapshot[] }> {
+  extends AgentResponses<{ readonly link: NodeLink; readonly snapshots: readonly StoredSnapshot[] }> {
   readonly state: StateDir;
   /** The snapshots that this coordinator saved and that still exist on disk. */
   readonly saved: readonly SavedSnapshotEntry[];
   readonly nowMs: number;
 }
 
-export function pruneChange(
+export function pruneSnapshotsChange(
   { stateDir }: CommandContext,
-  request: PruneRequest,
+  request: SnapshotPruneRequest,
 ): Change<Observed, readonly PrunedSnapshot[], void> {
   return {
     action: 'snapshot prune',
@@ -52,13 +52,13 @@ export function pruneChange(
       const { state, nodeAddresses } = cluster;
       // Refuse to prune while a restore is unfinished, because resuming the restore requires its snapshot.
       refuseDuringRestore(await readClusterRecord(state));
-      const answers = await askAgents(await scope.agents(cluster, nodeAddresses), async (link) => ({
+      const responses = await queryAgents(await scope.agents(cluster, nodeAddresses), async (link) => ({
         link,
         ...(await link.call('snapshot.list', {})),
       }));
       const notes = await savedSnapshots(state);
       const exists = await Promise.all(notes.map(snapshotFileExists));
-      return { ...answers, state, saved: notes.filter((_, at) => exists[at]), nowMs: Date.now() };
+      return { ...responses, state, saved: notes.filter((_, at) => exists[at]), nowMs: Date.now() };
     },
     plan: ({ saved, answered, nowMs }) => [
       ...snapshotsToPrune(saved, request, nowMs).map((note) => ({ where: 'here' as const, ...note })),
@@ -89,7 +89,7 @@ async function remove(snapshot: PrunedSnapshot, { state, answered }: Observed): 
   if ('origin' in snapshot) {
     const { link } = answered.find(({ nodeAddress }) => nodeAddress.name === snapshot.where)!.value;
     await link.call('snapshot.forget', { sha256: snapshot.sha256 }).catch((error: unknown) => {
-      throw nodeFailure(link.nodeAddress, error);
+      throw toNodeFailure(link.nodeAddress, error);
     });
     return;
   }

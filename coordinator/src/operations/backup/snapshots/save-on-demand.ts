@@ -4,14 +4,14 @@
  */
 import { FileError } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
-import { withMaintenanceHeld } from '../../../cluster/agents/agent-lease.js';
+import { withMaintenancePaused } from '../../../cluster/agents/agent-lease.js';
 import { requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { runAudited } from '../../../store/audit/operation.js';
 import type { TakeSnapshotRequest } from './take-snapshot.js';
 import { type TakenSnapshot, takeSnapshot, verifyTakenSnapshot } from './take-snapshot.js';
 
-export async function backUp(
+export async function saveOnDemandSnapshot(
   context: CommandContext,
   request: TakeSnapshotRequest & { readonly verify: boolean },
 ): Promise<TakenSnapshot> {
@@ -28,7 +28,7 @@ export async function backUp(
     { action: 'snapshot save', plan },
     async (operation) => {
       const saved = await operation.step('save', () =>
-        withMaintenanceHeld(context, { action: 'snapshot save', interruptsMembers: false }, () =>
+        withMaintenancePaused(context, { action: 'snapshot save', interruptsMembers: false }, () =>
           cancellation.abortable(async (signal) => {
             whole = await takeSnapshot(cluster, { ...request, signal }, progress);
             return whole;

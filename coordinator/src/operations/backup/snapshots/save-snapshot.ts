@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { EtcdError, type SnapshotClient, SnapshotDigest } from '@etcd-agent/etcd';
 import { FileError, grpcStream } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
-import { type GrowingFile, localDisk } from '../../../base/local-disk.js';
+import { type AppendableFile, localDisk } from '../../../base/local-disk.js';
 import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
-import { backendOf } from './snapshot-file.js';
+import { readSnapshotBackend } from './snapshot-file.js';
 
 /** Idle timeout for the download. Detects a hung member or a dead connection. */
 const stallMsMax = 30_000;
@@ -44,14 +44,14 @@ export interface SavedSnapshot {
 }
 
 /** Saves a snapshot of one member's local data. Does not require quorum. Throws Failure on error. */
-export async function saveSnapshot(order: SaveSnapshotRequest): Promise<SavedSnapshot> {
-  const { endpoint, credentials } = order;
+export async function saveSnapshot(request: SaveSnapshotRequest): Promise<SavedSnapshot> {
+  const { endpoint, credentials } = request;
   const client = await etcdNetwork.connectSnapshots(
     { endpoint, ...credentials, deadlineMs: callMsMax },
     grpcStream,
   );
   try {
-    return await downloadSnapshot(client, order);
+    return await downloadSnapshot(client, request);
   } finally {
     client.close();
   }
@@ -62,38 +62,38 @@ type Download = Omit<SaveSnapshotRequest, 'credentials'>;
 /** Like `saveSnapshot`, but uses a connection that the caller opens and closes. */
 export async function downloadSnapshot(
   client: Pick<SnapshotClient, 'snapshot' | 'countKeys'>,
-  order: Download,
+  request: Download,
 ): Promise<SavedSnapshot> {
-  const { node, directory } = order;
+  const { node, directory } = request;
   const at = new Date().toISOString();
-  const part = join(directory, `.${order.nameOf('unknown')}.part`);
-  let growing: GrowingFile | undefined;
+  const part = join(directory, `.${request.nameOf('unknown')}.part`);
+  let growing: AppendableFile | undefined;
   try {
     const digest = new SnapshotDigest();
     growing = await localDisk.beginPartialFile(part, (block) => digest.update(block));
-    await receive(client.snapshot(stallMsMax, order.signal), growing, order);
+    await receive(client.snapshot(stallMsMax, request.signal), growing, request);
     await growing.sync();
     const { seal, ...sum } = digest.sum();
-    if (seal !== 'right') throw cutShort(node, sum.bytes);
-    const { revision } = await backendOf(part);
+    if (seal !== 'right') throw truncatedFailure(node, sum.bytes);
+    const { revision } = await readSnapshotBackend(part);
     const keys = await client.countKeys(revision).catch((error: unknown) => {
       // The keys cannot be counted if the revision has been compacted or the member is cut off from the cluster. Ignore
       // the error, because the snapshot is still valid.
       if (error instanceof EtcdError) return null;
       throw error;
     });
-    const file = join(directory, order.nameOf(revision));
+    const file = join(directory, request.nameOf(revision));
     await growing.publish(file);
     return { file, node, revision, keys, ...sum, at };
   } catch (error) {
     await growing?.discard();
-    throw asFailure(error, order);
+    throw asFailure(error, request);
   }
 }
 
 async function receive(
   chunks: ReturnType<SnapshotClient['snapshot']>,
-  growing: GrowingFile,
+  growing: AppendableFile,
   { directory, onProgress }: Download,
 ): Promise<void> {
   let received = 0;
@@ -118,11 +118,11 @@ async function assertFreeSpace(directory: string, bytes: number): Promise<void> 
   throw new Failure({
     exit: 'failed',
     what: `the snapshot needs ${bytes} bytes, but only ${free} bytes are free in ${directory}`,
-    ...diskFullHereAdvice({ directory }),
+    ...localDiskFullAdvice({ directory }),
   });
 }
 
-function cutShort(node: string, bytes: number): Failure {
+function truncatedFailure(node: string, bytes: number): Failure {
   return new Failure({
     exit: 'failed',
     what: `the snapshot from ${node} (${bytes} bytes) is corrupt or truncated: its SHA-256 checksum does not match`,
@@ -137,7 +137,7 @@ function asFailure(error: unknown, { node, endpoint, directory, signal }: Downlo
       {
         exit: 'failed',
         what: `no disk space left in ${directory}; the partial snapshot was removed`,
-        ...diskFullHereAdvice({ directory }),
+        ...localDiskFullAdvice({ directory }),
       },
       { cause: error },
     );
@@ -146,7 +146,7 @@ function asFailure(error: unknown, { node, endpoint, directory, signal }: Downlo
       {
         exit: 'refused',
         what: `${error.path} already exists and was not overwritten`,
-        ...refusals.fileExists(),
+        ...refusalAdvice.fileExists(),
       },
       { cause: error },
     );
@@ -157,7 +157,7 @@ function asFailure(error: unknown, { node, endpoint, directory, signal }: Downlo
         what: `cannot download a snapshot from ${node}: ${error.reason}`,
         where: [endpoint],
         ...(error.kind === 'permissionDenied'
-          ? refusals.accessDenied()
+          ? refusalAdvice.accessDenied()
           : {
               next: `${coordinator()} status; then run the same command again, or choose another member with --from NODE`,
             }),
@@ -167,6 +167,6 @@ function asFailure(error: unknown, { node, endpoint, directory, signal }: Downlo
   return error;
 }
 
-function diskFullHereAdvice({ directory }: { directory: string }): Remedy {
+function localDiskFullAdvice({ directory }: { directory: string }): Remedy {
   return { next: `free up disk space (df ${directory}), or save the file to another disk` };
 }

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { localDisk } from '../../../base/local-disk.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { checkSnapshotFile } from './snapshot-file.js';
-import { snapshotTarget } from './take-snapshot.js';
+import { resolveSnapshotDestination } from './take-snapshot.js';
 
 it('a directory is not reported as a missing file', async () => {
   await expect(checkSnapshotFile(import.meta.dirname)).rejects.toMatchObject({
@@ -34,7 +34,7 @@ it.each([
 ])('a target directory that fails with %s is reported as "%s"', async (code, what) => {
   failStat(code);
   const request = { file: '/backups/a.db', directory: '/', from: undefined };
-  await expect(snapshotTarget({} as Cluster, request)).rejects.toMatchObject({
+  await expect(resolveSnapshotDestination({} as Cluster, request)).rejects.toMatchObject({
     parts: { exit: 'usage', what },
   });
 });

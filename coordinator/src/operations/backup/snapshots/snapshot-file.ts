@@ -17,8 +17,8 @@ import {
 import { allocatePage } from '@etcd-agent/platform';
 import { snapshotBytesMax } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import { Failure } from '../../../base/failure.js';
 import { localDisk } from '../../../base/local-disk.js';
 import { system } from '../../../base/system.js';
@@ -40,12 +40,12 @@ export interface SnapshotFile {
 }
 
 /**
- * Verifies a snapshot file, passing each chunk to the `look` callback in order. Throws Failure if the file is corrupt
+ * Verifies a snapshot file, passing each chunk to the `onChunk` callback in order. Throws Failure if the file is corrupt
  * or is not a snapshot.
  */
 export async function checkSnapshotFile(
   file: string,
-  look: (chunk: Uint8Array) => void = () => {},
+  onChunk: (chunk: Uint8Array) => void = () => {},
 ): Promise<SnapshotFile> {
   const path = resolve(file);
   const status = await statIfExists(path);
@@ -53,7 +53,7 @@ export async function checkSnapshotFile(
     throw new Failure({
       exit: 'usage',
       what: `${path} is a directory, not a snapshot file`,
-      next: `ls -lt ${shellWord(path)}   # choose one of these files`,
+      next: `ls -lt ${shellQuote(path)}   # choose one of these files`,
     });
   if (status?.isFile() !== true)
     throw new Failure({
@@ -70,7 +70,7 @@ export async function checkSnapshotFile(
   const digest = new SnapshotDigest();
   await localDisk.readChunks(path, (chunk) => {
     digest.update(chunk);
-    look(chunk);
+    onChunk(chunk);
   });
   const { seal, ...sum } = digest.sum();
   if (seal === 'wrong')
@@ -78,11 +78,11 @@ export async function checkSnapshotFile(
       path,
       'its SHA-256 checksum does not match: the file is corrupt, truncated or not a snapshot',
     );
-  return { path, ...sum, seal, backend: await backendOf(path) };
+  return { path, ...sum, seal, backend: await readSnapshotBackend(path) };
 }
 
 /** Reads a snapshot's metadata without scanning the whole file. Throws Failure if the file is not an etcd database. */
-export function backendOf(path: string): Promise<Backend> {
+export function readSnapshotBackend(path: string): Promise<Backend> {
   return readSnapshot(path, readBackend);
 }
 
@@ -115,7 +115,7 @@ export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Pr
  * Checks whether the snapshot came from this cluster by looking for a matching peer URL. Member IDs cannot be used,
  * because repairs and restores change them.
  */
-export function isFromCluster({ members }: Backend, nodeAddresses: readonly NodeAddress[]): boolean {
+export function isSnapshotFromCluster({ members }: Backend, nodeAddresses: readonly NodeAddress[]): boolean {
   const urls = new Set(nodeAddresses.map(({ peerURL }) => peerURL));
   // A replay replaces the members. Its base was checked when it was selected.
   return members.some(
@@ -129,25 +129,28 @@ export function isFromCluster({ members }: Backend, nodeAddresses: readonly Node
  */
 export function refuseNewerSnapshot(
   { path, backend }: Pick<SnapshotFile, 'path' | 'backend'>,
-  ours: EtcdVersion,
+  etcdVersion: EtcdVersion,
 ): void {
-  const theirs = parseEtcdVersion(backend.clusterVersion ?? '');
-  if (theirs === undefined || !isNewerMinor(theirs, ours)) return;
+  const snapshotVersion = parseEtcdVersion(backend.clusterVersion ?? '');
+  if (snapshotVersion === undefined || !isNewerMinor(snapshotVersion, etcdVersion)) return;
   throw new Failure({
     exit: 'refused',
-    what: `${path} is from an etcd ${minorOf(theirs)} cluster, but this cluster runs ${ours.text}`,
-    ...refusals.snapshotTooNew({ theirs: minorOf(theirs), ours: minorOf(ours) }),
+    what: `${path} is from an etcd ${minorOf(snapshotVersion)} cluster, but this cluster runs ${etcdVersion.text}`,
+    ...refusalAdvice.snapshotTooNew({ theirs: minorOf(snapshotVersion), ours: minorOf(etcdVersion) }),
   });
 }
 
 /** Whether the snapshot was written by a newer etcd minor version than `ours`. */
-export function isTooOldFor({ clusterVersion }: Backend, ours: EtcdVersion): boolean {
-  const theirs = parseEtcdVersion(clusterVersion ?? '');
-  return theirs !== undefined && isNewerMinor(theirs, ours);
+export function isSnapshotTooNewFor({ clusterVersion }: Backend, etcdVersion: EtcdVersion): boolean {
+  const snapshotVersion = parseEtcdVersion(clusterVersion ?? '');
+  return snapshotVersion !== undefined && isNewerMinor(snapshotVersion, etcdVersion);
 }
 
-function isNewerMinor(theirs: EtcdVersion, ours: EtcdVersion): boolean {
-  return theirs.major > ours.major || (theirs.major === ours.major && theirs.minor > ours.minor);
+function isNewerMinor(snapshotVersion: EtcdVersion, etcdVersion: EtcdVersion): boolean {
+  return (
+    snapshotVersion.major > etcdVersion.major ||
+    (snapshotVersion.major === etcdVersion.major && snapshotVersion.minor > etcdVersion.minor)
+  );
 }
 
 function damaged(path: string, why: string): Failure {
@@ -155,6 +158,6 @@ function damaged(path: string, why: string): Failure {
     exit: 'failed',
     what: `${path} is not a valid snapshot`,
     cause: why,
-    ...refusals.snapshotDamaged(),
+    ...refusalAdvice.snapshotDamaged(),
   });
 }

@@ -1,5 +1,5 @@
 import { missingAsUndefined } from '@etcd-agent/platform';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import { Failure } from '../../../base/failure.js';
 import { localDisk } from '../../../base/local-disk.js';
 
@@ -14,7 +14,7 @@ export async function statIfExists(path: string): Promise<PathStatus | undefined
       {
         exit: 'usage',
         what: `cannot access ${path} (${(error as NodeJS.ErrnoException).code})`,
-        next: `check the path and its permissions: namei -l ${shellWord(path)}`,
+        next: `check the path and its permissions: namei -l ${shellQuote(path)}`,
       },
       { cause: error },
     );

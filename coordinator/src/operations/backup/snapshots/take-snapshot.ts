@@ -1,16 +1,16 @@
 /** Saves a snapshot, preferably from a follower, and verifies it with a test restore on an agent. */
 import { basename, dirname, resolve } from 'node:path';
 import { ignoreErrors } from '@etcd-agent/platform';
-import { sizeText } from '@etcd-agent/protocol';
-import { refusals } from '../../../base/advice/refusals.js';
+import { formatBytes } from '@etcd-agent/protocol';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import { byPercent, type Progress } from '../../../base/progress.js';
+import { type Progress, throttleByPercent } from '../../../base/progress.js';
 import { system } from '../../../base/system.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { type SavedSnapshotEntry, tryUpdateSnapshotIndex } from '../../../store/state/saved-snapshots.js';
-import { findSource } from './find-source.js';
-import { type Source, sourceRoleLabels } from './plan/pick-source.js';
+import { findSnapshotSourceMember } from './find-source.js';
+import { type SnapshotSourceMember, sourceRoleLabels } from './plan/pick-source.js';
 import { saveSnapshot } from './save-snapshot.js';
 import { statIfExists } from './stat-if-exists.js';
 import { testRestoreFromFile } from './test-restore-on-agent.js';
@@ -28,7 +28,7 @@ export interface TakeSnapshotRequest {
 }
 
 export interface TakenSnapshot extends SavedSnapshotEntry {
-  readonly source: Source;
+  readonly source: SnapshotSourceMember;
   /** The reason the snapshot could not be recorded in the state directory. The file itself is still valid. */
   readonly unlisted?: string;
 }
@@ -39,8 +39,8 @@ export async function takeSnapshot(
   what: TakeSnapshotRequest,
   progress: Progress,
 ): Promise<TakenSnapshot> {
-  const source = await findSource(cluster, what.from);
-  const { directory, nameOf } = await snapshotTarget(cluster, what);
+  const source = await findSnapshotSourceMember(cluster, what.from);
+  const { directory, nameOf } = await resolveSnapshotDestination(cluster, what);
   const saved = await progress.phase(
     `Save a snapshot from ${source.name} (${sourceRoleLabels[source.role]})`,
     async (report) =>
@@ -50,8 +50,8 @@ export async function takeSnapshot(
         credentials: await readAdminCredentials(cluster.state),
         directory,
         nameOf,
-        onProgress: byPercent(percentStep, (percent, total) =>
-          report.note(`${percent}% of ${sizeText(total)}`),
+        onProgress: throttleByPercent(percentStep, (percent, total) =>
+          report.note(`${percent}% of ${formatBytes(total)}`),
         ),
         signal: what.signal,
       }),
@@ -88,7 +88,7 @@ async function note(
 }
 
 /** Determines where to save the snapshot. Throws Failure if the file already exists or its directory is missing. */
-export async function snapshotTarget(
+export async function resolveSnapshotDestination(
   { topology }: Cluster,
   { file, directory }: TakeSnapshotRequest,
 ): Promise<{ directory: string; nameOf: (revision: string) => string }> {
@@ -105,13 +105,13 @@ export async function snapshotTarget(
     throw new Failure({
       exit: 'refused',
       what: `${path} already exists and was not overwritten`,
-      ...refusals.fileExists(),
+      ...refusalAdvice.fileExists(),
     });
   if (status?.isDirectory() !== true)
     throw new Failure({
       exit: 'usage',
       what: `no such directory: ${path === undefined ? directory : dirname(path)}`,
-      ...refusals.noDirectory(),
+      ...refusalAdvice.noDirectory(),
     });
   return path === undefined
     ? { directory, nameOf: named(topology.name) }

@@ -6,31 +6,36 @@
 import { ignoreErrors } from '@etcd-agent/platform';
 import {
   Fault,
+  formatBytes,
   LinkError,
-  limits,
+  rpcLimits,
   type SnapshotContent,
   type StoredSnapshot,
-  sizeText,
 } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
-import { byPercent, type Progress } from '../../../base/progress.js';
-import { onAgent, withAgents } from '../../../cluster/agents/ask-agents.js';
-import { installedEtcds } from '../../../cluster/agents/etcd-versions.js';
-import { newestOf } from '../../../cluster/agents/plan/versions.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
+import { type Progress, throttleByPercent } from '../../../base/progress.js';
+import { withAgent, withAgents } from '../../../cluster/agents/ask-agents.js';
+import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
+import { newestVersion } from '../../../cluster/agents/plan/versions.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { followTask } from '../../../cluster/link/follow-task.js';
+import { followTaskProgress } from '../../../cluster/link/follow-task.js';
 import { openLocalFile, sendFile } from '../../../cluster/link/send-file.js';
-import { waitingWhileBusy } from '../../../cluster/link/wait-while-busy.js';
+import { withBusyRetry } from '../../../cluster/link/wait-while-busy.js';
 import { type Cluster, nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import { tryUpdateSnapshotIndex } from '../../../store/state/saved-snapshots.js';
-import { findSource } from './find-source.js';
-import { checkSnapshotFile, isTooOldFor, refuseNewerSnapshot, type SnapshotFile } from './snapshot-file.js';
+import { findSnapshotSourceMember } from './find-source.js';
+import {
+  checkSnapshotFile,
+  isSnapshotTooNewFor,
+  refuseNewerSnapshot,
+  type SnapshotFile,
+} from './snapshot-file.js';
 
 const percentStep = 10;
 
-export interface TestedFile extends SnapshotFile {
+export interface TestedSnapshotFile extends SnapshotFile {
   /** The node that ran the test restore. */
   readonly on: string;
   readonly content: SnapshotContent;
@@ -49,7 +54,7 @@ export async function testRestoreFromFile(
   path: string,
   { on, rather }: TestRestoreTarget,
   progress: Progress,
-): Promise<TestedFile> {
+): Promise<TestedSnapshotFile> {
   const file = await checkSnapshotFile(path);
   const nodeAddresses =
     on === undefined ? [...cluster.nodeAddresses] : [nodeAddressOf(cluster, on, 'snapshot verify FILE --on')];
@@ -57,20 +62,20 @@ export async function testRestoreFromFile(
   return withAgents(cluster, nodeAddresses, async ({ links, failures }) => {
     const refused: Failure[] = failures.map(({ failure }) => failure);
     // During an upgrade, etcd on some hosts may be too old to restore the snapshot.
-    const etcds = await installedEtcds({ links });
-    const newest = newestOf([...etcds.values()]);
+    const etcds = await installedEtcdVersions({ links });
+    const newest = newestVersion([...etcds.values()]);
     if (newest !== undefined) refuseNewerSnapshot(file, newest);
     for (const link of links) {
       const etcd = etcds.get(link.nodeAddress.name);
-      if (etcd !== undefined && isTooOldFor(file.backend, etcd)) continue;
+      if (etcd !== undefined && isSnapshotTooNewFor(file.backend, etcd)) continue;
       try {
         return {
           ...file,
           on: link.nodeAddress.name,
-          content: await tryOn(link === links.at(-1) ? waitingWhileBusy(link) : link, file, progress),
+          content: await testRestoreOn(link === links.at(-1) ? withBusyRetry(link) : link, file, progress),
         };
       } catch (error) {
-        const failure = nodeFailure(link.nodeAddress, error);
+        const failure = toNodeFailure(link.nodeAddress, error);
         // Try the next host only if the error is host-specific (disk full, etcd missing, agent busy). A bad snapshot
         // would fail on every host.
         if (error instanceof Fault && error.kind === 'refused') throw failure;
@@ -86,13 +91,17 @@ export async function testRestoreFromFile(
   });
 }
 
-async function tryOn(link: NodeLink, file: SnapshotFile, progress: Progress): Promise<SnapshotContent> {
+async function testRestoreOn(
+  link: NodeLink,
+  file: SnapshotFile,
+  progress: Progress,
+): Promise<SnapshotContent> {
   const { name } = link.nodeAddress;
   const local = await openLocalFile(file.path, file);
   try {
-    await progress.phase(`Send ${sizeText(file.bytes)} to ${name}`, async (report) => {
-      const tell = byPercent(percentStep, (percent) => report.note(`${percent}%`));
-      await sendFile(link, 'snapshot', local, (received) => tell(received, file.bytes));
+    await progress.phase(`Send ${formatBytes(file.bytes)} to ${name}`, async (report) => {
+      const reportProgress = throttleByPercent(percentStep, (percent) => report.note(`${percent}%`));
+      await sendFile(link, 'snapshot', local, (received) => reportProgress(received, file.bytes));
     });
   } finally {
     await local.close();
@@ -112,7 +121,11 @@ function verifyStored(
   progress: Progress,
 ): Promise<StoredSnapshot> {
   return progress.phase(`Test restore on ${link.nodeAddress.name}`, (report) =>
-    followTask(link, report, link.call('snapshot.verify', { sha256, trial: true }, limits.dataRequestMsMax)),
+    followTaskProgress(
+      link,
+      report,
+      link.call('snapshot.verify', { sha256, trial: true }, rpcLimits.dataRequestMsMax),
+    ),
   );
 }
 
@@ -127,17 +140,17 @@ export async function verifySnapshotFile(
   progress: Progress,
 ) {
   // This only picks a preferred node. A test restore needs neither a running etcd nor its credentials.
-  const rather = on ?? (await findSource(cluster, undefined).catch(() => undefined))?.name;
-  const tried = await testRestoreFromFile(cluster, path, { on, rather }, progress);
-  const verified = { at: new Date().toISOString(), on: tried.on, content: tried.content };
+  const rather = on ?? (await findSnapshotSourceMember(cluster, undefined).catch(() => undefined))?.name;
+  const tested = await testRestoreFromFile(cluster, path, { on, rather }, progress);
+  const verified = { at: new Date().toISOString(), on: tested.on, content: tested.content };
   const unlisted = await tryUpdateSnapshotIndex(cluster.state, 'coordinator snapshot verify', (notes) =>
-    notes.map((note) => (note.sha256 === tried.sha256 ? { ...note, verified } : note)),
+    notes.map((note) => (note.sha256 === tested.sha256 ? { ...note, verified } : note)),
   );
-  return { tried, unlisted };
+  return { tried: tested, unlisted };
 }
 
 export function verifySnapshotOnNode(cluster: Cluster, node: string, name: string, progress: Progress) {
-  return onAgent(cluster, nodeAddressOf(cluster, node, `snapshot verify NODE:${name}`), async (link) => {
+  return withAgent(cluster, nodeAddressOf(cluster, node, `snapshot verify NODE:${name}`), async (link) => {
     const { snapshots } = await link.call('snapshot.list', {});
     const found = snapshots.find((snapshot) => snapshot.name === name);
     if (found === undefined)

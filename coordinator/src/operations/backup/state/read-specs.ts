@@ -5,15 +5,15 @@
 import { readCertificate } from '@etcd-agent/pki';
 import type { AdoptionStatus, MemberSpec, Revocations } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { type FailedAgent, reachAgents } from '../../../cluster/agents/ask-agents.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
-import { dialNode, matchesPin, type NodeLink } from '../../../cluster/link/dial-node.js';
-import { type Cluster, credentialsOf } from '../../../cluster/record/open-cluster.js';
+import { connectToAgents, type FailedAgent } from '../../../cluster/agents/ask-agents.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
+import { dialNode, matchesCertificatePin, type NodeLink } from '../../../cluster/link/dial-node.js';
+import { type Cluster, clusterLinkCredentials } from '../../../cluster/record/open-cluster.js';
 import { type NodeAddress, nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 
 type Agent = MemberSpec['agents'][number];
 
-interface Answer {
+interface SpecResponse {
   readonly spec: MemberSpec | null;
   readonly certificate: string;
   readonly hasData: boolean;
@@ -26,7 +26,7 @@ interface Answer {
 export interface AgentSpecs {
   readonly newest: MemberSpec | undefined;
   /** Each agent's response, keyed by node name. */
-  readonly answers: ReadonlyMap<string, Answer>;
+  readonly answers: ReadonlyMap<string, SpecResponse>;
   readonly silent: readonly FailedAgent[];
 }
 
@@ -34,53 +34,55 @@ export interface AgentSpecs {
  * Reads each agent's member spec, starting with the agents whose public keys are in the state directory. Any other
  * agent is trusted only if its certificate is signed by the agent CA and pinned in the newest spec.
  */
-export async function readSpecs(cluster: Cluster, start: readonly NodeAddress[]): Promise<AgentSpecs> {
-  const credentials = await credentialsOf(cluster);
-  const { links, failures } = await reachAgents(cluster, start, true);
-  const answers = new Map<string, Answer>();
-  const silent = new Map(failures.map((each) => [each.nodeAddress.name, each]));
-  const ask = async (nodeAddress: NodeAddress, link: NodeLink | Promise<NodeLink>) => {
+export async function readAgentSpecs(cluster: Cluster, start: readonly NodeAddress[]): Promise<AgentSpecs> {
+  const credentials = await clusterLinkCredentials(cluster);
+  const { links, failures } = await connectToAgents(cluster, start, true);
+  const responses = new Map<string, SpecResponse>();
+  const unreachable = new Map(failures.map((each) => [each.nodeAddress.name, each]));
+  const query = async (nodeAddress: NodeAddress, link: NodeLink | Promise<NodeLink>) => {
     try {
-      answers.set(nodeAddress.name, await answerOf(await link));
-      silent.delete(nodeAddress.name);
+      responses.set(nodeAddress.name, await querySpec(await link));
+      unreachable.delete(nodeAddress.name);
     } catch (error) {
-      silent.set(nodeAddress.name, { nodeAddress, failure: nodeFailure(nodeAddress, error) });
+      unreachable.set(nodeAddress.name, { nodeAddress, failure: toNodeFailure(nodeAddress, error) });
     }
   };
   const follow = (agent: Agent) => {
     const nodes = [{ name: agent.name, address: agent.address, agentPort: agent.port }];
     const nodeAddress = nodeAddressesOf({ ...cluster.topology, nodes })[0]!;
-    return ask(nodeAddress, dialNode(nodeAddress, cluster.topology.name, credentials, agent));
+    return query(nodeAddress, dialNode(nodeAddress, cluster.topology.name, credentials, agent));
   };
 
-  await Promise.all(links.map((link) => ask(link.nodeAddress, link)));
+  await Promise.all(links.map((link) => query(link.nodeAddress, link)));
   let newest: MemberSpec | undefined;
   // A spec may list additional agents, which may in turn have newer specs. Repeat until no newer spec is found.
   for (
-    let next = newestOf(answers);
+    let next = newestOf(responses);
     next !== undefined && next.generation > (newest?.generation ?? 0);
-    next = newestOf(answers)
+    next = newestOf(responses)
   ) {
     newest = next;
     await Promise.all(
-      next.agents.filter((agent) => !isPinned(answers.get(agent.name)?.certificate, agent)).map(follow),
+      next.agents
+        .filter((agent) => !isPinnedCertificate(responses.get(agent.name)?.certificate, agent))
+        .map(follow),
     );
   }
-  const isWanted = (node: string) =>
+  const isDesired = (node: string) =>
     newest === undefined ||
     (newest.agents.some(({ name }) => name === node) && !newest.unwanted.includes(node));
   return {
     newest,
-    answers,
-    silent: [...silent.values()].filter(({ nodeAddress }) => isWanted(nodeAddress.name)),
+    answers: responses,
+    silent: [...unreachable.values()].filter(({ nodeAddress }) => isDesired(nodeAddress.name)),
   };
 }
 
-export function isPinned(certificate: string | undefined, agent: Agent): certificate is string {
-  return certificate !== undefined && matchesPin(readCertificate(certificate), agent);
+export function isPinnedCertificate(certificate: string | undefined, agent: Agent): certificate is string {
+  return certificate !== undefined && matchesCertificatePin(readCertificate(certificate), agent);
 }
 
-async function answerOf(link: NodeLink): Promise<Answer> {
+async function querySpec(link: NodeLink): Promise<SpecResponse> {
   try {
     const [{ spec }, { dataDir }, revocations, login, adoption] = await Promise.all([
       link.call('spec.get', {}),
@@ -102,8 +104,8 @@ async function answerOf(link: NodeLink): Promise<Answer> {
   }
 }
 
-function newestOf(answers: AgentSpecs['answers']): MemberSpec | undefined {
-  return [...answers.values()]
+function newestOf(responses: AgentSpecs['answers']): MemberSpec | undefined {
+  return [...responses.values()]
     .flatMap(({ spec }) => spec ?? [])
     .sort((a, b) => b.generation - a.generation)[0];
 }

@@ -5,7 +5,7 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
 import { deleteJoinToken } from '../../../cluster/link/join-tokens.js';
-import { enrolledNodes, readNode, saveNodeRecord } from '../../../cluster/link/node-records.js';
+import { enrolledNodes, readNodeRecord, saveNodeRecord } from '../../../cluster/link/node-records.js';
 import { saveClusterRecord } from '../../../cluster/record/cluster-record.js';
 import {
   type Cluster,
@@ -16,18 +16,23 @@ import {
 import { memberSpecs, specDigests } from '../../../cluster/specs/specs.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { loginFile } from '../../../store/ca/etcd-login-file.js';
-import type { ListName } from '../../../store/ca/ledger/ledger.js';
+import type { RevocationListName } from '../../../store/ca/ledger/ledger.js';
 import { addRevocations } from '../../../store/ca/ledger/ledger.js';
 import type { ClusterRecord, NodeRecord } from '../../../store/state/records.js';
-import { changeLine, differences } from '../../../store/topology/changes/differences.js';
+import { diffTopologies, formatDifference } from '../../../store/topology/changes/differences.js';
 import { topologyFromSpecs } from '../../../store/topology/from-specs.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import { readTopology } from '../../../store/topology/read.js';
 import { runChange } from '../../runner/run-change.js';
-import { openAdoption, recordFromSpecs, type SpecFacts, unknownDigest } from './plan/record-from-specs.js';
-import { type AgentSpecs, isPinned, readSpecs } from './read-specs.js';
+import {
+  adoptionInProgress,
+  clusterRecordFromSpecs,
+  type MemberSpecFacts,
+  unknownSpecDigest,
+} from './plan/record-from-specs.js';
+import { type AgentSpecs, isPinnedCertificate, readAgentSpecs } from './read-specs.js';
 
-export interface RefreshRequest {
+export interface StateRefreshRequest {
   /**
    * A topology file with the agents' current addresses, for reaching the agents when all stored addresses are out of
    * date.
@@ -36,17 +41,17 @@ export interface RefreshRequest {
   readonly dryRun?: boolean;
 }
 
-export interface Refreshed {
+export interface StateRefreshResult {
   readonly generation: number;
   /** Whether the agents had newer information than the state directory. */
   readonly newer: boolean;
   readonly changes: readonly string[];
-  readonly answered: number;
+  readonly responded: number;
   readonly silent: readonly FailedAgent[];
   readonly notes: readonly string[];
 }
 
-interface Update extends SpecFacts {
+interface Update extends MemberSpecFacts {
   readonly text: string;
   /** Agent identities that are missing from the state directory. */
   readonly enrolled: readonly NodeRecord[];
@@ -54,8 +59,8 @@ interface Update extends SpecFacts {
 
 export async function refreshState(
   context: CommandContext,
-  { file, dryRun = false }: RefreshRequest,
-): Promise<Refreshed> {
+  { file, dryRun = false }: StateRefreshRequest,
+): Promise<StateRefreshResult> {
   const { observed, plan, steps, notes } = await runChange(
     context,
     {
@@ -67,7 +72,7 @@ export async function refreshState(
         context.progress.phase('Read the cluster configuration from the agents', () =>
           observe(context.stateDir, file),
         ),
-      plan: ({ update }) => update && recordFromSpecs(update),
+      plan: ({ update }) => update && clusterRecordFromSpecs(update),
       outline: (_, { cluster, update, revoked, login }) => ({
         steps: [
           ...(update === undefined ? [] : changesOf(cluster, update)),
@@ -91,7 +96,7 @@ export async function refreshState(
     generation: (plan ?? observed.stored)?.generation ?? 0,
     newer: steps.length > 0,
     changes: steps,
-    answered: answers.size,
+    responded: answers.size,
     silent,
     notes,
   };
@@ -101,11 +106,11 @@ async function observe(stateDir: string, file: string | undefined) {
   const cluster = await openCluster(stateDir);
   const stored = await readClusterRecord(cluster.state);
   const start = file === undefined ? cluster.nodeAddresses : nodeAddressesOf(readTopology(file).topology);
-  const agents = await readSpecs(cluster, start);
+  const agents = await readAgentSpecs(cluster, start);
   // Call `addRevocations` on an in-memory draft, because it writes to the state directory when it migrates from version
   // 2 of the state format.
   const known = await addRevocations(cluster.state.draft());
-  const missing = (list: ListName) =>
+  const missing = (list: RevocationListName) =>
     [...agents.answers.values()]
       .flatMap(({ revoked }) => revoked?.[list] ?? [])
       .filter((serial) => !known[list].includes(serial));
@@ -120,7 +125,7 @@ async function missingLogin(
   { newest, answers }: AgentSpecs,
 ): Promise<string | undefined> {
   const login = [...answers.values()].find(
-    (answer) => answer.login !== undefined && answer.spec?.generation === newest?.generation,
+    (response) => response.login !== undefined && response.spec?.generation === newest?.generation,
   )?.login;
   return login === (await state.text(...loginFile)) ? undefined : login;
 }
@@ -132,22 +137,22 @@ async function updateOf(
   { newest, answers }: AgentSpecs,
 ): Promise<Update | undefined> {
   if (newest === undefined || newest.generation < (stored?.generation ?? 0)) return undefined;
-  if (newest.generation === stored?.generation && stored.specsSha256 !== unknownDigest) return undefined;
+  if (newest.generation === stored?.generation && stored.specsSha256 !== unknownSpecDigest) return undefined;
   const now = new Date().toISOString();
   const enrolled: NodeRecord[] = [];
   const unidentified: string[] = [];
   for (const agent of newest.agents) {
     const { name, certificateSha256 } = agent;
-    if ((await readNode(state, name))?.certificateSha256 === certificateSha256) continue;
+    if ((await readNodeRecord(state, name))?.certificateSha256 === certificateSha256) continue;
     const certificate = answers.get(name)?.certificate;
-    if (isPinned(certificate, agent))
+    if (isPinnedCertificate(certificate, agent))
       enrolled.push({ name, certificate, certificateSha256, enrolledAt: now });
     else unidentified.push(name);
   }
   const specs = newest.agents.flatMap(({ name }) => answers.get(name)?.spec ?? []);
   const before = stored?.readdressing?.topology ?? (await state.text('cluster.yaml'))!;
   const stages = [...answers.values()].map(({ adoptionStage }) => adoptionStage);
-  const adoption = openAdoption(stored, newest, stages);
+  const adoption = adoptionInProgress(stored, newest, stages);
   // The topology cannot change during an adoption, and the specs may describe only some of its nodes.
   const text = adoption === undefined ? topologyFromSpecs(before, topology, newest, specs) : before;
   return {
@@ -164,7 +169,7 @@ function changesOf(cluster: Cluster, { stored, newest, topology, enrolled, unide
     ...(stored?.clusterId === clusterId
       ? []
       : [`cluster ID: ${stored?.clusterId ?? 'none'} -> ${clusterId}`]),
-    ...differences(cluster.topology, topology).map(changeLine),
+    ...diffTopologies(cluster.topology, topology).map(formatDifference),
     ...enrolled.map(({ name }) => `${name}: new agent certificate`),
     ...unidentified.map((name) => `${name}: agent certificate unknown until the agent is reachable`),
   ];

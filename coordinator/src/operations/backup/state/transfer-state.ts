@@ -1,25 +1,30 @@
 /** Exports and imports the state directory, including the CA keys, as an encrypted file. */
 
 import { open, readFile } from 'node:fs/promises';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
-import { audit } from '../../../store/audit/audit.js';
+import { appendAuditEntry } from '../../../store/audit/audit.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { saveBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
-import { passphraseCharsMin, type StateFiles, seal, unseal } from '../../../store/state/sealed.js';
+import {
+  decryptStateFiles,
+  encryptStateFiles,
+  passphraseCharsMin,
+  type StateFiles,
+} from '../../../store/state/sealed.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import { readStateFiles, writeStateFiles } from '../../../store/state/state-files.js';
 
 /** Exports the state directory to an encrypted file, and returns the cluster name. */
-export async function writeExport(
+export async function writeStateExport(
   { stateDir, progress }: CommandContext,
   file: string,
-  askPassphrase: () => Promise<string>,
+  promptPassphrase: () => Promise<string>,
 ): Promise<string> {
   const { state, topology } = await openCluster(stateDir);
-  const passphrase = await askPassphrase();
+  const passphrase = await promptPassphrase();
   if (passphrase.length < passphraseCharsMin) {
     throw new Failure({
       exit: 'usage',
@@ -29,35 +34,49 @@ export async function writeExport(
   }
   await state.whileLocked('coordinator state export', async () => {
     const files = await readStateFiles(state);
-    const sealed = await progress.phase('Encrypt', () => seal(files, topology.name, passphrase));
-    await writeNew(file, sealed);
-    await audit(state, { action: 'state export', outcome: 'ok', detail: { file } });
+    const encrypted = await progress.phase('Encrypt', () =>
+      encryptStateFiles(files, topology.name, passphrase),
+    );
+    await writeNew(file, encrypted);
+    await appendAuditEntry(state, { action: 'state export', outcome: 'ok', detail: { file } });
   });
   return topology.name;
 }
 
 /** Creates the state directory from an export. */
-export async function unpackExport(
+export async function unpackStateExport(
   { stateDir, progress }: CommandContext,
   file: string,
-  askPassphrase: () => Promise<string>,
+  promptPassphrase: () => Promise<string>,
 ): Promise<void> {
   const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
     throw new Failure({ exit: 'usage', what: `cannot read ${file} (${error.code})` }, { cause: error });
   });
-  const passphrase = await askPassphrase();
-  await createState(stateDir, await progress.phase('Decrypt', () => unseal(text, passphrase, file)), file);
+  const passphrase = await promptPassphrase();
+  await createStateFromFiles(
+    stateDir,
+    await progress.phase('Decrypt', () => decryptStateFiles(text, passphrase, file)),
+    file,
+  );
 }
 
 /** Creates the state directory from the files of an export or a backup. */
-export async function createState(stateDir: string, files: StateFiles, source: string): Promise<void> {
+export async function createStateFromFiles(
+  stateDir: string,
+  files: StateFiles,
+  source: string,
+): Promise<void> {
   const { state, lock } = await StateDir.create(stateDir, 'coordinator state import');
   try {
     // The imported state may be old, so it must not become the newest backup until a command changes it.
     if ('backup-key.json' in files)
       await saveBackupReceipt(state, { sha256: stateDigest(files), uploads: [] });
     await writeStateFiles(state, files);
-    await audit(state, { action: loggedActions.stateImport, outcome: 'ok', detail: { file: source } });
+    await appendAuditEntry(state, {
+      action: loggedActions.stateImport,
+      outcome: 'ok',
+      detail: { file: source },
+    });
   } finally {
     await lock.release();
   }
@@ -76,7 +95,7 @@ async function writeNew(file: string, text: string): Promise<void> {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'EEXIST')
-      throw new Failure({ exit: 'refused', what: `${file} already exists`, ...refusals.fileExists() });
+      throw new Failure({ exit: 'refused', what: `${file} already exists`, ...refusalAdvice.fileExists() });
     throw new Failure({ exit: 'failed', what: `cannot write ${file} (${code})` }, { cause: error });
   }
 }

@@ -3,82 +3,86 @@
 import { effectiveQuota } from '@etcd-agent/etcd';
 import type { UploadConfig, WebhookConfig } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
-import type { Reached } from '../../../cluster/link/connect.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
 import { saveTopology } from '../../../cluster/record/cluster-record.js';
 import { refuseDuringRestore } from '../../../cluster/record/finished-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
-import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
+import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import type { SecretConfig } from '../../../cluster/secrets/agent-secrets.js';
-import { nodesWithLostSpec, type Published } from '../../../cluster/specs/publish-specs.js';
+import { nodesWithLostSpec, type PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import type { StateDraft } from '../../../store/state/state-dir.js';
-import { changeLine, differences } from '../../../store/topology/changes/differences.js';
-import { keepRetention } from '../../../store/topology/changes/edit.js';
-import { isInstall, isOwnCaChange, needsRestart } from '../../../store/topology/changes/may-apply.js';
+import { diffTopologies, formatDifference } from '../../../store/topology/changes/differences.js';
+import { preserveRetentionNotation } from '../../../store/topology/changes/edit.js';
+import {
+  isInstallSourceChange,
+  isOwnCaChange,
+  needsRestart,
+} from '../../../store/topology/changes/may-apply.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import { dnsNamesOf, nodeAddressesOf } from '../../../store/topology/node-addresses.js';
-import type { TopologyReading } from '../../../store/topology/read.js';
+import type { ParsedTopology } from '../../../store/topology/read.js';
 import { requireArchitecture } from '../../install-etcd/architecture.js';
 import { checkEtcdFile, storeEtcdFile } from '../../install-etcd/etcd-file.js';
-import { checkNames } from '../../rehearsal/check-names.js';
-import { rehearse } from '../../rehearsal/rehearse.js';
-import { clientNotes, clientsOf } from '../../rolling/connected-clients.js';
-import { undeliveredRollout } from '../../rolling/member-update.js';
-import { observeRestarts } from '../../rolling/observe-restarts.js';
-import { outageText } from '../../rolling/plan/check-restarts.js';
-import type { Change, Confirmation, Scope } from '../../runner/change.js';
-import type { IssuedNode } from '../../security/certificates/certify-nodes.js';
+import { checkNameResolution } from '../../rehearsal/check-names.js';
+import { rehearseTopology } from '../../rehearsal/rehearse.js';
+import { connectedClientNotes, listConnectedClients } from '../../rolling/connected-clients.js';
+import { nodesWithUndeliveredUpdate } from '../../rolling/member-update.js';
+import { observeForRestart } from '../../rolling/observe-restarts.js';
+import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
+import type { Change, Confirmation, ResourceScope } from '../../runner/change.js';
+import type { IssuedNodeCertificates } from '../../security/certificates/certify-nodes.js';
 import { replaceUnusedAuthorities } from '../../security/certificates/replace-unused.js';
 import {
-  type AppliedSecret,
-  appliedUploads,
-  appliedWebhook,
   observeSecret,
   rehearseSecret,
-  type SecretObserved,
+  type SecretHandler,
+  type SecretObservation,
   sendTestedSecret,
+  uploadSecretHandler,
+  webhookSecretHandler,
 } from './apply-secrets.js';
 import { checkWalMoves } from './check-wal-moves.js';
-import { certifyMoves, executeApply } from './execute-apply.js';
-import { certifyHardening, hardeningWarnings } from './harden-certificates.js';
+import { executeApply, issueCertificatesForNewAddresses } from './execute-apply.js';
+import { hardeningWarnings, issueHardeningCertificates } from './harden-certificates.js';
 import { monitoringNotes } from './monitoring-notes.js';
-import { observePlaintextUsers } from './observe-plaintext.js';
-import type { ApplyFacts, ApplyPlan, ApplyRequest, LivePlan } from './plan/apply-facts.js';
-import { applySteps, planApply } from './plan/plan-apply.js';
+import { observePlaintextClients } from './observe-plaintext.js';
+import type { ApplyFacts, ApplyPlan, ApplyRequest, LiveApplyPlan } from './plan/apply-facts.js';
+import { describeApplySteps, planApply } from './plan/plan-apply.js';
 import { clientCertificateWarnings } from './plan/plan-hardening.js';
-import { plaintextNotes } from './plan/plan-plaintext.js';
+import { plaintextListenerWarnings } from './plan/plan-plaintext.js';
 import { refuseInspectedTopology, refuseTinyQuota } from './plan/refuse-changes.js';
-import { unreportedWarnings } from './revoke-dropped.js';
+import { unreportedCertificateWarnings } from './revoke-dropped.js';
 
-export interface ApplyObserved extends ApplyFacts {
+export interface ApplyObservation extends ApplyFacts {
   readonly cluster: Cluster;
-  readonly reading: TopologyReading;
-  readonly reached: Reached;
+  readonly reading: ParsedTopology;
+  readonly reached: AgentConnections;
   /** The etcd archive to install. Set only if the new topology changes the archive. */
   readonly etcdFile: Awaited<ReturnType<typeof checkEtcdFile>> | undefined;
   /** Messages listing the new endpoints and the clients that still use the old ones. */
   readonly clientNotes: readonly string[];
   /** Warnings shown if some of a removed node's certificates cannot be revoked. */
   readonly revocationNotes?: readonly string[];
-  readonly uploads?: SecretObserved<UploadConfig> | undefined;
-  readonly webhook?: SecretObserved<WebhookConfig> | undefined;
+  readonly uploads?: SecretObservation<UploadConfig> | undefined;
+  readonly webhook?: SecretObservation<WebhookConfig> | undefined;
 }
 
 /**
  * The operation run by `apply`. If the cluster is not bootstrapped yet, nothing is sent to the agents and the result is
  * undefined.
  */
-export type ApplyChange = Change<ApplyObserved, ApplyPlan, Published | undefined>;
+export type ApplyChange = Change<ApplyObservation, ApplyPlan, PublishSpecsResult | undefined>;
 
 export function applyChange(
   context: CommandContext,
   request: ApplyRequest,
-  read: (cluster: Cluster) => Promise<TopologyReading>,
+  read: (cluster: Cluster) => Promise<ParsedTopology>,
   resume: string,
 ): ApplyChange {
-  let issued: readonly IssuedNode[] = [];
+  let issued: readonly IssuedNodeCertificates[] = [];
   let authorities: StateDraft | undefined;
   const change: ApplyChange = {
     action: loggedActions.apply,
@@ -87,7 +91,12 @@ export function applyChange(
     duringAdoption: 'refused',
     async observe(scope) {
       const cluster = await openCluster(context.stateDir);
-      return observeApply(scope, cluster, keepRetention(cluster.topology, await read(cluster)), request.file);
+      return observeApply(
+        scope,
+        cluster,
+        preserveRetentionNotation(cluster.topology, await read(cluster)),
+        request.file,
+      );
     },
     plan(observed) {
       refuseInspectedTopology(observed.reading, observed.record, request.file);
@@ -95,9 +104,9 @@ export function applyChange(
       return planApply(request, observed);
     },
     outline(plan, { cluster }) {
-      const steps = applySteps(plan, request);
+      const steps = describeApplySteps(plan, request);
       return {
-        steps: steps.length === 0 ? [] : [...plan.changes.map(changeLine), ...steps],
+        steps: steps.length === 0 ? [] : [...plan.changes.map(formatDifference), ...steps],
         resume,
         ...(plan.kind === 'live'
           ? {
@@ -124,20 +133,23 @@ export function applyChange(
       if (nodes.length + plan.certify.length === 0 && !hasNewNames && plan.hardening === undefined)
         return undefined;
       return checkWalMoves(cluster.nodeAddresses, reached.links).then(async (ofWal) => {
-        if (hasNewNames) await checkNames(context.stateDir, reached.links, arriving);
+        if (hasNewNames) await checkNameResolution(context.stateDir, reached.links, arriving);
         const warnings = [
           ...ofWal,
           ...(await clientWarnings(cluster, target, reached)),
-          ...(await rehearse(context, {
-            reached: { links: reached.links, failures: [] },
+          ...(await rehearseTopology(context, {
+            connections: { links: reached.links, failures: [] },
             topology: target,
             nodes,
           })),
         ];
         const next = { ...cluster, topology: { ...cluster.topology, pki: target.pki } };
-        issued = plan.certify.length === 0 ? [] : await certifyMoves(context, next, plan.certify, reached);
+        issued =
+          plan.certify.length === 0
+            ? []
+            : await issueCertificatesForNewAddresses(context, next, plan.certify, reached);
         if (plan.hardening === undefined) return warnings;
-        issued = await certifyHardening(context, next, plan.hardening, reached, issued);
+        issued = await issueHardeningCertificates(context, next, plan.hardening, reached, issued);
         return [...warnings, ...(await hardeningWarnings(cluster, plan.hardening, reached.links))];
       });
     },
@@ -149,7 +161,7 @@ export function applyChange(
           plan,
           issued,
           reading,
-          reached,
+          connections: reached,
           canary: request.canary,
           operation,
           resume,
@@ -165,19 +177,19 @@ export function applyChange(
         published === undefined ? {} : { generation: published.record.generation, told: published.updated },
     }),
   };
-  const withUploads = withSecret(context, change, appliedUploads, ({ uploads }) => uploads);
-  return withSecret(context, withUploads, appliedWebhook, ({ webhook }) => webhook);
+  const withUploads = withSecret(context, change, uploadSecretHandler, ({ uploads }) => uploads);
+  return withSecret(context, withUploads, webhookSecretHandler, ({ webhook }) => webhook);
 }
 
 /** Adds the test of a secret to the rehearsal, and its delivery to the execution. */
 function withSecret<C extends SecretConfig>(
   context: CommandContext,
   change: ApplyChange,
-  applied: AppliedSecret<C>,
-  secretOf: (observed: ApplyObserved) => SecretObserved<C> | undefined,
+  applied: SecretHandler<C>,
+  secretOf: (observed: ApplyObservation) => SecretObservation<C> | undefined,
 ): ApplyChange {
   let tested: C | undefined;
-  const ownerOf = ({ cluster, target }: ApplyObserved) => ({
+  const ownerOf = ({ cluster, target }: ApplyObservation) => ({
     state: cluster.state,
     name: cluster.topology.name,
     snapshots: target.snapshots,
@@ -213,18 +225,18 @@ function withSecret<C extends SecretConfig>(
 }
 
 async function observeApply(
-  scope: Scope,
+  scope: ResourceScope,
   cluster: Cluster,
-  reading: TopologyReading,
+  reading: ParsedTopology,
   file: string,
-): Promise<ApplyObserved> {
+): Promise<ApplyObservation> {
   const { state, topology, nodeAddresses } = cluster;
   const record = await readClusterRecord(state);
   refuseDuringRestore(record);
   const { topology: target } = reading;
   const { install } = target.etcd;
   const etcdFile =
-    install?.from === 'file' && differences(topology, target).some(isInstall)
+    install?.from === 'file' && diffTopologies(topology, target).some(isInstallSourceChange)
       ? await checkEtcdFile(file, install)
       : undefined;
   const stored = { cluster, record, reading, target, etcdFile };
@@ -239,43 +251,43 @@ async function observeApply(
     (node) =>
       enrolled.has(node.name) && (targetOf(node) !== undefined || !record.unwanted.includes(node.name)),
   );
-  const reached = await scope.agents(
+  const connections = await scope.agents(
     cluster,
     known.map((node) => targetOf(node) ?? node),
   );
   if (etcdFile !== undefined)
     await requireArchitecture(
       etcdFile.path,
-      reached.links.filter(({ nodeAddress }) => targetOf(nodeAddress) !== undefined),
+      connections.links.filter(({ nodeAddress }) => targetOf(nodeAddress) !== undefined),
     );
   const closing = known
     .filter((node) => targetOf(node)?.clientURL !== node.clientURL)
     .map(({ name }) => name);
-  const clients = await clientsOf(reached.links, nodeAddresses, closing);
-  const plaintextUsers = await observePlaintextUsers(reached.links, known, targets);
-  const facts = await observeRestarts(
-    await openMaintenance(state.path),
-    reached,
+  const clients = await listConnectedClients(connections.links, nodeAddresses, closing);
+  const plaintextUsers = await observePlaintextClients(connections.links, known, targets);
+  const facts = await observeForRestart(
+    await openMaintenanceContext(state.path),
+    connections,
     effectiveQuota(target.etcd),
   );
   return {
     ...stored,
-    reached,
+    reached: connections,
     live: {
       ...facts,
       plaintextUsers,
-      lostSpec: nodesWithLostSpec(record, reached),
-      undelivered: await undeliveredRollout(record, reached),
+      lostSpec: nodesWithLostSpec(record, connections),
+      undelivered: await nodesWithUndeliveredUpdate(record, connections),
       absent: names.filter((name) => !enrolled.has(name)),
     },
     clientNotes: [
-      ...(closing.length === 0 ? [] : clientNotes(clients, targets)),
-      ...plaintextNotes(nodeAddresses, targets, plaintextUsers),
+      ...(closing.length === 0 ? [] : connectedClientNotes(clients, targets)),
+      ...plaintextListenerWarnings(nodeAddresses, targets, plaintextUsers),
       ...(await monitoringNotes(cluster, targets)),
     ],
-    uploads: await observeSecret(appliedUploads.secret, state, { target, file }, reached.links),
-    webhook: await observeSecret(appliedWebhook.secret, state, { target, file }, reached.links),
-    revocationNotes: await unreportedWarnings(
+    uploads: await observeSecret(uploadSecretHandler.secret, state, { target, file }, connections.links),
+    webhook: await observeSecret(webhookSecretHandler.secret, state, { target, file }, connections.links),
+    revocationNotes: await unreportedCertificateWarnings(
       state,
       names.filter((node) => !targets.some(({ name }) => name === node)),
       facts.levels,
@@ -285,21 +297,21 @@ async function observeApply(
 
 async function clientWarnings(
   { topology, nodeAddresses }: Cluster,
-  target: TopologyReading['topology'],
-  { links }: Reached,
+  target: ParsedTopology['topology'],
+  { links }: AgentConnections,
 ): Promise<string[]> {
   const before = topology.etcd.clientCertificates;
   const after = target.etcd.clientCertificates;
-  const clients = before === after ? [] : await clientsOf(links, nodeAddresses);
+  const clients = before === after ? [] : await listConnectedClients(links, nodeAddresses);
   return clientCertificateWarnings(before, after, [...new Set(clients.map(({ address }) => address))]);
 }
 
 function confirmationOf(
-  { restarts, removeFirst, removeLast, voters, hardening }: LivePlan,
+  { restarts, removeFirst, removeLast, voters, hardening }: LiveApplyPlan,
   cluster: string,
 ): Confirmation | undefined {
   if (restarts.length + removeFirst.length + removeLast.length === 0 && hardening === undefined)
     return undefined;
-  const outage = restarts.length === 0 ? '' : outageText({ length: voters.before - removeFirst.length });
+  const outage = restarts.length === 0 ? '' : downtimeWarning({ length: voters.before - removeFirst.length });
   return { question: `${outage}Apply these changes to ${cluster}?` };
 }

@@ -4,45 +4,50 @@
  */
 
 import type { UploadConfig, WebhookConfig } from '@etcd-agent/protocol';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { askAgents } from '../../../cluster/agents/ask-agents.js';
+import { queryAgents } from '../../../cluster/agents/ask-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import {
   type AgentSecret,
-  outdatedAgents,
+  agentsWithOutdatedSecret,
   type SecretConfig,
 } from '../../../cluster/secrets/agent-secrets.js';
-import { uploadSecret } from '../../../cluster/secrets/configure-uploads.js';
+import { s3UploadSecret } from '../../../cluster/secrets/configure-uploads.js';
 import { webhookSecret } from '../../../cluster/secrets/configure-webhook.js';
-import type { Published } from '../../../cluster/specs/publish-specs.js';
+import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import type { Topology } from '../../../store/topology/read.js';
-import { checkDestination, claimDestination } from '../../rehearsal/check-destination.js';
-import type { ApplyPlan, LivePlan } from './plan/apply-facts.js';
+import { checkBackupDestination, claimBackupDestination } from '../../rehearsal/check-destination.js';
+import type { ApplyPlan, LiveApplyPlan } from './plan/apply-facts.js';
 
-export interface SecretObserved<Config> {
+export interface SecretObservation<Config> {
   /** The agents whose configuration differs. */
   readonly outdated: readonly string[];
   /** A function, so that serializing the observation cannot disclose the secrets. Throws Failure. */
   config(): Config;
 }
 
-export interface Owner extends Pick<Topology, 'name' | 'snapshots'> {
+export interface SecretOwner extends Pick<Topology, 'name' | 'snapshots'> {
   readonly state: StateDir;
 }
 
 /** How `apply` handles one kind of secret. */
-export interface AppliedSecret<Config extends SecretConfig> {
+export interface SecretHandler<Config extends SecretConfig> {
   readonly secret: AgentSecret<Config>;
   /** Matches the topology keys that configure the feature. */
   readonly keys: RegExp;
   /** Whether the plan sends a different kind of secret, which a failure of this one must not block. */
-  sendsOtherSecret(plan: LivePlan): boolean;
+  sendsOtherSecret(plan: LiveApplyPlan): boolean;
   /** Tests the configuration from the agents that are about to receive it. Returns warnings or throws Failure. */
-  test?(context: CommandContext, owner: Owner, config: Config, links: readonly NodeLink[]): Promise<string[]>;
-  afterSending?(owner: Owner, config: Config): Promise<void>;
+  test?(
+    context: CommandContext,
+    owner: SecretOwner,
+    config: Config,
+    links: readonly NodeLink[],
+  ): Promise<string[]>;
+  afterSending?(owner: SecretOwner, config: Config): Promise<void>;
   /** The command with which the operator can check the result. */
   check(): string;
 }
@@ -53,7 +58,7 @@ export async function observeSecret<C extends SecretConfig>(
   state: StateDir,
   { target, file }: { readonly target: Topology; readonly file: string },
   links: readonly NodeLink[],
-): Promise<SecretObserved<C> | undefined> {
+): Promise<SecretObservation<C> | undefined> {
   const settings = secret.settingsOf(target);
   if (settings === undefined) return undefined;
   try {
@@ -62,7 +67,7 @@ export async function observeSecret<C extends SecretConfig>(
       ({ nodeAddress, hello }) =>
         hello.generation > 0 && target.nodes.some(({ name }) => name === nodeAddress.name),
     );
-    const outdated = await outdatedAgents(secret, config, staying);
+    const outdated = await agentsWithOutdatedSecret(secret, config, staying);
     return { outdated: outdated.map(({ nodeAddress }) => nodeAddress.name), config: () => config };
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
@@ -77,48 +82,48 @@ export async function observeSecret<C extends SecretConfig>(
 
 /** `tested` is the configuration to send. It is undefined if there is nothing new or a failure became a warning. */
 export async function rehearseSecret<C extends SecretConfig>(
-  applied: AppliedSecret<C>,
+  handler: SecretHandler<C>,
   context: CommandContext,
-  owner: Owner,
-  plan: ApplyPlan & LivePlan,
-  { observed, links }: { readonly observed: SecretObserved<C>; readonly links: readonly NodeLink[] },
+  owner: SecretOwner,
+  plan: ApplyPlan & LiveApplyPlan,
+  { observed, links }: { readonly observed: SecretObservation<C>; readonly links: readonly NodeLink[] },
 ): Promise<{ readonly tested?: C; readonly warnings: readonly string[] }> {
-  const changesSettings = plan.changes.some(({ path }) => applied.keys.test(path));
+  const changesSettings = plan.changes.some(({ path }) => handler.keys.test(path));
   try {
     const config = observed.config();
     if (observed.outdated.length === 0 && !changesSettings) return { warnings: [] };
     // Enabling the log archive needs new permissions, but no new configuration.
     const testers = observed.outdated.length === 0 ? links : named(links, observed.outdated);
-    const warnings = await applied.test?.(context, owner, config, testers);
+    const warnings = await handler.test?.(context, owner, config, testers);
     return { tested: config, warnings: warnings ?? [] };
   } catch (error) {
-    const hasOtherWork = plan.changes.length + plan.restarts.length > 0 || applied.sendsOtherSecret(plan);
+    const hasOtherWork = plan.changes.length + plan.restarts.length > 0 || handler.sendsOtherSecret(plan);
     if (!(error instanceof Failure) || changesSettings || !hasOtherWork) throw error;
     const { what, where = [] } = error.parts;
     return {
-      warnings: [`warning: the agents keep their ${applied.secret.label}: ${[what, ...where].join('; ')}`],
+      warnings: [`warning: the agents keep their ${handler.secret.label}: ${[what, ...where].join('; ')}`],
     };
   }
 }
 
 /** Sends the tested configuration to the agents that have the new spec. An agent that fails counts as missed. */
 export async function sendTestedSecret<C extends SecretConfig>(
-  applied: AppliedSecret<C>,
+  handler: SecretHandler<C>,
   { terminal }: CommandContext,
-  owner: Owner,
+  owner: SecretOwner,
   { config, links }: { readonly config: C; readonly links: readonly NodeLink[] },
-  published: Published,
-): Promise<Published> {
-  const { secret } = applied;
+  published: PublishSpecsResult,
+): Promise<PublishSpecsResult> {
+  const { secret } = handler;
   await secret.prepare?.(owner.state);
-  const { answered, silent } = await askAgents(
+  const { answered, silent } = await queryAgents(
     { links: named(links, published.updated), failures: [] },
     (link) => secret.send(link, config),
   );
-  await applied.afterSending?.(owner, config);
+  await handler.afterSending?.(owner, config);
   const updated = answered.map(({ nodeAddress }) => nodeAddress.name);
   if (updated.length > 0)
-    terminal.show(`sent the ${secret.label} to ${updated.join(', ')}; to check: ${applied.check()}`);
+    terminal.show(`sent the ${secret.label} to ${updated.join(', ')}; to check: ${handler.check()}`);
   return { ...published, updated, missed: [...published.missed, ...silent] };
 }
 
@@ -127,20 +132,20 @@ function named(links: readonly NodeLink[], nodes: readonly string[]): NodeLink[]
 }
 
 /** The secrets that `apply` sends to the agents. */
-export const appliedUploads: AppliedSecret<UploadConfig> = {
-  secret: uploadSecret,
+export const uploadSecretHandler: SecretHandler<UploadConfig> = {
+  secret: s3UploadSecret,
   keys: /^snapshots($|\.s3\b|\.continuous$)/,
   sendsOtherSecret: ({ notifiers = [] }) => notifiers.length > 0,
   test: ({ progress }, { state, ...topology }, config, links) =>
-    progress.phase('Test the S3 destination', () => checkDestination(state, topology, config, links)),
-  afterSending: ({ state, name }, { settings }) => claimDestination(state, name, settings),
-  check: () => refusals.uploadNow().next,
+    progress.phase('Test the S3 destination', () => checkBackupDestination(state, topology, config, links)),
+  afterSending: ({ state, name }, { settings }) => claimBackupDestination(state, name, settings),
+  check: () => refusalAdvice.uploadNow().next,
 };
 
 /** There is no test, because it would post a message even in a dry run. */
-export const appliedWebhook: AppliedSecret<WebhookConfig> = {
+export const webhookSecretHandler: SecretHandler<WebhookConfig> = {
   secret: webhookSecret,
   keys: /^webhook\b/,
   sendsOtherSecret: ({ uploaders = [] }) => uploaders.length > 0,
-  check: () => refusals.testWebhook().next,
+  check: () => refusalAdvice.testWebhook().next,
 };

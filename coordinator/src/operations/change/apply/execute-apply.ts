@@ -6,76 +6,80 @@ import { observeUntil } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
 import { system } from '../../../base/system.js';
 import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
-import { ensureLogin, removeLogin } from '../../../cluster/auth/etcd-login.js';
-import type { Reached } from '../../../cluster/link/connect.js';
+import { ensureEtcdLogin, removeEtcdLogin } from '../../../cluster/auth/etcd-login.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { saveClusterRecord, saveTopology } from '../../../cluster/record/cluster-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
-import { type Maintenance, openMaintenance } from '../../../cluster/record/open-maintenance.js';
-import { withNodes, withoutNodes, withPeerURLs } from '../../../cluster/record/plan/record-nodes.js';
-import type { Published } from '../../../cluster/specs/publish-specs.js';
-import { publish } from '../../../cluster/specs/publish-specs.js';
-import type { Operation } from '../../../store/audit/operation.js';
-import { withNodesOf } from '../../../store/topology/changes/edit.js';
-import type { Move } from '../../../store/topology/changes/moves.js';
-import { movesEtcd, withOldAndNewAddresses } from '../../../store/topology/changes/moves.js';
+import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import {
+  recordWithNodes,
+  recordWithoutNodes,
+  recordWithPeerURLs,
+} from '../../../cluster/record/plan/record-nodes.js';
+import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
+import { publishSpecs } from '../../../cluster/specs/publish-specs.js';
+import type { AuditedOperation } from '../../../store/audit/operation.js';
+import { addNodesToYaml } from '../../../store/topology/changes/edit.js';
+import type { AddressMove } from '../../../store/topology/changes/moves.js';
+import { moveAffectsEtcd, withOldAndNewAddresses } from '../../../store/topology/changes/moves.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
-import type { TopologyReading } from '../../../store/topology/read.js';
+import type { ParsedTopology } from '../../../store/topology/read.js';
 import type { Canary } from '../../rolling/restart-members.js';
 import { restartMembers } from '../../rolling/restart-members.js';
 import { updateMemberPeerURL } from '../../rolling/update-peer-url.js';
-import type { IssuedNode } from '../../security/certificates/certify-nodes.js';
-import { issue } from '../../security/certificates/certify-nodes.js';
-import { installSequentially } from '../../security/certificates/install-certificates.js';
-import { requireKeptNames } from '../../security/certificates/plan/kept-certificates.js';
-import { requireAccepted } from '../../security/certificates/rehearse-chains.js';
+import type { IssuedNodeCertificates } from '../../security/certificates/certify-nodes.js';
+import { issueCertificatesForNodes } from '../../security/certificates/certify-nodes.js';
+import { installCertificatesSequentially } from '../../security/certificates/install-certificates.js';
+import { requireNamesInRetainedCertificate } from '../../security/certificates/plan/kept-certificates.js';
+import { requireCertificatesAccepted } from '../../security/certificates/rehearse-chains.js';
 import { removeMembers } from '../members/remove-change.js';
 import { dropPreviousCas } from './harden-certificates.js';
-import type { LivePlan } from './plan/apply-facts.js';
-import { recordCertificatesBeforeRemoval, revokeDropped } from './revoke-dropped.js';
+import type { LiveApplyPlan } from './plan/apply-facts.js';
+import { recordCertificatesBeforeRemoval, revokeRemovedNodes } from './revoke-dropped.js';
 
 /** Longer than the minute for which an agent waits for its peers before it starts etcd. */
 const startMsMax = 90_000;
 
 interface Execution {
-  readonly plan: LivePlan;
-  /** The certificates returned by `certifyMoves` and `certifyHardening`. */
-  readonly issued: readonly IssuedNode[];
-  readonly reading: TopologyReading;
-  readonly reached: Reached;
+  readonly plan: LiveApplyPlan;
+  /** The certificates returned by `issueCertificatesForNewAddresses` and `issueHardeningCertificates`. */
+  readonly issued: readonly IssuedNodeCertificates[];
+  readonly reading: ParsedTopology;
+  readonly connections: AgentConnections;
   readonly canary: Canary | undefined;
-  readonly operation: Pick<Operation, 'step'>;
+  readonly operation: Pick<AuditedOperation, 'step'>;
   readonly resume: string;
 }
 
 export async function executeApply(
   context: CommandContext,
-  { plan, issued, reading, reached, canary, operation, resume }: Execution,
-): Promise<Published> {
+  { plan, issued, reading, connections, canary, operation, resume }: Execution,
+): Promise<PublishSpecsResult> {
   const { restarts, repairs } = plan;
   if (plan.dropped.length > 0)
     await operation.step('record the installed certificates', async () =>
-      recordCertificatesBeforeRemoval(await openCluster(context.stateDir), plan.dropped, reached),
+      recordCertificatesBeforeRemoval(await openCluster(context.stateDir), plan.dropped, connections),
     );
-  await removeMembers(context, plan.removeFirst, reached, operation);
-  const maintenance = await openMaintenance(context.stateDir);
+  await removeMembers(context, plan.removeFirst, connections, operation);
+  const maintenance = await openMaintenanceContext(context.stateDir);
   if (issued.length > 0)
     await operation.step('install certificates', () =>
-      installSequentially(maintenance.cluster.state, issued, reached.links),
+      installCertificatesSequentially(maintenance.cluster.state, issued, connections.links),
     );
   if (plan.hardening !== undefined)
-    await dropPreviousCas(maintenance.cluster, plan.hardening, reached, operation);
+    await dropPreviousCas(maintenance.cluster, plan.hardening, connections, operation);
   const { state, topology } = maintenance.cluster;
   const needsLogin = reading.topology.etcd.clientCertificates !== undefined;
   const addsLogin = needsLogin && topology.etcd.clientCertificates === undefined;
   if (addsLogin)
     await operation.step('create an etcd user for the agents and the coordinator', () =>
-      ensureLogin(state, reading.topology, reached.links),
+      ensureEtcdLogin(state, reading.topology, connections.links),
     );
   await restartMembers(context, {
-    maintenance: addsLogin ? await openMaintenance(context.stateDir) : maintenance,
-    reached,
+    maintenance: addsLogin ? await openMaintenanceContext(context.stateDir) : maintenance,
+    connections,
     operation,
     repairs,
     bypassed: plan.bypassed,
@@ -84,16 +88,16 @@ export async function executeApply(
     canary: canary !== undefined && restarts.includes(canary.node) ? canary : undefined,
     resume: () => resume,
   });
-  await removeMembers(context, plan.removeLast, reached, operation);
+  await removeMembers(context, plan.removeLast, connections, operation);
   for (const node of plan.rebuilt)
     await operation.step(`update the peer URL of ${node.name}`, async () =>
       updateMemberPeerURL(await maintenance.observe(), node, maintenance.credentials),
     );
-  const failures = reached.failures.filter(
+  const failures = connections.failures.filter(
     ({ nodeAddress }) => !plan.rebuilt.some(({ name }) => name === nodeAddress.name),
   );
   const published = await operation.step('update the agents', () =>
-    commitTopology(context, reading, plan, { ...reached, failures }),
+    commitTopology(context, reading, plan, { ...connections, failures }),
   );
   const reconfigured = plan.reconfigured?.filter((node) => published.updated.includes(node)) ?? [];
   if (reconfigured.length > 0)
@@ -104,16 +108,16 @@ export async function executeApply(
   const isSettled = published.missed.length === 0 && plan.waiting.every((node) => restarts.includes(node));
   if (!needsLogin && isSettled && maintenance.credentials.login !== undefined)
     await operation.step('delete the etcd user of the agents and the coordinator', () =>
-      removeLogin(
+      removeEtcdLogin(
         state,
-        reached.links.filter(({ nodeAddress }) => published.updated.includes(nodeAddress.name)),
+        connections.links.filter(({ nodeAddress }) => published.updated.includes(nodeAddress.name)),
       ),
     );
   return published;
 }
 
 /** The agent decides when to start etcd, and may have a reason to wait. `status` shows it, so a timeout is no error. */
-async function waitUntilServing({ observe }: Maintenance, nodes: readonly string[]): Promise<void> {
+async function waitUntilServing({ observe }: MaintenanceContext, nodes: readonly string[]): Promise<void> {
   await observeUntil(
     observe,
     ({ members }) => members.every(({ node, healthy }) => healthy || !nodes.includes(node)),
@@ -131,18 +135,18 @@ async function waitUntilServing({ observe }: Maintenance, nodes: readonly string
  */
 export async function commitTopology(
   { stateDir, terminal }: CommandContext,
-  given: Pick<TopologyReading, 'topology' | 'sources'>,
-  { joining, leaving }: Pick<LivePlan, 'joining' | 'leaving'>,
-  reached: Reached,
-): Promise<Published> {
-  const { cluster: before, record } = await openMaintenance(stateDir);
+  given: Pick<ParsedTopology, 'topology' | 'sources'>,
+  { joining, leaving }: Pick<LiveApplyPlan, 'joining' | 'leaving'>,
+  connections: AgentConnections,
+): Promise<PublishSpecsResult> {
+  const { cluster: before, record } = await openMaintenanceContext(stateDir);
   const { state } = before;
   const targets = nodeAddressesOf(given.topology);
   const kept = leaving.filter((node) => !targets.some(({ name }) => name === node));
   const text = given.sources.get('cluster.yaml')!;
   const sources = new Map(given.sources).set(
     'cluster.yaml',
-    kept.length === 0 ? text : withNodesOf(before.topology, kept, text),
+    kept.length === 0 ? text : addNodesToYaml(before.topology, kept, text),
   );
   // A replaced node stays marked until its certificates are revoked, so that `bootstrap` resumes its removal.
   const departing = (record.leaving ?? []).filter(
@@ -151,7 +155,7 @@ export async function commitTopology(
   // Before saving the topology, save a cluster record that lists both the old and the new nodes. That record is valid
   // with either topology, so the command can safely be interrupted between the two writes.
   const both = {
-    ...withPeerURLs(withNodes(record, targets, joining), targets),
+    ...recordWithPeerURLs(recordWithNodes(record, targets, joining), targets),
     leaving: unlessEmpty([...leaving, ...departing]),
   };
   await saveClusterRecord(state, both, 'next');
@@ -159,15 +163,19 @@ export async function commitTopology(
   const cluster = await openCluster(stateDir);
   const names = cluster.nodeAddresses.map(({ name }) => name);
   const dropped = both.members.map(({ name }) => name).filter((name) => !names.includes(name));
-  const after = { ...withoutNodes(both, dropped), rollout: undefined };
+  const after = { ...recordWithoutNodes(both, dropped), rollout: undefined };
   await saveClusterRecord(state, after, 'next');
   const stays = ({ nodeAddress }: { readonly nodeAddress: NodeAddress }) => names.includes(nodeAddress.name);
   // Ignore connection failures for removed or replaced nodes, because their hosts may be permanently offline.
-  const mayBeAway = [...after.unwanted, ...after.replaces.map(({ node }) => node)];
-  const isExpected = (silent: FailedAgent) => stays(silent) && !mayBeAway.includes(silent.nodeAddress.name);
-  const remaining = { links: reached.links.filter(stays), failures: reached.failures.filter(isExpected) };
-  const published = await publish(cluster, after, remaining);
-  for (const warning of await revokeDropped(state, dropped, remaining)) terminal.show(String(warning));
+  const mayBeUnreachable = [...after.unwanted, ...after.replaces.map(({ node }) => node)];
+  const isExpected = (unreachable: FailedAgent) =>
+    stays(unreachable) && !mayBeUnreachable.includes(unreachable.nodeAddress.name);
+  const remaining = {
+    links: connections.links.filter(stays),
+    failures: connections.failures.filter(isExpected),
+  };
+  const published = await publishSpecs(cluster, after, remaining);
+  for (const warning of await revokeRemovedNodes(state, dropped, remaining)) terminal.show(String(warning));
   if (departing.length === 0) return published;
   const finished = { ...published.record, leaving: unlessEmpty(leaving) };
   await saveClusterRecord(state, finished, 'next');
@@ -182,21 +190,21 @@ function unlessEmpty(nodes: readonly string[]): string[] | undefined {
  * Issues and tests certificates for nodes whose address is changing. The certificates cover both the old and the new
  * address, because members and clients may use either until the change is complete.
  */
-export function certifyMoves(
+export function issueCertificatesForNewAddresses(
   { progress }: CommandContext,
   cluster: Cluster,
-  moves: readonly Move[],
-  { links }: Reached,
-): Promise<readonly IssuedNode[]> {
+  moves: readonly AddressMove[],
+  { links }: AgentConnections,
+): Promise<readonly IssuedNodeCertificates[]> {
   const named = moves.map((move) => ({
     ...links.find(({ nodeAddress }) => nodeAddress.name === move.after.name)!,
-    nodeAddress: movesEtcd(move) ? withOldAndNewAddresses(move) : move.after,
+    nodeAddress: moveAffectsEtcd(move) ? withOldAndNewAddresses(move) : move.after,
   }));
   return progress.phase('Issue certificates for the new addresses and DNS names', async (report) => {
-    const issued = await issue(cluster, named, report);
+    const issued = await issueCertificatesForNodes(cluster, named, report);
     for (const [at, { keepsServer, certificates }] of issued.entries())
-      if (keepsServer) requireKeptNames(certificates.etcd, moves[at]!);
-    await requireAccepted(cluster, issued, named, { running: true });
+      if (keepsServer) requireNamesInRetainedCertificate(certificates.etcd, moves[at]!);
+    await requireCertificatesAccepted(cluster, issued, named, { running: true });
     return issued;
   });
 }

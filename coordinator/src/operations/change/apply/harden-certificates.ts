@@ -2,40 +2,48 @@
  * Replaces the certificates of an adopted cluster and drops its previous CAs. Every node gets its new certificates
  * before any node loses a CA, so a member can restart at any moment. Both steps are safe to repeat.
  */
-import { pathToRoot } from '@etcd-agent/pki';
-import { refusals } from '../../../base/advice/refusals.js';
+import { chainToRoot } from '@etcd-agent/pki';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { Reached } from '../../../cluster/link/connect.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import type { Operation } from '../../../store/audit/operation.js';
+import type { AuditedOperation } from '../../../store/audit/operation.js';
 import { readAdoptedPki, saveAdoptedPki } from '../../../store/ca/adopted.js';
-import { clientRows } from '../../../store/ca/ledger/issued.js';
+import { clientCertificateRows } from '../../../store/ca/ledger/issued.js';
 import { readAuthority, saveCaBundle } from '../../../store/ca/signing-authority.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
-import { clientsOf } from '../../rolling/connected-clients.js';
-import { type IssuedNode, issue, issueMissing } from '../../security/certificates/certify-nodes.js';
-import { installSequentially } from '../../security/certificates/install-certificates.js';
-import { requireAccepted } from '../../security/certificates/rehearse-chains.js';
+import { listConnectedClients } from '../../rolling/connected-clients.js';
+import {
+  type IssuedNodeCertificates,
+  issueCertificatesForNodes,
+  issueMissingCertificates,
+} from '../../security/certificates/certify-nodes.js';
+import { installCertificatesSequentially } from '../../security/certificates/install-certificates.js';
+import { requireCertificatesAccepted } from '../../security/certificates/rehearse-chains.js';
 import { restrictToNodes } from '../../security/certificates/renew-nodes.js';
-import type { Hardening } from './plan/plan-hardening.js';
+import type { PkiHardeningPlan } from './plan/plan-hardening.js';
 
 /**
  * Issues and tests the certificates that the nodes need, without installing them. `cluster` must have the target's
  * `pki` section. The nodes in `moved` already have new certificates.
  */
-export function certifyHardening(
+export function issueHardeningCertificates(
   { progress }: CommandContext,
   cluster: Cluster,
-  { nodes, replacesCertificates }: Hardening,
-  reached: Reached,
-  moved: readonly IssuedNode[],
-): Promise<readonly IssuedNode[]> {
+  { nodes, replacesCertificates }: PkiHardeningPlan,
+  connections: AgentConnections,
+  moved: readonly IssuedNodeCertificates[],
+): Promise<readonly IssuedNodeCertificates[]> {
   const rest = nodes.filter((node) => !moved.some(({ nodeAddress }) => nodeAddress.name === node));
-  const { links } = restrictToNodes(reached, rest);
+  const { links } = restrictToNodes(connections, rest);
   return progress.phase('Issue and test the certificates', async (report) => {
-    const issued = await (replacesCertificates ? issue : issueMissing)(cluster, links, report);
-    await requireAccepted(cluster, issued, links, { running: true });
+    const issued = await (replacesCertificates ? issueCertificatesForNodes : issueMissingCertificates)(
+      cluster,
+      links,
+      report,
+    );
+    await requireCertificatesAccepted(cluster, issued, links, { running: true });
     return [...moved, ...issued];
   });
 }
@@ -43,17 +51,21 @@ export function certifyHardening(
 /** Removes the previous CAs from the state directory and the nodes. Members stop trusting them at their next restart. */
 export async function dropPreviousCas(
   cluster: Cluster,
-  { nodes, drops }: Hardening,
-  reached: Reached,
-  operation: Pick<Operation, 'step'>,
+  { nodes, drops }: PkiHardeningPlan,
+  connections: AgentConnections,
+  operation: Pick<AuditedOperation, 'step'>,
 ): Promise<void> {
   if (drops.length === 0) return;
-  const { links } = restrictToNodes(reached, nodes);
+  const { links } = restrictToNodes(connections, nodes);
   await operation.step('stop trusting the previous CAs', async () => {
     const draft = cluster.state.draft();
     for (const name of drops) await forgetPreviousCa(draft, name);
     await draft.commit();
-    await installSequentially(cluster.state, await issueMissing(cluster, links, { note: () => {} }), links);
+    await installCertificatesSequentially(
+      cluster.state,
+      await issueMissingCertificates(cluster, links, { note: () => {} }),
+      links,
+    );
   });
 }
 
@@ -61,14 +73,14 @@ async function forgetPreviousCa(draft: StateDir, name: 'etcd' | 'peer'): Promise
   const adopted = await readAdoptedPki(draft);
   if (adopted === undefined) return;
   const { known } = await readAuthority(draft, name, new Date());
-  await saveCaBundle(draft, name, pathToRoot(known).join(''));
+  await saveCaBundle(draft, name, chainToRoot(known).join(''));
   await saveAdoptedPki(draft, { ...adopted, previous: { ...adopted.previous, [name]: [] } });
 }
 
 /** Tells the operator what applications need before the change, and which ones are connected. */
 export async function hardeningWarnings(
   { state, nodeAddresses }: Cluster,
-  { replacesCertificates, drops }: Hardening,
+  { replacesCertificates, drops }: PkiHardeningPlan,
   links: readonly NodeLink[],
 ): Promise<string[]> {
   const lacksKey = (await readAdoptedPki(state))?.nodes.some(({ needsCaKey }) => needsCaKey);
@@ -81,11 +93,13 @@ export async function hardeningWarnings(
       : []),
   ];
   if (rejections.length === 0) return [];
-  const connected = [...new Set((await clientsOf(links, nodeAddresses)).map(({ address }) => address))];
-  const issued = [...new Set((await clientRows(state, new Date())).map(({ name }) => name))];
+  const connected = [
+    ...new Set((await listConnectedClients(links, nodeAddresses)).map(({ address }) => address)),
+  ];
+  const issued = [...new Set((await clientCertificateRows(state, new Date())).map(({ name }) => name))];
   return [
     ...rejections.map((line) => `warning: ${line}`),
     `warning: clients are connected from: ${connected.join(', ') || 'none'}; new files were issued for: ${issued.join(', ') || 'none'}`,
-    `first: ${refusals.newClientFiles().next}`,
+    `first: ${refusalAdvice.newClientFiles().next}`,
   ];
 }

@@ -1,7 +1,7 @@
 /** Tells the operator how to keep Prometheus working when the nodes or their addresses change. */
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { currentMonitors, exportCommand } from '../../../store/ca/monitor.js';
+import { currentMonitorCertificates, monitorExportCommand } from '../../../store/ca/monitor.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 
 export async function monitoringNotes(
@@ -13,8 +13,9 @@ export async function monitoringNotes(
       .map(({ name, address, agentPort }) => `${name} ${address} ${agentPort}`)
       .sort()
       .join();
-  const monitors = targets(before) === targets(after) ? [] : await currentMonitors(state);
+  const monitors = targets(before) === targets(after) ? [] : await currentMonitorCertificates(state);
   return monitors.map(
-    (each) => `after this change, update the Prometheus targets: ${coordinator()} ${exportCommand(each)}`,
+    (each) =>
+      `after this change, update the Prometheus targets: ${coordinator()} ${monitorExportCommand(each)}`,
   );
 }

@@ -1,24 +1,24 @@
 /** Finds the applications that use an http client listener that the new topology closes. */
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { system } from '../../../base/system.js';
-import { askAgents } from '../../../cluster/agents/ask-agents.js';
-import { combineNodeFailures, type Reached } from '../../../cluster/link/connect.js';
+import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { type AgentConnections, combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import { closesPlaintext, type PlaintextUser, plaintextUsers } from './plan/plan-plaintext.js';
+import { closesPlaintextListener, type PlaintextClient, plaintextClients } from './plan/plan-plaintext.js';
 
 /** The time between two samples. It is longer than an agent's short requests take. */
 const sampleGapMs = 500;
 
 /** Throws Failure if a connected agent fails to report the users of a listener that will be closed. */
-export async function observePlaintextUsers(
-  links: Reached['links'],
+export async function observePlaintextClients(
+  links: AgentConnections['links'],
   before: readonly NodeAddress[],
   targets: readonly NodeAddress[],
-): Promise<PlaintextUser[]> {
-  const closing = before.filter((node) => closesPlaintext(node, targets)).map(({ name }) => name);
+): Promise<PlaintextClient[]> {
+  const closing = before.filter((node) => closesPlaintextListener(node, targets)).map(({ name }) => name);
   if (closing.length === 0) return [];
   const sample = async () => {
-    const { answered, silent } = await askAgents({ links, failures: [] }, (link) =>
+    const { answered, silent } = await queryAgents({ links, failures: [] }, (link) =>
       ignoreUnknownMethod(link.call('etcd.plaintextConnections', {})),
     );
     const missing = silent.filter(({ nodeAddress }) => closing.includes(nodeAddress.name));
@@ -29,7 +29,7 @@ export async function observePlaintextUsers(
   };
   const first = await sample();
   if (!first.some(({ incoming }) => incoming.some(({ isShared }) => isShared)))
-    return plaintextUsers([first], targets);
+    return plaintextClients([first], targets);
   await system.clock.sleep(sampleGapMs);
-  return plaintextUsers([first, await sample()], targets);
+  return plaintextClients([first, await sample()], targets);
 }

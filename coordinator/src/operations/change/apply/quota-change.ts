@@ -1,19 +1,19 @@
 /** Implements `coordinator quota set` by applying the stored topology with a new quota. */
 import { isDeepStrictEqual } from 'node:util';
-import { sizeText, type Tuning } from '@etcd-agent/protocol';
+import { type EtcdTuning, formatBytes } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { quotaBytesMax } from '../../../base/sizes.js';
-import { hasNoSpace, memberSizes } from '../../../cluster/members/plan/member-states.js';
+import { hasNoSpaceAlarm, memberSizes } from '../../../cluster/members/plan/member-states.js';
 import { requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { healthyMember, openMaintenance } from '../../../cluster/record/open-maintenance.js';
+import { openMaintenanceContext, pickHealthyMember } from '../../../cluster/record/open-maintenance.js';
 import { withQuota } from '../../../store/topology/changes/edit.js';
-import type { TopologyReading } from '../../../store/topology/read.js';
-import { tuningOf } from '../../../store/topology/schema/etcd-settings.js';
-import type { Outline } from '../../runner/change.js';
-import type { ApplyChange, ApplyObserved } from './apply-change.js';
+import type { ParsedTopology } from '../../../store/topology/read.js';
+import { etcdTuningOf } from '../../../store/topology/schema/etcd-settings.js';
+import type { ChangeOutline } from '../../runner/change.js';
+import type { ApplyChange, ApplyObservation } from './apply-change.js';
 import { applyChange } from './apply-change.js';
 import type { ApplyPlan } from './plan/apply-facts.js';
 import { quotaBytesMin } from './plan/refuse-changes.js';
@@ -27,7 +27,7 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
     restartsPending: true,
     setsQuota: true,
   };
-  const read = async (cluster: Cluster): Promise<TopologyReading> => {
+  const read = async (cluster: Cluster): Promise<ParsedTopology> => {
     await requireBootstrappedRecord(cluster);
     const { text, topology } = withQuota(
       cluster.topology,
@@ -46,7 +46,7 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
     async observe(scope) {
       const observed = await change.observe(scope);
       // `apply` reads the running quota only from members that are nearly full.
-      const { members } = await (await openMaintenance(context.stateDir)).observe();
+      const { members } = await (await openMaintenanceContext(context.stateDir)).observe();
       const { state } = observed.live!;
       const withQuotas = state.members.map((member) => ({
         ...member,
@@ -55,10 +55,10 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
       return { ...observed, live: { ...observed.live!, state: { ...state, members: withQuotas } } };
     },
     plan(observed) {
-      healthyMember(observed.live!.state);
+      pickHealthyMember(observed.live!.state);
       refuseSize(bytes);
       // Writes have already stopped, and finishing the `apply` may be impossible while a host is down.
-      if (revertsApply(observed) && !hasNoSpace(observed.live!.state))
+      if (revertsApply(observed) && !hasNoSpaceAlarm(observed.live!.state))
         throw new Failure({
           exit: 'refused',
           what: 'an interrupted apply has changed the settings of some members',
@@ -76,7 +76,7 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
   };
 }
 
-function withWarnings(outline: Outline, plan: ApplyPlan, observed: ApplyObserved): Outline {
+function withWarnings(outline: ChangeOutline, plan: ApplyPlan, observed: ApplyObservation): ChangeOutline {
   const { confirmation } = outline;
   if (plan.kind !== 'live' || confirmation === undefined) return outline;
   const sentences = [
@@ -92,10 +92,10 @@ function withWarnings(outline: Outline, plan: ApplyPlan, observed: ApplyObserved
  * Whether an interrupted `apply` has already changed the settings of some members. Setting the quota reapplies the
  * stored topology, which reverts those changes.
  */
-function revertsApply({ record, cluster }: ApplyObserved): boolean {
-  const withoutQuota = (settings: Tuning) =>
+function revertsApply({ record, cluster }: ApplyObservation): boolean {
+  const withoutQuota = (settings: EtcdTuning) =>
     JSON.parse(JSON.stringify({ ...settings, quotaBackendBytes: undefined }));
-  const stored = withoutQuota(tuningOf(cluster.topology));
+  const stored = withoutQuota(etcdTuningOf(cluster.topology));
   return record?.rollout?.some(({ settings }) => !isDeepStrictEqual(withoutQuota(settings), stored)) === true;
 }
 
@@ -103,7 +103,7 @@ function refuseSize(bytes: number): void {
   if (bytes < quotaBytesMin || bytes > quotaBytesMax)
     throw new Failure({
       exit: 'usage',
-      what: `the quota must be between ${sizeText(quotaBytesMin)} and ${sizeText(quotaBytesMax)}`,
+      what: `the quota must be between ${formatBytes(quotaBytesMin)} and ${formatBytes(quotaBytesMax)}`,
       next: `${coordinator()} quota set 8GiB`,
     });
 }

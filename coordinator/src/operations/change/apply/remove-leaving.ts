@@ -4,24 +4,24 @@
  */
 import type { CommandContext } from '../../../base/context.js';
 import { withAgents } from '../../../cluster/agents/ask-agents.js';
-import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
-import type { Operation } from '../../../store/audit/operation.js';
-import { withoutNodesOf } from '../../../store/topology/changes/edit.js';
+import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import type { AuditedOperation } from '../../../store/audit/operation.js';
+import { removeNodesFromYaml } from '../../../store/topology/changes/edit.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
-import { clientNotes, clientsOf } from '../../rolling/connected-clients.js';
+import { connectedClientNotes, listConnectedClients } from '../../rolling/connected-clients.js';
 import { removeMembers } from '../members/remove-change.js';
 import { commitTopology } from './execute-apply.js';
 import { recordCertificatesBeforeRemoval } from './revoke-dropped.js';
 
 /** Removes the members marked as `leaving`. Returns their names, along with notes about the affected clients. */
-export async function removeLeaving(
+export async function removeLeavingMembers(
   context: CommandContext,
-  operation: Pick<Operation, 'step'>,
+  operation: Pick<AuditedOperation, 'step'>,
 ): Promise<{ readonly left: readonly string[]; readonly notes: readonly string[] }> {
   const {
     cluster,
     record: { leaving: left = [] },
-  } = await openMaintenance(context.stateDir);
+  } = await openMaintenanceContext(context.stateDir);
   if (left.length === 0) return { left, notes: [] };
   const { state, nodeAddresses } = cluster;
   const topology = {
@@ -29,17 +29,17 @@ export async function removeLeaving(
     nodes: cluster.topology.nodes.filter(({ name }) => !left.includes(name)),
   };
   const sources = new Map([
-    ['cluster.yaml', withoutNodesOf(cluster.topology, left, (await state.text('cluster.yaml'))!)],
+    ['cluster.yaml', removeNodesFromYaml(cluster.topology, left, (await state.text('cluster.yaml'))!)],
   ]);
-  return withAgents(cluster, nodeAddresses, async (reached) => {
-    const clients = await clientsOf(reached.links, nodeAddresses, left);
-    await recordCertificatesBeforeRemoval(cluster, left, reached);
+  return withAgents(cluster, nodeAddresses, async (connections) => {
+    const clients = await listConnectedClients(connections.links, nodeAddresses, left);
+    await recordCertificatesBeforeRemoval(cluster, left, connections);
     // An interrupted run may already have removed a node from the topology.
     const listed = left.filter((node) => nodeAddresses.some(({ name }) => name === node));
-    await removeMembers(context, listed, reached, operation);
+    await removeMembers(context, listed, connections, operation);
     await operation.step('update the agents', () =>
-      commitTopology(context, { topology, sources }, { joining: [], leaving: [] }, reached),
+      commitTopology(context, { topology, sources }, { joining: [], leaving: [] }, connections),
     );
-    return { left, notes: clientNotes(clients, nodeAddressesOf(topology)) };
+    return { left, notes: connectedClientNotes(clients, nodeAddressesOf(topology)) };
   });
 }

@@ -1,14 +1,14 @@
 /** Revokes a node's certificates when the node is removed from the topology. */
 import { coordinator } from '../../../base/advice/coordinator.js';
-import type { Note } from '../../../base/advice/next-step.js';
+import type { OutputNote } from '../../../base/advice/next-step.js';
 import { failedAgentNotes, withAgents } from '../../../cluster/agents/ask-agents.js';
-import type { Reached } from '../../../cluster/link/connect.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import {
-  isRecorded,
+  isNodeInLedger,
   recordInstalledCertificates,
-  revokeDeparted,
+  revokeRemovedNodeCertificates,
 } from '../../../cluster/revocation/node-ledger.js';
 import { enforceRevocations, syncRevocations } from '../../../cluster/revocation/revocation.js';
 import { readLedger } from '../../../store/ca/ledger/ledger.js';
@@ -18,14 +18,14 @@ import type { StateDir } from '../../../store/state/state-dir.js';
  * Returns warnings about agents that are too old to report their certificates. The warnings are shown with the plan, so
  * that the operator can upgrade those agents first.
  */
-export async function unreportedWarnings(
+export async function unreportedCertificateWarnings(
   state: StateDir,
   dropped: readonly string[],
   levels: ReadonlyMap<string, number>,
 ): Promise<string[]> {
   const ledger = await readLedger(state);
   return dropped
-    .filter((node) => (levels.get(node) ?? Infinity) < 3 && !isRecorded(ledger, node))
+    .filter((node) => (levels.get(node) ?? Infinity) < 3 && !isNodeInLedger(ledger, node))
     .map(
       (node) =>
         `warning: the agent's etcd certificate on ${node} cannot be revoked unless etcd-agent is upgraded there first`,
@@ -39,7 +39,7 @@ export async function unreportedWarnings(
 export async function recordCertificatesBeforeRemoval(
   cluster: Cluster,
   dropped: readonly string[],
-  { links, failures }: Reached,
+  { links, failures }: AgentConnections,
 ): Promise<void> {
   const { state, nodeAddresses } = cluster;
   await recordInstalledCertificates(state, links);
@@ -48,20 +48,20 @@ export async function recordCertificatesBeforeRemoval(
   const dialled = [...links, ...failures].map(({ nodeAddress }) => nodeAddress.name);
   const ledger = await readLedger(state);
   const others = nodeAddresses.filter(
-    ({ name }) => dropped.includes(name) && !dialled.includes(name) && !isRecorded(ledger, name),
+    ({ name }) => dropped.includes(name) && !dialled.includes(name) && !isNodeInLedger(ledger, name),
   );
-  await withAgents(cluster, others, (reached) => recordInstalledCertificates(state, reached.links));
+  await withAgents(cluster, others, (connections) => recordInstalledCertificates(state, connections.links));
 }
 
 /**
  * Revokes the certificates of the removed nodes and returns any warnings. Call this after saving the topology. `links`
  * must be the agent connections for the remaining nodes.
  */
-export async function revokeDropped(
+export async function revokeRemovedNodes(
   state: StateDir,
   dropped: readonly string[],
-  { links, failures }: Reached,
-): Promise<Note[]> {
+  { links, failures }: AgentConnections,
+): Promise<OutputNote[]> {
   const enrolled = [...(await enrolledNodes(state, dropped)).keys()];
   if (enrolled.length === 0) {
     // Even with nothing new to revoke, sync the CRLs to the agents. The previous run may have been interrupted before
@@ -69,11 +69,11 @@ export async function revokeDropped(
     await syncRevocations(state, links);
     return [];
   }
-  const shared = await revokeDeparted(state);
+  const shared = await revokeRemovedNodeCertificates(state);
   const missed = [...failures, ...(await enforceRevocations(state, links))];
   const ledger = await readLedger(state);
   const incomplete = enrolled.flatMap((name) => {
-    if (!isRecorded(ledger, name))
+    if (!isNodeInLedger(ledger, name))
       return [`some certificates issued to ${name} are not recorded in the state directory`];
     const entries = shared.filter(({ node }) => node === name);
     return entries.map(

@@ -27,14 +27,14 @@ const finished = (etcd: 'healthy' | 'starting' = 'healthy') =>
   status({ history: [earlier, past('2026-01-01T00:00:30.000Z')], view: peerView('n1', { etcd }) });
 
 /** Returns one response per second and repeats the last. Undefined simulates an unreachable agent. */
-async function after(answers: readonly (HealStatus | undefined)[], timeoutMs = 600_000) {
+async function after(responses: readonly (HealStatus | undefined)[], timeoutMs = 600_000) {
   let nowMs = 0;
   const notes: string[] = [];
   const end = await followRepair({
-    ask: async () => {
-      const answer = answers[Math.min(Math.floor(nowMs / 1_000), answers.length - 1)];
-      if (answer === undefined) throw new Error('the link closed');
-      return answer;
+    query: async () => {
+      const response = responses[Math.min(Math.floor(nowMs / 1_000), responses.length - 1)];
+      if (response === undefined) throw new Error('the link closed');
+      return response;
     },
     before: { history: [earlier] },
     timeoutMs,

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '@etcd-agent/platform';
 import type { HealStatus } from '@etcd-agent/protocol';
-import { repairText, waitingText } from '../../../cluster/status/healing-text.js';
+import { postponedHealingText, repairProgressText } from '../../../cluster/status/healing-text.js';
 
 const pollMs = 1_000;
 /** How long the agent may report no repair in progress before the requested repair is considered to have failed. */
@@ -12,7 +12,7 @@ const quietMsMax = 30_000;
 
 export interface FollowRepairOptions {
   /** Fetches the agent's repair status. Rejects if the agent is unreachable. */
-  readonly ask: () => Promise<HealStatus>;
+  readonly query: () => Promise<HealStatus>;
   /** The status before the repair was requested. */
   readonly before: Pick<HealStatus, 'history'>;
   readonly timeoutMs: number;
@@ -25,13 +25,13 @@ export type RepairResult =
   | { readonly kind: 'failed' | 'timeout'; readonly why: string };
 
 export async function followRepair(options: FollowRepairOptions): Promise<RepairResult> {
-  const { ask, before, timeoutMs, note, clock } = options;
-  const former = before.history.at(-1)?.endedAt;
-  const beganMs = clock.monotonicMs();
-  let quietFromMs = beganMs;
+  const { query, before, timeoutMs, note, clock } = options;
+  const previousEndedAt = before.history.at(-1)?.endedAt;
+  const startedMs = clock.monotonicMs();
+  let quietFromMs = startedMs;
   let last = 'the repair has not started';
-  while (clock.monotonicMs() - beganMs < timeoutMs) {
-    const status = await ask().catch((error: unknown) => error as Error);
+  while (clock.monotonicMs() - startedMs < timeoutMs) {
+    const status = await query().catch((error: unknown) => error as Error);
     if (status instanceof Error) {
       // An unreachable agent does not mean that the repair failed. If the agent restarts, etcd keeps running and the
       // repair's progress is preserved.
@@ -39,15 +39,18 @@ export async function followRepair(options: FollowRepairOptions): Promise<Repair
       last = status.message;
     } else if (status.repair !== null) {
       quietFromMs = clock.monotonicMs();
-      last = [repairText(status.repair, clock.now()), ...status.waiting.map(waitingText)].join('; ');
+      last = [
+        repairProgressText(status.repair, clock.now()),
+        ...status.waiting.map(postponedHealingText),
+      ].join('; ');
     } else {
       const newest = status.history.at(-1);
-      const isOver = newest !== undefined && newest.endedAt !== former;
+      const isOver = newest !== undefined && newest.endedAt !== previousEndedAt;
       if (isOver && status.view.etcd === 'healthy')
         return { kind: 'healthy', oldMemberId: newest.oldMemberId, newMemberId: newest.newMemberId };
       last = isOver
         ? `repaired; etcd is ${status.view.etcd}`
-        : status.waiting.map(waitingText).join('; ') || 'no repair is in progress';
+        : status.waiting.map(postponedHealingText).join('; ') || 'no repair is in progress';
       if (!isOver && clock.monotonicMs() - quietFromMs >= quietMsMax) return { kind: 'failed', why: last };
     }
     note(last);

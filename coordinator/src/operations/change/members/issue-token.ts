@@ -3,19 +3,19 @@ import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { createJoinToken } from '../../../cluster/link/join-tokens.js';
-import { readNode } from '../../../cluster/link/node-records.js';
+import { readNodeRecord } from '../../../cluster/link/node-records.js';
 import { findMemberEntry } from '../../../cluster/members/plan/member-states.js';
-import { refuseApparentLoss } from '../../../cluster/members/plan/tls-failure.js';
-import { contactsOf, viewCluster } from '../../../cluster/members/probe-members.js';
+import { refuseApparentQuorumLoss } from '../../../cluster/members/plan/tls-failure.js';
+import { memberConnectivity, probeCluster } from '../../../cluster/members/probe-members.js';
 import { saveClusterRecord } from '../../../cluster/record/cluster-record.js';
-import { requireBootstrappedRecord, wantedNodes } from '../../../cluster/record/finished-record.js';
+import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
 import { type Cluster, nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { readAuthority } from '../../../store/ca/signing-authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { Change } from '../../runner/change.js';
 
-export interface TokenRequest {
+export interface JoinTokenRequest {
   readonly lifeMs: number;
   readonly replace: boolean;
 }
@@ -47,10 +47,10 @@ const issueStep = 'issue a join token';
  * Builds the operation that issues a join token. If `replace` is set, the operation also updates the cluster record to
  * mark the old member for replacement. The next bootstrap sends this change to the agents.
  */
-export function tokenChange(
+export function joinTokenChange(
   { stateDir }: CommandContext,
   node: string,
-  { lifeMs, replace }: TokenRequest,
+  { lifeMs, replace }: JoinTokenRequest,
 ): Change<Observed, ClusterRecord | undefined, IssuedToken> {
   return {
     action: 'token',
@@ -63,7 +63,7 @@ export function tokenChange(
       return {
         cluster,
         agentCa: (await readAuthority(cluster.state, 'agent', new Date())).certificate,
-        enrolledAt: (await readNode(cluster.state, node))?.enrolledAt,
+        enrolledAt: (await readNodeRecord(cluster.state, node))?.enrolledAt,
         replaced: replace ? await observeReplaced(cluster, node) : undefined,
       };
     },
@@ -101,13 +101,13 @@ async function observeReplaced(cluster: Cluster, node: string): Promise<Observed
   const { state, nodeAddresses } = cluster;
   const record = await requireBootstrappedRecord(cluster);
   const nodeAddress = nodeAddressOf(cluster, node, 'token');
-  const others = wantedNodes(nodeAddresses, record).filter(({ name }) => name !== node);
-  const { members, endpoints } = await viewCluster(
+  const others = desiredNodes(nodeAddresses, record).filter(({ name }) => name !== node);
+  const { members, endpoints } = await probeCluster(
     [...others, nodeAddress],
     await readAdminCredentials(state),
   );
   if (members === undefined) {
-    refuseApparentLoss(contactsOf(endpoints));
+    refuseApparentQuorumLoss(memberConnectivity(endpoints));
     throw new Failure({
       exit: 'unreachable',
       what: `cannot determine the previous member ID of ${node}: no member returned the member list`,
@@ -120,6 +120,6 @@ async function observeReplaced(cluster: Cluster, node: string): Promise<Observed
   // If the old member is not in etcd's member list, it has already been removed, and the agent only needs to add the
   // new member.
   const memberId = entry?.id ?? record.members.find(({ name }) => name === node)!.memberId;
-  const answers = endpoints.some(({ name, status }) => name === node && status !== undefined);
-  return { record, memberId, isListed: entry !== undefined, answers };
+  const responds = endpoints.some(({ name, status }) => name === node && status !== undefined);
+  return { record, memberId, isListed: entry !== undefined, answers: responds };
 }

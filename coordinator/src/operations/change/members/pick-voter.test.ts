@@ -12,7 +12,7 @@ async function waitWith(healthyByPoll: readonly (readonly string[])[], except = 
     ...{ role: 'voter', started: true },
   }));
   let nowMs = 0;
-  let looks = 0;
+  let polls = 0;
   const notes: string[] = [];
   const view = await waitForVoter({
     nodeAddresses: cluster.nodeAddresses,
@@ -26,8 +26,8 @@ async function waitWith(healthyByPoll: readonly (readonly string[])[], except = 
       },
     },
     async observe() {
-      const healthy = healthyByPoll[Math.min(looks, healthyByPoll.length - 1)]!;
-      looks += 1;
+      const healthy = healthyByPoll[Math.min(polls, healthyByPoll.length - 1)]!;
+      polls += 1;
       const endpoints = cluster.nodeAddresses.map(({ name }) => ({
         name,
         health: healthy.includes(name) ? { kind: 'healthy', tookMs: 1 } : { kind: 'unhealthy', why: 'x' },
@@ -36,7 +36,7 @@ async function waitWith(healthyByPoll: readonly (readonly string[])[], except = 
     },
   });
   const healthy = view.endpoints.filter(({ health }) => health.kind === 'healthy').map(({ name }) => name);
-  return { healthy, looks, nowMs, notes };
+  return { healthy, looks: polls, nowMs, notes };
 }
 
 it('returns after one poll if a voter is healthy', async () => {

@@ -1,7 +1,7 @@
 /** Selects a healthy voter whose agent can change the membership on behalf of another node. */
 
 import { type Clock, observeUntil } from '@etcd-agent/platform';
-import { timeText } from '@etcd-agent/protocol';
+import { formatDuration } from '@etcd-agent/protocol';
 import { findMemberEntry } from '../../../cluster/members/plan/member-states.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
@@ -20,8 +20,8 @@ export function pickVoter<T extends { readonly nodeAddress: NodeAddress }>(
 }
 
 /** How long to wait for a healthy voter. A leader election can take several seconds over high-latency links. */
-const seeMsMax = 10_000;
-const againMs = 500;
+const voterWaitMsMax = 10_000;
+const pollMs = 500;
 
 export interface WaitForVoterOptions {
   readonly observe: () => Promise<ClusterView>;
@@ -52,10 +52,12 @@ export async function waitForVoter({
     async () => {
       const view = await observe();
       if (candidates.length > 0 && pickVoter(candidates, view, except) === undefined)
-        note(`no voter can serve a linearizable read yet; retrying for up to ${timeText(seeMsMax)}`);
+        note(
+          `no voter can serve a linearizable read yet; retrying for up to ${formatDuration(voterWaitMsMax)}`,
+        );
       return view;
     },
     (view) => candidates.length === 0 || pickVoter(candidates, view, except) !== undefined,
-    { clock, everyMs: againMs, untilMs: clock.monotonicMs() + seeMsMax },
+    { clock, everyMs: pollMs, untilMs: clock.monotonicMs() + voterWaitMsMax },
   );
 }

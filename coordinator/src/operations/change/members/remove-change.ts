@@ -1,41 +1,41 @@
 /** Implements `coordinator member remove`. */
 import { observeUntil } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
-import type { Reached } from '../../../cluster/link/connect.js';
-import { viewCluster } from '../../../cluster/members/probe-members.js';
-import { wantedNodes } from '../../../cluster/record/finished-record.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
+import { probeCluster } from '../../../cluster/members/probe-members.js';
+import { desiredNodes } from '../../../cluster/record/finished-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
-import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
-import type { Operation } from '../../../store/audit/operation.js';
+import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import type { AuditedOperation } from '../../../store/audit/operation.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import type { MemberClient } from '../../rolling/connected-clients.js';
-import { clientsOf } from '../../rolling/connected-clients.js';
+import type { ConnectedClient } from '../../rolling/connected-clients.js';
+import { listConnectedClients } from '../../rolling/connected-clients.js';
 import type { Change } from '../../runner/change.js';
 import { waitForVoter } from './pick-voter.js';
-import type { Removal, RemovalFacts, RemovalOutcome } from './remove-member.js';
+import type { MemberRemovalContext, MemberRemovalFacts, MemberRemovalOutcome } from './remove-member.js';
 import { observeRemoval, removeMember } from './remove-member.js';
 
-export interface RemovalObserved {
-  readonly removal: Removal;
-  readonly reached: Reached;
-  readonly facts: RemovalFacts;
-  readonly clients: readonly MemberClient[];
+export interface RemovalObservation {
+  readonly removal: MemberRemovalContext;
+  readonly connections: AgentConnections;
+  readonly facts: MemberRemovalFacts;
+  readonly clients: readonly ConnectedClient[];
   readonly staying: readonly NodeAddress[];
 }
 
-export function removeChange(
+export function removeMemberChange(
   context: CommandContext,
   node: string,
-): Change<RemovalObserved, RemovalFacts, RemovalOutcome> {
+): Change<RemovalObservation, MemberRemovalFacts, MemberRemovalOutcome> {
   /**
    * The member shown in the confirmation prompt. Used to detect whether a repair changed the member ID while the prompt
    * was open.
    */
-  let shown: RemovalFacts | undefined;
+  let shown: MemberRemovalFacts | undefined;
   return {
     action: 'member remove',
     interruptsMembers: true,
@@ -45,12 +45,12 @@ export function removeChange(
       nodeAddressOf(await openCluster(context.stateDir), node, 'member remove');
       const removal = await openRemoval(context, node);
       const { cluster, record } = removal;
-      const reached = await scope.agents(cluster, cluster.nodeAddresses);
-      const clients = await clientsOf(reached.links, cluster.nodeAddresses, [node]);
-      const facts = await observeRemoval(removal, reached);
+      const connections = await scope.agents(cluster, cluster.nodeAddresses);
+      const clients = await listConnectedClients(connections.links, cluster.nodeAddresses, [node]);
+      const facts = await observeRemoval(removal, connections);
       shown ??= facts;
-      const staying = wantedNodes(cluster.nodeAddresses, record).filter(({ name }) => name !== node);
-      return { removal, reached, facts: { ...facts, memberId: shown.memberId }, clients, staying };
+      const staying = desiredNodes(cluster.nodeAddresses, record).filter(({ name }) => name !== node);
+      return { removal, connections, facts: { ...facts, memberId: shown.memberId }, clients, staying };
     },
     plan: ({ facts }) => facts,
     outline({ node: _, ...before }, { removal: { cluster } }) {
@@ -67,7 +67,8 @@ export function removeChange(
         },
       };
     },
-    execute: (facts, { removal, reached }, operation) => removeMember(removal, reached, facts, operation),
+    execute: (facts, { removal, connections }, operation) =>
+      removeMember(removal, connections, facts, operation),
     audit: ({ kind, facts: { node: _, ...after } }) => ({
       outcome: kind === 'removed' ? 'ok' : kind === 'unknown' ? 'failed' : 'refused',
       after: { ...after, outcome: kind },
@@ -79,38 +80,41 @@ export function removeChange(
 export async function removeMembers(
   context: CommandContext,
   nodes: readonly string[],
-  reached: Reached,
-  operation: Pick<Operation, 'step'>,
+  connections: AgentConnections,
+  operation: Pick<AuditedOperation, 'step'>,
 ): Promise<void> {
   for (const node of nodes) {
     const removal = await openRemoval(context, node);
-    const allowed = ({ guards }: RemovalFacts) => guards.every(({ ok }) => ok);
+    const allowed = ({ guards }: MemberRemovalFacts) => guards.every(({ ok }) => ok);
     // Retry the safety checks briefly, because the agents may not have seen the previous membership change yet.
-    const before = await observeUntil(() => observeRemoval(removal, reached), allowed, {
+    const before = await observeUntil(() => observeRemoval(removal, connections), allowed, {
       clock: system.clock,
       everyMs: 500,
       untilMs: system.clock.monotonicMs() + 10_000,
     });
     const { kind, facts } = allowed(before)
-      ? await removeMember(removal, reached, before, operation)
+      ? await removeMember(removal, connections, before, operation)
       : { kind: 'refused', facts: before };
     if (kind !== 'removed')
       throw new Failure({
         exit: kind === 'unknown' ? 'failed' : 'refused',
         what: `the removal of ${node} did not complete`,
         where: facts.guards.filter(({ ok }) => !ok).map(({ guard, reason }) => `${guard}: ${reason}`),
-        ...refusals.onlyWhenHealthy(),
+        ...refusalAdvice.onlyWhenHealthy(),
       });
   }
 }
 
-async function openRemoval({ stateDir, progress }: CommandContext, node: string): Promise<Removal> {
-  const { cluster, record, credentials } = await openMaintenance(stateDir);
+async function openRemoval(
+  { stateDir, progress }: CommandContext,
+  node: string,
+): Promise<MemberRemovalContext> {
+  const { cluster, record, credentials } = await openMaintenanceContext(stateDir);
   const { nodeAddresses } = cluster;
   const observe = () =>
     progress.phase('Check the members', ({ note }) =>
       waitForVoter({
-        observe: () => viewCluster(nodeAddresses, credentials),
+        observe: () => probeCluster(nodeAddresses, credentials),
         nodeAddresses,
         except: node,
         note,

@@ -1,16 +1,24 @@
 /** Tests member removal: agent selection, the order of state updates, and the handling of failed safety checks. */
-import { Fault, type GuardView } from '@etcd-agent/protocol';
+import { Fault, type GuardResultView } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
 import { silentContext } from '../../../base/context.js';
-import { removalView } from '../../../cli/commands/change/member-remove.js';
+import { memberRemovalView } from '../../../cli/commands/change/member-remove.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
 import { readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { bootstrappedTestCluster, fakeConnections, fakeLink } from '../../../testing/fake-agents.js';
-import { removeChange } from './remove-change.js';
+import { removeMemberChange } from './remove-change.js';
 import { observeRemoval, removeMember } from './remove-member.js';
 
-const passes: GuardView = { guard: 'quorum', ok: true, reason: '2 other voters of 3 healthy, 2 needed' };
-const fails: GuardView = { guard: 'quorum', ok: false, reason: '1 other voters of 3 healthy, 2 needed' };
+const passes: GuardResultView = {
+  guard: 'quorum',
+  ok: true,
+  reason: '2 other voters of 3 healthy, 2 needed',
+};
+const fails: GuardResultView = {
+  guard: 'quorum',
+  ok: false,
+  reason: '1 other voters of 3 healthy, 2 needed',
+};
 
 /** The member ID of n2 after it has repaired itself. */
 const repairedId = '0123456789abcdef';
@@ -23,7 +31,7 @@ type ListState = 'itself' | 'repaired' | 'none' | 'unread';
  * removal. `polls` holds the member list for each poll; the last entry repeats.
  */
 async function setUp(
-  guards: readonly [GuardView, GuardView | Error],
+  guards: readonly [GuardResultView, GuardResultView | Error],
   {
     polls = ['itself'],
     unhealthy = ['n2'],
@@ -72,13 +80,13 @@ async function setUp(
   };
   const run = async () => {
     const removal = { cluster, node: 'n2', record, observe: poll };
-    const reached = fakeConnections(links, [cluster.nodeAddresses[2]!]);
-    return removeMember(removal, reached, await observeRemoval(removal, reached), {
+    const connections = fakeConnections(links, [cluster.nodeAddresses[2]!]);
+    return removeMember(removal, connections, await observeRemoval(removal, connections), {
       step: (_, act) => act(),
     });
   };
-  const unwanted = async () => (await readClusterRecord(cluster.state))?.unwanted;
-  return { run, log, unwanted, id: record.members[2]!.memberId };
+  const removedNodes = async () => (await readClusterRecord(cluster.state))?.unwanted;
+  return { run, log, unwanted: removedNodes, id: record.members[2]!.memberId };
 }
 
 describe('member removal', () => {
@@ -108,7 +116,7 @@ describe('member removal', () => {
 describe('a refused removal changes nothing', () => {
   it('if a safety check fails: the plan has no steps', async () => {
     const facts = { node: 'n2', memberId: repairedId, voter: 'n0', guards: [fails] };
-    const outline = removeChange(silentContext(''), 'n2').outline(facts, {
+    const outline = removeMemberChange(silentContext(''), 'n2').outline(facts, {
       removal: await bootstrappedTestCluster(),
     } as never);
     expect(outline).toMatchObject({ steps: [], refusal: fails.reason });
@@ -141,7 +149,7 @@ describe('if the removal request fails', () => {
       { guard: 'agent', ok: false, reason: expect.stringMatching(/n0/) },
     ]);
     expect(await unwanted()).toEqual(['n2']);
-    const { table, notes, exit } = removalView(outcome);
+    const { table, notes, exit } = memberRemovalView(outcome);
     expect([table?.split('\n')[0], exit]).toEqual([
       expect.stringMatching(/^cannot determine whether member .* of n2 was removed$/),
       'failed',
@@ -166,7 +174,7 @@ describe('if the removal request fails', () => {
 });
 
 it('a removal that etcd did not confirm is verified against the member list', async () => {
-  const etcd: GuardView = { guard: 'etcd', ok: false, reason: 'deadline' };
+  const etcd: GuardResultView = { guard: 'etcd', ok: false, reason: 'deadline' };
   const { run } = await setUp([passes, etcd], { polls: ['itself', 'itself', 'itself', 'none'] });
   expect((await run()).kind).toBe('removed');
 });
@@ -177,7 +185,7 @@ describe("if the node's agent rejoins it under a new member ID during a removal"
     const outcome = await run();
     expect(outcome).toMatchObject({ kind: 'changed', facts: { memberId: null }, nowId: repairedId });
     expect([log, await unwanted()]).toEqual([[], []]);
-    const { table, notes, exit } = removalView(outcome);
+    const { table, notes, exit } = memberRemovalView(outcome);
     expect([table, exit]).toEqual([expect.stringContaining(repairedId), 'refused']);
     expect(notes?.join()).toContain('coordinator member remove n2');
   });

@@ -4,19 +4,19 @@
  * same safety checks as for a repair.
  */
 import type { Member } from '@etcd-agent/etcd';
-import type { GuardView } from '@etcd-agent/protocol';
+import type { GuardResultView } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
-import type { Reached } from '../../../cluster/link/connect.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { findMemberEntry } from '../../../cluster/members/plan/member-states.js';
-import { refuseApparentLoss } from '../../../cluster/members/plan/tls-failure.js';
+import { refuseApparentQuorumLoss } from '../../../cluster/members/plan/tls-failure.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
-import { contactsOf } from '../../../cluster/members/probe-members.js';
+import { memberConnectivity } from '../../../cluster/members/probe-members.js';
 import { type Cluster, nodeAddressOf } from '../../../cluster/record/open-cluster.js';
-import { type Published, publish } from '../../../cluster/specs/publish-specs.js';
-import type { Operation } from '../../../store/audit/operation.js';
+import { type PublishSpecsResult, publishSpecs } from '../../../cluster/specs/publish-specs.js';
+import type { AuditedOperation } from '../../../store/audit/operation.js';
 import { operatorName } from '../../../store/audit/operator.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { pickVoter } from './pick-voter.js';
@@ -27,7 +27,7 @@ import { pickVoter } from './pick-voter.js';
  */
 const removeMsMax = 60_000;
 
-export interface Removal {
+export interface MemberRemovalContext {
   readonly cluster: Cluster;
   readonly node: string;
   readonly record: ClusterRecord;
@@ -35,16 +35,16 @@ export interface Removal {
   readonly observe: () => Promise<ClusterView>;
 }
 
-export interface RemovalFacts {
+export interface MemberRemovalFacts {
   readonly node: string;
   /** The node's member ID, or null if the node is not in the member list. */
   readonly memberId: string | null;
   /** The node whose agent performs the removal. */
   readonly voter: string | null;
-  readonly guards: readonly GuardView[];
+  readonly guards: readonly GuardResultView[];
 }
 
-export type RemovalOutcome = { readonly facts: RemovalFacts } & (
+export type MemberRemovalOutcome = { readonly facts: MemberRemovalFacts } & (
   | { readonly kind: 'planned' | 'declined' | 'refused' }
   /** No action was taken, because the node's member ID changed to `nowId` after the operator confirmed the removal. */
   | { readonly kind: 'changed'; readonly nowId: string }
@@ -52,7 +52,7 @@ export type RemovalOutcome = { readonly facts: RemovalFacts } & (
    * In these outcomes, the node has already been marked for removal. `stillThere` means that a safety check failed or
    * etcd rejected the removal. `unknown` means that the agent returned no result or the member list could not be read.
    */
-  | { readonly kind: 'removed' | 'stillThere' | 'unknown'; readonly published: Published }
+  | { readonly kind: 'removed' | 'stillThere' | 'unknown'; readonly published: PublishSpecsResult }
 );
 
 /**
@@ -60,16 +60,16 @@ export type RemovalOutcome = { readonly facts: RemovalFacts } & (
  * fails. Once the node is marked, errors are returned in the outcome instead of thrown.
  */
 export async function removeMember(
-  removal: Removal,
-  reached: Reached,
-  facts: RemovalFacts,
-  operation: Pick<Operation, 'step'>,
-): Promise<RemovalOutcome> {
+  removal: MemberRemovalContext,
+  connections: AgentConnections,
+  facts: MemberRemovalFacts,
+  operation: Pick<AuditedOperation, 'step'>,
+): Promise<MemberRemovalOutcome> {
   const { cluster, node, record } = removal;
   const nowId = entryIn(removal, await readList(removal))?.id;
   if (nowId !== undefined && nowId !== facts.memberId) return { kind: 'changed', facts, nowId };
   const published = await operation.step(`mark ${node} as removed`, () =>
-    publish(
+    publishSpecs(
       cluster,
       {
         ...record,
@@ -79,48 +79,55 @@ export async function removeMember(
         // removal.
         ...(record.leaving?.includes(node) === true ? {} : { leaving: undefined }),
       },
-      reached,
+      connections,
     ),
   );
   return {
-    ...(await operation.step(`remove member ${node}`, () => removeListed(removal, reached, facts))),
+    ...(await operation.step(`remove member ${node}`, () => removeListed(removal, connections, facts))),
     published,
   };
 }
 
 /** Looks up the node's member ID and runs the safety checks without removing the member. */
-export async function observeRemoval(removal: Removal, reached: Reached): Promise<RemovalFacts> {
+export async function observeRemoval(
+  removal: MemberRemovalContext,
+  connections: AgentConnections,
+): Promise<MemberRemovalFacts> {
   const { node } = removal;
-  const seen = await readList(removal);
-  const entry = entryIn(removal, seen);
-  const voter = pickVoter(reached.links, seen, node);
+  const observation = await readList(removal);
+  const entry = entryIn(removal, observation);
+  const voter = pickVoter(connections.links, observation, node);
   if (entry === undefined)
     return { node, memberId: null, voter: voter?.nodeAddress.name ?? null, guards: [] };
-  if (voter === undefined) throw noVoter(reached, seen);
+  if (voter === undefined) throw noVoter(connections, observation);
   const { guards } = await remove(voter, entry.id, true);
   return { node, memberId: entry.id, voter: voter.nodeAddress.name, guards };
 }
 
-interface Ended {
+interface AttemptResult {
   readonly kind: 'removed' | 'stillThere' | 'unknown';
-  readonly facts: RemovalFacts;
+  readonly facts: MemberRemovalFacts;
 }
 
 /**
  * Removes the node from etcd's member list. Refreshes the member ID first, because a repair may have re-added the
  * member under a new ID before the node's agent learned of the removal.
  */
-async function removeListed(removal: Removal, reached: Reached, confirmed: RemovalFacts): Promise<Ended> {
+async function removeListed(
+  removal: MemberRemovalContext,
+  connections: AgentConnections,
+  confirmed: MemberRemovalFacts,
+): Promise<AttemptResult> {
   let facts = confirmed;
-  let wasAsked = false;
+  let wasRequested = false;
   try {
-    const seen = await readCurrentList(removal);
-    const entry = entryIn(removal, seen);
+    const observation = await readCurrentList(removal);
+    const entry = entryIn(removal, observation);
     if (entry === undefined) return { kind: 'removed', facts: { ...facts, memberId: null } };
-    const voter = pickVoter(reached.links, seen, removal.node);
+    const voter = pickVoter(connections.links, observation, removal.node);
     facts = { ...facts, memberId: entry.id, voter: voter?.nodeAddress.name ?? null };
-    if (voter === undefined) throw noVoter(reached, seen);
-    wasAsked = true;
+    if (voter === undefined) throw noVoter(connections, observation);
+    wasRequested = true;
     const { guards, removed } = await remove(voter, entry.id, false);
     facts = { ...facts, guards };
     if (removed) return { kind: 'removed', facts };
@@ -133,7 +140,7 @@ async function removeListed(removal: Removal, reached: Reached, confirmed: Remov
     const { exit, what } = error.parts;
     const guards = [...facts.guards, { guard: 'agent', ok: false, reason: what }];
     // If the connection was lost, the agent may still be removing the member.
-    const listed = wasAsked && exit !== 'refused' ? 'unknown' : 'stillThere';
+    const listed = wasRequested && exit !== 'refused' ? 'unknown' : 'stillThere';
     return { kind: await recheck(removal, listed), facts: { ...facts, guards } };
   }
 }
@@ -142,7 +149,10 @@ async function removeListed(removal: Removal, reached: Reached, confirmed: Remov
  * Rereads the member list to check whether a removal succeeded even though the agent did not confirm it. Returns
  * `listed` if the member is still in the list.
  */
-async function recheck(removal: Removal, listed: 'stillThere' | 'unknown'): Promise<Ended['kind']> {
+async function recheck(
+  removal: MemberRemovalContext,
+  listed: 'stillThere' | 'unknown',
+): Promise<AttemptResult['kind']> {
   try {
     return entryIn(removal, await readCurrentList(removal)) === undefined ? 'removed' : listed;
   } catch (error) {
@@ -151,37 +161,37 @@ async function recheck(removal: Removal, listed: 'stillThere' | 'unknown'): Prom
   }
 }
 
-function entryIn({ cluster, node }: Removal, { members }: ClusterView): Member | undefined {
+function entryIn({ cluster, node }: MemberRemovalContext, { members }: ClusterView): Member | undefined {
   return findMemberEntry(nodeAddressOf(cluster, node, 'member remove'), members ?? []);
 }
 
-async function readList({ observe, cluster }: Removal): Promise<ClusterView> {
-  const seen = await observe();
-  if (!seen.endpoints.some(({ health }) => health.kind === 'healthy'))
-    refuseApparentLoss(contactsOf(seen.endpoints));
-  if (seen.members === undefined) throw noList(cluster);
-  return seen;
+async function readList({ observe, cluster }: MemberRemovalContext): Promise<ClusterView> {
+  const observation = await observe();
+  if (!observation.endpoints.some(({ health }) => health.kind === 'healthy'))
+    refuseApparentQuorumLoss(memberConnectivity(observation.endpoints));
+  if (observation.members === undefined) throw noList(cluster);
+  return observation;
 }
 
 /**
  * Reads the member list. Throws Failure if there is no quorum, because the list could then be stale and cannot be used
  * to confirm a removal.
  */
-async function readCurrentList(removal: Removal): Promise<ClusterView> {
-  const seen = await readList(removal);
-  if (!seen.endpoints.some(({ health }) => health.kind === 'healthy')) throw noList(removal.cluster);
-  return seen;
+async function readCurrentList(removal: MemberRemovalContext): Promise<ClusterView> {
+  const observation = await readList(removal);
+  if (!observation.endpoints.some(({ health }) => health.kind === 'healthy')) throw noList(removal.cluster);
+  return observation;
 }
 
 async function remove(voter: NodeLink, memberId: string, dryRun: boolean) {
   try {
     return await voter.call('member.remove', { memberId, dryRun, by: operatorName() }, removeMsMax);
   } catch (error) {
-    throw nodeFailure(voter.nodeAddress, error);
+    throw toNodeFailure(voter.nodeAddress, error);
   }
 }
 
-function noVoter({ failures }: Reached, { endpoints }: ClusterView): Failure {
+function noVoter({ failures }: AgentConnections, { endpoints }: ClusterView): Failure {
   // If quorum is lost, use the exit code for quorum loss even if some agents are also unreachable.
   const hasQuorum = endpoints.some(({ health }) => health.kind === 'healthy');
   return new Failure({

@@ -1,21 +1,21 @@
 import { beforeEach, expect, it, vi } from 'vitest';
 import { silentContext } from '../../../base/context.js';
 import * as connect from '../../../cluster/link/connect.js';
-import { reachAll } from '../../../cluster/link/connect.js';
+import { connectToNodes } from '../../../cluster/link/connect.js';
 import { readClusterRecord } from '../../../cluster/record/open-cluster.js';
-import { publish } from '../../../cluster/specs/publish-specs.js';
+import { publishSpecs } from '../../../cluster/specs/publish-specs.js';
 import { readAuditLog } from '../../../store/audit/audit-log.js';
 import * as authority from '../../../store/ca/authority.js';
 import { bootstrappedTestCluster, fakeConnections, fakeLink } from '../../../testing/fake-agents.js';
 import { healStatusOf } from '../../../testing/healing.js';
 import { runChange } from '../../runner/run-change.js';
-import { replaceChange } from './request-replacement.js';
+import { replaceMemberChange } from './request-replacement.js';
 
 // Test files share loaded modules, so vi.mock would depend on their order.
 beforeEach(() => {
   vi.spyOn(authority, 'readLinkCredentials').mockResolvedValue(undefined as never);
   vi.spyOn(authority, 'readAdminCredentials').mockResolvedValue(undefined as never);
-  vi.spyOn(connect, 'reachAll');
+  vi.spyOn(connect, 'connectToNodes');
   return () => vi.restoreAllMocks();
 });
 
@@ -27,28 +27,28 @@ const repair = {
   oldMemberId: 'a'.repeat(16),
 };
 
-const answer = (accepted: boolean) => ({ guards: [], steps: ['stop etcd'], accepted });
+const response = (accepted: boolean) => ({ guards: [], steps: ['stop etcd'], accepted });
 const broken = () => Promise.reject(new Error('connection reset'));
 
 /** Runs `member replace n2 --yes` after the operator has removed n2. */
-async function replace(answers: Parameters<typeof fakeLink>[1], unwanted: string[] = []) {
+async function replace(responses: Parameters<typeof fakeLink>[1], unwanted: string[] = []) {
   const { cluster, record } = await bootstrappedTestCluster();
-  await publish(cluster, { ...record, unwanted: ['n2'] }, fakeConnections([], cluster.nodeAddresses));
-  vi.mocked(reachAll).mockImplementation(async (nodes) =>
+  await publishSpecs(cluster, { ...record, unwanted: ['n2'] }, fakeConnections([], cluster.nodeAddresses));
+  vi.mocked(connectToNodes).mockImplementation(async (nodes) =>
     fakeConnections(
       nodes.map((node) =>
         fakeLink(node, {
           'spec.apply': () => ({ changed: true }),
           'heal.status': () => healStatusOf('n2'),
           'node.observe': () => ({ etcd: { kind: 'notRunning' } }) as never,
-          'member.replace': ({ dryRun }) => answer(!dryRun),
-          ...answers,
+          'member.replace': ({ dryRun }) => response(!dryRun),
+          ...responses,
         }),
       ),
     ),
   );
   const context = silentContext(cluster.state.path);
-  await runChange(context, replaceChange(context, 'n2'), { yes: true }).catch(() => {});
+  await runChange(context, replaceMemberChange(context, 'n2'), { yes: true }).catch(() => {});
   expect((await readClusterRecord(cluster.state))!.unwanted).toEqual(unwanted);
   return (await readAuditLog(cluster.state)).records;
 }
@@ -65,7 +65,7 @@ it('replacing the member of a removed node fails if its agent cannot be told tha
 });
 
 it('audits a refusal by the agent', async () => {
-  expect(await replace({ 'member.replace': () => answer(false) })).toMatchObject([{ outcome: 'refused' }]);
+  expect(await replace({ 'member.replace': () => response(false) })).toMatchObject([{ outcome: 'refused' }]);
 });
 
 it.each([
@@ -75,7 +75,7 @@ it.each([
   'if the connection drops during a replacement request, it succeeds only if the agent has started the repair (outcome: %s)',
   async (outcome, repair) => {
     const records = await replace({
-      'member.replace': ({ dryRun }) => (dryRun ? answer(false) : broken()),
+      'member.replace': ({ dryRun }) => (dryRun ? response(false) : broken()),
       'heal.status': () => healStatusOf('n2', { repair }),
     });
     expect(records).toMatchObject([{ outcome }]);
@@ -83,11 +83,11 @@ it.each([
 );
 
 it('refuses to replace a healthy member if the etcd binary installed on its host is too old to rejoin', async () => {
-  const seen = {
+  const observation = {
     etcd: { kind: 'answering', healthy: true, version: '3.5.36' },
     pendingRestart: { etcd: '3.4.23' },
   };
-  expect(await replace({ 'node.observe': () => seen as never }, ['n2'])).toMatchObject([
+  expect(await replace({ 'node.observe': () => observation as never }, ['n2'])).toMatchObject([
     { outcome: 'refused' },
   ]);
 });

@@ -3,46 +3,52 @@
  * rejoin.
  */
 import { isOlderMinor, parseEtcdVersion, skipsMinor } from '@etcd-agent/etcd';
-import type { AgentMethods, HealStatus, NodeObservation, ResultOf, Slowness } from '@etcd-agent/protocol';
-import { sameCommand } from '../../../base/advice/coordinator.js';
-import { runAgainToResume } from '../../../base/advice/retry.js';
+import type {
+  AgentMethods,
+  HealStatus,
+  NodeObservation,
+  RpcResult,
+  SlownessDiagnosis,
+} from '@etcd-agent/protocol';
+import { rerunCommand } from '../../../base/advice/coordinator.js';
+import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { onAgent, withAgents } from '../../../cluster/agents/ask-agents.js';
-import { askLatencies } from '../../../cluster/agents/ask-latencies.js';
+import { withAgent, withAgents } from '../../../cluster/agents/ask-agents.js';
+import { queryLatencies } from '../../../cluster/agents/ask-latencies.js';
 import { requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
-import { publish, refuseOlderState } from '../../../cluster/specs/publish-specs.js';
+import { publishSpecs, refuseStaleState } from '../../../cluster/specs/publish-specs.js';
 import { operatorName } from '../../../store/audit/operator.js';
 import { StateDir } from '../../../store/state/state-dir.js';
-import type { Change, Steps } from '../../runner/change.js';
+import type { AuditedSteps, Change } from '../../runner/change.js';
 
-export type ReplacementAnswer = ResultOf<AgentMethods, 'member.replace'>;
+export type MemberReplaceResponse = RpcResult<AgentMethods, 'member.replace'>;
 
 interface Observed {
-  readonly isWanted: boolean;
-  readonly slow: Slowness | null;
+  readonly isDesired: boolean;
+  readonly slow: SlownessDiagnosis | null;
   /** The agent's response to a dry run. */
-  readonly preview: ReplacementAnswer;
+  readonly preview: MemberReplaceResponse;
   readonly status: () => Promise<HealStatus>;
-  readonly request: () => Promise<ReplacementAnswer>;
+  readonly request: () => Promise<MemberReplaceResponse>;
 }
 
 interface Requested {
   /** The agent's response, or `begun` if the agent had already started the repair automatically. */
-  readonly answer: ReplacementAnswer | 'begun';
+  readonly answer: MemberReplaceResponse | 'begun';
   readonly before: HealStatus;
 }
 
 /** Timeout for the request. The agent may wait several seconds for its safety checks to pass. */
 const requestMsMax = 60_000;
-const wantedStep = 'allow the removed node to rejoin';
+const allowRejoinStep = 'allow the removed node to rejoin';
 
 /**
  * Builds the operation that replaces a member. The operation's plan is the list of failed safety checks. The operation
  * only starts the replacement; call `followRepair` to wait for completion.
  */
-export function replaceChange(
+export function replaceMemberChange(
   { stateDir }: CommandContext,
   node: string,
 ): Change<Observed, readonly string[], Requested> {
@@ -54,19 +60,19 @@ export function replaceChange(
     urgent: true,
     observe: () => observeNode(stateDir, node),
     // Ignore the safety checks for a removed node, because they always fail until the node is allowed to rejoin.
-    plan: ({ isWanted, preview }) =>
-      isWanted ? preview.guards.filter(({ ok }) => !ok).map(({ guard }) => guard) : [],
-    outline: (failing, { isWanted, preview }) =>
+    plan: ({ isDesired, preview }) =>
+      isDesired ? preview.guards.filter(({ ok }) => !ok).map(({ guard }) => guard) : [],
+    outline: (failing, { isDesired, preview }) =>
       failing.length > 0
         ? { nodes: [node], steps: [], refusal: `safety checks failed: ${failing.join(', ')}` }
         : {
             nodes: [node],
-            steps: [...(isWanted ? [] : [wantedStep]), ...preview.steps],
+            steps: [...(isDesired ? [] : [allowRejoinStep]), ...preview.steps],
             confirmation: { question: `Replace the member on ${node}?` },
           },
     async execute(_, observed, operation) {
       const before = await observed.status();
-      if (!observed.isWanted) await markWanted(stateDir, node, operation);
+      if (!observed.isDesired) await allowRejoin(stateDir, node, operation);
       return { before, answer: await operation.step('request the repair', () => requestRepair(observed)) };
     },
     audit: ({ answer }) =>
@@ -80,17 +86,20 @@ async function observeNode(stateDir: string, node: string): Promise<Observed> {
   const cluster = await openCluster(stateDir);
   const nodeAddress = nodeAddressOf(cluster, node, 'member replace');
   const { unwanted } = await requireBootstrappedRecord(cluster);
-  refuseIncompatibleEtcd(node, await onAgent(cluster, nodeAddress, (link) => link.call('node.observe', {})));
+  refuseIncompatibleEtcd(
+    node,
+    await withAgent(cluster, nodeAddress, (link) => link.call('node.observe', {})),
+  );
   const replace = (dryRun: boolean) =>
-    onAgent(cluster, nodeAddress, (link) =>
+    withAgent(cluster, nodeAddress, (link) =>
       link.call('member.replace', { dryRun, by: operatorName() }, requestMsMax),
     );
   return {
-    isWanted: !unwanted.includes(node),
-    slow: (await askLatencies(cluster, [nodeAddress]))[0]?.latency.slow ?? null,
+    isDesired: !unwanted.includes(node),
+    slow: (await queryLatencies(cluster, [nodeAddress]))[0]?.latency.slow ?? null,
     preview: await replace(true),
     // Each call reconnects, because the agent may restart during the repair.
-    status: () => onAgent(cluster, nodeAddress, (link) => link.call('heal.status', {})),
+    status: () => withAgent(cluster, nodeAddress, (link) => link.call('heal.status', {})),
     request: () => replace(false),
   };
 }
@@ -107,7 +116,7 @@ function refuseIncompatibleEtcd(node: string, { etcd, pendingRestart }: NodeObse
     throw new Failure({
       exit: 'refused',
       what: `${node} runs etcd ${running.text}, and the installed etcd ${installed.text} may be unable to rejoin`,
-      next: `reinstall etcd ${running.text} on ${node}, then: ${sameCommand()}`,
+      next: `reinstall etcd ${running.text} on ${node}, then: ${rerunCommand()}`,
     });
 }
 
@@ -115,16 +124,16 @@ function refuseIncompatibleEtcd(node: string, { etcd, pendingRestart }: NodeObse
  * Allows a removed node to rejoin. This is the only step of a replacement that writes to the state directory, so the
  * lock is taken here.
  */
-async function markWanted(stateDir: string, node: string, operation: Steps): Promise<void> {
+async function allowRejoin(stateDir: string, node: string, operation: AuditedSteps): Promise<void> {
   const state = await StateDir.open(stateDir);
   await state.whileLocked('coordinator member replace', async () => {
     const cluster = await openCluster(stateDir);
     const record = await requireBootstrappedRecord(cluster);
     const unwanted = record.unwanted.filter((name) => name !== node);
-    await withAgents(cluster, cluster.nodeAddresses, async (reached) => {
-      refuseOlderState(record, reached);
-      const { updated } = await operation.step(wantedStep, () =>
-        publish(cluster, { ...record, unwanted }, reached),
+    await withAgents(cluster, cluster.nodeAddresses, async (connections) => {
+      refuseStaleState(record, connections);
+      const { updated } = await operation.step(allowRejoinStep, () =>
+        publishSpecs(cluster, { ...record, unwanted }, connections),
       );
       if (!updated.includes(node)) throw notUpdated(node);
     });
@@ -145,6 +154,6 @@ function notUpdated(node: string): Failure {
   return new Failure({
     exit: 'unreachable',
     what: `cannot notify ${node} that it may rejoin the cluster`,
-    next: runAgainToResume,
+    next: rerunToResumeAdvice,
   });
 }

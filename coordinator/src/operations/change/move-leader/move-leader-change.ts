@@ -2,21 +2,26 @@
 import { systemClock } from '@etcd-agent/platform';
 import type { NodeLatency } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
-import { askLatencies } from '../../../cluster/agents/ask-latencies.js';
+import { queryLatencies } from '../../../cluster/agents/ask-latencies.js';
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import {
-  healthyMember,
-  type Maintenance,
-  openMaintenance,
+  type MaintenanceContext,
+  openMaintenanceContext,
+  pickHealthyMember,
 } from '../../../cluster/record/open-maintenance.js';
-import { connectWith, transferLeadership } from '../../rolling/transfer-leadership.js';
+import { createMemberConnector, transferLeadership } from '../../rolling/transfer-leadership.js';
 import type { Change } from '../../runner/change.js';
 import { observeLeadership } from './observe-leadership.js';
-import { agreeingVoters, type LeaderMove, type LocalView, planMoveLeader } from './plan/plan-move-leader.js';
+import {
+  agreeingVoters,
+  type MemberLeadershipView,
+  type MoveLeaderPlan,
+  planMoveLeader,
+} from './plan/plan-move-leader.js';
 
 interface Observed {
-  readonly maintenance: Maintenance;
-  readonly views: readonly LocalView[];
+  readonly maintenance: MaintenanceContext;
+  readonly views: readonly MemberLeadershipView[];
   readonly latencies: readonly NodeLatency[];
 }
 
@@ -24,8 +29,8 @@ interface Observed {
 export function moveLeaderChange(
   context: CommandContext,
   node: string | undefined,
-): Change<Observed, LeaderMove, string> {
-  const stepOf = ({ to }: LeaderMove) => `transfer leadership to ${to.node}`;
+): Change<Observed, MoveLeaderPlan, string> {
+  const stepOf = ({ to }: MoveLeaderPlan) => `transfer leadership to ${to.node}`;
   return {
     action: 'member move-leader',
     interruptsMembers: true,
@@ -33,15 +38,15 @@ export function moveLeaderChange(
     excludesMaintenance: true,
     duringAdoption: 'onceTaken',
     async observe() {
-      const maintenance = await openMaintenance(context.stateDir);
+      const maintenance = await openMaintenanceContext(context.stateDir);
       const { cluster, nodeAddresses, credentials } = maintenance;
       if (node !== undefined) nodeAddressOf(cluster, node, 'member move-leader');
       const [views, latencies] = await Promise.all([
         observeLeadership(nodeAddresses, credentials, { withRead: true }),
-        askLatencies(cluster, nodeAddresses),
+        queryLatencies(cluster, nodeAddresses),
       ]);
       // Throws if the cluster has no quorum, or if TLS errors hide it.
-      if (agreeingVoters(views).length === 0) healthyMember(await maintenance.observe());
+      if (agreeingVoters(views).length === 0) pickHealthyMember(await maintenance.observe());
       return { maintenance, views, latencies };
     },
     plan: ({ views, latencies }) => planMoveLeader(node, views, latencies),
@@ -58,7 +63,7 @@ export function moveLeaderChange(
           transferLeadership({
             from,
             to,
-            connect: connectWith(credentials),
+            connect: createMemberConnector(credentials),
             observe: () => observeLeadership(target, credentials),
             clock: systemClock,
             isDone: ([view]) => view?.kind === 'answers' && view.status.leader === to.memberId,

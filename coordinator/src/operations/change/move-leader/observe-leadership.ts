@@ -2,11 +2,11 @@
  * Reads the state that a leadership transfer depends on. Each member answers these requests from its own state, so
  * unlike linearizable reads, they do not wait for a slow leader. `withRead` also times such a read, which may fail.
  */
-import { connectReader, EtcdError } from '@etcd-agent/etcd';
-import { openGrpc } from '@etcd-agent/platform';
+import { connectMemberClient, EtcdError } from '@etcd-agent/etcd';
+import { openGrpcClient } from '@etcd-agent/platform';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import type { LocalView } from './plan/plan-move-leader.js';
+import type { MemberLeadershipView } from './plan/plan-move-leader.js';
 
 /** A status request can wait for two syncs of the member's disk. */
 const callMsMax = 5_000;
@@ -15,14 +15,14 @@ export function observeLeadership(
   nodeAddresses: readonly NodeAddress[],
   credentials: AdminCredentials,
   { withRead = false } = {},
-): Promise<LocalView[]> {
+): Promise<MemberLeadershipView[]> {
   return Promise.all(
     nodeAddresses.map(async ({ name: node, clientURL, formerClientURL = clientURL }) => {
       const view = await viewAt(node, clientURL, credentials, withRead);
       // After an address change, etcd listens on the old address until it is restarted.
       if (view.kind === 'answers' || formerClientURL === clientURL) return view;
-      const former = await viewAt(node, formerClientURL, credentials, withRead);
-      return former.kind === 'answers' ? former : view;
+      const previous = await viewAt(node, formerClientURL, credentials, withRead);
+      return previous.kind === 'answers' ? previous : view;
     }),
   );
 }
@@ -32,8 +32,8 @@ async function viewAt(
   endpoint: string,
   credentials: AdminCredentials,
   withRead: boolean,
-): Promise<LocalView> {
-  const client = connectReader({ endpoint, ...credentials, deadlineMs: callMsMax }, openGrpc);
+): Promise<MemberLeadershipView> {
+  const client = connectMemberClient({ endpoint, ...credentials, deadlineMs: callMsMax }, openGrpcClient);
   const read = withRead ? client.linearizableRead().catch(() => undefined) : undefined;
   try {
     const status = await client.status();
@@ -53,6 +53,6 @@ async function viewAt(
 }
 
 /** The request goes through raft, so it times out if the leader is very slow. */
-async function alarmTypes(client: ReturnType<typeof connectReader>): Promise<string[]> {
+async function alarmTypes(client: ReturnType<typeof connectMemberClient>): Promise<string[]> {
   return (await client.alarms().catch(() => [])).map(({ type }) => type);
 }

@@ -5,25 +5,25 @@
 
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../../base/context.js';
-import { installedEtcds } from '../../../cluster/agents/etcd-versions.js';
-import { oldestOf } from '../../../cluster/agents/plan/versions.js';
-import { requireBootstrappedRecord, wantedNodes } from '../../../cluster/record/finished-record.js';
+import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
+import { oldestVersion } from '../../../cluster/agents/plan/versions.js';
+import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
-import { changesByName, differences } from '../../../store/topology/changes/differences.js';
-import { movesOf, withOldAndNewAddresses } from '../../../store/topology/changes/moves.js';
+import { diffTopologies, diffTopologiesByNodeName } from '../../../store/topology/changes/differences.js';
+import { addressMovesOf, withOldAndNewAddresses } from '../../../store/topology/changes/moves.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
-import type { Topology, TopologyReading } from '../../../store/topology/read.js';
-import { linksOf, observeForRestore } from '../../recovery/from-snapshot/observe.js';
-import { hasMovedSince, recordBefore } from '../../recovery/from-snapshot/record.js';
+import type { ParsedTopology, Topology } from '../../../store/topology/read.js';
+import { linksForNodes, observeForRestore } from '../../recovery/from-snapshot/observe.js';
+import { havePeerURLsChanged, readRecordBeforeOperation } from '../../recovery/from-snapshot/record.js';
 import { restoreCluster } from '../../recovery/from-snapshot/restore-cluster.js';
-import type { OperationResult } from '../../recovery/from-snapshot/run-operation.js';
-import { auditOperation, recoverCommand } from '../../recovery/from-snapshot/run-operation.js';
+import type { ClusterOperationResult } from '../../recovery/from-snapshot/run-operation.js';
+import { operationAuditDetails, resumeRecoverCommand } from '../../recovery/from-snapshot/run-operation.js';
 import { observeForRecovery } from '../../recovery/lost-quorum/observe.js';
-import { rehearse } from '../../rehearsal/rehearse.js';
-import type { Change, Scope } from '../../runner/change.js';
-import { issue } from '../../security/certificates/certify-nodes.js';
-import { rehearseAndInstall } from '../../security/certificates/install-certificates.js';
+import { rehearseTopology } from '../../rehearsal/rehearse.js';
+import type { Change, ResourceScope } from '../../runner/change.js';
+import { issueCertificatesForNodes } from '../../security/certificates/certify-nodes.js';
+import { rehearseAndInstallCertificates } from '../../security/certificates/install-certificates.js';
 import { monitoringNotes } from '../apply/monitoring-notes.js';
 import type { ReaddressPlan } from './plan/plan-readdress.js';
 import { planReaddress } from './plan/plan-readdress.js';
@@ -35,7 +35,7 @@ import { planReaddress } from './plan/plan-readdress.js';
 export const readdressMsMax = 5 * 60_000;
 
 export interface ReaddressRequest {
-  readonly reading: TopologyReading;
+  readonly reading: ParsedTopology;
   /** The command line for retrying this operation. */
   readonly resume: string;
   readonly timeoutMs: number;
@@ -52,7 +52,7 @@ const pendingSnapshot = { sha256: '0'.repeat(64), bytes: 1, bumpRevision: 0 };
 export function readdressChange(
   context: CommandContext,
   { reading, resume, timeoutMs }: ReaddressRequest,
-): Change<Observed, ReaddressPlan, OperationResult> {
+): Change<Observed, ReaddressPlan, ClusterOperationResult> {
   const { stateDir, progress } = context;
   const { topology } = reading;
   const { name } = topology;
@@ -75,12 +75,13 @@ export function readdressChange(
       },
     }),
     // Set `replacesData` to skip the quota check: without quorum, a full database cannot be compacted to fit the quota.
-    rehearse: ({ nodes }, { reached }) => rehearse(context, { reached, nodes, topology, replacesData: true }),
+    rehearse: ({ nodes }, { reached }) =>
+      rehearseTopology(context, { connections: reached, nodes, topology, replacesData: true }),
     async execute({ nodes, sources, quorum }, { cluster, record, reached, moves, restore, etcd }, audited) {
       // Issue certificates that cover both the old and new addresses, so that the old cluster remains usable if the
       // command is interrupted after this step.
       const moving = moves.flatMap((move) =>
-        linksOf(reached, [move.after.name]).map((link) => ({
+        linksForNodes(reached, [move.after.name]).map((link) => ({
           ...link,
           nodeAddress: withOldAndNewAddresses(move),
         })),
@@ -88,7 +89,11 @@ export function readdressChange(
       const title = 'Issue certificates for the new addresses';
       await audited.step(title, () =>
         progress.phase(title, async (report) =>
-          rehearseAndInstall(cluster, await issue(cluster, moving, report), moving),
+          rehearseAndInstallCertificates(
+            cluster,
+            await issueCertificatesForNodes(cluster, moving, report),
+            moving,
+          ),
         ),
       );
       return restoreCluster(
@@ -101,14 +106,14 @@ export function readdressChange(
           operation: {
             kind: 'restore',
             id: audited.id,
-            command: recoverCommand,
+            command: resumeRecoverCommand,
             nodes: [...nodes],
             snapshot: pendingSnapshot,
           },
         },
       );
     },
-    audit: auditOperation,
+    audit: operationAuditDetails,
   };
 }
 
@@ -116,32 +121,36 @@ export function readdressChange(
 export async function isReaddressingTo(stateDir: string, topology: Topology): Promise<boolean> {
   const { state, topology: stored } = await openCluster(stateDir);
   const record = await readClusterRecord(state);
-  if (record?.underWay?.command !== recoverCommand || differences(stored, topology).length > 0) return false;
-  return hasMovedSince(await recordBefore(state, record.underWay.id), nodeAddressesOf(topology));
+  if (record?.underWay?.command !== resumeRecoverCommand || diffTopologies(stored, topology).length > 0)
+    return false;
+  return havePeerURLsChanged(
+    await readRecordBeforeOperation(state, record.underWay.id),
+    nodeAddressesOf(topology),
+  );
 }
 
-async function observe(scope: Scope, stateDir: string, topology: Topology) {
+async function observe(scope: ResourceScope, stateDir: string, topology: Topology) {
   const stored = await openCluster(stateDir);
   const record = await requireBootstrappedRecord(stored);
   const cluster = { ...stored, topology, nodeAddresses: nodeAddressesOf(topology) };
-  const wanted = wantedNodes(cluster.nodeAddresses, record);
-  const reached = await scope.agents(cluster, wanted);
-  const installed = await installedEtcds(reached);
-  const etcd = oldestOf([...installed.values()]) ?? parseEtcdVersion(record.etcdVersion)!;
+  const desired = desiredNodes(cluster.nodeAddresses, record);
+  const connections = await scope.agents(cluster, desired);
+  const installed = await installedEtcdVersions(connections);
+  const etcd = oldestVersion([...installed.values()]) ?? parseEtcdVersion(record.etcdVersion)!;
   const [disks, restore] = await Promise.all([
-    observeForRecovery(cluster, record, wanted, reached),
-    observeForRestore(cluster, record, reached, etcd),
+    observeForRecovery(cluster, record, desired, connections),
+    observeForRestore(cluster, record, connections, etcd),
   ]);
   return {
     cluster,
     record,
-    reached,
+    reached: connections,
     etcd,
     installed,
     restore,
     monitoringNotes: await monitoringNotes(stored, cluster.nodeAddresses),
-    changes: changesByName(stored.topology, topology),
-    moves: movesOf(stored.nodeAddresses, wanted),
+    changes: diffTopologiesByNodeName(stored.topology, topology),
+    moves: addressMovesOf(stored.nodeAddresses, desired),
     disks: { ...disks, givenUp: [], from: undefined },
   };
 }

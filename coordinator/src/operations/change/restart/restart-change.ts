@@ -5,22 +5,22 @@ import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { requireValidAgentConfigs } from '../../../cluster/preflight/check-agent-config.js';
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
-import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
-import { publishToAll } from '../../../cluster/specs/publish-specs.js';
+import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import { publishSpecsToAll } from '../../../cluster/specs/publish-specs.js';
 import { dnsNamesOf } from '../../../store/topology/node-addresses.js';
-import { checkNames } from '../../rehearsal/check-names.js';
-import { rehearse } from '../../rehearsal/rehearse.js';
-import { observeRestarts } from '../../rolling/observe-restarts.js';
-import { outageText } from '../../rolling/plan/check-restarts.js';
+import { checkNameResolution } from '../../rehearsal/check-names.js';
+import { rehearseTopology } from '../../rehearsal/rehearse.js';
+import { observeForRestart } from '../../rolling/observe-restarts.js';
+import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
 import { restartMembers } from '../../rolling/restart-members.js';
 import type { Change } from '../../runner/change.js';
-import type { RestartObserved, RestartPlan, RestartRequest } from './plan/plan-restart.js';
+import type { RestartObservation, RestartPlan, RestartRequest } from './plan/plan-restart.js';
 import { planRestart } from './plan/plan-restart.js';
 
 export function restartChange(
   context: CommandContext,
   request: RestartRequest,
-): Change<RestartObserved, RestartPlan, void> {
+): Change<RestartObservation, RestartPlan, void> {
   const { pending, reboot, canary, yes } = request;
   const resume = (nodes: readonly string[]) =>
     nodes.length === 0
@@ -32,14 +32,19 @@ export function restartChange(
     excludesMaintenance: true,
     duringAdoption: 'onceTaken',
     async observe(scope) {
-      const maintenance = await openMaintenance(context.stateDir);
+      const maintenance = await openMaintenanceContext(context.stateDir);
       const { cluster, nodeAddresses } = maintenance;
       for (const node of [...request.nodes, ...(canary === undefined ? [] : [canary.node])])
         nodeAddressOf(cluster, node, 'restart');
-      const reached = await scope.agents(cluster, nodeAddresses);
-      if (reboot) await requireValidAgentConfigs(reached, request.nodes);
-      const facts = await observeRestarts(maintenance, reached, effectiveQuota(cluster.topology.etcd));
-      return { ...facts, maintenance, reached, ownAddresses: localAddresses().map(({ address }) => address) };
+      const connections = await scope.agents(cluster, nodeAddresses);
+      if (reboot) await requireValidAgentConfigs(connections, request.nodes);
+      const facts = await observeForRestart(maintenance, connections, effectiveQuota(cluster.topology.etcd));
+      return {
+        ...facts,
+        maintenance,
+        connections,
+        ownAddresses: localAddresses().map(({ address }) => address),
+      };
     },
     plan: (observed) => planRestart(request, observed),
     outline({ nodes }, { maintenance: { cluster, nodeAddresses } }) {
@@ -49,25 +54,25 @@ export function restartChange(
         nodes,
         resume: resume(nodes),
         confirmation: {
-          question: `${outageText(nodeAddresses)}Restart ${names} in cluster ${cluster.topology.name}${nodes.length === 1 ? '' : ', one at a time'}?`,
+          question: `${downtimeWarning(nodeAddresses)}Restart ${names} in cluster ${cluster.topology.name}${nodes.length === 1 ? '' : ', one at a time'}?`,
         },
       };
     },
-    rehearse({ changed }, { maintenance: { cluster, nodeAddresses }, reached }) {
+    rehearse({ changed }, { maintenance: { cluster, nodeAddresses }, connections }) {
       if (changed.length > 0)
-        return rehearse(context, { reached, topology: cluster.topology, nodes: changed });
+        return rehearseTopology(context, { connections, topology: cluster.topology, nodes: changed });
       // A member that restarts during a DNS outage cannot reconnect to its peers.
       if (dnsNamesOf(nodeAddresses).length === 0) return undefined;
-      return checkNames(context.stateDir, reached.links).then(() => []);
+      return checkNameResolution(context.stateDir, connections.links).then(() => []);
     },
-    async execute({ nodes, repairs }, { maintenance, reached }, operation) {
+    async execute({ nodes, repairs }, { maintenance, connections }, operation) {
       // Make sure that every agent has the latest configuration before restarting etcd.
       await operation.step('update the agents', () =>
-        publishToAll(maintenance.cluster, maintenance.record, reached),
+        publishSpecsToAll(maintenance.cluster, maintenance.record, connections),
       );
       await restartMembers(context, {
         maintenance,
-        reached,
+        connections,
         nodes,
         repairs,
         canary,

@@ -10,15 +10,15 @@ import {
   minorOf,
   parseEtcdVersion,
 } from '@etcd-agent/etcd';
-import { observeUntil, openGrpc } from '@etcd-agent/platform';
-import { refusals } from '../../../base/advice/refusals.js';
+import { observeUntil, openGrpcClient } from '@etcd-agent/platform';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
 import { runningVersions } from '../../../cluster/agents/plan/versions.js';
 import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { ClusterState } from '../../../cluster/members/plan/member-states.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
-import type { Maintenance } from '../../../cluster/record/open-maintenance.js';
+import type { MaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 
 const deadlineMs = 10_000;
 /**
@@ -38,9 +38,9 @@ export async function downgradeTarget(
 }
 
 /** Disables etcd's downgrade mode if it is enabled. */
-export async function disableDowngrade({ observe, credentials }: Maintenance): Promise<void> {
+export async function disableDowngrade({ observe, credentials }: MaintenanceContext): Promise<void> {
   const [endpoint] = capableEndpoints(await observe());
-  if (endpoint !== undefined) await cancelDowngrade({ endpoint, ...credentials, deadlineMs }, openGrpc);
+  if (endpoint !== undefined) await cancelDowngrade({ endpoint, ...credentials, deadlineMs }, openGrpcClient);
 }
 
 /**
@@ -48,7 +48,7 @@ export async function disableDowngrade({ observe, credentials }: Maintenance): P
  * version.
  */
 export async function enableDowngrade(
-  maintenance: Maintenance,
+  maintenance: MaintenanceContext,
   minor: string,
   resume: string,
 ): Promise<void> {
@@ -66,7 +66,7 @@ export async function enableDowngrade(
       exit: 'failed',
       what: `the members did not convert their data to the etcd ${minor} format`,
       where,
-      ...refusals.onlyWhenHealthy({ command: resume }),
+      ...refusalAdvice.onlyWhenHealthy({ command: resume }),
     });
 }
 
@@ -74,7 +74,7 @@ export async function enableDowngrade(
  * Enables downgrade mode if necessary. Returns a message for each member that has not yet converted its data to the
  * older format.
  */
-async function convert({ observe, credentials }: Maintenance, minor: string): Promise<string[]> {
+async function convert({ observe, credentials }: MaintenanceContext, minor: string): Promise<string[]> {
   const state = await observe();
   const [endpoint] = capableEndpoints(state);
   // If a member already runs the older version, the cluster version has been lowered and there is no need to enable
@@ -108,7 +108,7 @@ async function withClient<T>(
   credentials: AdminCredentials,
   act: (member: DowngradeClient) => Promise<T>,
 ): Promise<T> {
-  const member = etcdNetwork.connectDowngrade({ endpoint, ...credentials, deadlineMs }, openGrpc);
+  const member = etcdNetwork.connectDowngrade({ endpoint, ...credentials, deadlineMs }, openGrpcClient);
   try {
     return await act(member);
   } finally {

@@ -12,35 +12,35 @@ import {
 } from '@etcd-agent/etcd';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { agentLevels } from '../../../cluster/agents/ask-agents.js';
-import { installedEtcds } from '../../../cluster/agents/etcd-versions.js';
-import { requireAgents } from '../../../cluster/agents/plan/require-agents.js';
-import { withAccess } from '../../../cluster/auth/with-access.js';
-import { combineNodeFailures, type Reached, runOnAllAgents } from '../../../cluster/link/connect.js';
+import { agentFeatureLevels } from '../../../cluster/agents/ask-agents.js';
+import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
+import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import { withAuthClient } from '../../../cluster/auth/with-access.js';
+import { type AgentConnections, combineNodeFailures, runOnAllAgents } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
-import { type Maintenance, openMaintenance } from '../../../cluster/record/open-maintenance.js';
+import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { saveSnapshot } from '../../backup/snapshots/save-snapshot.js';
-import { backendOf } from '../../backup/snapshots/snapshot-file.js';
+import { readSnapshotBackend } from '../../backup/snapshots/snapshot-file.js';
 import { stageEtcdOnNodes } from '../../install-etcd/install-on-nodes.js';
-import type { Scope } from '../../runner/change.js';
+import type { ResourceScope } from '../../runner/change.js';
 import { downgradeTarget } from './downgrade.js';
 import {
-  crosses,
-  type MemberFacts,
+  crossesVersion,
+  type MemberUpgradeFacts,
   type StoredMembers,
-  type Target,
   type UpgradeFacts,
+  type UpgradeTarget,
 } from './plan/facts.js';
 
-export interface ObservedUpgrade extends UpgradeFacts {
-  readonly maintenance: Maintenance;
-  readonly reached: Reached;
+export interface UpgradeObservation extends UpgradeFacts {
+  readonly maintenance: MaintenanceContext;
+  readonly reached: AgentConnections;
 }
 
 /**
@@ -49,33 +49,33 @@ export interface ObservedUpgrade extends UpgradeFacts {
  */
 export async function observeUpgrade(
   context: CommandContext,
-  scope: Scope,
+  scope: ResourceScope,
   snapshot: string | undefined,
-  known: Target | undefined,
-): Promise<ObservedUpgrade> {
-  const maintenance = await openMaintenance(context.stateDir);
-  const reached = await scope.agents(maintenance.cluster, maintenance.nodeAddresses);
-  return readUpgradeFacts(context, { maintenance, reached }, snapshot, known);
+  known: UpgradeTarget | undefined,
+): Promise<UpgradeObservation> {
+  const maintenance = await openMaintenanceContext(context.stateDir);
+  const connections = await scope.agents(maintenance.cluster, maintenance.nodeAddresses);
+  return readUpgradeFacts(context, { maintenance, reached: connections }, snapshot, known);
 }
 
 /** Like `observeUpgrade`, but uses the given topology and agent connections. */
 export async function readUpgradeFacts(
   context: CommandContext,
-  { maintenance, reached }: Pick<ObservedUpgrade, 'maintenance' | 'reached'>,
+  { maintenance, reached }: Pick<UpgradeObservation, 'maintenance' | 'reached'>,
   snapshot: string | undefined,
-  known: Target | undefined,
-): Promise<ObservedUpgrade> {
+  known: UpgradeTarget | undefined,
+): Promise<UpgradeObservation> {
   const { cluster, record, credentials } = maintenance;
   if (reached.failures.length > 0) throw combineNodeFailures(reached.failures);
-  const levels = await agentLevels(reached);
+  const levels = await agentFeatureLevels(reached);
   // Older agents do not support the requests below.
-  requireAgents(levels, 2, 'an upgrade');
+  requireAgentFeatureLevel(levels, 2, 'an upgrade');
   const target = await findTarget(context, maintenance, reached, known);
-  const { state, members } = await readMembers({ maintenance, reached, target });
+  const { state, members } = await readUpgradeMembers({ maintenance, reached, target });
   const needsAuth =
     state.members.some(({ healthy }) => healthy) &&
     (divergesWithAuth(target.version) ||
-      members.every(({ running }) => crosses(running, target.version, '3.5.0')));
+      members.every(({ running }) => crossesVersion(running, target.version, '3.5.0')));
   return {
     maintenance,
     reached,
@@ -86,7 +86,7 @@ export async function readUpgradeFacts(
     options: cluster.topology.etcd.options ?? {},
     archivesLog: cluster.topology.snapshots?.continuous === true,
     quotaBytes: effectiveQuota(cluster.topology.etcd),
-    authEnabled: needsAuth ? await withAccess(maintenance, (access) => access.isOn()) : undefined,
+    authEnabled: needsAuth ? await withAuthClient(maintenance, (access) => access.isOn()) : undefined,
     downgradeTarget: await downgradeTarget(state, credentials),
     recorded: record.etcdVersion,
     hasUndeliveredSpec: reached.links.some(({ hello }) => hello.generation < record.generation),
@@ -95,11 +95,11 @@ export async function readUpgradeFacts(
   };
 }
 
-export async function readMembers({
+export async function readUpgradeMembers({
   maintenance,
   reached,
   target,
-}: Pick<ObservedUpgrade, 'maintenance' | 'reached' | 'target'>): Promise<
+}: Pick<UpgradeObservation, 'maintenance' | 'reached' | 'target'>): Promise<
   Pick<UpgradeFacts, 'state' | 'members'>
 > {
   const state = await maintenance.observe();
@@ -116,33 +116,33 @@ export async function readMembers({
  */
 async function findTarget(
   { progress }: CommandContext,
-  { cluster }: Maintenance,
-  reached: Reached,
-  known: Target | undefined,
-): Promise<Target> {
+  { cluster }: MaintenanceContext,
+  connections: AgentConnections,
+  known: UpgradeTarget | undefined,
+): Promise<UpgradeTarget> {
   const { install } = cluster.topology.etcd;
   if (install?.from === 'file') {
     if (known?.sha256 === install.sha256) return known;
     const text = await progress.phase('Upload etcd to the hosts', (report) =>
-      stageEtcdOnNodes(cluster.state, reached.links, install.sha256, report),
+      stageEtcdOnNodes(cluster.state, connections.links, install.sha256, report),
     );
     return { version: parseEtcdVersion(text)!, sha256: install.sha256 };
   }
-  const installed = await installedEtcds(reached);
+  const installed = await installedEtcdVersions(connections);
   const [version, ...others] = installed.values();
   if (
     version !== undefined &&
-    installed.size === reached.links.length &&
+    installed.size === connections.links.length &&
     others.every((each) => compareVersions(each, version) === 0)
   )
     return { version, sha256: undefined };
   throw new Failure({
     exit: 'refused',
     what: 'the hosts have different versions of etcd',
-    where: reached.links.map(
+    where: connections.links.map(
       ({ nodeAddress: { name } }) => `${name} has ${installed.get(name)?.text ?? 'none'}`,
     ),
-    ...refusals.etcdVersionsDiffer(),
+    ...refusalAdvice.etcdVersionsDiffer(),
   });
 }
 
@@ -151,7 +151,7 @@ async function readMember(
   member: MemberState,
   to: EtcdVersion,
   credentials: AdminCredentials,
-): Promise<MemberFacts> {
+): Promise<MemberUpgradeFacts> {
   const { node, endpoint, answers } = member;
   const isDown = !answers && (await isDownWithData(link));
   const [disk, { etcd, installed }] = await Promise.all([
@@ -163,7 +163,7 @@ async function readMember(
     throw new Failure({
       exit: 'refused',
       what: `cannot determine the etcd version of ${node}`,
-      ...refusals.memberUnhealthy({ node }),
+      ...refusalAdvice.memberUnhealthy({ node }),
     });
   const served = answers ? await servedV2Keys(endpoint, running, credentials) : undefined;
   return {
@@ -173,7 +173,7 @@ async function readMember(
     isDown,
     fileBytes: member.fileBytes ?? 0,
     freeBytes: disk?.freeBytes ?? 0,
-    storedMembers: crosses(running, to, '3.6.0')
+    storedMembers: crossesVersion(running, to, '3.6.0')
       ? await storedMembers(link, endpoint, credentials)
       : { kind: 'unknown', why: 'not requested' },
     v2Keys: served ?? disk?.v2Keys ?? null,
@@ -226,7 +226,7 @@ async function fromSnapshot(node: string, endpoint: string, credentials: AdminCr
       nameOf: () => 'db',
       onProgress: () => {},
     });
-    return await backendOf(file);
+    return await readSnapshotBackend(file);
   } finally {
     await rm(directory, { recursive: true, force: true });
   }

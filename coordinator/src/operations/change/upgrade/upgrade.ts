@@ -6,25 +6,25 @@
 import { minorOf } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../../base/context.js';
 import { refuseSharedPort } from '../../../cluster/agents/plan/versions.js';
-import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
-import { publish, publishToAll } from '../../../cluster/specs/publish-specs.js';
+import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import { publishSpecs, publishSpecsToAll } from '../../../cluster/specs/publish-specs.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import {
-  snapshotTarget,
+  resolveSnapshotDestination,
   type TakeSnapshotRequest,
   takeSnapshot,
   verifyTakenSnapshot,
 } from '../../backup/snapshots/take-snapshot.js';
-import { rehearse } from '../../rehearsal/rehearse.js';
-import { outageText } from '../../rolling/plan/check-restarts.js';
+import { rehearseTopology } from '../../rehearsal/rehearse.js';
+import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
 import { type Canary, restartMembers } from '../../rolling/restart-members.js';
-import type { Change, Steps } from '../../runner/change.js';
+import type { AuditedSteps, Change } from '../../runner/change.js';
 import { disableDowngrade, enableDowngrade } from './downgrade.js';
-import { type ObservedUpgrade, observeUpgrade, readMembers } from './observe.js';
-import type { Target } from './plan/facts.js';
-import { checkGates } from './plan/gates.js';
-import { describeStep, planUpgrade, type UpgradePlan, type UpgradeStep } from './plan/plan-upgrade.js';
-import { shortenLogs } from './shorten-logs.js';
+import { observeUpgrade, readUpgradeMembers, type UpgradeObservation } from './observe.js';
+import type { UpgradeTarget } from './plan/facts.js';
+import { checkUpgradePreconditions } from './plan/gates.js';
+import { describeUpgradeStep, planUpgrade, type UpgradePlan, type UpgradeStep } from './plan/plan-upgrade.js';
+import { shortenRaftLogs } from './shorten-logs.js';
 
 export interface UpgradeRequest {
   readonly canary: Canary | undefined;
@@ -36,8 +36,8 @@ export interface UpgradeRequest {
 export function upgradeChange(
   context: CommandContext,
   request: UpgradeRequest,
-): Change<ObservedUpgrade, UpgradePlan, void> {
-  let known: Target | undefined;
+): Change<UpgradeObservation, UpgradePlan, void> {
+  let known: UpgradeTarget | undefined;
   return {
     action: loggedActions.upgrade,
     interruptsMembers: true,
@@ -56,10 +56,10 @@ export function upgradeChange(
     },
     outline({ members, steps }, { maintenance: { cluster, nodeAddresses }, target }) {
       const nodes = members.map(({ node }) => node);
-      const question = `${outageText(nodeAddresses)}Restart ${nodes.join(', ')} in cluster ${cluster.topology.name} with etcd ${target.version.text}?`;
+      const question = `${downtimeWarning(nodeAddresses)}Restart ${nodes.join(', ')} in cluster ${cluster.topology.name} with etcd ${target.version.text}?`;
       return {
         nodes,
-        steps: steps.map((step) => describeStep(step, target)),
+        steps: steps.map((step) => describeUpgradeStep(step, target)),
         confirmation: nodes.length === 0 ? undefined : { question },
         before: Object.fromEntries(members.map(({ node, running }) => [node, running.text])),
         resume: request.resume,
@@ -67,10 +67,11 @@ export function upgradeChange(
     },
     async rehearse({ members, steps, warnings }, { maintenance: { cluster }, reached, target }) {
       if (members.length === 0) return [];
-      if (steps.some(({ kind }) => kind === 'snapshot')) await snapshotTarget(cluster, request.snapshot);
+      if (steps.some(({ kind }) => kind === 'snapshot'))
+        await resolveSnapshotDestination(cluster, request.snapshot);
       const nodes = members.map(({ node }) => node);
-      const rehearsed = await rehearse(context, {
-        reached,
+      const rehearsed = await rehearseTopology(context, {
+        connections: reached,
         topology: cluster.topology,
         nodes,
         program: target.sha256,
@@ -91,16 +92,16 @@ export function upgradeChange(
 async function executeStep(
   context: CommandContext,
   { snapshot, resume }: UpgradeRequest,
-  observed: ObservedUpgrade,
-  operation: Steps,
+  observed: UpgradeObservation,
+  operation: AuditedSteps,
   step: UpgradeStep,
 ): Promise<unknown> {
   const { progress } = context;
   const { reached, target, members } = observed;
   // Reload the cluster record, because earlier steps may have updated it.
-  const maintenance = await openMaintenance(context.stateDir);
+  const maintenance = await openMaintenanceContext(context.stateDir);
   const { cluster, record } = maintenance;
-  const audited = (act: () => Promise<unknown>) => operation.step(describeStep(step, target), act);
+  const audited = (act: () => Promise<unknown>) => operation.step(describeUpgradeStep(step, target), act);
   switch (step.kind) {
     case 'enableDowngrade': {
       const minor = minorOf(target.version);
@@ -117,23 +118,24 @@ async function executeStep(
         verifyTakenSnapshot(cluster, await takeSnapshot(cluster, snapshot, progress), progress),
       );
     case 'shortenLogs':
-      await shortenLogs(context, { maintenance, reached, operation, resume });
-      return checkGates({ ...observed, ...(await readMembers(observed)) });
+      await shortenRaftLogs(context, { maintenance, connections: reached, operation, resume });
+      return checkUpgradePreconditions({ ...observed, ...(await readUpgradeMembers(observed)) });
     case 'record':
-      return audited(() => publish(cluster, record, reached));
+      return audited(() => publishSpecs(cluster, record, reached));
     case 'start':
     case 'restart': {
-      await operation.step('update the agents', () => publishToAll(cluster, record, reached));
-      const former = new Map(members.map(({ node, program }) => [node, program]));
+      await operation.step('update the agents', () => publishSpecsToAll(cluster, record, reached));
+      const previousBinaries = new Map(members.map(({ node, program }) => [node, program]));
       return restartMembers(context, {
         maintenance,
-        reached,
+        connections: reached,
         operation,
         nodes: step.nodes,
         repairs: step.kind === 'start' ? step.nodes : [],
         canary: step.canary,
         resume: () => resume,
-        program: target.sha256 === undefined ? undefined : { sha256: target.sha256, former },
+        program:
+          target.sha256 === undefined ? undefined : { sha256: target.sha256, former: previousBinaries },
       });
     }
   }

@@ -2,18 +2,18 @@
  * Lists the dangerous actions in each operation's plan. A stage runs only if the effects of its own plan are a subset of
  * the confirmed ones, so the strings must not contain volatile values.
  */
-import { changeLine } from '../../../store/topology/changes/differences.js';
+import { formatDifference } from '../../../store/topology/changes/differences.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { ApplyPlan } from '../../change/apply/plan/apply-facts.js';
-import type { Target } from '../../change/upgrade/plan/facts.js';
+import type { UpgradeTarget } from '../../change/upgrade/plan/facts.js';
 import type { UpgradePlan } from '../../change/upgrade/plan/plan-upgrade.js';
-import type { InstallStep } from '../../setup/install-agent/plan/plan.js';
+import type { AgentInstallStep } from '../../setup/install-agent/plan/plan.js';
 import type { HostProbe } from '../../setup/install-agent/plan/probe.js';
 
 const each = (verb: string, nodes: readonly string[]) => nodes.map((node) => `${verb} ${node}`);
 
-export function applyEffects(plan: ApplyPlan): string[] {
-  const changes = plan.changes.map(changeLine);
+export function describeApplyEffects(plan: ApplyPlan): string[] {
+  const changes = plan.changes.map(formatDifference);
   if (plan.kind !== 'live') return [...changes, `${plan.kind} the topology`];
   return [
     ...changes,
@@ -25,7 +25,11 @@ export function applyEffects(plan: ApplyPlan): string[] {
   ];
 }
 
-export function installEffects(node: string, { status }: HostProbe, steps: readonly InstallStep[]): string[] {
+export function describeInstallEffects(
+  node: string,
+  { status }: HostProbe,
+  steps: readonly AgentInstallStep[],
+): string[] {
   const identity = status.kind === 'known' ? status.identity : undefined;
   return steps.flatMap((step) => {
     if (step.kind === 'install') return [`install etcd-agent ${step.file.version} on ${node}`];
@@ -34,7 +38,10 @@ export function installEffects(node: string, { status }: HostProbe, steps: reado
   });
 }
 
-export function upgradeEffects({ members, steps }: UpgradePlan, { version }: Target): string[] {
+export function describeUpgradeEffects(
+  { members, steps }: UpgradePlan,
+  { version }: UpgradeTarget,
+): string[] {
   return [
     ...members.map(({ node, running }) => `switch ${node} from etcd ${running.text} to ${version.text}`),
     ...(steps.some(({ kind }) => kind === 'enableDowngrade') ? ['convert the data for a downgrade'] : []),
@@ -42,7 +49,7 @@ export function upgradeEffects({ members, steps }: UpgradePlan, { version }: Tar
   ];
 }
 
-export function bootstrapEffects(
+export function describeBootstrapEffects(
   nodes: readonly NodeAddress[],
   { leaving, isReset }: { readonly leaving: readonly string[]; readonly isReset: boolean },
 ): string[] {

@@ -1,21 +1,21 @@
 /** Plans the one or two runs of `apply` that take a running cluster to the target topology. */
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import { withoutNodes } from '../../../cluster/record/plan/record-nodes.js';
+import { recordWithoutNodes } from '../../../cluster/record/plan/record-nodes.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { Topology } from '../../../store/topology/read.js';
 import type {
   ApplyFacts,
   ApplyPlan,
   ApplyRequest,
-  LiveFacts,
-  LivePlan,
+  LiveApplyPlan,
+  LiveClusterFacts,
 } from '../../change/apply/plan/apply-facts.js';
 import { planApply } from '../../change/apply/plan/plan-apply.js';
 import { withoutNodes as withoutMembers } from '../../rolling/plan/next-member.js';
 
 /** Returns the facts as they will be after the agents on `nodes` have been upgraded or started. */
-export function withUpdatedAgents(live: LiveFacts, nodes: readonly string[]): LiveFacts {
+export function withUpdatedAgents(live: LiveClusterFacts, nodes: readonly string[]): LiveClusterFacts {
   return {
     ...live,
     levels: new Map([...live.levels, ...nodes.map((node) => [node, Infinity] as const)]),
@@ -24,13 +24,13 @@ export function withUpdatedAgents(live: LiveFacts, nodes: readonly string[]): Li
 }
 
 /** Returns the facts as they will be after every member has switched to its installed etcd binary. */
-export function withUpgradedEtcd(live: LiveFacts): LiveFacts {
+export function withUpgradedEtcd(live: LiveClusterFacts): LiveClusterFacts {
   const agents = [...live.agents].map(([node, agent]) => [node, { ...agent, installed: undefined }] as const);
   return { ...live, agents: new Map(agents) };
 }
 
 /** Whether `apply` has work to do, apart from sending the stored topology to the agents again. */
-export function hasWork(plan: ApplyPlan, { record }: Pick<ApplyFacts, 'record'>): boolean {
+export function applyPlanHasWork(plan: ApplyPlan, { record }: Pick<ApplyFacts, 'record'>): boolean {
   if (plan.changes.length > 0) return true;
   if (plan.kind !== 'live') return false;
   if (plan.reconfigured?.length || plan.uploaders?.length || plan.notifiers?.length) return true;
@@ -42,10 +42,10 @@ export function hasWork(plan: ApplyPlan, { record }: Pick<ApplyFacts, 'record'>)
  * Plans the run of `apply` that adds the new nodes, assuming that `first` has taken the cluster to `facts.target`.
  * Throws Failure if the nodes could not join.
  */
-export function planAdditions(
+export function planNodeAdditions(
   request: ApplyRequest,
   facts: ApplyFacts,
-  first: LivePlan,
+  first: LiveApplyPlan,
   target: Topology,
 ): ApplyPlan {
   const record = facts.record!;
@@ -56,7 +56,7 @@ export function planAdditions(
   const state = withoutMembers(live.state, gone);
   const plan = planApply(request, {
     cluster: { topology: facts.target, nodeAddresses: nodeAddressesOf(facts.target) },
-    record: { ...withoutNodes(record, gone), rollout: undefined },
+    record: { ...recordWithoutNodes(record, gone), rollout: undefined },
     target,
     live: { ...live, state },
   });
@@ -67,6 +67,6 @@ export function planAdditions(
     exit: 'refused',
     what: 'nodes cannot be added while a member is down',
     where: down.map(({ node, why }) => `${node} is not healthy: ${why}`),
-    ...refusals.onlyWhenHealthy(),
+    ...refusalAdvice.onlyWhenHealthy(),
   });
 }

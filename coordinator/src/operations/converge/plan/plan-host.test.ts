@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { Failure } from '../../../base/failure.js';
-import type { DesiredState } from '../../setup/install-agent/plan/plan.js';
-import { parseProbe } from '../../setup/install-agent/plan/probe.js';
-import { planHost } from './plan-host.js';
+import type { DesiredHostState } from '../../setup/install-agent/plan/plan.js';
+import { parseHostProbe } from '../../setup/install-agent/plan/probe.js';
+import { planHostSetup } from './plan-host.js';
 
 const bare = [
   'begin 1',
@@ -26,13 +26,13 @@ const member = (clusterId: string) => [
 ];
 
 /** Returns the kinds of the planned steps, or the exit status of the refusal. With `addedBy`, returns its advice. */
-function plan(lines: readonly string[], desired: Partial<DesiredState> = {}, addedBy?: string) {
+function plan(lines: readonly string[], desired: Partial<DesiredHostState> = {}, addedBy?: string) {
   const output = [...bare, ...lines].map((line) => `probe ${line}`).join('\n');
-  const reading = parseProbe(output);
+  const reading = parseHostProbe(output);
   if (reading.kind !== 'probe') throw new Error(reading.why);
   const source = { kind: 'files', files: [file] } as const;
   try {
-    return planHost({
+    return planHostSetup({
       probe: reading.probe,
       output,
       desired: {

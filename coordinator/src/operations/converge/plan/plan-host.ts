@@ -1,16 +1,20 @@
 /** Decides whether a host can be part of the cluster, and what must be done on it over ssh. */
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
-import { type DesiredState, type InstallStep, planInstall } from '../../setup/install-agent/plan/plan.js';
+import {
+  type AgentInstallStep,
+  type DesiredHostState,
+  planAgentInstall,
+} from '../../setup/install-agent/plan/plan.js';
 import type { HostProbe } from '../../setup/install-agent/plan/probe.js';
 
 export interface HostFacts {
   readonly probe: HostProbe;
   /** The output of the inspection script, which also describes the host's etcd. */
   readonly output: string;
-  readonly desired: DesiredState;
+  readonly desired: DesiredHostState;
   readonly hasPackage: boolean;
   /** Whether the topology sets `etcd.install`. */
   readonly installsEtcd: boolean;
@@ -22,14 +26,14 @@ export interface HostFacts {
   readonly addedBy?: string | undefined;
 }
 
-export interface HostWork {
+export interface HostSetupPlan {
   readonly node: string;
   readonly probe: HostProbe;
-  readonly steps: readonly InstallStep[];
+  readonly steps: readonly AgentInstallStep[];
 }
 
 /** Returns the steps for one host. Throws Failure if the host cannot be used. */
-export function planHost(facts: HostFacts): HostWork {
+export function planHostSetup(facts: HostFacts): HostSetupPlan {
   const { probe, output, desired, hasPackage, busyPorts } = facts;
   const { node, enrolled, tokenOut } = desired;
   const { status } = probe;
@@ -47,8 +51,8 @@ export function planHost(facts: HostFacts): HostWork {
   if (identity !== undefined && !isKnown && tokenOut === undefined)
     throw refuse(
       `the host is enrolled as ${identity.node} in a cluster named ${identity.cluster} that this state directory does not manage`,
-      refusals.unknownCluster(),
-      refusals.otherState(),
+      refusalAdvice.unknownCluster(),
+      refusalAdvice.otherState(),
     );
   const runsEtcd = /^probe etcd\.active (active|activating|reloading)\b/m.test(output);
   if (!isKnown && identity === undefined && (runsEtcd || busyPorts.length > 0))
@@ -56,8 +60,8 @@ export function planHost(facts: HostFacts): HostWork {
       runsEtcd
         ? 'etcd.service is already running but does not belong to this cluster'
         : `port ${busyPorts.join(' and ')} is already in use, possibly by another etcd`,
-      refusals.unknownCluster(),
-      refusals.otherEtcdRuns({ node }),
+      refusalAdvice.unknownCluster(),
+      refusalAdvice.otherEtcdRuns({ node }),
     );
 
   // `token --replace` accepts only nodes of the stored topology, so the node must be added first.
@@ -69,28 +73,28 @@ export function planHost(facts: HostFacts): HostWork {
     tokenOut === undefined
   )
     throw refuse('the name belongs to a removed node, and the host does not have its identity', {
-      next: `give the node a new name, or add it first: ${coordinator()} apply -f ${shellWord(facts.addedBy)}\nthen: ${coordinator()} token ${node} --replace > /dev/null, then rerun this command to deliver the token`,
+      next: `give the node a new name, or add it first: ${coordinator()} apply -f ${shellQuote(facts.addedBy)}\nthen: ${coordinator()} token ${node} --replace > /dev/null, then rerun this command to deliver the token`,
     });
 
-  const plan = planInstall(probe, desired, !hasPackage);
+  const plan = planAgentInstall(probe, desired, !hasPackage);
   if (plan.kind === 'refuse') throw refuse(plan.what, plan);
   if (!hasPackage && status.kind !== 'known')
     throw refuse('etcd-agent is not installed', {
       next: 'add --package FILE with the etcd-agent .deb or .rpm, or install that package on the host first',
     });
   if (status.kind === 'absent' && /^probe etcd\.missing /m.test(output) && !facts.installsEtcd)
-    throw refuse('etcd is not installed, and the topology does not set etcd.install', refusals.noEtcd());
+    throw refuse('etcd is not installed, and the topology does not set etcd.install', refusalAdvice.noEtcd());
   if (status.kind === 'absent' && enrolled && desired.bootstrapped && tokenOut === undefined && !runsEtcd)
     throw refuse(
       'the host has no agent but is still a member of the cluster',
-      refusals.identityLost({ node }),
+      refusalAdvice.identityLost({ node }),
     );
   const isIdle = enrolled && plan.steps.every(({ kind }) => kind === 'answer');
   return { node, probe, steps: isIdle ? [] : plan.steps };
 }
 
 /** Describes the steps for one host in a single line. */
-export function describeHost({ node, probe: { installed }, steps }: HostWork): string {
+export function describeHostSetup({ node, probe: { installed }, steps }: HostSetupPlan): string {
   const before = installed.deb ?? installed.rpm;
   const actions = steps.flatMap((step) => {
     if (step.kind === 'token') return ['enrol the agent'];

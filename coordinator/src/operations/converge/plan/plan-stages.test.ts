@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import { parseTopology } from '../../../store/topology/read.js';
 import type { HostProbe } from '../../setup/install-agent/plan/probe.js';
-import { type ConvergeFacts, type PlannedApply, planStages } from './plan-stages.js';
+import { type ConvergeFacts, type PlannedApply, planConvergeStages } from './plan-stages.js';
 
 const text = '{ name: c1, nodes: [{ name: old, address: 127.0.0.1 }, { name: new, address: 127.0.0.2 }] }';
 const reading = parseTopology(text, 'c.yaml', () => '');
@@ -22,8 +22,16 @@ const everything: Partial<ConvergeFacts> = {
 
 function plan(facts: Partial<ConvergeFacts>) {
   const { topology: target } = reading;
-  const wanted = nodeAddressesOf(target);
-  return planStages({ target, wanted, lifecycle: 'running', hosts: [], joining: [], warnings: [], ...facts });
+  const desired = nodeAddressesOf(target);
+  return planConvergeStages({
+    target,
+    wanted: desired,
+    lifecycle: 'running',
+    hosts: [],
+    joining: [],
+    warnings: [],
+    ...facts,
+  });
 }
 const names = (facts: Partial<ConvergeFacts>) => plan(facts).stages.map(({ name }) => name);
 

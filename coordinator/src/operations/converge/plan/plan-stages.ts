@@ -3,27 +3,32 @@
  * features. Existing members are reconfigured and upgraded before any node is added, because members cannot restart
  * while another one is joining. New nodes therefore start with the final settings and version.
  */
-import { changeLine } from '../../../store/topology/changes/differences.js';
+import { formatDifference } from '../../../store/topology/changes/differences.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import type { Topology, TopologyReading } from '../../../store/topology/read.js';
+import type { ParsedTopology, Topology } from '../../../store/topology/read.js';
 import type { ApplyPlan, ApplyRequest } from '../../change/apply/plan/apply-facts.js';
-import { applySteps } from '../../change/apply/plan/plan-apply.js';
-import type { Target } from '../../change/upgrade/plan/facts.js';
-import { describeStep, type UpgradePlan } from '../../change/upgrade/plan/plan-upgrade.js';
-import { outageText } from '../../rolling/plan/check-restarts.js';
-import type { Stage, StagedPlan } from '../../runner/run-stages.js';
-import { applyEffects, bootstrapEffects, installEffects, upgradeEffects } from './effects.js';
-import { describeHost, type HostWork } from './plan-host.js';
+import { describeApplySteps } from '../../change/apply/plan/plan-apply.js';
+import type { UpgradeTarget } from '../../change/upgrade/plan/facts.js';
+import { describeUpgradeStep, type UpgradePlan } from '../../change/upgrade/plan/plan-upgrade.js';
+import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
+import type { ChangeStage, StagedPlan } from '../../runner/run-stages.js';
+import {
+  describeApplyEffects,
+  describeBootstrapEffects,
+  describeInstallEffects,
+  describeUpgradeEffects,
+} from './effects.js';
+import { describeHostSetup, type HostSetupPlan } from './plan-host.js';
 
 /** One run of `apply`. `reading` may be an intermediate topology that does not have the new nodes yet. */
 export interface PlannedApply {
   readonly request: ApplyRequest;
-  readonly reading: TopologyReading;
+  readonly reading: ParsedTopology;
   readonly plan: ApplyPlan;
 }
 
 export type PlannedUpgrade =
-  | { readonly kind: 'planned'; readonly plan: UpgradePlan; readonly target: Target }
+  | { readonly kind: 'planned'; readonly plan: UpgradePlan; readonly target: UpgradeTarget }
   /** A dry run does not upload the etcd file, so it may be unable to determine the version. */
   | { readonly kind: 'unknown'; readonly nodes: readonly string[]; readonly file: string };
 
@@ -32,7 +37,7 @@ export interface ConvergeFacts {
   /** The nodes in the file, except those whose member an operator has removed. */
   readonly wanted: readonly NodeAddress[];
   readonly lifecycle: 'noState' | 'initialized' | 'running';
-  readonly hosts: readonly HostWork[];
+  readonly hosts: readonly HostSetupPlan[];
   /** The recovery file to write, if a backup key must be created. */
   readonly recoveryFile?: string | undefined;
   /** The nodes that `bootstrap` must start or add. */
@@ -51,7 +56,7 @@ export interface ConvergeFacts {
   readonly warnings: readonly string[];
 }
 
-export type ConvergeStage = Stage & {
+export type ConvergeStage = ChangeStage & {
   readonly nodes: readonly string[];
   readonly steps: readonly string[];
 } & (
@@ -65,13 +70,13 @@ export interface ConvergePlan extends StagedPlan<ConvergeStage> {
   readonly warnings: readonly string[];
 }
 
-export function planStages(facts: ConvergeFacts): ConvergePlan {
+export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
   const { target, wanted, lifecycle, hosts, joining, settings, readdress, upgrade, additions } = facts;
   const all = wanted.map(({ name }) => name);
   const stages: ConvergeStage[] = [];
   const install = (name: 'update-agents' | 'install', isJoining: boolean) => {
     const work = hosts.filter(({ node, steps }) => steps.length > 0 && joining.includes(node) === isJoining);
-    if (work.length > 0) stages.push({ name, ...installStage(work) });
+    if (work.length > 0) stages.push({ name, ...buildInstallStage(work) });
   };
 
   if (lifecycle === 'noState')
@@ -89,16 +94,16 @@ export function planStages(facts: ConvergeFacts): ConvergePlan {
   install('update-agents', false);
   const upgrades = upgrade === undefined ? [] : [upgradeStage(upgrade)];
   if (facts.isUpgradeFirst === true) stages.push(...upgrades);
-  if (settings !== undefined) stages.push(applyStage('apply', settings));
+  if (settings !== undefined) stages.push(buildApplyStage('apply', settings));
   if (readdress !== undefined)
     stages.push({ name: 'readdress', nodes: all, ...readdress, effects: readdress.steps });
   if (facts.isUpgradeFirst !== true) stages.push(...upgrades);
-  if (additions !== undefined) stages.push(applyStage('add-nodes', additions));
+  if (additions !== undefined) stages.push(buildApplyStage('add-nodes', additions));
   install('install', true);
   if (joining.length > 0 || facts.resumesBootstrap === true) stages.push(bootstrapStage(facts));
 
   const restarted = stages.find(({ name, nodes }) => ['apply', 'upgrade'].includes(name) && nodes.length > 0);
-  const outage = restarted === undefined ? '' : outageText({ length: membersDuringRestarts(facts) });
+  const outage = restarted === undefined ? '' : downtimeWarning({ length: membersDuringRestarts(facts) });
   const confirmation =
     readdress === undefined || readdress.isResumed
       ? { question: `${outage}Apply this plan to ${target.name}?` }
@@ -114,22 +119,24 @@ function membersDuringRestarts({ wanted, joining, leaving = [] }: ConvergeFacts)
   return wanted.length - joining.length + leaving.length;
 }
 
-export function installStage(work: readonly HostWork[]): Pick<ConvergeStage, 'nodes' | 'steps' | 'effects'> {
+export function buildInstallStage(
+  work: readonly HostSetupPlan[],
+): Pick<ConvergeStage, 'nodes' | 'steps' | 'effects'> {
   return {
     nodes: work.map(({ node }) => node),
-    steps: work.map(describeHost),
-    effects: work.flatMap(({ node, probe, steps }) => installEffects(node, probe, steps)),
+    steps: work.map(describeHostSetup),
+    effects: work.flatMap(({ node, probe, steps }) => describeInstallEffects(node, probe, steps)),
   };
 }
 
-export function applyStage(name: 'apply' | 'add-nodes', apply: PlannedApply): ConvergeStage {
+export function buildApplyStage(name: 'apply' | 'add-nodes', apply: PlannedApply): ConvergeStage {
   const { plan, request } = apply;
   return {
     name,
     apply,
     nodes: plan.kind !== 'live' ? [] : name === 'apply' ? plan.restarts : plan.joining,
-    steps: [...plan.changes.map(changeLine), ...applySteps(plan, request)],
-    effects: applyEffects(plan),
+    steps: [...plan.changes.map(formatDifference), ...describeApplySteps(plan, request)],
+    effects: describeApplyEffects(plan),
   };
 }
 
@@ -148,9 +155,9 @@ function upgradeStage(upgrade: PlannedUpgrade): ConvergeStage {
       ...new Set(
         plan.members.map(({ running }) => `etcd version: ${running.text} -> ${target.version.text}`),
       ),
-      ...plan.steps.map((step) => describeStep(step, target)),
+      ...plan.steps.map((step) => describeUpgradeStep(step, target)),
     ],
-    effects: upgradeEffects(plan, target),
+    effects: describeUpgradeEffects(plan, target),
   };
 }
 
@@ -172,6 +179,6 @@ function bootstrapStage({ target, wanted, lifecycle, joining, leaving = [] }: Co
       'wait until every member is healthy',
       ...leaving.map((node) => `remove ${node} from the cluster and revoke its certificates (irreversible)`),
     ],
-    effects: bootstrapEffects(wanted, { leaving, isReset: false }),
+    effects: describeBootstrapEffects(wanted, { leaving, isReset: false }),
   };
 }

@@ -1,12 +1,12 @@
 /** Decides which nodes need etcd installed, by comparing the topology with each agent's report. Performs no I/O. */
 
 import type { EtcdInstallation } from '@etcd-agent/protocol';
-import { addInstallSource, refusals } from '../../../base/advice/refusals.js';
-import { applyCommand } from '../../../base/advice/route.js';
+import { addInstallSourceAdvice, refusalAdvice } from '../../../base/advice/refusals.js';
+import { suggestedApplyCommand } from '../../../base/advice/route.js';
 import type { Remedy } from '../../../base/failure.js';
 
 /** Where to install etcd from. Corresponds to `etcd.install` in the topology. */
-export type Source =
+export type EtcdInstallSource =
   | { readonly from: 'package' }
   | { readonly from: 'file'; readonly file: string; readonly sha256: string };
 
@@ -24,8 +24,14 @@ export type InstallDecision = { readonly node: string } & (
   | { readonly kind: 'refused'; readonly why: string; readonly next: string }
 );
 
-export function decideInstall(node: string, source: Source, look: EtcdInstallation): InstallDecision {
-  return source.from === 'package' ? byPackage(node, look) : byFile(node, source.sha256, look);
+export function decideEtcdInstall(
+  node: string,
+  source: EtcdInstallSource,
+  installation: EtcdInstallation,
+): InstallDecision {
+  return source.from === 'package'
+    ? byPackage(node, installation)
+    : byFile(node, source.sha256, installation);
 }
 
 /**
@@ -39,11 +45,11 @@ function byPackage(
   if (etcd.kind === 'found' && !unfinished)
     return { node, kind: 'present', why: `${etcd.path} ${etcd.version} is already installed` };
   if (etcd.kind === 'broken')
-    return { node, kind: 'refused', why: etcd.why, ...refusals.etcdBroken({ node, path: etcd.path }) };
+    return { node, kind: 'refused', why: etcd.why, ...refusalAdvice.etcdBroken({ node, path: etcd.path }) };
   if (held !== null) return { node, kind: 'held', why: held };
-  if (directory === null) return ownEtcd(node, etcd.path);
+  if (directory === null) return customBinaryRefusal(node, etcd.path);
   if (choice.kind === 'unavailable')
-    return { node, kind: 'refused', why: choice.why, ...etcdNotByPackageAdvice() };
+    return { node, kind: 'refused', why: choice.why, ...installEtcdFromFileAdvice() };
   return { node, kind: 'package', manager: choice.manager, packages: choice.packages };
 }
 
@@ -56,7 +62,7 @@ function byFile(
   if (installed?.sha256 === sha256 && etcd.kind === 'found')
     return { node, kind: 'present', why: `${etcd.path} ${etcd.version} was installed from this file` };
   if (held !== null) return { node, kind: 'held', why: held };
-  if (directory === null) return ownEtcd(node, etcd.path);
+  if (directory === null) return customBinaryRefusal(node, etcd.path);
   return {
     node,
     kind: 'send',
@@ -66,7 +72,7 @@ function byFile(
 }
 
 /** Refuses a node whose agent.yaml names an etcd binary. */
-export function ownEtcd(node: string, path: string): InstallDecision {
+export function customBinaryRefusal(node: string, path: string): InstallDecision {
   return {
     node,
     kind: 'refused',
@@ -80,7 +86,7 @@ export function needsEtcdInstall(decision: InstallDecision): boolean {
 }
 
 /** Formats a node's planned installation action for table output. */
-export function describeDecision(decision: InstallDecision): string {
+export function describeInstallDecision(decision: InstallDecision): string {
   switch (decision.kind) {
     case 'present':
     case 'refused':
@@ -96,14 +102,14 @@ export function describeDecision(decision: InstallDecision): string {
   }
 }
 
-export function etcdNotByPackageAdvice(): Remedy {
-  return { next: addInstallSource('{ from: file, file: F, sha256: HEX }') };
+export function installEtcdFromFileAdvice(): Remedy {
+  return { next: addInstallSourceAdvice('{ from: file, file: F, sha256: HEX }') };
 }
 
 export type ArchitectureRefusal = Extract<InstallDecision, { kind: 'refused' }>;
 
 /** Decides which hosts cannot run an etcd binary. Architectures use Node's names, such as `x64` and `arm64`. */
-export function planArchitecture(
+export function findArchitectureMismatches(
   builtFor: string,
   hosts: readonly { readonly node: string; readonly architecture: string }[],
 ): ArchitectureRefusal[] {
@@ -117,10 +123,10 @@ export function planArchitecture(
       why: `the file in etcd.install is built for ${releaseName(builtFor)}, but the host is ${releaseName(architecture)}`,
       ...(isMixed
         ? {
-            next: `one file cannot serve hosts of different architectures: set etcd.install to { from: package }, or remove it and install the same etcd version on each host, then ${applyCommand()}`,
+            next: `one file cannot serve hosts of different architectures: set etcd.install to { from: package }, or remove it and install the same etcd version on each host, then ${suggestedApplyCommand()}`,
           }
         : {
-            next: `set etcd.install in your topology file to the linux-${releaseName(architecture)} release of etcd, then ${applyCommand()}; if other nodes have a different architecture, use { from: package } instead`,
+            next: `set etcd.install in your topology file to the linux-${releaseName(architecture)} release of etcd, then ${suggestedApplyCommand()}; if other nodes have a different architecture, use { from: package } instead`,
           }),
     }));
 }

@@ -3,12 +3,12 @@
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { StateBackup } from '../../backup/bucket/download-state.js';
-import { bootstrapEffects } from '../../converge/plan/effects.js';
-import type { HostWork } from '../../converge/plan/plan-host.js';
-import { applyStage, installStage, type PlannedApply } from '../../converge/plan/plan-stages.js';
+import { describeBootstrapEffects } from '../../converge/plan/effects.js';
+import type { HostSetupPlan } from '../../converge/plan/plan-host.js';
+import { buildApplyStage, buildInstallStage, type PlannedApply } from '../../converge/plan/plan-stages.js';
 import type { VerifiedEtcdFile } from '../../install-etcd/etcd-file.js';
-import type { Stage, StagedPlan } from '../../runner/run-stages.js';
-import type { Target } from '../../setup/install-agent/context.js';
+import type { ChangeStage, StagedPlan } from '../../runner/run-stages.js';
+import type { InstallTarget } from '../../setup/install-agent/context.js';
 
 /** The `recoveryPoint` field in JSON output. */
 export interface RecoveryPoint {
@@ -21,14 +21,14 @@ export interface RecoveryPoint {
 }
 
 /** A file that the topology names, and that was lost with the previous coordinator host. */
-export interface ReplacedFile {
+export interface ReplacementFile {
   readonly path: string;
   readonly description: string;
   /** A function, so that serializing the plan cannot disclose a secret. */
   text(): string;
 }
 
-export interface LostFacts {
+export interface LostClusterFacts {
   readonly kind: 'lost';
   readonly cluster: string;
   /** Undefined if the state directory exists. */
@@ -36,28 +36,30 @@ export interface LostFacts {
   /** Undefined if the previous hosts are already forgotten. */
   readonly forget: { readonly clusterId: string; readonly steps: readonly string[] } | undefined;
   readonly apply: PlannedApply | undefined;
-  readonly files: readonly ReplacedFile[];
+  readonly files: readonly ReplacementFile[];
   /** Undefined unless the state directory lacks the etcd archive. */
   readonly etcdFile: VerifiedEtcdFile | undefined;
-  readonly targets: readonly Target[];
-  readonly hosts: readonly HostWork[];
+  readonly targets: readonly InstallTarget[];
+  readonly hosts: readonly HostSetupPlan[];
   readonly point: RecoveryPoint;
   readonly warnings: readonly string[];
   /** The in-memory cluster for which `point` was resolved. */
   readonly preview: Cluster;
 }
 
-export type RebuildFacts = LostFacts | { readonly kind: 'restoring' | 'rebuilt'; readonly cluster: string };
+export type RebuildFacts =
+  | LostClusterFacts
+  | { readonly kind: 'restoring' | 'rebuilt'; readonly cluster: string };
 
-export type RebuildStage = Stage & {
+export type RebuildStage = ChangeStage & {
   readonly nodes: readonly string[];
   readonly steps: readonly string[];
 } & (
     | { readonly name: 'import-state'; readonly backup: StateBackup }
     | { readonly name: 'apply'; readonly apply: PlannedApply }
-    | ({ readonly name: 'copy-files' } & Pick<LostFacts, 'files' | 'etcdFile'>)
-    | { readonly name: 'install'; readonly targets: readonly Target[] }
-    | ({ readonly name: 'restore' } & Pick<LostFacts, 'point' | 'preview'>)
+    | ({ readonly name: 'copy-files' } & Pick<LostClusterFacts, 'files' | 'etcdFile'>)
+    | { readonly name: 'install'; readonly targets: readonly InstallTarget[] }
+    | ({ readonly name: 'restore' } & Pick<LostClusterFacts, 'point' | 'preview'>)
     | { readonly name: 'forget-hosts' | 'bootstrap' | 'resume-restore' }
   );
 
@@ -84,21 +86,21 @@ export function planRebuild(facts: RebuildFacts, { exact }: { readonly exact: bo
   return { cluster, confirmation, stages, point: undefined, warnings: [] };
 }
 
-export function forgetEffect(clusterId: string): string {
+export function describeForgetHostsEffect(clusterId: string): string {
   return `forget the hosts of cluster ${clusterId}`;
 }
 
-function coordinatorStages({ backup, forget, apply, files, etcdFile }: LostFacts): RebuildStage[] {
+function coordinatorStages({ backup, forget, apply, files, etcdFile }: LostClusterFacts): RebuildStage[] {
   const stages: RebuildStage[] = [];
   if (backup !== undefined) {
     const steps = [`create the state directory from ${backup.name}`];
     stages.push({ name: 'import-state', backup, nodes: [], steps, effects: [] });
   }
   if (forget !== undefined) {
-    const effects = [forgetEffect(forget.clusterId)];
+    const effects = [describeForgetHostsEffect(forget.clusterId)];
     stages.push({ name: 'forget-hosts', nodes: [], steps: forget.steps, effects });
   }
-  if (apply !== undefined) stages.push({ ...applyStage('apply', apply), name: 'apply', apply });
+  if (apply !== undefined) stages.push({ ...buildApplyStage('apply', apply), name: 'apply', apply });
   const steps = [
     ...files.map(({ path, description }) => `create ${path} from ${description}`),
     ...(etcdFile === undefined ? [] : [`store ${etcdFile.path} in the state directory`]),
@@ -107,17 +109,17 @@ function coordinatorStages({ backup, forget, apply, files, etcdFile }: LostFacts
   return stages;
 }
 
-function hostStages({ targets, hosts, point, preview }: LostFacts, exact: boolean): RebuildStage[] {
+function hostStages({ targets, hosts, point, preview }: LostClusterFacts, exact: boolean): RebuildStage[] {
   const addresses = targets.map(({ nodeAddress }) => nodeAddress);
   const nodes = addresses.map(({ name }) => name);
   const work = hosts.filter(({ steps }) => steps.length > 0);
   return [
-    ...(work.length === 0 ? [] : [{ ...installStage(work), name: 'install', targets } as const]),
+    ...(work.length === 0 ? [] : [{ ...buildInstallStage(work), name: 'install', targets } as const]),
     {
       name: 'bootstrap',
       nodes,
       steps: ['check and configure the hosts, and issue their certificates, without starting etcd'],
-      effects: bootstrapEffects(addresses, { leaving: [], isReset: false }),
+      effects: describeBootstrapEffects(addresses, { leaving: [], isReset: false }),
     },
     {
       name: 'restore',

@@ -2,56 +2,56 @@
  * Verifies the cluster after a restore is completed or undone. Checks that every member accepts a test write, that the
  * membership and IDs match the stored cluster record, and that all members have the same keys.
  */
-import { coordinator, storedCommand } from '../../../base/advice/coordinator.js';
+import { coordinator, formatStoredCommand } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
-import type { PhaseReport } from '../../../base/progress.js';
+import type { PhaseReporter } from '../../../base/progress.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { endpointsOf, Members } from '../../../cluster/members/members.js';
-import { isKnown } from '../../../cluster/members/plan/hash-differences.js';
+import { MemberClients, memberEndpoints } from '../../../cluster/members/members.js';
+import { isHashKnown } from '../../../cluster/members/plan/hash-differences.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import { type VerifyOptions, verify } from '../../verify/verify-cluster.js';
+import { type VerifyClusterOptions, verifyCluster } from '../../verify/verify-cluster.js';
 import { disarmStaleAlarms } from './stale-alarms.js';
 
 const policy = { attemptsMax: 40, intervalMs: 250, unavailable: 'retry' } as const;
 
-export interface MemberCheck {
+export interface MemberCheckOptions {
   readonly cluster: Cluster;
   readonly links: readonly NodeLink[];
   readonly record: ClusterRecord;
   readonly timeoutMs: number;
-  readonly report: PhaseReport;
+  readonly report: PhaseReporter;
   /** How many of the restored members may be unhealthy when the timeout expires. */
   readonly unhealthyMax: number;
 }
 
-export async function checkMembers({
+export async function checkRestoredMembers({
   cluster,
   links,
   record,
   timeoutMs,
   report,
   unhealthyMax,
-}: MemberCheck): Promise<ClusterView> {
+}: MemberCheckOptions): Promise<ClusterView> {
   const credentials = await readAdminCredentials(cluster.state);
   const nodeAddresses = links.map(({ nodeAddress }) => nodeAddress);
   const { underWay } = record;
-  const again =
-    underWay === undefined ? `${coordinator()} restore --resume` : storedCommand(underWay.command);
-  const options: Omit<VerifyOptions, 'record'> = {
+  const resumeCommand =
+    underWay === undefined ? `${coordinator()} restore --resume` : formatStoredCommand(underWay.command);
+  const options: Omit<VerifyClusterOptions, 'record'> = {
     nodeAddresses,
     links,
     credentials,
     timeoutMs,
     report,
-    again,
-    underAlarm: true,
+    again: resumeCommand,
+    toleratesAlarm: true,
   };
   // When undoing a restore, require only a quorum of members to be healthy, because some may have been damaged before
   // the restore. The agents resume repairing those members after the undo.
-  if (underWay?.kind !== 'restore') return verify({ ...options, record, anyMembers: true });
+  if (underWay?.kind !== 'restore') return verifyCluster({ ...options, record, anyMembers: true });
   const members = expected(record, underWay.nodes);
   const alarms = await disarmStaleAlarms(
     nodeAddresses.map(({ clientURL }) => clientURL),
@@ -59,14 +59,14 @@ export async function checkMembers({
     members.members.map(({ memberId }) => memberId),
   );
   for (const { type } of alarms) report.note(`disarmed a stale ${type} alarm from a previous member`);
-  const seen = await verify({ ...options, record: members, unhealthyMax });
+  const observation = await verifyCluster({ ...options, record: members, unhealthyMax });
   report.note('comparing the keys of all members');
   // A member without quorum cannot confirm that it is up to date. Its agent compares the hashes once it has recovered.
   const compared = nodeAddresses.filter(
-    (_, at) => unhealthyMax === 0 || seen.endpoints[at]!.health.kind === 'healthy',
+    (_, at) => unhealthyMax === 0 || observation.endpoints[at]!.health.kind === 'healthy',
   );
-  await requireEqualKeys(new Members(endpointsOf(compared), credentials));
-  return seen;
+  await requireEqualKeys(new MemberClients(memberEndpoints(compared), credentials));
+  return observation;
 }
 
 /**
@@ -78,17 +78,17 @@ function expected(record: ClusterRecord, nodes: readonly string[]): ClusterRecor
   return { ...first, unwanted: [], members: record.members.filter(({ name }) => nodes.includes(name)) };
 }
 
-async function requireEqualKeys(members: Members): Promise<void> {
+async function requireEqualKeys(members: MemberClients): Promise<void> {
   const mismatch = await members.findMismatch(policy);
   if (mismatch === undefined) return;
   // An error such as a rejected login says nothing about the data.
-  for (const each of mismatch) if (!isKnown(each) && !each.error.retryable) throw each.error;
+  for (const each of mismatch) if (!isHashKnown(each) && !each.error.retryable) throw each.error;
   throw new Failure({
     exit: 'failed',
     what: 'the members do not have the same keys',
     where: mismatch.map(
       (each) =>
-        `${each.node}: ${isKnown(each) ? `${each.hash} (compacted at ${each.compactRevision})` : 'unknown'}`,
+        `${each.node}: ${isHashKnown(each) ? `${each.hash} (compacted at ${each.compactRevision})` : 'unknown'}`,
     ),
     cause: "a disk fault or the restore corrupted one member's data",
     next: `${coordinator()} restore undo`,

@@ -1,16 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { Failure } from '../../../base/failure.js';
-import { isOnNewHosts, recordFileBefore } from '../../../cluster/record/cluster-record.js';
+import { isOnNewHosts, recordBackupFileName } from '../../../cluster/record/cluster-record.js';
 import { bootstrappedTestCluster } from '../../../testing/fake-agents.js';
-import { type OperationContext, restoreCommand, runOperation } from './run-operation.js';
+import { type ClusterOperationContext, resumeRestoreCommand, runClusterOperation } from './run-operation.js';
 
 test('a restore counts as being on new hosts, with no previous data, only if the cluster that it replaces never finished bootstrap', async () => {
   const { cluster, record } = await bootstrappedTestCluster();
   const ordinary = randomUUID();
   const afterRebuild = randomUUID();
-  await cluster.state.writeJson(record, recordFileBefore(ordinary));
-  await cluster.state.writeJson({ ...record, completedAt: undefined }, recordFileBefore(afterRebuild));
+  await cluster.state.writeJson(record, recordBackupFileName(ordinary));
+  await cluster.state.writeJson({ ...record, completedAt: undefined }, recordBackupFileName(afterRebuild));
   expect(await isOnNewHosts(cluster.state, ordinary)).toBe(false);
   expect(await isOnNewHosts(cluster.state, afterRebuild)).toBe(true);
   expect(await isOnNewHosts(cluster.state, randomUUID())).toBe(false);
@@ -23,15 +23,15 @@ test.each([true, false])(
     const id = randomUUID();
     await cluster.state.writeJson(
       isRebuilt ? { ...record, completedAt: undefined } : record,
-      recordFileBefore(id),
+      recordBackupFileName(id),
     );
     const failure = new Failure({ exit: 'unreachable', what: 'down' });
     const failures = cluster.nodeAddresses.map((nodeAddress) => ({ nodeAddress, failure }));
     const nodes = cluster.nodeAddresses.map(({ name }) => name);
     const snapshot = { sha256: '0'.repeat(64), bytes: 1, bumpRevision: 0 };
-    const context = { cluster, reached: { links: [], failures } } as unknown as OperationContext;
-    const underWay = { kind: 'restore', id, command: restoreCommand, nodes, snapshot } as const;
-    const { parts } = (await runOperation(context, { ...record, underWay }).catch(
+    const context = { cluster, reached: { links: [], failures } } as unknown as ClusterOperationContext;
+    const underWay = { kind: 'restore', id, command: resumeRestoreCommand, nodes, snapshot } as const;
+    const { parts } = (await runClusterOperation(context, { ...record, underWay }).catch(
       (error: unknown) => error,
     )) as Failure;
     expect(parts.next).toContain('restore --resume');

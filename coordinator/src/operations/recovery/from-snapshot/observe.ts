@@ -1,27 +1,27 @@
 /** Collects each member's revision and data directory state, which are needed to plan or undo a restore. */
 
-import { type EtcdAdmin, EtcdError, type EtcdVersion, featuresOf, hashAt } from '@etcd-agent/etcd';
+import { type EtcdAdmin, EtcdError, type EtcdVersion, featuresOf, hashAtRevision } from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
-import { loadMsPerByte } from '@etcd-agent/protocol';
+import { dbLoadMsPerByte } from '@etcd-agent/protocol';
 import type { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
-import { askAgents } from '../../../cluster/agents/ask-agents.js';
-import type { Reached } from '../../../cluster/link/connect.js';
-import { nodeFailure, SlowAgent } from '../../../cluster/link/dial-error.js';
+import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
+import { SlowAgentFailure, toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
-import { viewCluster } from '../../../cluster/members/probe-members.js';
+import { probeCluster } from '../../../cluster/members/probe-members.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import { isFromCluster } from '../../backup/snapshots/snapshot-file.js';
-import type { NodeFacts, RestoreFacts, RestorePlan } from './plan/plan-restore.js';
-import type { UndoNode } from './plan/plan-undo.js';
-import { type Revisions, revisionsNow } from './plan/revisions.js';
-import type { RestorableFile } from './restorable-file.js';
+import { isSnapshotFromCluster } from '../../backup/snapshots/snapshot-file.js';
+import type { RestoreFacts, RestoreNodeFacts, RestorePlan } from './plan/plan-restore.js';
+import type { RestoreUndoNode } from './plan/plan-undo.js';
+import { currentRevisionHistory, type RevisionHistory } from './plan/revisions.js';
+import type { RestorableSnapshot } from './restorable-file.js';
 
 /** Timeout for etcd status requests. It is short so that a hung member does not delay planning. */
-const answerMsMax = 3_000;
+const responseMsMax = 3_000;
 /** Timeout for a HashKV request, before the time for the database's size. */
 const hashMsMin = 60_000;
 
@@ -32,12 +32,12 @@ const hashMsMin = 60_000;
 export async function observeForRestore(
   cluster: Cluster,
   record: ClusterRecord,
-  reached: Reached,
+  connections: AgentConnections,
   etcd: EtcdVersion,
 ): Promise<RestoreFacts> {
   const [nodes, revisions] = await Promise.all([
-    observeNodes(cluster, record, reached),
-    observeRevisions(cluster, record, reached),
+    observeNodes(cluster, record, connections),
+    observeRevisions(cluster, record, connections),
   ]);
   return {
     nodes,
@@ -53,17 +53,21 @@ export async function observeForRestore(
   };
 }
 
-export function linksOf({ links }: Reached, nodes: readonly string[]): NodeLink[] {
+export function linksForNodes({ links }: AgentConnections, nodes: readonly string[]): NodeLink[] {
   return links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
 }
 
-async function observeNodes(cluster: Cluster, record: ClusterRecord, reached: Reached): Promise<NodeFacts[]> {
+async function observeNodes(
+  cluster: Cluster,
+  record: ClusterRecord,
+  connections: AgentConnections,
+): Promise<RestoreNodeFacts[]> {
   const revisions = await revisionsOf(cluster);
   const known = [record.clusterId, ...record.previous.map(({ clusterId }) => clusterId)];
   return Promise.all(
-    cluster.nodeAddresses.map(async (nodeAddress): Promise<NodeFacts> => {
+    cluster.nodeAddresses.map(async (nodeAddress): Promise<RestoreNodeFacts> => {
       const { name } = nodeAddress;
-      const found = await ask(reached, nodeAddress, system.randomUUID());
+      const found = await query(connections, nodeAddress, system.randomUUID());
       if (found.kind === 'silent') return { name, ...found };
       const { dataDir, fileSystem, freeBytes } = found.view;
       const isKnown = dataDir.kind === 'foreign' && known.includes(dataDir.clusterId ?? '');
@@ -88,20 +92,20 @@ async function observeNodes(cluster: Cluster, record: ClusterRecord, reached: Re
 }
 
 /**
- * Collects the node state needed to undo a restore. `of` is the restore ID, and `former` is the cluster that the
+ * Collects the node state needed to undo a restore. `of` is the restore ID, and `previous` is the cluster that the
  * restore replaced.
  */
 export async function observeForUndo(
   cluster: Cluster,
   of: string,
-  former: Pick<ClusterRecord, 'bootstrapId'>,
-  reached: Reached,
-): Promise<UndoNode[]> {
+  previous: Pick<ClusterRecord, 'bootstrapId'>,
+  connections: AgentConnections,
+): Promise<RestoreUndoNode[]> {
   const revisions = await revisionsOf(cluster);
   return Promise.all(
-    cluster.nodeAddresses.map(async (nodeAddress): Promise<UndoNode> => {
+    cluster.nodeAddresses.map(async (nodeAddress): Promise<RestoreUndoNode> => {
       const { name } = nodeAddress;
-      const found = await ask(reached, nodeAddress, of);
+      const found = await query(connections, nodeAddress, of);
       if (found.kind === 'silent') return { name, ...found };
       const { dataDir, quarantine, repairOf, fileSystem } = found.view;
       return {
@@ -115,7 +119,7 @@ export async function observeForUndo(
             : dataDir.kind === 'foreign'
               ? (dataDir.clusterId ?? null)
               : null,
-        repairing: repairOf === former.bootstrapId,
+        repairing: repairOf === previous.bootstrapId,
         fileSystem,
         revision: revisions.get(name),
       };
@@ -124,9 +128,9 @@ export async function observeForUndo(
 }
 
 /** Checks whether the snapshot was taken from this cluster, and returns messages to show with the plan. */
-export async function observeOrigin(
+export async function observeSnapshotOrigin(
   cluster: Cluster,
-  { backend, overlay }: RestorableFile,
+  { backend, overlay }: RestorableSnapshot,
   content: SnapshotContent,
 ): Promise<Pick<RestorePlan, 'losses' | 'warnings'>> {
   // No member has ever had the last revision of an edited snapshot.
@@ -138,7 +142,7 @@ export async function observeOrigin(
     };
   // The KV hashes cannot always be compared, for example after a compaction or a restore. In that case, use the member
   // addresses in the snapshot to determine whether it came from this cluster.
-  if (same === undefined && isFromCluster(backend, cluster.nodeAddresses))
+  if (same === undefined && isSnapshotFromCluster(backend, cluster.nodeAddresses))
     return { losses: [], warnings: [] };
   const warning =
     same === undefined
@@ -160,10 +164,10 @@ async function isOfThisCluster(
     const admin = await etcdNetwork.connectEtcd({
       endpoint: clientURL,
       ...credentials,
-      deadlineMs: Math.ceil(hashMsMin + content.dbSizeBytes * loadMsPerByte),
+      deadlineMs: Math.ceil(hashMsMin + content.dbSizeBytes * dbLoadMsPerByte),
     });
     try {
-      const { hash, compactRevision } = await hashIfItAnswers(admin, content.revision);
+      const { hash, compactRevision } = await hashIfResponding(admin, content.revision);
       // The other members have the same compaction, and each would read its whole database to say so.
       return compactRevision === content.compactRevision
         ? { node: name, equal: hash === content.hash }
@@ -178,13 +182,13 @@ async function isOfThisCluster(
 }
 
 /** Returns the member's KV hash at `revision`, even without quorum. Throws EtcdError if the request times out. */
-async function hashIfItAnswers(admin: EtcdAdmin, revision: string) {
-  const answered = new AbortController();
-  const timeout = system.clock.sleep(answerMsMax, answered.signal).then(() => {
+async function hashIfResponding(admin: EtcdAdmin, revision: string) {
+  const responded = new AbortController();
+  const timeout = system.clock.sleep(responseMsMax, responded.signal).then(() => {
     throw new EtcdError('deadline', admin.endpoint, 'no response');
   });
-  await Promise.race([admin.status(), timeout]).finally(() => answered.abort());
-  return hashAt(admin, revision);
+  await Promise.race([admin.status(), timeout]).finally(() => responded.abort());
+  return hashAtRevision(admin, revision);
 }
 
 /**
@@ -194,23 +198,23 @@ async function hashIfItAnswers(admin: EtcdAdmin, revision: string) {
 export async function observeRevisions(
   cluster: Cluster,
   record: ClusterRecord,
-  reached: Reached,
-): Promise<Revisions> {
-  const told = await revisionsOf(cluster);
-  const links = reached.links.filter(({ nodeAddress }) => !told.has(nodeAddress.name));
-  const { answered } = await askAgents({ links, failures: [] }, (link) => link.call('disk.report', {}));
+  connections: AgentConnections,
+): Promise<RevisionHistory> {
+  const reported = await revisionsOf(cluster);
+  const links = connections.links.filter(({ nodeAddress }) => !reported.has(nodeAddress.name));
+  const { answered } = await queryAgents({ links, failures: [] }, (link) => link.call('disk.report', {}));
   const onDisk = answered.flatMap(({ value: { data } }) => {
     if (data.kind !== 'wal' || data.database.kind !== 'read') return [];
     const { revision, consistentIndex } = data.database;
     const ahead = data.end.kind === 'read' ? BigInt(data.end.lastIndex) - BigInt(consistentIndex) : 0n;
     return [String(BigInt(revision) + (ahead > 0n ? ahead : 0n))];
   });
-  return revisionsNow([...told.values(), ...onDisk], record.revisions, record.previous.length);
+  return currentRevisionHistory([...reported.values(), ...onDisk], record.revisions, record.previous.length);
 }
 
 async function revisionsOf(cluster: Cluster): Promise<ReadonlyMap<string, string>> {
   const credentials = await readAdminCredentials(cluster.state);
-  const { endpoints } = await viewCluster(cluster.nodeAddresses, credentials, answerMsMax, {
+  const { endpoints } = await probeCluster(cluster.nodeAddresses, credentials, responseMsMax, {
     watchesCommits: false,
   });
   return new Map(
@@ -218,27 +222,27 @@ async function revisionsOf(cluster: Cluster): Promise<ReadonlyMap<string, string
   );
 }
 
-async function ask(
-  { links, failures }: Reached,
+async function query(
+  { links, failures }: AgentConnections,
   nodeAddress: Cluster['nodeAddresses'][number],
   operation: string,
 ) {
   const link = links.find((each) => each.nodeAddress.name === nodeAddress.name);
-  const silent = (failure: Failure | undefined) =>
+  const unreachable = (failure: Failure | undefined) =>
     ({
       kind: 'silent',
       why: failure?.parts.what ?? `${nodeAddress.name} was not contacted`,
-      isSlow: failure instanceof SlowAgent,
+      isSlow: failure instanceof SlowAgentFailure,
     }) as const;
   if (link === undefined)
-    return silent(failures.find((each) => each.nodeAddress.name === nodeAddress.name)?.failure);
+    return unreachable(failures.find((each) => each.nodeAddress.name === nodeAddress.name)?.failure);
   const { generation } = link.hello;
   // The agent has never received a member spec, so it has no data directory configured.
   if (generation === 0) return { kind: 'linked', generation, view: unconfigured } as const;
   try {
     return { kind: 'linked', generation, view: await link.call('operation.look', { operation }) } as const;
   } catch (error) {
-    return silent(nodeFailure(nodeAddress, error));
+    return unreachable(toNodeFailure(nodeAddress, error));
   }
 }
 

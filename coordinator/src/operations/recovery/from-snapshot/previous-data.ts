@@ -3,40 +3,40 @@ import type { EtcdVersion } from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
 import { Failure } from '../../../base/failure.js';
 import type { Progress } from '../../../base/progress.js';
-import type { Reached } from '../../../cluster/link/connect.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { type LockReport, noLockChanges } from '../locks/plan/lock-report.js';
 import { reviewLocks } from '../locks/review-locks.js';
-import { linksOf, observeForRestore } from './observe.js';
+import { linksForNodes, observeForRestore } from './observe.js';
 import { type RestoreFacts, requireRestorable } from './plan/plan-restore.js';
-import { requireUndoable, type UndoFacts, undoRefused } from './plan/plan-undo.js';
+import { type RestoreUndoFacts, requireUndoable, undoRefusedMessage } from './plan/plan-undo.js';
 import { withQuarantineSnapshot } from './quarantine-snapshot.js';
-import { type RestorableFile, withEdits } from './restorable-file.js';
-import { sendAndTest } from './send-and-test.js';
+import { type RestorableSnapshot, withSnapshotEdits } from './restorable-file.js';
+import { uploadAndTestSnapshot } from './send-and-test.js';
 
-export interface UndoTarget {
+export interface RestoreUndoTarget {
   readonly cluster: Cluster;
   readonly record: ClusterRecord;
-  readonly reached: Reached;
+  readonly connections: AgentConnections;
   /** The ID of the restore to undo. */
   readonly of: string;
   readonly etcd: EtcdVersion;
-  readonly facts: UndoFacts;
+  readonly facts: RestoreUndoFacts;
 }
 
-export interface PreviousData {
+export interface PreRestoreData {
   readonly locks: LockReport;
   /** The snapshot that the nodes have tested. Undefined if each node moves its own data back. */
-  readonly snapshot?: RestorableFile & { readonly content: SnapshotContent };
+  readonly snapshot?: RestorableSnapshot & { readonly content: SnapshotContent };
 }
 
-export async function preparePreviousData(
-  target: UndoTarget,
+export async function preparePreRestoreData(
+  target: RestoreUndoTarget,
   exact: boolean,
   progress: Progress,
-): Promise<PreviousData> {
-  const { cluster, reached, of, facts } = target;
+): Promise<PreRestoreData> {
+  const { cluster, connections, of, facts } = target;
   const needsSnapshot = requireUndoable(facts).source !== undefined;
   const { source, goesBack } = requireUndoable({ ...facts, editsData: true });
   if (source === undefined) {
@@ -46,15 +46,21 @@ export async function preparePreviousData(
   let isOptional = !needsSnapshot;
   try {
     return await progress.phase(`Take a snapshot of the pre-restore data on ${source}`, (report) =>
-      withQuarantineSnapshot(cluster.state, linksOf(reached, [source])[0]!, of, report, async (original) => {
-        isOptional = false;
-        const { locks, edited } = await reviewLocks(cluster, original, exact);
-        if (!needsSnapshot && edited === undefined) return { locks };
-        const file = withEdits(original, edited);
-        const { nodes } = await planUndoRestore(target, { ...file, content: undefined });
-        const content = await sendAndTest(file, linksOf(reached, nodes), report);
-        return { locks, snapshot: { ...file, content } };
-      }),
+      withQuarantineSnapshot(
+        cluster.state,
+        linksForNodes(connections, [source])[0]!,
+        of,
+        report,
+        async (original) => {
+          isOptional = false;
+          const { locks, edited } = await reviewLocks(cluster, original, exact);
+          if (!needsSnapshot && edited === undefined) return { locks };
+          const file = withSnapshotEdits(original, edited);
+          const { nodes } = await planUndoFromSnapshot(target, { ...file, content: undefined });
+          const content = await uploadAndTestSnapshot(file, linksForNodes(connections, nodes), report);
+          return { locks, snapshot: { ...file, content } };
+        },
+      ),
     );
   } catch (error) {
     // Moving the data back needs no disk space, so it must remain possible if the snapshot fails.
@@ -64,10 +70,10 @@ export async function preparePreviousData(
 }
 
 /** Plans the restore of the previous data's snapshot. */
-export async function planUndoRestore(
-  { cluster, record, reached, etcd, facts: { without } }: UndoTarget,
+export async function planUndoFromSnapshot(
+  { cluster, record, connections, etcd, facts: { without } }: RestoreUndoTarget,
   snapshot: RestoreFacts['snapshot'],
 ) {
-  const facts = { ...(await observeForRestore(cluster, record, reached, etcd)), without, snapshot };
-  return { ...requireRestorable(facts, undoRefused), revisions: facts.revisions };
+  const facts = { ...(await observeForRestore(cluster, record, connections, etcd)), without, snapshot };
+  return { ...requireRestorable(facts, undoRefusedMessage), revisions: facts.revisions };
 }

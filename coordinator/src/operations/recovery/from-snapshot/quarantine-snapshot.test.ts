@@ -12,13 +12,13 @@ it("a rebuild tries the members' saved data in order of raft term and index, and
     { term: '3', index: '9' },
     { term: '3', index: '10' },
   ];
-  const tried: string[] = [];
+  const attempted: string[] = [];
   const links = cluster.nodeAddresses.map((nodeAddress, at) =>
     fakeLink(nodeAddress, {
       'operation.look': () => ({ quarantine: { log: logs[at] } }) as OperationView,
       'snapshot.ofOperation': () => {
-        tried.push(nodeAddress.name);
-        if (tried.length === 1) throw new Fault('busy', 'an earlier request is still running');
+        attempted.push(nodeAddress.name);
+        if (attempted.length === 1) throw new Fault('busy', 'an earlier request is still running');
         throw new Fault('refused', 'the database is damaged');
       },
     }),
@@ -33,7 +33,7 @@ it("a rebuild tries the members' saved data in order of raft term and index, and
       next: `correct the errors above; or, if the data is damaged: ${coordinator()} restore FILE`,
     },
   });
-  expect(tried).toEqual(['n2', 'n2', 'n1']);
+  expect(attempted).toEqual(['n2', 'n2', 'n1']);
 });
 
 it('snapshots left by interrupted undo runs are deleted from the state directory', async () => {

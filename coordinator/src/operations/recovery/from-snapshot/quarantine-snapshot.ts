@@ -1,48 +1,48 @@
 /** Takes snapshots of quarantined member data, including any uncommitted entries at the end of the raft log. */
 
-import { comparePositions } from '@etcd-agent/etcd';
-import { limits } from '@etcd-agent/protocol';
+import { compareRaftPositions } from '@etcd-agent/etcd';
+import { rpcLimits } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
 import { localDisk } from '../../../base/local-disk.js';
-import type { PhaseReport } from '../../../base/progress.js';
+import type { PhaseReporter } from '../../../base/progress.js';
 import { runOnAllAgents } from '../../../cluster/link/connect.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { checksumMismatch, snapshotChunks } from '../../../cluster/link/fetch-file.js';
-import { followTask } from '../../../cluster/link/follow-task.js';
-import { waitingWhileBusy } from '../../../cluster/link/wait-while-busy.js';
+import { checksumMismatchFailure, snapshotChunks } from '../../../cluster/link/fetch-file.js';
+import { followTaskProgress } from '../../../cluster/link/follow-task.js';
+import { withBusyRetry } from '../../../cluster/link/wait-while-busy.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
-import type { RestorableFile } from './restorable-file.js';
-import { readRestorable } from './restorable-file.js';
-import { sendAndTest } from './send-and-test.js';
+import type { RestorableSnapshot } from './restorable-file.js';
+import { readRestorableSnapshot } from './restorable-file.js';
+import { uploadAndTestSnapshot } from './send-and-test.js';
 
 /** Downloads a snapshot of a node's quarantined data, passes it to `use`, and then deletes the downloaded file. */
 export async function withQuarantineSnapshot<T>(
   state: StateDir,
   link: NodeLink,
   operation: string,
-  report: PhaseReport,
-  use: (file: RestorableFile) => Promise<T>,
+  report: PhaseReporter,
+  use: (file: RestorableSnapshot) => Promise<T>,
 ): Promise<T> {
   // Interrupted runs of earlier releases left files as large as the database.
   for (const name of await state.names())
     if (/^\.?undo-.+\.snapshot\.db/.test(name)) await state.remove(name);
   const file = await localDisk.createUnnamedFile(state.path);
   try {
-    const taking = waitingWhileBusy(link).call(
+    const pendingSnapshot = withBusyRetry(link).call(
       'snapshot.ofOperation',
       { operation },
-      limits.dataRequestMsMax,
+      rpcLimits.dataRequestMsMax,
     );
-    const { sha256 } = await followTask(link, report, taking);
+    const { sha256 } = await followTaskProgress(link, report, pendingSnapshot);
     for await (const chunk of snapshotChunks(link, sha256)) await file.append(chunk);
-    const downloaded = await readRestorable(file.path);
-    if (downloaded.sha256 !== sha256) throw checksumMismatch(link, sha256);
+    const downloaded = await readRestorableSnapshot(file.path);
+    if (downloaded.sha256 !== sha256) throw checksumMismatchFailure(link, sha256);
     return await use(downloaded);
   } catch (error) {
-    throw error instanceof Failure ? error : nodeFailure(link.nodeAddress, error);
+    throw error instanceof Failure ? error : toNodeFailure(link.nodeAddress, error);
   } finally {
     await file.close();
   }
@@ -57,8 +57,8 @@ export async function distributeLatestSnapshot(
   state: StateDir,
   { bootstrapId: operation, readdressing }: Pick<ClusterRecord, 'bootstrapId' | 'readdressing'>,
   links: readonly NodeLink[],
-  report: PhaseReport,
-): Promise<RestorableFile> {
+  report: PhaseReporter,
+): Promise<RestorableSnapshot> {
   const { sources, quorum } = readdressing!;
   const voters = links.filter(({ nodeAddress }) => sources.includes(nodeAddress.name));
   const views = await runOnAllAgents(voters, (link) => link.call('operation.look', { operation }));
@@ -66,7 +66,7 @@ export async function distributeLatestSnapshot(
     .flatMap(({ quarantine }, at) =>
       quarantine?.log === undefined ? [] : [{ link: voters[at]!, log: quarantine.log }],
     )
-    .sort((a, b) => comparePositions(b.log, a.log));
+    .sort((a, b) => compareRaftPositions(b.log, a.log));
   const where = [
     `the WAL is readable on ${logs.length} of ${sources.length} members; at least ${quorum} are required`,
   ];
@@ -74,7 +74,7 @@ export async function distributeLatestSnapshot(
     report.note(`from ${link.nodeAddress.name}`);
     try {
       return await withQuarantineSnapshot(state, link, operation, report, async (file) => {
-        await sendAndTest(file, links, report);
+        await uploadAndTestSnapshot(file, links, report);
         return file;
       });
     } catch (error) {

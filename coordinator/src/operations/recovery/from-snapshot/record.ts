@@ -8,13 +8,13 @@ import { type ClusterOperation, type PreviousCluster, previousClustersMax } from
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
-import { recordFileBefore } from '../../../cluster/record/cluster-record.js';
+import { recordBackupFileName } from '../../../cluster/record/cluster-record.js';
 import { readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { readAuditLog } from '../../../store/audit/audit-log.js';
 import { type ClusterRecord, clusterRecordSchema } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import type { StartedWith } from './plan/rerun.js';
+import type { OriginalRestoreOptions } from './plan/rerun.js';
 
 type Undigested = Omit<ClusterRecord, 'generation' | 'specsSha256' | 'settingsSha256'>;
 
@@ -46,7 +46,7 @@ export function buildRestoreRecord(
     unwanted: before.unwanted,
     // Clear any pending member replacements, because the members they refer to do not exist in the new cluster.
     replaces: [],
-    previous: formerOf(before),
+    previous: previousClustersOf(before),
     ...pinsOf(before),
     underWay: operation,
     recordedAt: new Date().toISOString(),
@@ -60,7 +60,7 @@ export function buildRestoreRecord(
  */
 export function buildUndoRecord(
   before: ClusterRecord,
-  former: ClusterRecord,
+  previous: ClusterRecord,
   operation: Extract<ClusterOperation, { kind: 'undo' }>,
   more: Pick<ClusterRecord, 'etcdVersion' | 'revisions' | 'switchTo'>,
 ): Undigested {
@@ -71,9 +71,9 @@ export function buildUndoRecord(
     rollout: ____,
     edited: _edited,
     ...rest
-  } = withOperationCleared(former);
-  const known = [...formerOf(before), ...former.previous].filter(
-    ({ clusterId }) => clusterId !== former.clusterId,
+  } = withOperationCleared(previous);
+  const known = [...previousClustersOf(before), ...previous.previous].filter(
+    ({ clusterId }) => clusterId !== previous.clusterId,
   );
   return {
     ...rest,
@@ -101,7 +101,7 @@ export function withOperationCleared({
   return record;
 }
 
-function formerOf({ bootstrapId, clusterId, previous }: ClusterRecord): PreviousCluster[] {
+function previousClustersOf({ bootstrapId, clusterId, previous }: ClusterRecord): PreviousCluster[] {
   return unique([{ bootstrapId, clusterId }, ...previous]).slice(0, previousClustersMax);
 }
 
@@ -115,20 +115,20 @@ function unique(clusters: readonly PreviousCluster[]): PreviousCluster[] {
  * Reads the cluster record that was saved before the given operation. Throws Failure if the file is missing from the
  * state directory.
  */
-export async function recordBefore(state: StateDir, operation: string): Promise<ClusterRecord> {
-  const record = await state.json(clusterRecordSchema, recordFileBefore(operation));
+export async function readRecordBeforeOperation(state: StateDir, operation: string): Promise<ClusterRecord> {
+  const record = await state.json(clusterRecordSchema, recordBackupFileName(operation));
   if (record !== undefined) return record;
   throw new Failure({
     exit: 'refused',
     what: 'the state directory has no record of a restore that can be undone',
-    where: [state.file(recordFileBefore(operation))],
+    where: [state.file(recordBackupFileName(operation))],
     cause: 'no restore was run, it has already been undone, or this copy of the state directory predates it',
     next: `${coordinator()} audit list`,
   });
 }
 
 /** Reads the cluster record, even if an operation is in progress. Throws Failure if bootstrap has not finished. */
-export async function bootstrappedRecord(state: StateDir): Promise<ClusterRecord> {
+export async function readBootstrappedRecord(state: StateDir): Promise<ClusterRecord> {
   const record = await readClusterRecord(state);
   if (record?.completedAt !== undefined) return record;
   throw new Failure({
@@ -139,7 +139,7 @@ export async function bootstrappedRecord(state: StateDir): Promise<ClusterRecord
 }
 
 /** Whether any member's peer URL has changed since the cluster record was written. */
-export function hasMovedSince(
+export function havePeerURLsChanged(
   { members, unwanted }: ClusterRecord,
   nodeAddresses: readonly NodeAddress[],
 ): boolean {
@@ -150,7 +150,10 @@ export function hasMovedSince(
 }
 
 /** Returns no choices if there is no operation, or if the audit log lacks it. */
-export async function readStartedWith(state: StateDir, operation: string | undefined): Promise<StartedWith> {
+export async function readOriginalRestoreOptions(
+  state: StateDir,
+  operation: string | undefined,
+): Promise<OriginalRestoreOptions> {
   if (operation === undefined) return {};
   const { records } = await readAuditLog(state, 'recent');
   return records.find(({ id }) => id === operation)?.before ?? {};

@@ -6,39 +6,43 @@ import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { expectedAuth } from '../../../cluster/auth/auth-drift.js';
-import type { KnownAuth } from '../../../cluster/auth/plan/authentication.js';
-import type { Reached } from '../../../cluster/link/connect.js';
+import type { KnownAuthSettings } from '../../../cluster/auth/plan/authentication.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
 import {
-  readLostCluster,
+  desiredNodes,
+  readLostClusterRecord,
   requireBootstrappedRecord,
-  wantedNodes,
 } from '../../../cluster/record/finished-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { readLogin } from '../../../store/ca/etcd-login-file.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import { isTooOldFor, readSnapshot, refuseNewerSnapshot } from '../../backup/snapshots/snapshot-file.js';
-import { rehearse } from '../../rehearsal/rehearse.js';
-import type { Change, Outline, Scope, Steps } from '../../runner/change.js';
+import {
+  isSnapshotTooNewFor,
+  readSnapshot,
+  refuseNewerSnapshot,
+} from '../../backup/snapshots/snapshot-file.js';
+import { rehearseTopology } from '../../rehearsal/rehearse.js';
+import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
 import type { LockReport } from '../locks/plan/lock-report.js';
 import { reviewLocks } from '../locks/review-locks.js';
-import { linksOf, observeForRestore, observeOrigin } from './observe.js';
+import { linksForNodes, observeForRestore, observeSnapshotOrigin } from './observe.js';
 import { authWarnings, requireLoginUser } from './plan/authentication.js';
-import type { RestoreEtcd } from './plan/choose-etcd.js';
+import type { RestoreEtcdChoice } from './plan/choose-etcd.js';
 import type { RestoreFacts, RestorePlan } from './plan/plan-restore.js';
 import { requireRestorable } from './plan/plan-restore.js';
-import type { StartedWith } from './plan/rerun.js';
-import { revisionsAfter, stopWatchersFirst } from './plan/revisions.js';
-import { editRecord, type RestorableFile, withEdits } from './restorable-file.js';
-import { recordAuth, restoreCluster } from './restore-cluster.js';
-import { observeRestoreEtcd, savePreviousEtcd } from './restore-etcd.js';
-import type { OperationResult } from './run-operation.js';
-import { auditOperation, restoreCommand } from './run-operation.js';
-import { resendWhereMissing, sendAndTest } from './send-and-test.js';
+import type { OriginalRestoreOptions } from './plan/rerun.js';
+import { revisionHistoryAfterRestore, stopWatchersWarning } from './plan/revisions.js';
+import { type RestorableSnapshot, snapshotEditRecord, withSnapshotEdits } from './restorable-file.js';
+import { recordAuthSettings, restoreCluster } from './restore-cluster.js';
+import { observeRestoreEtcd, savePreviousEtcdBinaries } from './restore-etcd.js';
+import type { ClusterOperationResult } from './run-operation.js';
+import { operationAuditDetails, resumeRestoreCommand } from './run-operation.js';
+import { reuploadSnapshotIfMissing, uploadAndTestSnapshot } from './send-and-test.js';
 
-export interface FileRestore extends Pick<StartedWith, 'alias' | 'pinnedAlias'> {
-  readonly file: RestorableFile;
+export interface FileRestoreRequest extends Pick<OriginalRestoreOptions, 'alias' | 'pinnedAlias'> {
+  readonly file: RestorableSnapshot;
   readonly without: readonly string[];
   readonly bumpRevision: number | undefined;
   readonly skipHashCheck: boolean;
@@ -47,16 +51,16 @@ export interface FileRestore extends Pick<StartedWith, 'alias' | 'pinnedAlias'> 
   readonly timeoutMs: number;
 }
 
-export interface ObservedRestore {
+export interface RestoreObservation {
   readonly cluster: Cluster;
   readonly record: ClusterRecord;
-  readonly reached: Reached;
-  readonly etcd: RestoreEtcd;
+  readonly reached: AgentConnections;
+  readonly etcd: RestoreEtcdChoice;
   readonly facts: RestoreFacts;
-  readonly auth: { readonly before: KnownAuth | undefined; readonly snapshot: AuthSettings };
+  readonly auth: { readonly before: KnownAuthSettings | undefined; readonly snapshot: AuthSettings };
   readonly tested: {
     /** The snapshot as it is restored, including any edits. */
-    readonly file: RestorableFile;
+    readonly file: RestorableSnapshot;
     readonly content: SnapshotContent;
     readonly locks: LockReport;
   } & Pick<RestorePlan, 'losses' | 'warnings'>;
@@ -64,34 +68,35 @@ export interface ObservedRestore {
 
 const refused = 'cannot start the restore';
 
-export class RestoreChange implements Change<ObservedRestore, RestorePlan, OperationResult> {
+export class RestoreChange implements Change<RestoreObservation, RestorePlan, ClusterOperationResult> {
   readonly action = loggedActions.restore;
   readonly interruptsMembers = true;
   readonly excludesMaintenance = true;
   readonly duringAdoption = 'refused';
-  readonly audit: (result: OperationResult) => ReturnType<typeof auditOperation> = auditOperation;
+  readonly audit: (result: ClusterOperationResult) => ReturnType<typeof operationAuditDetails> =
+    operationAuditDetails;
   /** The cached result of the test restore, which is too slow to repeat when the plan is recomputed. */
-  private tested: ObservedRestore['tested'] | undefined;
+  private tested: RestoreObservation['tested'] | undefined;
 
   constructor(
     private readonly context: CommandContext,
-    private readonly request: FileRestore,
+    private readonly request: FileRestoreRequest,
   ) {}
 
-  async observe(scope: Scope): Promise<ObservedRestore> {
+  async observe(scope: ResourceScope): Promise<RestoreObservation> {
     const { stateDir, progress } = this.context;
     const { file, without, bumpRevision, skipHashCheck, exact = false } = this.request;
     const cluster = await openCluster(stateDir);
-    const record = await restorableRecord(cluster);
-    const reached = await scope.agents(cluster, cluster.nodeAddresses);
-    const nodes = wantedNodes(cluster.nodeAddresses, record)
+    const record = await readRecordForRestore(cluster);
+    const connections = await scope.agents(cluster, cluster.nodeAddresses);
+    const nodes = desiredNodes(cluster.nodeAddresses, record)
       .map(({ name }) => name)
       .filter((name) => !without.includes(name));
-    const links = linksOf(reached, nodes);
+    const links = linksForNodes(connections, nodes);
     const etcd = await observeRestoreEtcd(cluster, record, links, progress);
     refuseSnapshotVersion(file, etcd);
     const observeFacts = async (): Promise<RestoreFacts> => ({
-      ...(await observeForRestore(cluster, record, reached, etcd.version)),
+      ...(await observeForRestore(cluster, record, connections, etcd.version)),
       without,
       bumpRevision,
       allowNoChecksum: skipHashCheck,
@@ -104,15 +109,15 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
       const { locks, edited } = await progress.phase('Compare the leased keys', () =>
         reviewLocks(cluster, file, exact),
       );
-      const sent = withEdits(file, edited);
+      const sent = withSnapshotEdits(file, edited);
       const content = await progress.phase(`Send the snapshot to ${nodes.join(', ')} and test it`, (report) =>
-        sendAndTest(sent, links, report, etcd.change?.program),
+        uploadAndTestSnapshot(sent, links, report, etcd.change?.program),
       );
       const origin = await progress.phase('Compare the snapshot with the cluster', () =>
-        observeOrigin(cluster, sent, content),
+        observeSnapshotOrigin(cluster, sent, content),
       );
       this.tested = { file: sent, content, locks, ...origin };
-    } else await resendWhereMissing(this.tested.file, links, progress);
+    } else await reuploadSnapshotIfMissing(this.tested.file, links, progress);
     const [facts, before, snapshot] = await Promise.all([
       observeFacts(),
       expectedAuth(cluster, record),
@@ -120,10 +125,18 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
     ]);
     if (cluster.topology.etcd.clientCertificates !== undefined)
       requireLoginUser(snapshot, (await readLogin(cluster.state))?.name);
-    return { cluster, record, reached, etcd, facts, auth: { before, snapshot }, tested: this.tested };
+    return {
+      cluster,
+      record,
+      reached: connections,
+      etcd,
+      facts,
+      auth: { before, snapshot },
+      tested: this.tested,
+    };
   }
 
-  plan({ facts, tested, auth, etcd }: ObservedRestore): RestorePlan {
+  plan({ facts, tested, auth, etcd }: RestoreObservation): RestorePlan {
     const plan = requireRestorable(facts, refused);
     return {
       ...plan,
@@ -138,11 +151,11 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
 
   outline(
     { nodes, steps, losses, goesBack }: RestorePlan,
-    { cluster, record, etcd }: ObservedRestore,
-  ): Outline {
+    { cluster, record, etcd }: RestoreObservation,
+  ): ChangeOutline {
     const { name } = cluster.topology;
     const { clusterId, generation } = record;
-    const question = `${goesBack ? stopWatchersFirst : ''}This replaces all data in ${name} with the snapshot, using etcd ${etcd.version.text}.`;
+    const question = `${goesBack ? stopWatchersWarning : ''}This replaces all data in ${name} with the snapshot, using etcd ${etcd.version.text}.`;
     return {
       nodes,
       steps,
@@ -156,25 +169,31 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
         exact: this.request.exact,
         restoredRevision: this.request.file.backend.revision,
       },
-      resume: restoreCommand,
+      resume: resumeRestoreCommand,
       confirmation: { question, name },
     };
   }
 
   async rehearse(
     { nodes }: RestorePlan,
-    { cluster: { topology }, reached, etcd }: ObservedRestore,
+    { cluster: { topology }, reached, etcd }: RestoreObservation,
   ): Promise<string[]> {
     if (etcd.change === undefined) return [];
     const { program } = etcd.change;
-    return rehearse(this.context, { reached, nodes, topology, program, replacesData: true });
+    return rehearseTopology(this.context, {
+      connections: reached,
+      nodes,
+      topology,
+      program,
+      replacesData: true,
+    });
   }
 
   async execute(
     { nodes, bumpRevision }: RestorePlan,
-    observed: ObservedRestore,
-    audited: Steps,
-  ): Promise<OperationResult> {
+    observed: RestoreObservation,
+    audited: AuditedSteps,
+  ): Promise<ClusterOperationResult> {
     const { cluster, record, reached, etcd, facts, tested } = observed;
     const { timeoutMs } = this.request;
     const { file } = tested;
@@ -182,9 +201,9 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
     const { change } = etcd;
     if (change !== undefined)
       await audited.step('record the installed etcd version', () =>
-        savePreviousEtcd(cluster.state, id, change.from),
+        savePreviousEtcdBinaries(cluster.state, id, change.from),
       );
-    await recordAuth(cluster, observed.auth.before, audited);
+    await recordAuthSettings(cluster, observed.auth.before, audited);
     const snapshot = { sha256: file.sha256, bytes: file.bytes, bumpRevision };
     return restoreCluster(
       { cluster, reached, progress: this.context.progress, audited, timeoutMs },
@@ -192,9 +211,9 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
         before: record,
         etcdVersion: etcd.version.text,
         switchTo: change?.to,
-        edited: editRecord(file, tested.locks),
-        revisions: revisionsAfter(facts.revisions, tested.content.revision, bumpRevision),
-        operation: { kind: 'restore', id, command: restoreCommand, nodes: [...nodes], snapshot },
+        edited: snapshotEditRecord(file, tested.locks),
+        revisions: revisionHistoryAfterRestore(facts.revisions, tested.content.revision, bumpRevision),
+        operation: { kind: 'restore', id, command: resumeRestoreCommand, nodes: [...nodes], snapshot },
       },
     );
   }
@@ -205,24 +224,24 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
  * address change can leave the cluster with no usable data, so a restore must remain possible. A cluster that is being
  * rebuilt is restored before its bootstrap completes.
  */
-export async function restorableRecord(cluster: Cluster): Promise<ClusterRecord> {
+export async function readRecordForRestore(cluster: Cluster): Promise<ClusterRecord> {
   const record = await readClusterRecord(cluster.state);
   if (
     record !== undefined &&
     record.resetting === undefined &&
-    (await readLostCluster(cluster.state)) !== undefined
+    (await readLostClusterRecord(cluster.state)) !== undefined
   )
     return record;
   return record?.readdressing === undefined ? requireBootstrappedRecord(cluster) : record;
 }
 
 /** The plan counts the lost writes from the snapshot's own revision, not from the one that an edit adds. */
-function originalContent({ file, content }: ObservedRestore['tested']): SnapshotContent {
+function originalContent({ file, content }: RestoreObservation['tested']): SnapshotContent {
   return file.overlay === undefined ? content : { ...content, revision: file.backend.revision };
 }
 
-function refuseSnapshotVersion(file: RestorableFile, { version, change }: RestoreEtcd): void {
-  if (change !== undefined && isTooOldFor(file.backend, version))
+function refuseSnapshotVersion(file: RestorableSnapshot, { version, change }: RestoreEtcdChoice): void {
+  if (change !== undefined && isSnapshotTooNewFor(file.backend, version))
     throw new Failure({
       exit: 'refused',
       what: `${file.path} was written by a newer etcd than ${version.text}, the version specified in the topology`,

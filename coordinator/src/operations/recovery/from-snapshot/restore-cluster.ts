@@ -4,11 +4,16 @@
  */
 import type { ClusterOperation } from '@etcd-agent/protocol';
 import { recordAuthBeforeRestore } from '../../../cluster/auth/auth-drift.js';
-import type { KnownAuth } from '../../../cluster/auth/plan/authentication.js';
+import type { KnownAuthSettings } from '../../../cluster/auth/plan/authentication.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import type { Revisions } from './plan/revisions.js';
-import { buildRestoreRecord, buildUndoRecord, recordBefore } from './record.js';
-import { beginRecord, type OperationContext, type OperationResult, runOperation } from './run-operation.js';
+import type { RevisionHistory } from './plan/revisions.js';
+import { buildRestoreRecord, buildUndoRecord, readRecordBeforeOperation } from './record.js';
+import {
+  type ClusterOperationContext,
+  type ClusterOperationResult,
+  recordOperationStart,
+  runClusterOperation,
+} from './run-operation.js';
 
 export interface RestoreRequest extends Pick<ClusterRecord, 'switchTo' | 'readdressing' | 'edited'> {
   /** The current cluster record. */
@@ -18,7 +23,7 @@ export interface RestoreRequest extends Pick<ClusterRecord, 'switchTo' | 'readdr
   /** The oldest etcd version that any participating node will run. */
   readonly etcdVersion: string;
   /** The revision history to store in the new cluster record. */
-  readonly revisions: Revisions;
+  readonly revisions: RevisionHistory;
   /** The ID of the earlier restore that this restore undoes. */
   readonly undoes?: string;
 }
@@ -28,16 +33,16 @@ export interface RestoreRequest extends Pick<ClusterRecord, 'switchTo' | 'readdr
  * If a step fails, throws a Failure that tells the operator how to resume.
  */
 export async function restoreCluster(
-  context: OperationContext,
+  context: ClusterOperationContext,
   order: RestoreRequest,
-): Promise<OperationResult> {
+): Promise<ClusterOperationResult> {
   const { before, operation, ...more } = order;
   const { topology, nodeAddresses } = context.cluster;
-  const next = buildRestoreRecord(before, nodeAddresses, topology.name, operation, noted(more));
+  const next = buildRestoreRecord(before, nodeAddresses, topology.name, operation, withStoredRevisions(more));
   const record = await context.audited.step('record the new cluster configuration', () =>
-    beginRecord(context.cluster, before, next, context.reached),
+    recordOperationStart(context.cluster, before, next, context.reached),
   );
-  return runOperation(context, record);
+  return runClusterOperation(context, record);
 }
 
 /**
@@ -45,38 +50,38 @@ export async function restoreCluster(
  * unfinished restore.
  */
 export async function undoRestore(
-  context: OperationContext,
+  context: ClusterOperationContext,
   before: ClusterRecord,
   operation: Extract<ClusterOperation, { kind: 'undo' }>,
   more: Pick<RestoreRequest, 'etcdVersion' | 'revisions' | 'switchTo'>,
-): Promise<OperationResult> {
-  const former = await recordBefore(context.cluster.state, operation.of);
+): Promise<ClusterOperationResult> {
+  const previous = await readRecordBeforeOperation(context.cluster.state, operation.of);
   const record = await context.audited.step('revert to the previous cluster configuration', () =>
-    beginRecord(
+    recordOperationStart(
       context.cluster,
       before,
-      buildUndoRecord(before, former, operation, noted(more)),
+      buildUndoRecord(before, previous, operation, withStoredRevisions(more)),
       context.reached,
     ),
   );
-  return runOperation(context, record);
+  return runClusterOperation(context, record);
 }
 
 /**
  * Saves the authentication settings before a restore is run or undone, so that a change to those settings can still be
  * reported if the command is interrupted.
  */
-export async function recordAuth(
-  { state }: OperationContext['cluster'],
-  auth: KnownAuth | undefined,
-  audited: OperationContext['audited'],
+export async function recordAuthSettings(
+  { state }: ClusterOperationContext['cluster'],
+  auth: KnownAuthSettings | undefined,
+  audited: ClusterOperationContext['audited'],
 ): Promise<void> {
   if (auth !== undefined)
     await audited.step('record the authentication settings', () => recordAuthBeforeRestore(state, auth));
 }
 
 /** Keeps only the `revisions` fields that are stored in the cluster record. */
-function noted<T extends Pick<RestoreRequest, 'revisions'>>(more: T) {
+function withStoredRevisions<T extends Pick<RestoreRequest, 'revisions'>>(more: T) {
   const { highest, raises, repeated = false } = more.revisions;
   return { ...more, revisions: { highest, raises: [...raises], repeated } };
 }

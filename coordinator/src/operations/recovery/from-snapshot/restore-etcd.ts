@@ -2,16 +2,16 @@
 
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import type { Progress } from '../../../base/progress.js';
-import { agentLevels, askAgents } from '../../../cluster/agents/ask-agents.js';
-import { requireAgents } from '../../../cluster/agents/plan/require-agents.js';
+import { agentFeatureLevels, queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import type { ClusterRecord, EtcdPrograms } from '../../../store/state/records.js';
-import { etcdProgramsSchema } from '../../../store/state/records.js';
+import type { ClusterRecord, EtcdBinaries } from '../../../store/state/records.js';
+import { etcdBinariesSchema } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { architectureRefusals } from '../../install-etcd/architecture.js';
 import { stageEtcdOnNodes } from '../../install-etcd/install-on-nodes.js';
-import { chooseEtcd, type EtcdBinary, type RestoreEtcd } from './plan/choose-etcd.js';
+import { chooseRestoreEtcd, type EtcdBinary, type RestoreEtcdChoice } from './plan/choose-etcd.js';
 
 /**
  * Determines which etcd version the restore will use. The topology may specify an etcd build that is not yet installed.
@@ -22,16 +22,17 @@ export async function observeRestoreEtcd(
   record: ClusterRecord,
   links: readonly NodeLink[],
   progress: Progress,
-): Promise<RestoreEtcd> {
-  const reached = { links, failures: [] };
-  const { answered } = await askAgents(reached, (link) => link.call('install.look', {}));
+): Promise<RestoreEtcdChoice> {
+  const connections = { links, failures: [] };
+  const { answered } = await queryAgents(connections, (link) => link.call('install.look', {}));
   const installed = answered.flatMap(({ nodeAddress, value: { etcd, installed: file } }) => {
     const version = etcd.kind === 'found' ? parseEtcdVersion(etcd.version) : undefined;
     return version === undefined
       ? []
       : [{ node: nodeAddress.name, program: file?.sha256 ?? 'package', version }];
   });
-  const choose = (named?: EtcdBinary) => chooseEtcd(installed, named, parseEtcdVersion(record.etcdVersion)!);
+  const choose = (named?: EtcdBinary) =>
+    chooseRestoreEtcd(installed, named, parseEtcdVersion(record.etcdVersion)!);
   const { install } = topology.etcd;
   const isPinned = answered.some(({ value }) => value.directory === null);
   if (install?.from !== 'file' || isPinned || installed.every(({ program }) => program === install.sha256))
@@ -41,24 +42,32 @@ export async function observeRestoreEtcd(
   if (!(await state.names('etcd')).includes(install.sha256)) return choose();
   // Do the same if a host cannot run the archive's etcd.
   if ((await architectureRefusals(state.file('etcd', install.sha256), links)).length > 0) return choose();
-  const levels = await agentLevels(reached);
+  const levels = await agentFeatureLevels(connections);
   // Keep the installed etcd if any agent is too old (feature level 1) to upgrade or downgrade etcd from a file.
   if ([...levels.values()].includes(1)) return choose();
   const version = await progress.phase('Upload etcd to the hosts', (report) =>
     stageEtcdOnNodes(state, links, install.sha256, report),
   );
   const etcd = choose({ program: install.sha256, version: parseEtcdVersion(version)! });
-  if (etcd.change !== undefined) requireAgents(levels, 3, `a restore that downgrades to etcd ${version}`);
+  if (etcd.change !== undefined)
+    requireAgentFeatureLevel(levels, 3, `a restore that downgrades to etcd ${version}`);
   return etcd;
 }
 
-export function savePreviousEtcd(state: StateDir, operation: string, programs: EtcdPrograms): Promise<void> {
-  return state.writeJson(programs, fileOf(operation));
+export function savePreviousEtcdBinaries(
+  state: StateDir,
+  operation: string,
+  binaries: EtcdBinaries,
+): Promise<void> {
+  return state.writeJson(binaries, fileOf(operation));
 }
 
 /** Returns the etcd binaries that were in use before the given restore, or undefined if the restore did not change them. */
-export function readPreviousEtcd(state: StateDir, operation: string): Promise<EtcdPrograms | undefined> {
-  return state.json(etcdProgramsSchema, fileOf(operation));
+export function readPreviousEtcdBinaries(
+  state: StateDir,
+  operation: string,
+): Promise<EtcdBinaries | undefined> {
+  return state.json(etcdBinariesSchema, fileOf(operation));
 }
 
 function fileOf(operation: string): string {

@@ -3,28 +3,28 @@
  * agents that were unreachable at the time.
  */
 import type { CommandContext } from '../../../base/context.js';
-import type { Reached } from '../../../cluster/link/connect.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
-import type { Published } from '../../../cluster/specs/publish-specs.js';
-import { publish } from '../../../cluster/specs/publish-specs.js';
+import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
+import { publishSpecs } from '../../../cluster/specs/publish-specs.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { Change } from '../../runner/change.js';
-import { linksOf } from './observe.js';
-import { bootstrappedRecord } from './record.js';
-import type { OperationResult } from './run-operation.js';
-import { auditOperation, runOperation } from './run-operation.js';
+import { linksForNodes } from './observe.js';
+import { readBootstrappedRecord } from './record.js';
+import type { ClusterOperationResult } from './run-operation.js';
+import { operationAuditDetails, runClusterOperation } from './run-operation.js';
 
 interface Observed {
   readonly cluster: Cluster;
   readonly record: ClusterRecord;
-  readonly reached: Reached;
+  readonly reached: AgentConnections;
 }
 
-type Resumed = OperationResult | Published;
+type Resumed = ClusterOperationResult | PublishSpecsResult;
 
-export function resumeChange(
+export function resumeRestoreChange(
   { stateDir, progress }: CommandContext,
   action: string,
   timeoutMs: number,
@@ -36,27 +36,30 @@ export function resumeChange(
     duringAdoption: 'refused',
     async observe(scope) {
       const cluster = await openCluster(stateDir);
-      const record = await bootstrappedRecord(cluster.state);
-      const reached = await scope.agents(cluster, cluster.nodeAddresses);
-      if (record.underWay === undefined && reached.links.length === 0)
-        throw combineNodeFailures(reached.failures);
-      return { cluster, record, reached };
+      const record = await readBootstrappedRecord(cluster.state);
+      const connections = await scope.agents(cluster, cluster.nodeAddresses);
+      if (record.underWay === undefined && connections.links.length === 0)
+        throw combineNodeFailures(connections.failures);
+      return { cluster, record, reached: connections };
     },
     plan: ({ record }) => record.underWay,
-    outline(underWay) {
-      if (underWay === undefined) return { steps: ['update the agents that were unreachable'] };
-      const { id, nodes, command } = underWay;
+    outline(inProgress) {
+      if (inProgress === undefined) return { steps: ['update the agents that were unreachable'] };
+      const { id, nodes, command } = inProgress;
       return { id, nodes, resume: command, steps: [`resume operation ${id}`] };
     },
-    async execute(underWay, { cluster, record, reached }, audited) {
-      if (underWay !== undefined)
-        return runOperation({ cluster, reached, progress, audited, timeoutMs, isResumed: true }, record);
-      const published = await audited.step('update the agents', () => publish(cluster, record, reached));
-      const behind = linksOf(reached, published.updated).filter(
+    async execute(inProgress, { cluster, record, reached }, audited) {
+      if (inProgress !== undefined)
+        return runClusterOperation(
+          { cluster, reached, progress, audited, timeoutMs, isResumed: true },
+          record,
+        );
+      const published = await audited.step('update the agents', () => publishSpecs(cluster, record, reached));
+      const behind = linksForNodes(reached, published.updated).filter(
         ({ hello }) => hello.generation < record.generation,
       );
       return { ...published, updated: behind.map(({ nodeAddress }) => nodeAddress.name) };
     },
-    audit: auditOperation,
+    audit: operationAuditDetails,
   };
 }

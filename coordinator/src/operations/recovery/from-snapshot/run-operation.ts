@@ -3,30 +3,30 @@
  * have already done, so the cluster record is the only saved state required to resume.
  */
 
-import { forgetTokens, quorum } from '@etcd-agent/etcd';
-import { type ClusterOperation, Fault, ignoreUnknownMethod, limits } from '@etcd-agent/protocol';
-import { coordinator, storedCommand } from '../../../base/advice/coordinator.js';
+import { clearAuthTokens, quorum } from '@etcd-agent/etcd';
+import { type ClusterOperation, Fault, ignoreUnknownMethod, rpcLimits } from '@etcd-agent/protocol';
+import { coordinator, formatStoredCommand } from '../../../base/advice/coordinator.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
-import type { PhaseReport, Progress } from '../../../base/progress.js';
+import type { PhaseReporter, Progress } from '../../../base/progress.js';
 import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
 import type { AuthDrift } from '../../../cluster/auth/auth-drift.js';
-import { authDrift } from '../../../cluster/auth/auth-drift.js';
-import { ensureLogin } from '../../../cluster/auth/etcd-login.js';
-import { combineNodeFailures, type Reached, runOnAllAgents } from '../../../cluster/link/connect.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
+import { detectAuthDrift } from '../../../cluster/auth/auth-drift.js';
+import { ensureEtcdLogin } from '../../../cluster/auth/etcd-login.js';
+import { type AgentConnections, combineNodeFailures, runOnAllAgents } from '../../../cluster/link/connect.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { followTask } from '../../../cluster/link/follow-task.js';
+import { followTaskProgress } from '../../../cluster/link/follow-task.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
-import { dispensableNodes } from '../../../cluster/members/plan/operation-quorum.js';
+import { tolerableNodeFailures } from '../../../cluster/members/plan/operation-quorum.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
 import { isOnNewHosts, saveClusterRecord } from '../../../cluster/record/cluster-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { publish, publishToAll } from '../../../cluster/specs/publish-specs.js';
+import { publishSpecs, publishSpecsToAll } from '../../../cluster/specs/publish-specs.js';
 import { specDigests } from '../../../cluster/specs/specs.js';
-import type { Operation } from '../../../store/audit/operation.js';
-import type { ClusterRecord, EtcdPrograms } from '../../../store/state/records.js';
-import { checkMembers } from './check-members.js';
+import type { AuditedOperation } from '../../../store/audit/operation.js';
+import type { ClusterRecord, EtcdBinaries } from '../../../store/state/records.js';
+import { checkRestoredMembers } from './check-members.js';
 import { distributeLatestSnapshot } from './quarantine-snapshot.js';
 import { withOperationCleared } from './record.js';
 
@@ -34,25 +34,25 @@ import { withOperationCleared } from './record.js';
  * The commands that resume an interrupted operation. The cluster record stores one of them, and nothing else in it
  * distinguishes a recovery from a restore, so these values are part of the stored format.
  */
-export const restoreCommand = 'coordinator restore --resume';
-export const recoverCommand = 'coordinator recover --resume';
+export const resumeRestoreCommand = 'coordinator restore --resume';
+export const resumeRecoverCommand = 'coordinator recover --resume';
 
 /** Timeout for one step. It allows time for the agent to finish a health check and then wait 10 s for etcd to exit. */
 const stepMsMax = 60_000;
 
-export interface OperationContext {
+export interface ClusterOperationContext {
   readonly cluster: Cluster;
   /** Connections to all reachable agents. */
-  readonly reached: Reached;
+  readonly reached: AgentConnections;
   readonly progress: Progress;
-  readonly audited: Pick<Operation, 'step'>;
+  readonly audited: Pick<AuditedOperation, 'step'>;
   /** How long to wait for the members to become healthy after they start. */
   readonly timeoutMs: number;
   /** A resumed restore finishes without a minority of unhealthy members, which the agents then repair. */
   readonly isResumed?: boolean;
 }
 
-export interface OperationResult {
+export interface ClusterOperationResult {
   readonly operation: ClusterOperation;
   readonly record: ClusterRecord;
   readonly seen: ClusterView;
@@ -65,11 +65,11 @@ export interface OperationResult {
  * Starts an operation by writing the new cluster record. Keeps a copy of the previous record. Does not notify the
  * agents.
  */
-export async function beginRecord(
+export async function recordOperationStart(
   { state, topology, nodeAddresses }: Cluster,
   before: ClusterRecord,
   next: Omit<ClusterRecord, 'generation' | 'specsSha256' | 'settingsSha256'>,
-  { links }: Pick<Reached, 'links'>,
+  { links }: Pick<AgentConnections, 'links'>,
 ): Promise<ClusterRecord> {
   const names = nodeAddresses.map(({ name }) => name);
   const digests = specDigests({
@@ -89,37 +89,37 @@ export async function beginRecord(
  * Runs the operation that the cluster record lists as in progress. On error, throws a Failure that tells the operator
  * how to resume.
  */
-export async function runOperation(
-  context: OperationContext,
-  begun: ClusterRecord,
-): Promise<OperationResult> {
-  let record = begun;
+export async function runClusterOperation(
+  context: ClusterOperationContext,
+  started: ClusterRecord,
+): Promise<ClusterOperationResult> {
+  let record = started;
   const operation = record.underWay!;
   const { cluster, reached, progress, audited, timeoutMs } = context;
   const canUndo = canUndoOperation(operation, record) && !(await isOnNewHosts(cluster.state, operation.id));
   const links = linksTo(reached, operation.nodes, record, canUndo);
   const absent = operation.nodes.length - links.length;
-  const unhealthyMax = context.isResumed === true ? dispensableNodes(record) - absent : 0;
+  const unhealthyMax = context.isResumed === true ? tolerableNodeFailures(record) - absent : 0;
   const phase = <T>(title: string, run: Parameters<typeof progress.phase<T>>[1]) =>
     audited.step(title, () => progress.phase(title, run));
   const all = (
     title: string,
-    act: (link: NodeLink, report: PhaseReport) => Promise<unknown>,
+    act: (link: NodeLink, report: PhaseReporter) => Promise<unknown>,
     on: readonly NodeLink[] = links,
-  ) => phase(title, (report) => goingOn(runOnAllAgents(on, (link) => act(link, report))));
+  ) => phase(title, (report) => withResumeAdvice(runOnAllAgents(on, (link) => act(link, report))));
   const id = { operation: operation.id };
-  const goingOn = <T>(step: Promise<T>) =>
+  const withResumeAdvice = <T>(step: Promise<T>) =>
     step.catch((error: unknown) => {
       throw withCommand(error, record, canUndo);
     });
 
   const announce = async (next: ClusterRecord) => {
-    record = await goingOn(publishToAll(cluster, next, { links, failures: [] }));
+    record = await withResumeAdvice(publishSpecsToAll(cluster, next, { links, failures: [] }));
   };
-  const switchEtcd = async ({ version, nodes }: EtcdPrograms) =>
+  const switchEtcd = async ({ version, nodes }: EtcdBinaries) =>
     all(`Switch to etcd ${version}`, async (link) => {
-      const program = nodes.find(({ node }) => node === link.nodeAddress.name)?.program;
-      if (program !== undefined) await link.call('operation.useEtcd', { ...id, program }, stepMsMax);
+      const binary = nodes.find(({ node }) => node === link.nodeAddress.name)?.program;
+      if (binary !== undefined) await link.call('operation.useEtcd', { ...id, program: binary }, stepMsMax);
     });
 
   const { readdressing, switchTo } = record;
@@ -132,10 +132,10 @@ export async function runOperation(
     case 'restore':
       // An address change has no snapshot yet, and another etcd version brings its own restore tool. A recovery stops
       // the members at once, because they could regain quorum and accept writes that its snapshot lacks.
-      if (readdressing === undefined && switchTo === undefined && operation.command !== recoverCommand)
+      if (readdressing === undefined && switchTo === undefined && operation.command !== resumeRecoverCommand)
         await all('Prepare the restored data on every node', (link, report) =>
           ignoreUnknownMethod(
-            followTask(link, report, link.call('operation.stage', id, limits.dataRequestMsMax)),
+            followTaskProgress(link, report, link.call('operation.stage', id, rpcLimits.dataRequestMsMax)),
           ),
         );
       await all('Stop etcd and move its data aside', (link) =>
@@ -143,7 +143,7 @@ export async function runOperation(
       );
       if (readdressing !== undefined)
         await phase('Take a snapshot from the most up-to-date member', async (report) => {
-          const { sha256, bytes } = await goingOn(
+          const { sha256, bytes } = await withResumeAdvice(
             distributeLatestSnapshot(cluster.state, record, links, report),
           );
           const snapshot = { ...operation.snapshot, sha256, bytes };
@@ -151,7 +151,7 @@ export async function runOperation(
         });
       if (switchTo !== undefined) await switchEtcd(switchTo);
       await all('Restore the snapshot on every node', (link, report) =>
-        followTask(link, report, link.call('operation.place', id, limits.dataRequestMsMax)),
+        followTaskProgress(link, report, link.call('operation.place', id, rpcLimits.dataRequestMsMax)),
       );
       dataNodes.push(...links);
       break;
@@ -166,23 +166,26 @@ export async function runOperation(
       if (switchTo !== undefined) await switchEtcd(switchTo);
       break;
   }
-  forgetTokens();
+  clearAuthTokens();
   const start = (link: NodeLink) => link.call('operation.start', id, stepMsMax);
   if (operation.kind === 'restore') await all('Start etcd', start, dataNodes);
-  else await phase('Start etcd', () => goingOn(startQuorum(dataNodes, start, record.members.length)));
-  const seen = await phase('Wait until all members are healthy, and compare their keys', (report) =>
-    goingOn(checkMembers({ cluster, links: dataNodes, record, timeoutMs, report, unhealthyMax })),
+  else
+    await phase('Start etcd', () => withResumeAdvice(startQuorum(dataNodes, start, record.members.length)));
+  const observation = await phase('Wait until all members are healthy, and compare their keys', (report) =>
+    withResumeAdvice(
+      checkRestoredMembers({ cluster, links: dataNodes, record, timeoutMs, report, unhealthyMax }),
+    ),
   );
   return phase('Resume the agents', async () => {
     // Data with authentication disabled may lack the user.
-    await goingOn(ensureLogin(cluster.state, cluster.topology, links));
-    const { record: next, missed } = await publish(cluster, withOperationCleared(record), reached);
+    await withResumeAdvice(ensureEtcdLogin(cluster.state, cluster.topology, links));
+    const { record: next, missed } = await publishSpecs(cluster, withOperationCleared(record), reached);
     return {
       operation,
       record: next,
-      seen,
+      seen: observation,
       missed,
-      authDrift: await authDrift(cluster, next, { confirmIfSame: true }),
+      authDrift: await detectAuthDrift(cluster, next, { confirmIfSame: true }),
     };
   });
 }
@@ -203,7 +206,7 @@ async function startQuorum(
       await start(link);
     } catch (error) {
       if (!(error instanceof Fault) || error.kind !== 'refused') throw error;
-      refusals.push({ nodeAddress: link.nodeAddress, failure: nodeFailure(link.nodeAddress, error) });
+      refusals.push({ nodeAddress: link.nodeAddress, failure: toNodeFailure(link.nodeAddress, error) });
     }
   });
   if (refusals.length > 0 && links.length - refusals.length < quorum(members))
@@ -212,14 +215,14 @@ async function startQuorum(
 
 /** Returns the agent connections for the participating nodes. Throws Failure if too many are unreachable. */
 function linksTo(
-  { links, failures }: Reached,
+  { links, failures }: AgentConnections,
   nodes: readonly string[],
   record: ClusterRecord,
   canUndo: boolean,
 ): readonly NodeLink[] {
   const missing = failures.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
   const unreachable = missing.map(({ nodeAddress }) => nodeAddress.name);
-  if (missing.length > dispensableNodes(record))
+  if (missing.length > tolerableNodeFailures(record))
     throw withCommand(combineNodeFailures(missing), record, canUndo, unreachable);
   return links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
 }
@@ -229,21 +232,21 @@ export function canUndoOperation(
   { kind, command }: ClusterOperation,
   { undoes }: Pick<ClusterRecord, 'undoes'>,
 ): boolean {
-  return kind === 'restore' && command !== recoverCommand && undoes === undefined;
+  return kind === 'restore' && command !== resumeRecoverCommand && undoes === undefined;
 }
 
 /** Extends a Failure with advice on how to resume or undo the unfinished operation. */
 function withCommand(
   error: unknown,
   { underWay }: ClusterRecord,
-  canTakeBack: boolean,
+  canUndo: boolean,
   unreachable: readonly string[] = [],
 ): unknown {
   if (!(error instanceof Failure) || underWay === undefined) return error;
   const { next, ...parts } = error.parts;
   const goOn = restoreStoppedAdvice({
     command: underWay.command,
-    canTakeBack,
+    canUndo,
     undoWithout: underWay.kind === 'undo' ? unreachable : [],
   });
   return new Failure(
@@ -253,24 +256,26 @@ function withCommand(
 }
 
 /** Returns the details to write to the audit log when the operation finishes. */
-export function auditOperation({ record: { clusterId, generation } }: Pick<OperationResult, 'record'>) {
+export function operationAuditDetails({
+  record: { clusterId, generation },
+}: Pick<ClusterOperationResult, 'record'>) {
   return { after: { clusterId, generation } };
 }
 
 /** Explains how to resume or roll back a failed restore. This is printed after any advice specific to the failed step. */
 function restoreStoppedAdvice({
   command,
-  canTakeBack,
+  canUndo,
   undoWithout = [],
 }: {
   command: string;
-  canTakeBack: boolean;
+  canUndo: boolean;
   undoWithout?: readonly string[];
 }): Remedy {
   return {
     next: [
-      `then: ${storedCommand(command)}`,
-      ...(canTakeBack ? [`or roll back: ${coordinator()} restore undo`] : []),
+      `then: ${formatStoredCommand(command)}`,
+      ...(canUndo ? [`or roll back: ${coordinator()} restore undo`] : []),
       ...(undoWithout.length > 0
         ? [`or finish the rollback now: ${coordinator()} restore undo --without ${undoWithout.join(' ')}`]
         : []),

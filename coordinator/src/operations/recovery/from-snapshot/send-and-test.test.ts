@@ -3,7 +3,7 @@ import { Fault, type SnapshotContent, type StoredSnapshot } from '@etcd-agent/pr
 import { expect, it } from 'vitest';
 import type { Progress } from '../../../base/progress.js';
 import { bootstrappedTestCluster, fakeLink } from '../../../testing/fake-agents.js';
-import { resendWhereMissing } from './send-and-test.js';
+import { reuploadSnapshotIfMissing } from './send-and-test.js';
 
 it('a snapshot that disappears from a node during the confirmation prompt is resent to that node only', async () => {
   const { cluster } = await bootstrappedTestCluster();
@@ -31,6 +31,6 @@ it('a snapshot that disappears from a node during the confirmation prompt is res
     });
   });
   const progress: Progress = { phase: (_title, run) => run({ note() {} }) };
-  await resendWhereMissing(file, links, progress);
+  await reuploadSnapshotIfMissing(file, links, progress);
   expect(sent).toEqual([`${cluster.nodeAddresses[1]!.name} abc`]);
 });

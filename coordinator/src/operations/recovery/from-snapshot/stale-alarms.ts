@@ -9,13 +9,13 @@ import { system } from '../../../base/system.js';
 import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
 
-const tryMsMax = 2_000;
+const attemptMsMax = 2_000;
 /**
  * How long to wait for the new members to elect a leader. A timeout is ignored here and left for the subsequent health
  * check to report.
  */
 const waitMsMax = 30_000;
-const againMs = 50;
+const retryMs = 50;
 
 /** Disarms stale alarms using the first endpoint that responds. Returns the disarmed alarms. */
 export async function disarmStaleAlarms(
@@ -27,7 +27,7 @@ export async function disarmStaleAlarms(
   const disarmed = await observeUntil(
     () => disarmThrough(endpoints[tries++ % endpoints.length]!, credentials, memberIds),
     (alarms) => alarms !== undefined,
-    { clock: system.clock, everyMs: againMs, untilMs: system.clock.monotonicMs() + waitMsMax },
+    { clock: system.clock, everyMs: retryMs, untilMs: system.clock.monotonicMs() + waitMsMax },
   );
   return disarmed ?? [];
 }
@@ -38,11 +38,11 @@ async function disarmThrough(
   credentials: AdminCredentials,
   memberIds: readonly string[],
 ): Promise<readonly Alarm[] | undefined> {
-  const admin = await etcdNetwork.connectEtcd({ endpoint, ...credentials, deadlineMs: tryMsMax });
+  const admin = await etcdNetwork.connectEtcd({ endpoint, ...credentials, deadlineMs: attemptMsMax });
   try {
-    const former = (await admin.alarms()).filter(({ memberId }) => !memberIds.includes(memberId));
-    for (const alarm of former) await admin.disarm(alarm);
-    return former;
+    const stale = (await admin.alarms()).filter(({ memberId }) => !memberIds.includes(memberId));
+    for (const alarm of stale) await admin.disarm(alarm);
+    return stale;
   } catch (error) {
     if (error instanceof EtcdError) return undefined;
     throw error;

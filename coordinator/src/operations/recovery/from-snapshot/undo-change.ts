@@ -1,39 +1,51 @@
 /** Undoes the most recent restore, using the quarantined pre-restore data. */
 
 import { featuresOf } from '@etcd-agent/etcd';
-import { sameCommand } from '../../../base/advice/coordinator.js';
+import { rerunCommand } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { oldestInstalled } from '../../../cluster/agents/etcd-versions.js';
+import { oldestInstalledVersion } from '../../../cluster/agents/etcd-versions.js';
 import { expectedAuth } from '../../../cluster/auth/auth-drift.js';
 import { isLoginNewerThan } from '../../../cluster/auth/etcd-login.js';
-import type { KnownAuth } from '../../../cluster/auth/plan/authentication.js';
-import { isUndoing, refuseDuringRestore, wantedNodes } from '../../../cluster/record/finished-record.js';
+import type { KnownAuthSettings } from '../../../cluster/auth/plan/authentication.js';
+import { desiredNodes, isUndoing, refuseDuringRestore } from '../../../cluster/record/finished-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
-import { rehearse } from '../../rehearsal/rehearse.js';
-import type { Change, Scope } from '../../runner/change.js';
-import { patronictl } from '../locks/plan/patroni.js';
-import { linksOf, observeForUndo, observeRevisions } from './observe.js';
+import { rehearseTopology } from '../../rehearsal/rehearse.js';
+import type { Change, ResourceScope } from '../../runner/change.js';
+import { patronictlCommand } from '../locks/plan/patroni.js';
+import { linksForNodes, observeForUndo, observeRevisions } from './observe.js';
 import { loginUserMissingAdvice } from './plan/advice.js';
-import { requireUndoable, type Undo, type UndoFacts, undoRefused } from './plan/plan-undo.js';
-import { revisionsAfter, stopWatchersFirst } from './plan/revisions.js';
-import { type PreviousData, planUndoRestore, preparePreviousData, type UndoTarget } from './previous-data.js';
-import { bootstrappedRecord, hasMovedSince, recordBefore } from './record.js';
-import { editRecord } from './restorable-file.js';
-import { recordAuth, restoreCluster, undoRestore } from './restore-cluster.js';
-import { readPreviousEtcd } from './restore-etcd.js';
 import {
-  auditOperation,
-  type OperationContext,
-  type OperationResult,
-  restoreCommand,
+  type RestoreUndoFacts,
+  type RestoreUndoPlan,
+  requireUndoable,
+  undoRefusedMessage,
+} from './plan/plan-undo.js';
+import { revisionHistoryAfterRestore, stopWatchersWarning } from './plan/revisions.js';
+import {
+  type PreRestoreData,
+  planUndoFromSnapshot,
+  preparePreRestoreData,
+  type RestoreUndoTarget,
+} from './previous-data.js';
+import { havePeerURLsChanged, readBootstrappedRecord, readRecordBeforeOperation } from './record.js';
+import { snapshotEditRecord } from './restorable-file.js';
+import { recordAuthSettings, restoreCluster, undoRestore } from './restore-cluster.js';
+import { readPreviousEtcdBinaries } from './restore-etcd.js';
+import {
+  type ClusterOperationContext,
+  type ClusterOperationResult,
+  operationAuditDetails,
+  resumeRestoreCommand,
 } from './run-operation.js';
-import { linksWithout } from './send-and-test.js';
+import { linksMissingSnapshot } from './send-and-test.js';
 
-export type ObservedUndo = Awaited<ReturnType<typeof observe>> & { readonly previous: PreviousData };
+export type RestoreUndoObservation = Awaited<ReturnType<typeof observe>> & {
+  readonly previous: PreRestoreData;
+};
 
 interface UndoRequest {
   readonly without: readonly string[];
@@ -42,11 +54,11 @@ interface UndoRequest {
   readonly timeoutMs: number;
 }
 
-export function undoChange(
+export function undoRestoreChange(
   { stateDir, progress }: CommandContext,
   { without, exact = false, timeoutMs }: UndoRequest,
-): Change<ObservedUndo, Undo, OperationResult> {
-  let last: ObservedUndo | undefined;
+): Change<RestoreUndoObservation, RestoreUndoPlan, ClusterOperationResult> {
+  let last: RestoreUndoObservation | undefined;
   return {
     action: loggedActions.restoreUndo,
     interruptsMembers: true,
@@ -55,7 +67,7 @@ export function undoChange(
     async observe(scope) {
       const target = await observe(scope, stateDir, without);
       const isReusable = last !== undefined && (await isStillPrepared(last, target));
-      const previous = isReusable ? last!.previous : await preparePreviousData(target, exact, progress);
+      const previous = isReusable ? last!.previous : await preparePreRestoreData(target, exact, progress);
       last = { ...target, previous };
       return last;
     },
@@ -69,7 +81,7 @@ export function undoChange(
     },
     outline({ nodes, steps, losses, goesBack }, { cluster, record, of }) {
       const { name } = cluster.topology;
-      const question = `${goesBack ? stopWatchersFirst : ''}This undoes the restore: ${name} will revert to the data it had before the restore.`;
+      const question = `${goesBack ? stopWatchersWarning : ''}This undoes the restore: ${name} will revert to the data it had before the restore.`;
       const before = {
         clusterId: record.clusterId,
         generation: record.generation,
@@ -77,29 +89,35 @@ export function undoChange(
         undoes: of,
         exact,
       };
-      return { nodes, steps, before, resume: restoreCommand, confirmation: { question, name } };
+      return { nodes, steps, before, resume: resumeRestoreCommand, confirmation: { question, name } };
     },
-    async rehearse({ nodes }, { cluster, reached, switchTo }) {
+    async rehearse({ nodes }, { cluster, connections, switchTo }) {
       const warnings: string[] = [];
       for (const { node, program } of switchTo?.nodes.filter(({ node }) => nodes.includes(node)) ?? []) {
-        const rehearsal = { reached, nodes: [node], topology: cluster.topology, program, replacesData: true };
-        warnings.push(...(await rehearse({ progress, stateDir }, rehearsal)));
+        const rehearsal = {
+          connections,
+          nodes: [node],
+          topology: cluster.topology,
+          program,
+          replacesData: true,
+        };
+        warnings.push(...(await rehearseTopology({ progress, stateDir }, rehearsal)));
       }
       return warnings;
     },
     async execute({ nodes, source, goesBack }, observed, audited) {
-      const { cluster, record, reached, of, former, revisions, etcd, switchTo } = observed;
+      const { cluster, record, connections, of, former, revisions, etcd, switchTo } = observed;
       const { id } = audited;
-      const context = { cluster, reached, progress, audited, timeoutMs };
+      const context = { cluster, reached: connections, progress, audited, timeoutMs };
       const auth = await expectedAuth(cluster, record);
       if (source !== undefined) return undoByRestoring(context, observed, id, auth);
-      await recordAuth(cluster, auth, audited);
+      await recordAuthSettings(cluster, auth, audited);
       // If the restored cluster never served requests, no client has seen its revisions, so ignore them.
       const { highest } = goesBack ? revisions : (record.revisions ?? revisions);
       return undoRestore(
         context,
         record,
-        { kind: 'undo', id, command: restoreCommand, nodes: [...nodes], of },
+        { kind: 'undo', id, command: resumeRestoreCommand, nodes: [...nodes], of },
         {
           etcdVersion: switchTo?.version ?? etcd.text,
           switchTo,
@@ -107,19 +125,19 @@ export function undoChange(
         },
       );
     },
-    audit: auditOperation,
+    audit: operationAuditDetails,
   };
 }
 
-async function observe(scope: Scope, stateDir: string, without: readonly string[]) {
+async function observe(scope: ResourceScope, stateDir: string, without: readonly string[]) {
   const cluster = await openCluster(stateDir);
   const { state, nodeAddresses } = cluster;
   for (const node of without) nodeAddressOf(cluster, node, 'restore undo --without');
-  const record = await bootstrappedRecord(state);
+  const record = await readBootstrappedRecord(state);
   // An interrupted undo must be resumed with `restore --resume`, unless this run uses `--without` to exclude nodes.
   if (isUndoing(record) && without.length === 0) refuseDuringRestore(record);
   const of = await restoreOf(state, record);
-  const former = await recordBefore(state, of);
+  const previousRecord = await readRecordBeforeOperation(state, of);
   if (
     cluster.topology.etcd.clientCertificates !== undefined &&
     (await isLoginNewerThan(state, record.bootstrapId))
@@ -129,26 +147,26 @@ async function observe(scope: Scope, stateDir: string, without: readonly string[
       what: 'the data from before the restore predates the etcd user of the agents and the coordinator',
       ...loginUserMissingAdvice(),
     });
-  const reached = await scope.agents(cluster, nodeAddresses);
-  const wanted = wantedNodes(nodeAddresses, former);
-  const taking = wanted.map(({ name }) => name).filter((name) => !without.includes(name));
+  const connections = await scope.agents(cluster, nodeAddresses);
+  const desired = desiredNodes(nodeAddresses, previousRecord);
+  const participants = desired.map(({ name }) => name).filter((name) => !without.includes(name));
   const [nodes, revisions, etcd, switchTo] = await Promise.all([
-    observeForUndo(cluster, of, former, reached),
-    observeRevisions(cluster, record, reached),
-    oldestInstalled(reached, taking, record),
-    readPreviousEtcd(state, of),
+    observeForUndo(cluster, of, previousRecord, connections),
+    observeRevisions(cluster, record, connections),
+    oldestInstalledVersion(connections, participants, record),
+    readPreviousEtcdBinaries(state, of),
   ]);
-  const facts: UndoFacts = {
+  const facts: RestoreUndoFacts = {
     nodes,
     without,
-    former: { ...former, members: former.members.map(({ name }) => name) },
+    former: { ...previousRecord, members: previousRecord.members.map(({ name }) => name) },
     unfinished: record.underWay !== undefined,
     begun: record.underWay?.kind === 'undo',
     canBump: featuresOf(etcd).bumpRevision,
     switchesTo: switchTo?.version,
-    moved: hasMovedSince(former, nodeAddresses),
+    moved: havePeerURLsChanged(previousRecord, nodeAddresses),
   };
-  return { cluster, record, reached, of, former, revisions, etcd, switchTo, facts };
+  return { cluster, record, connections, of, former: previousRecord, revisions, etcd, switchTo, facts };
 }
 
 /**
@@ -159,29 +177,34 @@ async function restoreOf(state: StateDir, record: ClusterRecord): Promise<string
   const { bootstrapId, underWay, undoes } = record;
   if (underWay !== undefined) return underWay.kind === 'undo' ? underWay.of : (undoes ?? underWay.id);
   // Skip a restore that was already undone and continue with the one before it.
-  return undoes === undefined ? bootstrapId : restoreOf(state, await recordBefore(state, undoes));
+  return undoes === undefined
+    ? bootstrapId
+    : restoreOf(state, await readRecordBeforeOperation(state, undoes));
 }
 
 /** The preparation is too slow to repeat after the prompt, unless another command has invalidated it meanwhile. */
-async function isStillPrepared(last: ObservedUndo, { record, reached, facts }: UndoTarget): Promise<boolean> {
+async function isStillPrepared(
+  last: RestoreUndoObservation,
+  { record, connections, facts }: RestoreUndoTarget,
+): Promise<boolean> {
   const { snapshot } = last.previous;
   if (last.record.generation !== record.generation) return false;
   if (snapshot === undefined) return true;
-  const links = linksOf(reached, requireUndoable(facts).nodes);
-  return (await linksWithout(snapshot, links)).length === 0;
+  const links = linksForNodes(connections, requireUndoable(facts).nodes);
+  return (await linksMissingSnapshot(snapshot, links)).length === 0;
 }
 
 /** Data that is moved back cannot be edited. An undo that has already started must be able to finish. */
-function refuseExposedPatroni({ record, facts, previous: { locks } }: ObservedUndo): void {
+function refuseExposedPatroni({ record, facts, previous: { locks } }: RestoreUndoObservation): void {
   const prefix = locks.patroni[0]?.prefix ?? record.edited?.pausedPatroni[0];
   if (prefix === undefined || locks.leasedKeys.kind === 'compared' || facts.begun) return;
   throw new Failure({
     exit: 'refused',
-    what: `${undoRefused}: the leader key of Patroni cluster ${prefix} could return to a previous primary`,
+    what: `${undoRefusedMessage}: the leader key of Patroni cluster ${prefix} could return to a previous primary`,
     cause: `the undo cannot pause Patroni: ${locks.leasedKeys.reason}`,
     next: [
-      `${patronictl('pause --wait', prefix)}   # then stop Patroni on every host; PostgreSQL keeps running`,
-      sameCommand('--exact'),
+      `${patronictlCommand('pause --wait', prefix)}   # then stop Patroni on every host; PostgreSQL keeps running`,
+      rerunCommand('--exact'),
       'after the leader key has expired, start Patroni on the primary first',
     ].join('\n'),
   });
@@ -193,22 +216,22 @@ function refuseExposedPatroni({ record, facts, previous: { locks } }: ObservedUn
  * moved back.
  */
 async function undoByRestoring(
-  context: OperationContext,
-  observed: ObservedUndo,
+  context: ClusterOperationContext,
+  observed: RestoreUndoObservation,
   id: string,
-  auth: KnownAuth | undefined,
-): Promise<OperationResult> {
+  auth: KnownAuthSettings | undefined,
+): Promise<ClusterOperationResult> {
   const { cluster, record, of, etcd, previous } = observed;
   const tested = previous.snapshot!;
-  const { nodes, bumpRevision, revisions } = await planUndoRestore(observed, tested);
+  const { nodes, bumpRevision, revisions } = await planUndoFromSnapshot(observed, tested);
   const snapshot = { sha256: tested.sha256, bytes: tested.bytes, bumpRevision };
-  await recordAuth(cluster, auth, context.audited);
+  await recordAuthSettings(cluster, auth, context.audited);
   return restoreCluster(context, {
     before: record,
     etcdVersion: etcd.text,
-    revisions: revisionsAfter(revisions, tested.content.revision, bumpRevision),
+    revisions: revisionHistoryAfterRestore(revisions, tested.content.revision, bumpRevision),
     undoes: of,
-    edited: editRecord(tested, previous.locks),
-    operation: { kind: 'restore', id, command: restoreCommand, nodes: [...nodes], snapshot },
+    edited: snapshotEditRecord(tested, previous.locks),
+    operation: { kind: 'restore', id, command: resumeRestoreCommand, nodes: [...nodes], snapshot },
   });
 }

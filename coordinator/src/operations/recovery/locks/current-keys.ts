@@ -1,10 +1,10 @@
 /** Reads keys from the cluster that a restore replaces. That cluster is often broken, so a failure is only recorded. */
 import {
+  agentKeyPrefix,
   EtcdError,
   type KeyClient,
   type LeaseReader,
-  leasedKey,
-  ownKeyPrefix,
+  leaseMapKey,
   type StoredKey,
 } from '@etcd-agent/etcd';
 import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
@@ -14,13 +14,13 @@ import { readAdminCredentials } from '../../../store/ca/authority.js';
 /** Each lease and each key takes a request, so this many take several seconds. */
 export const leasedKeysMax = 10_000;
 const deadlineMs = 5_000;
-const answerBytesMax = 32 * 1024 ** 2;
-const readsAtOnce = 16;
+const responseBytesMax = 32 * 1024 ** 2;
+const concurrentReads = 16;
 
 type Client = KeyClient & LeaseReader;
 
 /** Keys are latin1 strings. */
-export class CurrentKeys {
+export class LiveKeyReader {
   /** Why the results are incomplete. */
   problem: string | undefined;
 
@@ -28,16 +28,16 @@ export class CurrentKeys {
     if (client === undefined) this.problem = 'the current cluster serves no reads';
   }
 
-  static async open({ state, nodeAddresses }: Cluster): Promise<CurrentKeys> {
-    const connection = { ...(await readAdminCredentials(state)), deadlineMs, answerBytesMax };
+  static async open({ state, nodeAddresses }: Cluster): Promise<LiveKeyReader> {
+    const connection = { ...(await readAdminCredentials(state)), deadlineMs, responseBytesMax };
     const clients = await Promise.all(
       nodeAddresses.map(({ clientURL }) => etcdNetwork.connectKeys({ ...connection, endpoint: clientURL })),
     );
-    const probes = clients.map((client) => client.read(Buffer.from(ownKeyPrefix)).then(() => client));
+    const probes = clients.map((client) => client.read(Buffer.from(agentKeyPrefix)).then(() => client));
     // Rejects only if every probe fails, which `problem` reports.
     const serving = await Promise.any(probes).catch(() => undefined);
     for (const client of clients) if (client !== serving) client.close();
-    return new CurrentKeys(serving);
+    return new LiveKeyReader(serving);
   }
 
   /** Lists the leased keys that `select` accepts. */
@@ -47,7 +47,7 @@ export class CurrentKeys {
       let leases = 0;
       for await (const lease of client.listLeases()) {
         leases += 1;
-        for (const key of lease.keys.map(leasedKey)) if (select(key)) keys.push(key);
+        for (const key of lease.keys.map(leaseMapKey)) if (select(key)) keys.push(key);
         if (Math.max(leases, keys.length) <= leasedKeysMax) continue;
         this.problem = `the cluster has more than ${leasedKeysMax} leases or leased keys`;
         return;
@@ -59,8 +59,10 @@ export class CurrentKeys {
   /** Passes the keys that exist to `take`. */
   async read(keys: readonly string[], take: (stored: StoredKey) => void): Promise<void> {
     await this.attempt(async (client) => {
-      for (let at = 0; at < keys.length; at += readsAtOnce) {
-        const reads = keys.slice(at, at + readsAtOnce).map((key) => client.read(Buffer.from(key, 'latin1')));
+      for (let at = 0; at < keys.length; at += concurrentReads) {
+        const reads = keys
+          .slice(at, at + concurrentReads)
+          .map((key) => client.read(Buffer.from(key, 'latin1')));
         for (const stored of await Promise.all(reads)) if (stored !== undefined) take(stored);
       }
     });

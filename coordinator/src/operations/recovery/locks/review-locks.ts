@@ -1,20 +1,20 @@
 /** Compares the locks in a snapshot with those in the running cluster, and makes the snapshot safe for Patroni. */
 import { createHash } from 'node:crypto';
 import {
+  decodeLatin1,
   type EditedSnapshot,
   editSnapshot,
-  latin1,
-  leasedKey,
+  leaseMapKey,
   prefixRange,
   type StoredKey,
   snapshotKeys,
 } from '@etcd-agent/etcd';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readSnapshot } from '../../backup/snapshots/snapshot-file.js';
-import { CurrentKeys, leasedKeysMax } from './current-keys.js';
-import { canBeLock, compareLeasedKeys, uncomparedKeys } from './plan/leased-keys.js';
+import { LiveKeyReader, leasedKeysMax } from './current-keys.js';
+import { canBeLockKey, compareLeasedKeys, unknownLeasedKeyComparison } from './plan/leased-keys.js';
 import type { LockReport } from './plan/lock-report.js';
-import { isInitializeKey, patroniKeys, patroniPrefix, planPatroni } from './plan/patroni.js';
+import { isPatroniInitializeKey, patroniKeys, patroniPrefix, planPatroniRestore } from './plan/patroni.js';
 
 export interface LockReview {
   readonly locks: LockReport;
@@ -26,20 +26,22 @@ export interface LockReview {
 export type RestoredData = { readonly path: string } | { readonly unreadable: string };
 
 export async function reviewLocks(cluster: Cluster, data: RestoredData, exact: boolean): Promise<LockReview> {
-  const live = await CurrentKeys.open(cluster);
+  const live = await LiveKeyReader.open(cluster);
   try {
     const { current, restored, prefixes, isComplete } = await observeLeasedKeys(live, data);
     const values = await observeValues(live, data, prefixes.flatMap(patroniKeys));
     if ('unreadable' in data) {
-      const { clusters } = planPatroni({ prefixes, ...values, exact: true });
-      const leasedKeys = uncomparedKeys(data.unreadable, current);
+      const { clusters } = planPatroniRestore({ prefixes, ...values, exact: true });
+      const leasedKeys = unknownLeasedKeyComparison(data.unreadable, current);
       return { locks: { leasedKeys, patroni: clusters }, edited: undefined };
     }
-    const { clusters, edits } = planPatroni({ prefixes, ...values, exact });
-    for (const { key } of edits) restored.delete(leasedKey(key));
+    const { clusters, edits } = planPatroniRestore({ prefixes, ...values, exact });
+    for (const { key } of edits) restored.delete(leaseMapKey(key));
     const problem = live.problem ?? (isComplete ? undefined : `there are more than ${leasedKeysMax}`);
     const leasedKeys =
-      problem === undefined ? compareLeasedKeys(current, restored) : uncomparedKeys(problem, restored);
+      problem === undefined
+        ? compareLeasedKeys(current, restored)
+        : unknownLeasedKeyComparison(problem, restored);
     const edited =
       edits.length === 0 ? undefined : await readSnapshot(data.path, (readAt) => editSnapshot(readAt, edits));
     return { locks: { leasedKeys, patroni: clusters }, edited };
@@ -49,29 +51,29 @@ export async function reviewLocks(cluster: Cluster, data: RestoredData, exact: b
 }
 
 /** Reads the keys that have a lease on either side from both sides, and finds the Patroni clusters. */
-async function observeLeasedKeys(live: CurrentKeys, data: RestoredData) {
+async function observeLeasedKeys(live: LiveKeyReader, data: RestoredData) {
   const current = new Map<string, string>();
   const restored = new Map<string, string>();
   const prefixes = new Set<string>();
   let isComplete = true;
   const detectPatroni = ({ key, value }: StoredKey): void => {
-    const prefix = patroniPrefix(leasedKey(key), latin1(value));
+    const prefix = patroniPrefix(leaseMapKey(key), decodeLatin1(value));
     if (prefix !== undefined) prefixes.add(prefix);
   };
   const addCurrent = (stored: StoredKey): void => {
     detectPatroni(stored);
-    current.set(leasedKey(stored.key), digestOf(stored));
+    current.set(leaseMapKey(stored.key), digestOf(stored));
   };
   const isCompared = (key: string, lease: string): boolean =>
-    current.has(key) || (lease !== '0' && canBeLock(key));
+    current.has(key) || (lease !== '0' && canBeLockKey(key));
 
-  await live.read(await live.leased(canBeLock), addCurrent);
+  await live.read(await live.leased(canBeLockKey), addCurrent);
   await readRestored(
     data,
-    (key, lease) => isCompared(key, lease) || isInitializeKey(key),
+    (key, lease) => isCompared(key, lease) || isPatroniInitializeKey(key),
     (stored) => {
       detectPatroni(stored);
-      const key = leasedKey(stored.key);
+      const key = leaseMapKey(stored.key);
       if (!isCompared(key, stored.lease)) return;
       if (restored.size < leasedKeysMax) restored.set(key, digestOf(stored));
       else isComplete = false;
@@ -82,16 +84,16 @@ async function observeLeasedKeys(live: CurrentKeys, data: RestoredData) {
   return { current, restored, prefixes: [...prefixes].sort(), isComplete };
 }
 
-async function observeValues(live: CurrentKeys, data: RestoredData, keys: readonly string[]) {
+async function observeValues(live: LiveKeyReader, data: RestoredData, keys: readonly string[]) {
   const current = new Map<string, string>();
   const restored = new Map<string, string>();
   if (keys.length === 0) return { current, restored };
   const selected = new Set(keys);
-  await live.read(keys, ({ key, value }) => current.set(leasedKey(key), latin1(value)));
+  await live.read(keys, ({ key, value }) => current.set(leaseMapKey(key), decodeLatin1(value)));
   await readRestored(
     data,
     (key) => selected.has(key),
-    ({ key, value }) => restored.set(leasedKey(key), latin1(value)),
+    ({ key, value }) => restored.set(leaseMapKey(key), decodeLatin1(value)),
   );
   return { current, restored };
 }

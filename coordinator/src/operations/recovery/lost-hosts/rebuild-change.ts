@@ -4,21 +4,21 @@
  */
 import { existsSync } from 'node:fs';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { Reached } from '../../../cluster/link/connect.js';
-import { viewCluster } from '../../../cluster/members/probe-members.js';
-import { lostRecordFile, readLostCluster } from '../../../cluster/record/finished-record.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
+import { probeCluster } from '../../../cluster/members/probe-members.js';
+import { lostClusterRecordFile, readLostClusterRecord } from '../../../cluster/record/finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
-import { revokeRecorded, updateLedger } from '../../../store/ca/ledger/ledger.js';
+import { revokeLedgerEntries, updateLedger } from '../../../store/ca/ledger/ledger.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import { readStateFiles, writeStateFiles } from '../../../store/state/state-files.js';
 import type { Change } from '../../runner/change.js';
 
-export interface ObservedLoss {
+export interface LostClusterObservation {
   readonly cluster: Cluster;
   /** Undefined if an earlier `rebuild` has already forgotten the hosts. */
   readonly record: ClusterRecord | undefined;
@@ -30,13 +30,13 @@ export interface ObservedLoss {
 /** The files that describe the lost hosts or operations on them. */
 const hostFiles = /^(nodes\/|tokens\/|bootstrap.*\.json$|before-adoption\.json$)/;
 const copyPrefix = 'before-rebuild-';
-const answerMsMax = 3_000;
+const responseMsMax = 3_000;
 
 /** The plan is the record of the lost cluster. The result is the path of the copy of the previous state. */
 export function rebuildChange({
   stateDir,
   progress,
-}: CommandContext): Change<ObservedLoss, ClusterRecord, string> {
+}: CommandContext): Change<LostClusterObservation, ClusterRecord, string> {
   return {
     action: 'rebuild',
     interruptsMembers: false,
@@ -46,15 +46,15 @@ export function rebuildChange({
       progress.phase('Check that no host responds', async () => {
         const cluster = await openCluster(stateDir);
         const { state, nodeAddresses } = cluster;
-        const [record, lost] = await Promise.all([readClusterRecord(state), readLostCluster(state)]);
+        const [record, lost] = await Promise.all([readClusterRecord(state), readLostClusterRecord(state)]);
         if (record === undefined) return { cluster, record, lost, alive: [] };
         const alive = await respondingNodes(cluster, await scope.agents(cluster, nodeAddresses, true));
         return { cluster, record, lost, alive };
       }),
-    plan: lostRecord,
+    plan: requireLostClusterRecord,
     outline: ({ clusterId }, { cluster, record }) => ({
       before: { clusterId },
-      steps: record === undefined ? [] : forgetSteps(cluster),
+      steps: record === undefined ? [] : describeForgetHostsSteps(cluster),
       confirmation: {
         question: `Continue only if every host of ${cluster.topology.name} is permanently lost or shut down.`,
         name: cluster.topology.name,
@@ -69,7 +69,7 @@ export function rebuildChange({
   };
 }
 
-export function forgetSteps({ nodeAddresses }: Cluster): string[] {
+export function describeForgetHostsSteps({ nodeAddresses }: Cluster): string[] {
   return [
     'keep a copy of the state directory',
     `forget the hosts of ${nodeAddresses.map(({ name }) => name).join(', ')} and revoke their certificates; keep the CAs and the applications' certificates`,
@@ -79,16 +79,19 @@ export function forgetSteps({ nodeAddresses }: Cluster): string[] {
 /** Returns the nodes whose agent or etcd responds. */
 export async function respondingNodes(
   { state, nodeAddresses }: Cluster,
-  { links }: Reached,
+  { links }: AgentConnections,
 ): Promise<string[]> {
-  const { endpoints } = await viewCluster(nodeAddresses, await readAdminCredentials(state), answerMsMax);
+  const { endpoints } = await probeCluster(nodeAddresses, await readAdminCredentials(state), responseMsMax);
   const agents = links.map(({ nodeAddress }) => nodeAddress.name);
   const members = endpoints.filter(({ status }) => status !== undefined).map(({ name }) => name);
   return [...new Set([...agents, ...members])];
 }
 
 /** Opens the copy of the state that still describes the hosts of `lost`. Returns undefined if it was deleted. */
-export async function forgottenCluster(stateDir: string, lost: ClusterRecord): Promise<Cluster | undefined> {
+export async function openLostClusterState(
+  stateDir: string,
+  lost: ClusterRecord,
+): Promise<Cluster | undefined> {
   const state = await StateDir.open(stateDir);
   for (const name of await state.names()) {
     if (!name.startsWith(copyPrefix) || !existsSync(state.file(name, 'cluster.yaml'))) continue;
@@ -99,7 +102,12 @@ export async function forgottenCluster(stateDir: string, lost: ClusterRecord): P
 }
 
 /** Returns the record of the lost cluster. Throws Failure if a host responds or there never was a cluster. */
-export function lostRecord({ cluster, record, lost, alive }: ObservedLoss): ClusterRecord {
+export function requireLostClusterRecord({
+  cluster,
+  record,
+  lost,
+  alive,
+}: LostClusterObservation): ClusterRecord {
   if (alive.length > 0)
     throw new Failure({
       exit: 'refused',
@@ -109,7 +117,7 @@ export function lostRecord({ cluster, record, lost, alive }: ObservedLoss): Clus
             cause: 'a rebuild discards the hosts, which may have newer data than any snapshot',
             next: `${coordinator()} status\n${coordinator()} recover --dry-run   # if the cluster has no quorum`,
           }
-        : refusals.restoreRebuilt({ hasLog: cluster.topology.snapshots?.continuous })),
+        : refusalAdvice.restoreRebuilt({ hasLog: cluster.topology.snapshots?.continuous })),
     });
   if (lost !== undefined) return lost;
   if (record?.completedAt !== undefined) return record;
@@ -134,15 +142,15 @@ export async function forgetHosts(
   const draft = state.draft();
   for (const path of Object.keys(await readStateFiles(state)))
     if (hostFiles.test(path)) await draft.remove(path);
-  await draft.writeJson(lost, lostRecordFile);
+  await draft.writeJson(lost, lostClusterRecordFile);
   if (topology !== undefined) await draft.write(topology, 'cluster.yaml');
-  await revokeRecorded(draft, ({ node }) => node !== null);
+  await revokeLedgerEntries(draft, ({ node }) => node !== null);
   await updateLedger(draft, () => ({ delivered: {} }));
   await draft.commit();
 }
 
 /** Returns the files on the coordinator host that the topology needs, but that no state backup contains. */
-export function missingFiles({
+export function missingCoordinatorFiles({
   topology: { snapshots, pki, webhook },
 }: Cluster): { key: string; path: string }[] {
   const paths = {

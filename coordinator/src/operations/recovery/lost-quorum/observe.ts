@@ -1,9 +1,9 @@
 /** Collects the inputs for planning a recovery: each agent's disk report, and whether any member still serves reads. */
-import { agentLevel, askAgents } from '../../../cluster/agents/ask-agents.js';
-import { withPeerErrors } from '../../../cluster/agents/peer-tls.js';
-import type { Reached } from '../../../cluster/link/connect.js';
-import { SlowAgent } from '../../../cluster/link/dial-error.js';
-import { contactsOf, viewCluster } from '../../../cluster/members/probe-members.js';
+import { agentFeatureLevel, queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { withPeerTlsErrors } from '../../../cluster/agents/peer-tls.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
+import { SlowAgentFailure } from '../../../cluster/link/dial-error.js';
+import { memberConnectivity, probeCluster } from '../../../cluster/members/probe-members.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -14,21 +14,21 @@ import type { ObservedNode, RecoveryInputs } from './plan/inputs.js';
  * Timeout for etcd requests. It can be short because a healthy member responds immediately unless an election is in
  * progress.
  */
-const answerMsMax = 3_000;
+const responseMsMax = 3_000;
 
 export async function observeForRecovery(
   cluster: Cluster,
   record: ClusterRecord,
   nodeAddresses: readonly NodeAddress[],
-  reached: Reached,
+  connections: AgentConnections,
 ): Promise<Omit<RecoveryInputs, 'givenUp' | 'from'>> {
   const [{ answered, silent }, { endpoints }] = await Promise.all([
-    askAgents(reached, async (link) => ({
+    queryAgents(connections, async (link) => ({
       report: await link.call('disk.report', {}),
-      agentLevel: await agentLevel(link),
+      agentLevel: await agentFeatureLevel(link),
     })),
-    viewCluster(nodeAddresses, await readAdminCredentials(cluster.state), answerMsMax).then((view) =>
-      withPeerErrors(view, reached),
+    probeCluster(nodeAddresses, await readAdminCredentials(cluster.state), responseMsMax).then((view) =>
+      withPeerTlsErrors(view, connections),
     ),
   ]);
   const nodes = nodeAddresses.map(({ name }): ObservedNode => {
@@ -43,13 +43,13 @@ export async function observeForRecovery(
       kind: 'silent',
       why: failure?.parts.what ?? 'the agent was not contacted',
       etcdAnswers,
-      isSlow: failure instanceof SlowAgent,
+      isSlow: failure instanceof SlowAgentFailure,
     };
   });
   return {
     cluster: { name: cluster.topology.name, clusterId: record.clusterId },
     nodes,
-    contacts: contactsOf(endpoints),
+    contacts: memberConnectivity(endpoints),
     reads: endpoints.filter(({ health }) => health.kind === 'healthy').map(({ name }) => name),
   };
 }

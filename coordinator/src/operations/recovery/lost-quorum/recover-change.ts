@@ -1,9 +1,9 @@
 /** Rebuilds a cluster from one survivor after a majority of the members have lost their data. */
 
 import type { CommandContext } from '../../../base/context.js';
-import { oldestInstalled } from '../../../cluster/agents/etcd-versions.js';
-import { refuseApparentLoss } from '../../../cluster/members/plan/tls-failure.js';
-import { requireBootstrappedRecord, wantedNodes } from '../../../cluster/record/finished-record.js';
+import { oldestInstalledVersion } from '../../../cluster/agents/etcd-versions.js';
+import { refuseApparentQuorumLoss } from '../../../cluster/members/plan/tls-failure.js';
+import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -11,18 +11,23 @@ import type { SavedSnapshot } from '../../backup/snapshots/save-snapshot.js';
 import type { Change } from '../../runner/change.js';
 import { observeForRestore } from '../from-snapshot/observe.js';
 import type { RestoreFacts } from '../from-snapshot/plan/plan-restore.js';
-import { stopWatchersFirst } from '../from-snapshot/plan/revisions.js';
-import type { OperationResult } from '../from-snapshot/run-operation.js';
-import { auditOperation, recoverCommand } from '../from-snapshot/run-operation.js';
+import { stopWatchersWarning } from '../from-snapshot/plan/revisions.js';
+import type { ClusterOperationResult } from '../from-snapshot/run-operation.js';
+import { operationAuditDetails, resumeRecoverCommand } from '../from-snapshot/run-operation.js';
 import type { RecoveryInputs } from './plan/inputs.js';
-import { lossSentences } from './plan/losses.js';
-import type { Recovery } from './plan/plan-recover.js';
-import { planRecover } from './plan/plan-recover.js';
+import { describeDataLoss } from './plan/losses.js';
+import type { QuorumRecoveryPlan } from './plan/plan-recover.js';
+import { planQuorumRecovery } from './plan/plan-recover.js';
 import type { RecoveryReport } from './plan/refuse-recovery.js';
-import { requireReport, requireUnchanged } from './plan/refuse-recovery.js';
+import { requireRecoveryPlanUnchanged, requireRecoveryReport } from './plan/refuse-recovery.js';
 import { describeRecoverySteps } from './plan/steps.js';
 import type { RecoveryContext } from './run-recovery.js';
-import { observeDisks, planRecoveryRestore, restoreFrom, saveSurvivors } from './run-recovery.js';
+import {
+  observeDisks,
+  planRecoveryRestore,
+  restoreFromSurvivor,
+  saveSurvivorSnapshots,
+} from './run-recovery.js';
 
 interface Observed extends RecoveryContext {
   /**
@@ -43,7 +48,7 @@ const reasons = {
 export function recoverChange(
   { stateDir, progress }: CommandContext,
   options: RecoveryContext['options'],
-): Change<Observed, RecoveryReport, OperationResult & { readonly saved: readonly SavedSnapshot[] }> {
+): Change<Observed, RecoveryReport, ClusterOperationResult & { readonly saved: readonly SavedSnapshot[] }> {
   let shown: RecoveryInputs | undefined;
   return {
     action: loggedActions.recover,
@@ -57,45 +62,45 @@ export function recoverChange(
       for (const node of options.giveUp) nodeAddressOf(cluster, node, 'recover --without');
       if (options.from !== undefined) nodeAddressOf(cluster, options.from, 'recover --from');
       const record = await requireBootstrappedRecord(cluster);
-      const reached = await scope.agents(cluster, cluster.nodeAddresses);
-      const nodes = wantedNodes(cluster.nodeAddresses, record).map(({ name }) => name);
-      const etcd = await oldestInstalled(reached, nodes, record);
-      const work = { cluster, progress, record, reached, etcd, options };
+      const connections = await scope.agents(cluster, cluster.nodeAddresses);
+      const nodes = desiredNodes(cluster.nodeAddresses, record).map(({ name }) => name);
+      const etcd = await oldestInstalledVersion(connections, nodes, record);
+      const work = { cluster, progress, record, connections, etcd, options };
       const [disks, facts] = await Promise.all([
         observeDisks(work),
-        observeForRestore(cluster, record, reached, etcd),
+        observeForRestore(cluster, record, connections, etcd),
       ]);
       shown ??= disks;
       return { ...work, shown, disks, facts };
     },
     plan(observed) {
-      refuseApparentLoss(observed.disks.contacts ?? [], options.giveUp);
-      const plan = requireReport(observed.cluster.topology.name, planRecover(observed.shown));
+      refuseApparentQuorumLoss(observed.disks.contacts ?? [], options.giveUp);
+      const plan = requireRecoveryReport(observed.cluster.topology.name, planQuorumRecovery(observed.shown));
       if (plan.kind === 'recover')
-        planRecoveryRestore(requireUnchanged(plan, observed.disks), observed.facts);
+        planRecoveryRestore(requireRecoveryPlanUnchanged(plan, observed.disks), observed.facts);
       return plan;
     },
     outline(plan, { cluster, record, facts }) {
       if (plan.kind !== 'recover') return { steps: [], refusal: reasons[plan.kind] };
-      const question = `${facts.canBump ? '' : stopWatchersFirst}This creates a new cluster from the data on ${plan.chosen.survivor.node}.`;
+      const question = `${facts.canBump ? '' : stopWatchersWarning}This creates a new cluster from the data on ${plan.chosen.survivor.node}.`;
       return {
         nodes: plan.takePart,
         steps: describeRecoverySteps(plan),
         before: beforeOf(record, plan),
-        resume: recoverCommand,
+        resume: resumeRecoverCommand,
         confirmation: { question, name: cluster.topology.name },
       };
     },
     async execute(plan, work, audited) {
       if (plan.kind !== 'recover') throw new RangeError(`a plan of kind ${plan.kind} has no steps`);
-      const { saved, file } = await saveSurvivors(work, plan, audited);
-      return { ...(await restoreFrom(work, plan, audited, file)), saved };
+      const { saved, file } = await saveSurvivorSnapshots(work, plan, audited);
+      return { ...(await restoreFromSurvivor(work, plan, audited, file)), saved };
     },
-    audit: auditOperation,
+    audit: operationAuditDetails,
   };
 }
 
-function beforeOf({ clusterId, generation }: ClusterRecord, plan: Recovery) {
+function beforeOf({ clusterId, generation }: ClusterRecord, plan: QuorumRecoveryPlan) {
   const survivors = plan.candidates.map(({ survivor: { node, committed, revision } }) => ({
     node,
     committed,
@@ -107,7 +112,7 @@ function beforeOf({ clusterId, generation }: ClusterRecord, plan: Recovery) {
     generation,
     survivors,
     chosen: chosen.survivor.node,
-    losses: lossSentences(chosen),
+    losses: describeDataLoss(chosen),
     givenUp,
   };
 }

@@ -4,26 +4,26 @@
  */
 import type { EtcdVersion } from '@etcd-agent/etcd';
 import type { Progress } from '../../../base/progress.js';
-import type { Reached } from '../../../cluster/link/connect.js';
-import { wantedNodes } from '../../../cluster/record/finished-record.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
+import { desiredNodes } from '../../../cluster/record/finished-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { tryUpdateSnapshotIndex } from '../../../store/state/saved-snapshots.js';
 import type { SavedSnapshot } from '../../backup/snapshots/save-snapshot.js';
-import type { Steps } from '../../runner/change.js';
+import type { AuditedSteps } from '../../runner/change.js';
 import { observeForRestore } from '../from-snapshot/observe.js';
 import type { RestoreFacts } from '../from-snapshot/plan/plan-restore.js';
 import { requireRestorable } from '../from-snapshot/plan/plan-restore.js';
-import { revisionsAfter } from '../from-snapshot/plan/revisions.js';
-import { type RestorableFile, readRestorable } from '../from-snapshot/restorable-file.js';
+import { revisionHistoryAfterRestore } from '../from-snapshot/plan/revisions.js';
+import { type RestorableSnapshot, readRestorableSnapshot } from '../from-snapshot/restorable-file.js';
 import { restoreCluster } from '../from-snapshot/restore-cluster.js';
-import { type OperationResult, recoverCommand } from '../from-snapshot/run-operation.js';
-import { sendAndTest } from '../from-snapshot/send-and-test.js';
+import { type ClusterOperationResult, resumeRecoverCommand } from '../from-snapshot/run-operation.js';
+import { uploadAndTestSnapshot } from '../from-snapshot/send-and-test.js';
 import { observeForRecovery } from './observe.js';
 import type { RecoveryInputs } from './plan/inputs.js';
-import type { Recovery } from './plan/plan-recover.js';
-import { requireUnchanged } from './plan/refuse-recovery.js';
-import { saveSurvivor, UnappliedLog } from './save-survivors.js';
+import type { QuorumRecoveryPlan } from './plan/plan-recover.js';
+import { requireRecoveryPlanUnchanged } from './plan/refuse-recovery.js';
+import { saveSurvivorSnapshot, UnappliedLogFailure } from './save-survivors.js';
 
 export interface RecoveryContext {
   readonly cluster: Cluster;
@@ -31,7 +31,7 @@ export interface RecoveryContext {
   readonly record: ClusterRecord;
   readonly etcd: EtcdVersion;
   /** Connections to all reachable agents. */
-  readonly reached: Reached;
+  readonly connections: AgentConnections;
   readonly options: {
     readonly giveUp: readonly string[];
     readonly from: string | undefined;
@@ -43,25 +43,25 @@ export async function observeDisks({
   cluster,
   progress,
   record,
-  reached,
+  connections,
   options,
 }: RecoveryContext): Promise<RecoveryInputs> {
-  const seen = await progress.phase('Inspect the data on every node', () =>
-    observeForRecovery(cluster, record, wantedNodes(cluster.nodeAddresses, record), reached),
+  const observation = await progress.phase('Inspect the data on every node', () =>
+    observeForRecovery(cluster, record, desiredNodes(cluster.nodeAddresses, record), connections),
   );
-  return { ...seen, givenUp: options.giveUp, from: options.from };
+  return { ...observation, givenUp: options.giveUp, from: options.from };
 }
 
 /**
  * Saves a snapshot of each surviving member whose log can be applied. In the result, `file` is the snapshot to restore.
  */
-export async function saveSurvivors(
-  work: RecoveryContext,
-  plan: Recovery,
-  audited: Steps,
-): Promise<{ readonly saved: readonly SavedSnapshot[]; readonly file: RestorableFile }> {
-  const { cluster, progress, record, reached } = work;
-  const now = requireUnchanged(plan, await observeDisks(work));
+export async function saveSurvivorSnapshots(
+  context: RecoveryContext,
+  plan: QuorumRecoveryPlan,
+  audited: AuditedSteps,
+): Promise<{ readonly saved: readonly SavedSnapshot[]; readonly file: RestorableSnapshot }> {
+  const { cluster, progress, record, connections } = context;
+  const now = requireRecoveryPlanUnchanged(plan, await observeDisks(context));
   await cluster.state.makeDirectory('survivors');
   await cluster.state.makeDirectory('survivors', audited.id);
   const directory = cluster.state.file('survivors', audited.id);
@@ -70,14 +70,14 @@ export async function saveSurvivors(
   for (const { survivor } of now.candidates) {
     const { node } = survivor;
     const isChosen = node === plan.chosen.survivor.node;
-    const link = reached.links.find(({ nodeAddress }) => nodeAddress.name === node)!;
+    const link = connections.links.find(({ nodeAddress }) => nodeAddress.name === node)!;
     let each: SavedSnapshot;
     try {
       each = await audited.step(`save ${node}`, () =>
         progress.phase(`Save a snapshot of ${node}`, (report) =>
-          saveSurvivor(survivor, {
+          saveSurvivorSnapshot(survivor, {
             state: cluster.state,
-            bootstrapId: record.bootstrapId,
+            incarnationId: record.bootstrapId,
             link,
             directory,
             report,
@@ -85,7 +85,7 @@ export async function saveSurvivors(
         ),
       );
     } catch (error) {
-      if (error instanceof UnappliedLog && !isChosen) continue;
+      if (error instanceof UnappliedLogFailure && !isChosen) continue;
       throw error;
     }
     saved.push(each);
@@ -95,38 +95,38 @@ export async function saveSurvivors(
     ]);
     if (isChosen) chosen = each;
   }
-  return { saved, file: await readRestorable(chosen!.file) };
+  return { saved, file: await readRestorableSnapshot(chosen!.file) };
 }
 
-export async function restoreFrom(
-  work: RecoveryContext,
-  plan: Recovery,
-  audited: Steps,
-  file: RestorableFile,
-): Promise<OperationResult> {
-  const { cluster, progress, record, reached, options } = work;
-  const links = reached.links.filter(({ nodeAddress }) => plan.takePart.includes(nodeAddress.name));
+export async function restoreFromSurvivor(
+  context: RecoveryContext,
+  plan: QuorumRecoveryPlan,
+  audited: AuditedSteps,
+  file: RestorableSnapshot,
+): Promise<ClusterOperationResult> {
+  const { cluster, progress, record, connections, options } = context;
+  const links = connections.links.filter(({ nodeAddress }) => plan.takePart.includes(nodeAddress.name));
   const content = await audited.step('test the snapshot on every node', () =>
     progress.phase(`Send the snapshot to ${plan.takePart.join(', ')} and test it`, (report) =>
-      sendAndTest(file, links, report),
+      uploadAndTestSnapshot(file, links, report),
     ),
   );
   const { nodes, bumpRevision, revisions } = planRecoveryRestore(plan, {
-    ...(await observeForRestore(cluster, record, reached, work.etcd)),
+    ...(await observeForRestore(cluster, record, connections, context.etcd)),
     snapshot: { ...file, content },
   });
   // Check once more whether a host has come back and restored quorum. This is the last chance to avoid data loss.
-  requireUnchanged(plan, await observeDisks(work));
+  requireRecoveryPlanUnchanged(plan, await observeDisks(context));
   return restoreCluster(
-    { cluster, reached, progress, audited, timeoutMs: options.timeoutMs },
+    { cluster, reached: connections, progress, audited, timeoutMs: options.timeoutMs },
     {
       before: record,
-      etcdVersion: work.etcd.text,
-      revisions: revisionsAfter(revisions, content.revision, bumpRevision),
+      etcdVersion: context.etcd.text,
+      revisions: revisionHistoryAfterRestore(revisions, content.revision, bumpRevision),
       operation: {
         kind: 'restore',
         id: audited.id,
-        command: recoverCommand,
+        command: resumeRecoverCommand,
         nodes: [...nodes],
         snapshot: { sha256: file.sha256, bytes: file.bytes, bumpRevision },
       },
@@ -135,7 +135,7 @@ export async function restoreFrom(
 }
 
 /** Plans the restore that completes the recovery. Throws Failure if a precondition is not met. */
-export function planRecoveryRestore({ givenUp }: Recovery, facts: RestoreFacts) {
+export function planRecoveryRestore({ givenUp }: QuorumRecoveryPlan, facts: RestoreFacts) {
   const plan = requireRestorable(
     { ...facts, without: givenUp, leaveOut: '--without' },
     'cannot start the recovery',

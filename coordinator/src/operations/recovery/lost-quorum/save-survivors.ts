@@ -5,21 +5,26 @@
 
 import { join } from 'node:path';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
-import { limits, timeText } from '@etcd-agent/protocol';
-import { coordinator, sameCommand } from '../../../base/advice/coordinator.js';
-import { restoreCopyOf } from '../../../base/advice/refusals.js';
+import { formatDuration, rpcLimits } from '@etcd-agent/protocol';
+import { coordinator, rerunCommand } from '../../../base/advice/coordinator.js';
+import { restoreDataCopyAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import type { PhaseReport } from '../../../base/progress.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
+import type { PhaseReporter } from '../../../base/progress.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { fetchSnapshot } from '../../../cluster/link/fetch-file.js';
-import { followTask } from '../../../cluster/link/follow-task.js';
-import { waitingWhileBusy } from '../../../cluster/link/wait-while-busy.js';
+import { followTaskProgress } from '../../../cluster/link/follow-task.js';
+import { withBusyRetry } from '../../../cluster/link/wait-while-busy.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { type SavedSnapshot, saveSnapshot } from '../../backup/snapshots/save-snapshot.js';
-import { backendOf } from '../../backup/snapshots/snapshot-file.js';
-import { appliedIndexIn, catchUpOf, compareNumbers, type Survivor } from './plan/survivors.js';
+import { readSnapshotBackend } from '../../backup/snapshots/snapshot-file.js';
+import {
+  appliedIndexIn,
+  compareDecimalStrings,
+  logCatchUpMethod,
+  type SurvivingMember,
+} from './plan/survivors.js';
 
 /** How long to wait for etcd to apply another entry. etcd keeps loading afterward, so a second run can succeed. */
 const stallMsMax = 60_000;
@@ -27,15 +32,18 @@ const pollMs = 500;
 
 interface SaveContext {
   readonly state: StateDir;
-  readonly bootstrapId: string;
+  readonly incarnationId: string;
   readonly link: NodeLink;
   readonly directory: string;
-  readonly report: PhaseReport;
+  readonly report: PhaseReporter;
 }
 
-/** Saves a snapshot of one surviving member to `directory`. Throws UnappliedLog or another Failure. */
-export async function saveSurvivor(survivor: Survivor, context: SaveContext): Promise<SavedSnapshot> {
-  const catchUp = catchUpOf(survivor);
+/** Saves a snapshot of one surviving member to `directory`. Throws UnappliedLogFailure or another Failure. */
+export async function saveSurvivorSnapshot(
+  survivor: SurvivingMember,
+  context: SaveContext,
+): Promise<SavedSnapshot> {
+  const catchUp = logCatchUpMethod(survivor);
   try {
     if (catchUp === 'replay') {
       context.report.note(`replaying the raft log up to index ${survivor.keptIndex}`);
@@ -44,14 +52,14 @@ export async function saveSurvivor(survivor: Survivor, context: SaveContext): Pr
     if (catchUp === 'ownEtcd') await waitUntilApplied(survivor, context);
     return await saveDatabase(survivor, context);
   } catch (error) {
-    const failure = error instanceof Failure ? error : nodeFailure(context.link.nodeAddress, error);
-    throw catchUp === 'none' ? failure : new UnappliedLog(survivor, failure);
+    const failure = error instanceof Failure ? error : toNodeFailure(context.link.nodeAddress, error);
+    throw catchUp === 'none' ? failure : new UnappliedLogFailure(survivor, failure);
   }
 }
 
 /** The member's database lacks log entries, and they could not be applied. */
-export class UnappliedLog extends Failure {
-  constructor({ node, keptIndex, replayBlocker, report }: Survivor, reason: Failure) {
+export class UnappliedLogFailure extends Failure {
+  constructor({ node, keptIndex, replayBlocker, report }: SurvivingMember, reason: Failure) {
     super(
       {
         exit: 'refused',
@@ -59,10 +67,10 @@ export class UnappliedLog extends Failure {
         cause: reason.parts.what,
         next: [
           replayBlocker === 'olderAgent'
-            ? `upgrade the etcd-agent package on ${node}, so that the agent can replay the log, then: ${sameCommand()}`
+            ? `upgrade the etcd-agent package on ${node}, so that the agent can replay the log, then: ${rerunCommand()}`
             : (reason.parts.next ?? `${coordinator()} explain ${node}`),
           `to recover from another node: ${coordinator()} recover --from NODE`,
-          `or, as a last resort, restore its database without the latest WAL entries: ${restoreCopyOf(report.dataDir ?? '', node)}`,
+          `or, as a last resort, restore its database without the latest WAL entries: ${restoreDataCopyAdvice(report.dataDir ?? '', node)}`,
         ].join('\n'),
       },
       { cause: reason },
@@ -72,14 +80,14 @@ export class UnappliedLog extends Failure {
 
 /** Starting a stopped member is safe, because etcd does not serve clients if it starts without quorum. */
 async function waitUntilApplied(
-  survivor: Survivor,
-  { bootstrapId, link, report }: SaveContext,
+  survivor: SurvivingMember,
+  { incarnationId, link, report }: SaveContext,
 ): Promise<void> {
-  if (survivor.etcd === 'stopped') await link.call('etcd.start', { bootstrapId });
+  if (survivor.etcd === 'stopped') await link.call('etcd.start', { bootstrapId: incarnationId });
   let applied = appliedIndexIn(survivor.report);
-  while (compareNumbers(applied, survivor.keptIndex) < 0) {
+  while (compareDecimalStrings(applied, survivor.keptIndex) < 0) {
     report.note(`waiting for etcd to apply its raft log: at index ${applied} of ${survivor.keptIndex}`);
-    const hasAdvanced = (index: string): boolean => compareNumbers(index, applied) > 0;
+    const hasAdvanced = (index: string): boolean => compareDecimalStrings(index, applied) > 0;
     const latest = await observeUntil(
       async () => appliedIndexIn(await link.call('disk.report', {})),
       hasAdvanced,
@@ -88,13 +96,13 @@ async function waitUntilApplied(
     if (!hasAdvanced(latest))
       throw new Failure({
         exit: 'refused',
-        what: `the database has been at index ${applied} for ${timeText(stallMsMax)}; etcd is still loading, has failed, or does not record the remaining entries`,
+        what: `the database has been at index ${applied} for ${formatDuration(stallMsMax)}; etcd is still loading, has failed, or does not record the remaining entries`,
       });
     applied = latest;
   }
 }
 
-async function saveDatabase({ node, etcd }: Survivor, context: SaveContext): Promise<SavedSnapshot> {
+async function saveDatabase({ node, etcd }: SurvivingMember, context: SaveContext): Promise<SavedSnapshot> {
   const credentials = await readAdminCredentials(context.state);
   // A login requires quorum, so the snapshot API is unavailable to a coordinator that needs a password.
   if (etcd !== 'runs' || credentials.login !== undefined)
@@ -114,10 +122,10 @@ async function saveThroughAgent(
   { link, directory, report }: SaveContext,
 ): Promise<SavedSnapshot> {
   const node = link.nodeAddress.name;
-  const saving = waitingWhileBusy(link).call(method, {}, limits.dataRequestMsMax);
-  const { sha256, bytes, at } = await followTask(link, report, saving);
+  const saving = withBusyRetry(link).call(method, {}, rpcLimits.dataRequestMsMax);
+  const { sha256, bytes, at } = await followTaskProgress(link, report, saving);
   const file = join(directory, `${node}-database.snapshot.db`);
   await fetchSnapshot(link, sha256, file);
-  const { revision } = await backendOf(file);
+  const { revision } = await readSnapshotBackend(file);
   return { file, node, revision, keys: null, bytes, sha256, at };
 }

@@ -1,14 +1,17 @@
 /** Turns the results of a destination test into a refusal or warnings. */
-import type { DestinationCheck } from '@etcd-agent/protocol';
+import type { S3DestinationCheck } from '@etcd-agent/protocol';
 import { Failure } from '../../../base/failure.js';
 
 interface NodeCheck {
   readonly node: string;
-  readonly check: DestinationCheck;
+  readonly check: S3DestinationCheck;
 }
 
 /** `own`, the coordinator's result, is undefined if the state is not backed up. Throws Failure if any host cannot write to the bucket. */
-export function judgeDestination(agents: readonly NodeCheck[], own: DestinationCheck | undefined): string[] {
+export function evaluateDestinationChecks(
+  agents: readonly NodeCheck[],
+  own: S3DestinationCheck | undefined,
+): string[] {
   const all = [...agents, ...(own === undefined ? [] : [{ node: 'the coordinator', check: own }])];
   const problems = all.flatMap(({ node, check }) =>
     check.kind === 'failed' ? [{ node, ...check.problem }] : [],
@@ -21,9 +24,9 @@ export function judgeDestination(agents: readonly NodeCheck[], own: DestinationC
       cause: [...new Set(problems.map(({ likelyCause }) => likelyCause))].join(' '),
       next: 'correct snapshots.s3, the credentials file or the bucket, then run the same command again',
     });
-  const mayPrune = (check: DestinationCheck) =>
+  const mayPrune = (check: S3DestinationCheck) =>
     check.kind === 'writable' && check.list && check.read && check.delete;
-  const mayRead = (check: DestinationCheck) => check.kind === 'writable' && check.list && check.read;
+  const mayRead = (check: S3DestinationCheck) => check.kind === 'writable' && check.list && check.read;
   return [
     ...(agents.every(({ check }) => mayPrune(check))
       ? []

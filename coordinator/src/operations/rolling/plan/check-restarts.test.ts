@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isSettled } from './check-restarts.js';
+import { isObservationConsistent } from './check-restarts.js';
 
 const member = {
   node: 'a',
@@ -27,6 +27,6 @@ it.each([
       { ...member, node: 'b', ...follower },
     ];
     const agents = new Map([['b', { ...agent, isDown }]]);
-    expect(isSettled({ state: { members, listed: [], alarms: [] }, agents })).toBe(expected);
+    expect(isObservationConsistent({ state: { members, listed: [], alarms: [] }, agents })).toBe(expected);
   },
 );

@@ -1,26 +1,26 @@
 /** Preconditions shared by all commands that restart members. */
 
-import { lagging } from '@etcd-agent/etcd';
+import { laggingMembers } from '@etcd-agent/etcd';
 import type { PendingRestart } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
 import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
-import { requireAgents } from '../../../cluster/agents/plan/require-agents.js';
+import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
 import type { ClusterState, MemberState } from '../../../cluster/members/plan/member-states.js';
-import { isUpgrade } from '../../../cluster/specs/plan/pending.js';
-import { blockers, withoutNodes } from './next-member.js';
-import { refuseQuota } from './quota-rules.js';
+import { isMinorVersionChange } from '../../../cluster/specs/plan/pending.js';
+import { disruptionBlockers, withoutNodes } from './next-member.js';
+import { refuseInsufficientQuota } from './quota-rules.js';
 
 export interface RestartFacts {
   readonly state: ClusterState;
   /** Information from each agent that responded, keyed by node name. */
-  readonly agents: ReadonlyMap<string, AgentFacts>;
+  readonly agents: ReadonlyMap<string, AgentRestartFacts>;
   readonly levels: ReadonlyMap<string, number>;
   readonly silent: readonly FailedAgent[];
 }
 
-export interface AgentFacts {
+export interface AgentRestartFacts {
   readonly runs: boolean;
   /**
    * Whether the agent reports that its member is not serving. The coordinator's own health check cannot establish this,
@@ -54,7 +54,7 @@ interface Restarts {
  * Throws Failure if the restarts are unsafe. Otherwise, returns the members that are down and must be restarted first.
  * The cluster health check is skipped if only such members are being restarted, so that it never blocks a repair.
  */
-export function checkRestarts(
+export function checkRestartSafety(
   { state, agents, levels, silent }: RestartFacts,
   { nodes, changed = [], quotaBytes, what }: Restarts,
 ): string[] {
@@ -62,7 +62,7 @@ export function checkRestarts(
     if (where.length > 0) throw new Failure({ exit: 'refused', what, where, ...advice });
   };
   const members = state.members.filter(({ node }) => nodes.includes(node));
-  refuseQuota(members, quotaBytes, what);
+  refuseInsufficientQuota(members, quotaBytes, what);
   const isJoining = ({ memberId }: MemberState) =>
     state.listed.length > 0 &&
     !state.listed.some(({ id, role, started }) => id === memberId && role === 'voter' && started);
@@ -71,26 +71,26 @@ export function checkRestarts(
     .map(({ node }) => node);
   if (repairs.length < nodes.length) {
     const others = withoutNodes(state, repairs);
-    refuse(blockers(others), refusals.onlyWhenHealthy());
+    refuse(disruptionBlockers(others), refusalAdvice.onlyWhenHealthy());
     const missing = silent.find(({ nodeAddress }) =>
       others.members.some(({ node }) => node === nodeAddress.name),
     );
     if (missing !== undefined) throw missing.failure;
     if (state.members.length < 3)
-      requireAgents(levels, 2, 'restarting a cluster with fewer than three members');
+      requireAgentFeatureLevel(levels, 2, 'restarting a cluster with fewer than three members');
   }
   refuse(
     nodes
       .filter((node) => agents.get(node)?.hasData === false)
       .map((node) => `${node}: the member's data is missing or unreadable`),
-    refusals.onlyWhenHealthy(),
+    refusalAdvice.onlyWhenHealthy(),
   );
   // Refuse the restart if the installed minor version differs from the running one, because restarting would upgrade
   // etcd without any safety checks.
   refuse(
     members.flatMap(({ node, version }) => {
       const etcd = agents.get(node)?.installed;
-      return isUpgrade({ etcd }, version)
+      return isMinorVersionChange({ etcd }, version)
         ? [`${node} runs etcd ${version} but would restart with ${etcd}`]
         : [];
     }),
@@ -103,19 +103,22 @@ export function checkRestarts(
  * Whether the observed state is consistent. Inconsistencies can occur if a member starts, catches up or becomes leader
  * while the state is being collected.
  */
-export function isSettled({ state: { members }, agents }: Pick<RestartFacts, 'state' | 'agents'>): boolean {
+export function isObservationConsistent({
+  state: { members },
+  agents,
+}: Pick<RestartFacts, 'state' | 'agents'>): boolean {
   if (members.some(({ node, healthy }) => !healthy && agents.get(node)?.isDown === false)) return false;
   const serving = members.filter(({ healthy }) => healthy);
   if (serving.length === 0) return true;
   return (
     serving.every(({ answers }) => answers) &&
     serving.some(({ isLeader }) => isLeader) &&
-    lagging(serving).length === 0
+    laggingMembers(serving).length === 0
   );
 }
 
 /** Returns a downtime warning for the confirmation prompt, or an empty string if restarts cause no downtime. */
-export function outageText(members: { readonly length: number }): string {
+export function downtimeWarning(members: { readonly length: number }): string {
   if (members.length >= 3) return '';
   return `The cluster has only ${members.length === 1 ? 'one member' : 'two members'}, so each restart causes a few seconds of downtime. `;
 }

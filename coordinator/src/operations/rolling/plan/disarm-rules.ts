@@ -2,11 +2,15 @@
  * Checks whether the cause of an alarm has been resolved. If an alarm is disarmed too early, etcd either raises it
  * again on the next write or, worse, keeps serving inconsistent data. This module performs no I/O.
  */
-import { effectiveQuota, featuresOf, fullRatio, parseEtcdVersion, quorum } from '@etcd-agent/etcd';
+import { effectiveQuota, featuresOf, parseEtcdVersion, quorum, quotaFullRatio } from '@etcd-agent/etcd';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { doubleQuota } from '../../../base/advice/double-quota.js';
-import { refusals } from '../../../base/advice/refusals.js';
-import { hashDifferences, isKnown, type MemberHash } from '../../../cluster/members/plan/hash-differences.js';
+import { doubleQuotaCommand } from '../../../base/advice/double-quota.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import {
+  hashDifferences,
+  isHashKnown,
+  type MemberHash,
+} from '../../../cluster/members/plan/hash-differences.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
 
 /**
@@ -15,17 +19,17 @@ import type { MemberState } from '../../../cluster/members/plan/member-states.js
  * leaving it active.
  * @param configured the quota from the topology, used if this etcd version does not report its quota
  */
-export function noSpaceReasons(
+export function noSpaceDisarmBlockers(
   members: readonly MemberState[],
   configured: number = effectiveQuota({}),
 ): string[] {
   const hasQuorum = members.filter(({ answers }) => answers).length >= quorum(members.length);
-  return members.flatMap(({ node, why, answers, fileBytes, version, ...told }) => {
+  return members.flatMap(({ node, why, answers, fileBytes, version, ...reported }) => {
     if (!answers || fileBytes === undefined) return hasQuorum ? [] : [`${node} is not responding: ${why}`];
-    const quotaBytes = told.quotaBytes ?? (tellsQuota(version) ? undefined : configured);
+    const quotaBytes = reported.quotaBytes ?? (reportsQuota(version) ? undefined : configured);
     if (quotaBytes === undefined) return [`${node} did not report its quota`];
     const ratio = fileBytes / quotaBytes;
-    return ratio < fullRatio
+    return ratio < quotaFullRatio
       ? []
       : [
           `the database on ${node} uses ${Math.round(ratio * 100)} % of its quota (${fileBytes} of ${quotaBytes} bytes)`,
@@ -46,33 +50,33 @@ export function noSpaceRemedy(
   defragmented: readonly string[] = [],
 ): { readonly next: string } | undefined {
   const full = members.filter(
-    ({ fileBytes = 0, quotaBytes = configured }) => fileBytes >= quotaBytes * fullRatio,
+    ({ fileBytes = 0, quotaBytes = configured }) => fileBytes >= quotaBytes * quotaFullRatio,
   );
   if (full.length === 0) return undefined;
   const nodes = full.map(({ node }) => node);
-  if (full.every(({ fileBytes = 0 }) => fileBytes < configured * fullRatio))
-    return refusals.otherQuotaRuns({ bytes: configured });
+  if (full.every(({ fileBytes = 0 }) => fileBytes < configured * quotaFullRatio))
+    return refusalAdvice.otherQuotaRuns({ bytes: configured });
   if (nodes.some((node) => defragmented.includes(node)))
     return {
-      next: `${doubleQuota(configured)}   # the database is still full; alternatively, delete keys, compact and defragment again`,
+      next: `${doubleQuotaCommand(configured)}   # the database is still full; alternatively, delete keys, compact and defragment again`,
     };
   return members.some(({ fileBytes = configured }) => fileBytes < configured * fitsRatio)
     ? { next: `${coordinator()} defrag ${nodes.join(' ')}` }
-    : refusals.databaseFull({ bytes: configured });
+    : refusalAdvice.databaseFull({ bytes: configured });
 }
 
-function tellsQuota(text = ''): boolean {
+function reportsQuota(text = ''): boolean {
   const version = parseEtcdVersion(text);
-  return version === undefined || featuresOf(version).tellsQuota;
+  return version === undefined || featuresOf(version).reportsQuota;
 }
 
 /** Returns any reasons why the CORRUPT alarm cannot be disarmed yet, given each member's hash at the same revision. */
-export function corruptReasons(
+export function corruptDisarmBlockers(
   hashes: readonly MemberHash[],
   members: readonly Pick<MemberState, 'node' | 'version'>[],
 ): string[] {
   const reasons = hashDifferences(hashes);
-  if (reasons.length === 0 || !hashes.every(isKnown)) return reasons;
+  if (reasons.length === 0 || !hashes.every(isHashKnown)) return reasons;
   const versionOf = ({ node }: MemberHash) => members.find((each) => each.node === node)?.version;
   const versions = [...new Set(hashes.map(versionOf))];
   const differsWithin = (version: string | undefined) =>

@@ -2,12 +2,12 @@
  * Decides whether a rolling restart or defragmentation can take a member out of service, and which member is next. The
  * leader goes last, after a leadership transfer. Performs no I/O.
  */
-import { lagging } from '@etcd-agent/etcd';
-import { type NodeLatency, slowLast } from '@etcd-agent/protocol';
+import { laggingMembers } from '@etcd-agent/etcd';
+import { type NodeLatency, sortSlowMembersLast } from '@etcd-agent/protocol';
 import type { ClusterState, MemberState } from '../../../cluster/members/plan/member-states.js';
 
 /** Returns the reasons it is unsafe to take a member out of service now, or an empty list if it is safe. */
-export function blockers({ members, listed, alarms }: ClusterState): string[] {
+export function disruptionBlockers({ members, listed, alarms }: ClusterState): string[] {
   const unknown = listed.filter(
     ({ id, started }) => started && !members.some(({ memberId }) => memberId === id),
   );
@@ -24,7 +24,7 @@ export function blockers({ members, listed, alarms }: ClusterState): string[] {
       ? ['a CORRUPT alarm is active: members may hold different data']
       : []),
     ...(members.some(({ isLeader }) => isLeader === true) ? [] : ['the cluster has no leader']),
-    ...lagging(members),
+    ...laggingMembers(members),
   ];
 }
 
@@ -74,13 +74,13 @@ export function nextMember(
     listed.some(({ id, role }) => id === memberId && role === 'voter');
   const transferees = members.filter((each) => each !== member && each.healthy && isVoter(each));
   transferees.sort((a, b) => Number(done.includes(b.node)) - Number(done.includes(a.node)));
-  return { member, transferee: slowLast(transferees, latencies)[0] };
+  return { member, transferee: sortSlowMembersLast(transferees, latencies)[0] };
 }
 
 /**
  * Returns the members on `nodes`, with the current leader last. If the leader changes later, so may the actual order.
  */
-export function leaderLast(members: readonly MemberState[], nodes: readonly string[]): MemberState[] {
+export function sortLeaderLast(members: readonly MemberState[], nodes: readonly string[]): MemberState[] {
   return members
     .filter(({ node }) => nodes.includes(node))
     .sort((a, b) => Number(a.isLeader === true) - Number(b.isLeader === true));

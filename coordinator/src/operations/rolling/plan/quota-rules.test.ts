@@ -1,6 +1,6 @@
 import { type Alarm, memberId } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
-import { isFromSmallerQuota } from './quota-rules.js';
+import { isAlarmFromSmallerQuota } from './quota-rules.js';
 
 const known = memberId('a'.repeat(16));
 const unknown = memberId('b'.repeat(16));
@@ -12,5 +12,5 @@ it.each<[string, boolean, Alarm, number]>([
   ['NOSPACE of an unknown member', false, { type: 'NOSPACE', memberId: unknown }, 16],
   ['CORRUPT', false, { type: 'CORRUPT', memberId: known }, 16],
 ])('a rolling restart continues after %s: %s', (_, expected, alarm, fileBytes) => {
-  expect(isFromSmallerQuota(alarm, [{ ...member, fileBytes }], 64)).toBe(expected);
+  expect(isAlarmFromSmallerQuota(alarm, [{ ...member, fileBytes }], 64)).toBe(expected);
 });

@@ -7,8 +7,13 @@ import { readRotation } from '../../../store/ca/rotation-record.js';
 import { readAuthority } from '../../../store/ca/signing-authority.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import { parseTopology } from '../../../store/topology/read.js';
-import { dropInactiveAuthorities, enterStage, nextSubject, reissueLocalCertificates } from './enter-stage.js';
-import { planRotation } from './plan/plan-rotation.js';
+import {
+  dropInactiveAuthorities,
+  enterRotationStage,
+  nextCaSubject,
+  reissueLocalCertificates,
+} from './enter-stage.js';
+import { planCaRotation } from './plan/plan-rotation.js';
 import { observeAuthorities } from './rotation-change.js';
 
 const rotate = { action: 'rotate', authorities: [], stolen: false } as const;
@@ -23,9 +28,9 @@ async function drafted(stolen = false) {
   await state.write(text, 'cluster.yaml');
   await createAuthorities(state, 'c', topology.pkiSettings, new Date());
   await lock.release();
-  const { record } = planRotation({ ...rotate, stolen }, await observeAuthorities({ state, topology }));
+  const { record } = planCaRotation({ ...rotate, stolen }, await observeAuthorities({ state, topology }));
   const draft = { state: state.draft(), topology };
-  await enterStage(draft, record, 'issuing');
+  await enterRotationStage(draft, record, 'issuing');
   await reissueLocalCertificates(draft, stolen);
   return { state, draft, record };
 }
@@ -49,7 +54,7 @@ it.each([0, 1, 2, 5, 9, 13])(
 
 it('an abort restores the previous CA with its key', async () => {
   const { state, draft, record } = await drafted();
-  await enterStage(draft, record, 'aborting');
+  await enterRotationStage(draft, record, 'aborting');
   await dropInactiveAuthorities(draft.state, 'etcd', record);
   expect(await readAuthority(draft.state, 'etcd', new Date())).toEqual(
     await readAuthority(state, 'etcd', new Date()),
@@ -62,11 +67,11 @@ it('rotating a compromised CA discards its key, replaces the operator and coordi
     expect(await draft.state.text(file)).not.toBe(await state.text(file));
   const facts = await observeAuthorities(draft);
   expect(facts.restorable).toEqual([]);
-  expect(() => planRotation({ ...rotate, action: 'abort' }, facts)).toThrow('compromised');
+  expect(() => planCaRotation({ ...rotate, action: 'abort' }, facts)).toThrow('compromised');
 });
 
 it('each new CA gets the next generation suffix (G2, G3) in its common name, within the 64-character limit', () => {
-  const next = (CN: string) => nextSubject({ CN, names: [] }).CN;
+  const next = (CN: string) => nextCaSubject({ CN, names: [] }).CN;
   expect([next('a'), next('a G2'), next('a G9')]).toEqual(['a G2', 'a G3', 'a G10']);
   expect(next(`${'x'.repeat(61)} G9`)).toBe(`${'x'.repeat(60)} G10`);
 });

@@ -5,48 +5,56 @@
 import type { Authority, Subject } from '@etcd-agent/pki';
 import { createAuthority, crossCertify, readCertificate, splitCertificates } from '@etcd-agent/pki';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { linkKey } from '../../../store/ca/authority.js';
+import { linkKeyRequest } from '../../../store/ca/authority.js';
 import { agentCaExpiry } from '../../../store/ca/issue.js';
-import { recordAbandoned } from '../../../store/ca/ledger/abandoned.js';
+import { recordAbandonedCrossCertificates } from '../../../store/ca/ledger/abandoned.js';
 import { revokeCertificate, revokePreviousOperatorKeys } from '../../../store/ca/ledger/ledger.js';
 import { haveSameRoot, isOwnCa, readOwnCa } from '../../../store/ca/own-ca.js';
 import type { AuthorityName } from '../../../store/ca/plan/renewal.js';
 import type { RotationStage } from '../../../store/ca/plan/rotation-stages.js';
-import { atStage, authoritiesOf } from '../../../store/ca/plan/rotation-stages.js';
-import { readStandby, saveRotation, saveStandby } from '../../../store/ca/rotation-record.js';
+import { rotatedAuthorities, withRotationStage } from '../../../store/ca/plan/rotation-stages.js';
+import { readStandbyCas, saveRotation, saveStandbyCas } from '../../../store/ca/rotation-record.js';
 import type { SigningAuthority } from '../../../store/ca/signing-authority.js';
 import {
-  keyId,
+  caKeyId,
   readAuthority,
-  rootOf,
+  rootCertificateOf,
   saveAuthority,
   saveCaBundle,
-  storedForm,
+  toStoredAuthority,
 } from '../../../store/ca/signing-authority.js';
 import type { RotationRecord } from '../../../store/state/records.js';
 import type { StateDraft } from '../../../store/state/state-dir.js';
-import { replaceLinkKey, replaceOperatorKey, syncLocalCertificates } from '../certificates/renew-local.js';
+import {
+  replaceCoordinatorKey,
+  replaceOperatorKey,
+  syncLocalCertificates,
+} from '../certificates/renew-local.js';
 
 type Draft = Pick<Cluster, 'topology'> & { readonly state: StateDraft };
 
 /** Updates the CAs and the rotation record. Call `reissueLocalCertificates` afterward. */
-export async function enterStage(draft: Draft, record: RotationRecord, stage: RotationStage): Promise<void> {
+export async function enterRotationStage(
+  draft: Draft,
+  record: RotationRecord,
+  stage: RotationStage,
+): Promise<void> {
   const { state } = draft;
-  const standby = await readStandby(state);
-  for (const name of authoritiesOf(record)) {
+  const standby = await readStandbyCas(state);
+  for (const name of rotatedAuthorities(record)) {
     const current = await readAuthority(state, name, new Date(), true);
-    const isPrevious = keyId(current.certificate) === record.former[name];
+    const isPrevious = caKeyId(current.certificate) === record.former[name];
     if (stage === 'finishing') await dropInactiveAuthorities(state, name, record);
     else if (stage === 'aborting') {
       if (isPrevious) continue;
-      if (name !== 'agent') await recordAbandoned(state, name, current);
+      if (name !== 'agent') await recordAbandonedCrossCertificates(state, name, current);
       await promote(state, name, standby[name]!, current, '');
     } else if (stage === 'trusting') {
       // The agent CA skips the `trusting` stage. A new agent CA is always cross-signed and is loaded without a restart,
       // so agents do not need to trust it in advance.
       if (name === 'agent') continue;
       standby[name] ??= await successorOf(draft, name, current);
-      await saveCaBundle(state, name, current.known + rootOf(standby[name].certificate));
+      await saveCaBundle(state, name, current.known + rootCertificateOf(standby[name].certificate));
     } else if (isPrevious) {
       const trusted = standby[name];
       const next = trusted ?? (await successorOf(draft, name, current));
@@ -55,14 +63,14 @@ export async function enterStage(draft: Draft, record: RotationRecord, stage: Ro
       // already trusts.
       const cross = trusted
         ? ''
-        : (await crossCertify(current, rootOf(next.certificate), new Date())) + current.chain;
+        : (await crossCertify(current, rootCertificateOf(next.certificate), new Date())) + current.chain;
       await promote(state, name, next, current, cross);
       if (record.stolen) delete standby[name];
-      else standby[name] = storedForm(current);
+      else standby[name] = toStoredAuthority(current);
     }
   }
-  await saveStandby(state, standby);
-  await saveRotation(state, atStage(record, stage));
+  await saveStandbyCas(state, standby);
+  await saveRotation(state, withRotationStage(record, stage));
 }
 
 /**
@@ -71,7 +79,7 @@ export async function enterStage(draft: Draft, record: RotationRecord, stage: Ro
  */
 export async function reissueLocalCertificates(draft: Draft, newKeys: boolean): Promise<void> {
   if (!newKeys) return syncLocalCertificates(draft);
-  await replaceLinkKey(draft);
+  await replaceCoordinatorKey(draft);
   await replaceOperatorKey(draft);
   await revokePreviousOperatorKeys(draft.state);
 }
@@ -83,7 +91,7 @@ export async function dropInactiveAuthorities(
   { stolen, former }: RotationRecord,
 ): Promise<void> {
   const current = await readAuthority(state, name, new Date());
-  const previous = splitCertificates(current.known).find((each) => keyId(each) === former[name]);
+  const previous = splitCertificates(current.known).find((each) => caKeyId(each) === former[name]);
   if (
     stolen &&
     name !== 'agent' &&
@@ -91,7 +99,7 @@ export async function dropInactiveAuthorities(
     haveSameRoot(previous + current.known, current.known)
   )
     await revokeCertificate(state, name, previous);
-  await saveAuthority(state, name, storedForm(current), '');
+  await saveAuthority(state, name, toStoredAuthority(current), '');
 }
 
 async function promote(
@@ -119,15 +127,15 @@ async function successorOf(
   const subject = isOwn
     ? { ...ca.subject, CN: ca.subject.CN + (name === 'peer' ? '-peer' : '') }
     : readCertificate(current.certificate).subject;
-  const settings = name === 'agent' ? { key: linkKey, expiry: agentCaExpiry } : ca;
-  return createAuthority({ ...settings, subject: nextSubject(subject), now: new Date() });
+  const settings = name === 'agent' ? { key: linkKeyRequest, expiry: agentCaExpiry } : ca;
+  return createAuthority({ ...settings, subject: nextCaSubject(subject), now: new Date() });
 }
 
 /**
  * Returns the subject for a new CA. To distinguish the new CA from the previous one, a generation number is appended:
  * `etcd-root-ca` becomes `etcd-root-ca G2`.
  */
-export function nextSubject({ CN, names }: Subject): Subject {
+export function nextCaSubject({ CN, names }: Subject): Subject {
   const [, base = CN, number = '1'] = /^(.*) G(\d+)$/s.exec(CN) ?? [];
   const end = ` G${Number(number) + 1}`;
   return {

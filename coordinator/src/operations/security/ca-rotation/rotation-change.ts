@@ -1,49 +1,54 @@
 /** Implements `coordinator certs rotate-ca`, including `--finish` and `--abort`. */
-import { isIssuedBy, pathToRoot, readCertificate } from '@etcd-agent/pki';
+import { chainToRoot, isIssuedBy, readCertificate } from '@etcd-agent/pki';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { withAgents } from '../../../cluster/agents/ask-agents.js';
-import { requireAgents } from '../../../cluster/agents/plan/require-agents.js';
-import { combineNodeFailures, type Reached } from '../../../cluster/link/connect.js';
+import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import { type AgentConnections, combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { type Maintenance, openMaintenance } from '../../../cluster/record/open-maintenance.js';
+import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
-import { clientsOnPreviousCa, type Issued, readIssued, stillValid } from '../../../store/ca/ledger/issued.js';
-import { currentMonitors, exportCommand } from '../../../store/ca/monitor.js';
+import {
+  clientsOnPreviousCa,
+  type IssuedCertificate,
+  readIssuedCertificates,
+  validCertificates,
+} from '../../../store/ca/ledger/issued.js';
+import { currentMonitorCertificates, monitorExportCommand } from '../../../store/ca/monitor.js';
 import { haveSameRoot, isOwnCa } from '../../../store/ca/own-ca.js';
 import type { AuthorityName } from '../../../store/ca/plan/renewal.js';
-import { authoritiesOf, stageOf } from '../../../store/ca/plan/rotation-stages.js';
-import { readRotation, readStandby, rotationAdvice } from '../../../store/ca/rotation-record.js';
-import { keyId, readAuthority } from '../../../store/ca/signing-authority.js';
+import { rotatedAuthorities, rotationStageOf } from '../../../store/ca/plan/rotation-stages.js';
+import { readRotation, readStandbyCas, rotationAdvice } from '../../../store/ca/rotation-record.js';
+import { caKeyId, readAuthority } from '../../../store/ca/signing-authority.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import type { OwnCa } from '../../../store/topology/schema/pki-settings.js';
-import { clientsOf } from '../../rolling/connected-clients.js';
-import { outageText, type RestartFacts } from '../../rolling/plan/check-restarts.js';
-import type { Change, Outline, Scope, Steps } from '../../runner/change.js';
+import { listConnectedClients } from '../../rolling/connected-clients.js';
+import { downtimeWarning, type RestartFacts } from '../../rolling/plan/check-restarts.js';
+import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
 import { refuseAdoptedRotation } from '../certificates/plan/kept-certificates.js';
 import {
+  type CaRotationFacts,
+  type CaRotationPlan,
+  type CaRotationRequest,
   type CurrentAuthority,
-  planRotation,
-  type RotationFacts,
-  type RotationPlan,
-  type RotationRequest,
-  rejectedMonitors,
-  restartsMembers,
-  rotationSteps,
-  whyIrreversible,
+  describeRotationSteps,
+  planCaRotation,
+  rejectedMonitorCertificates,
+  rotationRollbackBlocker,
+  stageRestartsMembers,
 } from './plan/plan-rotation.js';
 import {
-  executeStage,
+  executeRotationStage,
   observeForRotation,
-  type PreparedStage,
-  prepareStage,
+  type PreparedRotationStage,
+  prepareRotationStage,
   requireRestartable,
 } from './run-stage.js';
 
-interface Observed extends RotationFacts {
-  readonly maintenance: Maintenance;
-  readonly reached: Reached;
+interface Observed extends CaRotationFacts {
+  readonly maintenance: MaintenanceContext;
+  readonly reached: AgentConnections;
   readonly restarts: RestartFacts;
   /** Applications whose certificates were issued by the previous etcd CA. */
   readonly behind: readonly string[];
@@ -58,48 +63,48 @@ const actions = {
 };
 
 /** Runs a CA rotation. Its result lists the applications that need new certificate files. */
-export class RotationChange implements Change<Observed, RotationPlan, readonly Issued[]> {
+export class CaRotationChange implements Change<Observed, CaRotationPlan, readonly IssuedCertificate[]> {
   readonly action: string;
   readonly interruptsMembers = true;
   readonly excludesMaintenance = true;
   readonly duringAdoption = 'refused';
-  private rehearsed!: PreparedStage;
+  private rehearsed!: PreparedRotationStage;
 
   constructor(
     private readonly context: CommandContext,
-    private readonly request: RotationRequest,
+    private readonly request: CaRotationRequest,
   ) {
     this.action = actions[request.action];
   }
 
-  async observe(scope: Scope): Promise<Observed> {
-    const maintenance = await openMaintenance(this.context.stateDir);
+  async observe(scope: ResourceScope): Promise<Observed> {
+    const maintenance = await openMaintenanceContext(this.context.stateDir);
     const { cluster, nodeAddresses } = maintenance;
-    const reached = await scope.agents(cluster, nodeAddresses, true);
-    if (reached.failures.length > 0) throw combineNodeFailures(reached.failures);
-    const clients = await clientsOf(reached.links, nodeAddresses);
+    const connections = await scope.agents(cluster, nodeAddresses, true);
+    if (connections.failures.length > 0) throw combineNodeFailures(connections.failures);
+    const clients = await listConnectedClients(connections.links, nodeAddresses);
     return {
       ...(await observeAuthorities(cluster)),
       maintenance,
-      reached,
-      restarts: await observeForRotation(maintenance, reached),
+      reached: connections,
+      restarts: await observeForRotation(maintenance, connections),
       behind: await clientsOnPreviousCa(cluster.state),
       connected: [...new Set(clients.map(({ address }) => address))],
     };
   }
 
-  plan(observed: Observed): RotationPlan {
-    const plan = planRotation(this.request, observed);
+  plan(observed: Observed): CaRotationPlan {
+    const plan = planCaRotation(this.request, observed);
     const {
       restarts,
       stored,
       maintenance: { cluster, nodeAddresses },
     } = observed;
-    refuseAdoptedRotation(cluster.topology, authoritiesOf(plan.record));
-    requireAgents(restarts.levels, 2, 'a CA rotation');
+    refuseAdoptedRotation(cluster.topology, rotatedAuthorities(plan.record));
+    requireAgentFeatureLevel(restarts.levels, 2, 'a CA rotation');
     // Check member health when starting a rotation, but not when resuming one. An interruption can leave a member
     // unhealthy until the remaining certificates are installed.
-    if (stored === undefined && plan.stages.some((stage) => restartsMembers(plan.record, stage)))
+    if (stored === undefined && plan.stages.some((stage) => stageRestartsMembers(plan.record, stage)))
       requireRestartable(
         restarts,
         cluster.topology,
@@ -108,36 +113,44 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
     return plan;
   }
 
-  outline(plan: RotationPlan, { maintenance: { cluster, nodeAddresses }, behind }: Observed): Outline {
+  outline(
+    plan: CaRotationPlan,
+    { maintenance: { cluster, nodeAddresses }, behind }: Observed,
+  ): ChangeOutline {
     const nodes = nodeAddresses.map(({ name }) => name);
     const { name } = cluster.topology;
-    const outage = plan.stages.some((stage) => restartsMembers(plan.record, stage)) ? outageText(nodes) : '';
+    const outage = plan.stages.some((stage) => stageRestartsMembers(plan.record, stage))
+      ? downtimeWarning(nodes)
+      : '';
     const cutOff =
       plan.record.stolen && plan.record.former.etcd
         ? 'Applications will be rejected until they have new certificates. '
         : '';
     const questions = {
-      rotate: `${outage}${cutOff}Rotate the CAs (${authoritiesOf(plan.record).join(', ')}) of ${name}?`,
+      rotate: `${outage}${cutOff}Rotate the CAs (${rotatedAuthorities(plan.record).join(', ')}) of ${name}?`,
       finish: `${behind.length > 0 ? `${behind.join(', ')} will be rejected. ` : ''}Clients that trust only the previous CA will fail. Finish the CA rotation for ${name}?`,
       abort: `Clients that trust only the new CA will fail. Abort the CA rotation for ${name}?`,
     };
     return {
       nodes,
-      steps: rotationSteps(plan, nodes),
+      steps: describeRotationSteps(plan, nodes),
       resume: `${coordinator()} ${this.action}`,
       confirmation: { question: questions[this.request.action] },
     };
   }
 
   async rehearse(
-    { record, stages }: RotationPlan,
+    { record, stages }: CaRotationPlan,
     { maintenance: { cluster }, reached, connected, monitors }: Observed,
   ): Promise<string[]> {
-    this.rehearsed = await prepareStage({ context: this.context, cluster, reached, record }, stages[0]!);
+    this.rehearsed = await prepareRotationStage(
+      { context: this.context, cluster, connections: reached, record },
+      stages[0]!,
+    );
     const showsClients = this.request.action !== 'rotate' && connected.length > 0;
     return [
       ...this.rehearsed.warnings,
-      ...rejectedMonitors({ record, stages }, monitors).map(
+      ...rejectedMonitorCertificates({ record, stages }, monitors).map(
         ({ label }) =>
           `warning: the agents will reject ${label} until you export again and copy the files; silence the alert EtcdClusterUnreachable first`,
       ),
@@ -146,24 +159,24 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
   }
 
   async execute(
-    { record, stages }: RotationPlan,
+    { record, stages }: CaRotationPlan,
     { maintenance: { cluster, nodeAddresses } }: Observed,
-    operation: Steps,
-  ): Promise<readonly Issued[]> {
+    operation: AuditedSteps,
+  ): Promise<readonly IssuedCertificate[]> {
     for (const stage of stages) {
-      const run = async (reached: Reached) => {
-        if (reached.failures.length > 0) throw combineNodeFailures(reached.failures);
-        const parts = { context: this.context, cluster, reached, record };
-        await executeStage(
+      const run = async (connections: AgentConnections) => {
+        if (connections.failures.length > 0) throw combineNodeFailures(connections.failures);
+        const parts = { context: this.context, cluster, connections, record };
+        await executeRotationStage(
           parts,
           stage,
-          stage === stages[0] ? this.rehearsed : await prepareStage(parts, stage),
+          stage === stages[0] ? this.rehearsed : await prepareRotationStage(parts, stage),
           operation,
         );
       };
       // Reconnect to the agents, because the previous stage may have replaced the agent and coordinator certificates.
       await withAgents(cluster, nodeAddresses, run, true).catch(async (error: unknown) => {
-        throw await withWayBack(error, cluster);
+        throw await withRollbackAdvice(error, cluster);
       });
     }
     if (record.former.etcd === undefined) return [];
@@ -171,16 +184,22 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
     const { certificate: signing, known } = await readAuthority(cluster.state, 'etcd', now);
     // After a rotation is aborted, also report the certificates issued by the discarded new CA. They should be replaced
     // even if cross-signing keeps them working.
-    const isCurrent = ({ certificate }: Issued) =>
+    const isCurrent = ({ certificate }: IssuedCertificate) =>
       isIssuedBy(certificate, this.request.action === 'abort' ? known : signing);
-    return stillValid(await readIssued(cluster.state), now).filter((each) => !isCurrent(each));
+    return validCertificates(await readIssuedCertificates(cluster.state), now).filter(
+      (each) => !isCurrent(each),
+    );
   }
 }
 
-async function withWayBack(error: unknown, cluster: Cluster): Promise<unknown> {
+async function withRollbackAdvice(error: unknown, cluster: Cluster): Promise<unknown> {
   if (!(error instanceof Failure)) return error;
   const { stored, restorable } = await observeAuthorities(cluster);
-  if (stored === undefined || stageOf(stored) === 'aborting' || whyIrreversible(stored, { restorable }))
+  if (
+    stored === undefined ||
+    rotationStageOf(stored) === 'aborting' ||
+    rotationRollbackBlocker(stored, { restorable })
+  )
     return error;
   const next = `${error.parts.next ?? rotationAdvice(stored).next}\nor: ${coordinator()} certs rotate-ca --abort   # returns to the previous CAs`;
   return new Failure({ ...error.parts, next }, { cause: error });
@@ -190,15 +209,15 @@ async function withWayBack(error: unknown, cluster: Cluster): Promise<unknown> {
 export async function observeAuthorities({
   state,
   topology,
-}: Pick<Cluster, 'state' | 'topology'>): Promise<RotationFacts> {
+}: Pick<Cluster, 'state' | 'topology'>): Promise<CaRotationFacts> {
   const { own } = topology.pkiSettings;
   return {
-    monitors: (await currentMonitors(state))
+    monitors: (await currentMonitorCertificates(state))
       .filter(({ isAccepted }) => isAccepted)
-      .map((each) => ({ ...each, exportedBy: exportCommand(each) })),
+      .map((each) => ({ ...each, exportedBy: monitorExportCommand(each) })),
     startedAt: new Date().toISOString(),
     stored: await readRotation(state),
-    restorable: Object.keys(await readStandby(state)),
+    restorable: Object.keys(await readStandbyCas(state)),
     authorities: {
       etcd: await observeOne(state, 'etcd', own?.etcd),
       peer: await observeOne(state, 'peer', own?.peer),
@@ -213,14 +232,13 @@ async function observeOne(
   named: OwnCa | undefined,
 ): Promise<CurrentAuthority> {
   const { certificate, known, signer } = await readAuthority(state, name, new Date(), true);
-  const path = pathToRoot(known);
+  const path = chainToRoot(known);
   return {
-    keyId: keyId(certificate),
+    keyId: caKeyId(certificate),
     isOwn: await isOwnCa(state, certificate),
     isRoot: path.length === 1,
     hasKey: signer === undefined,
-    obstacle:
-      signer === undefined ? pathLengthObstacle(path, named) : 'its key is held by an external signer',
+    obstacle: signer === undefined ? pathLengthBlocker(path, named) : 'its key is held by an external signer',
     target: relation(known, named),
   };
 }
@@ -228,15 +246,15 @@ async function observeOne(
 function relation(known: string, named: OwnCa | undefined): CurrentAuthority['target'] {
   if (named === undefined) return 'generated';
   if (!haveSameRoot(named.certificates, known)) return 'otherRoot';
-  return keyId(named.certificates) === keyId(known) ? 'same' : 'sameRoot';
+  return caKeyId(named.certificates) === caKeyId(known) ? 'same' : 'sameRoot';
 }
 
 /**
  * Returns an explanation if a path length constraint prevents cross-signing. Cross-signing lengthens the certificate
  * chain by placing the entire new CA hierarchy below the current one.
  */
-function pathLengthObstacle(path: readonly string[], named: OwnCa | undefined): string | undefined {
-  const added = named === undefined ? 1 : pathToRoot(named.certificates).length;
+function pathLengthBlocker(path: readonly string[], named: OwnCa | undefined): string | undefined {
+  const added = named === undefined ? 1 : chainToRoot(named.certificates).length;
   for (const [below, pem] of path.entries()) {
     const { subject, pathLength } = readCertificate(pem);
     if (pathLength !== undefined && pathLength < below + added)

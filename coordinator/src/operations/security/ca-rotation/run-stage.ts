@@ -2,47 +2,56 @@
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { PhaseReport } from '../../../base/progress.js';
+import type { PhaseReporter } from '../../../base/progress.js';
 import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
 import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
-import type { Reached } from '../../../cluster/link/connect.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
 import { requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import type { Maintenance } from '../../../cluster/record/open-maintenance.js';
-import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
+import type { MaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { syncRevocations } from '../../../cluster/revocation/revocation.js';
-import { publishToAll } from '../../../cluster/specs/publish-specs.js';
+import { publishSpecsToAll } from '../../../cluster/specs/publish-specs.js';
 import type { RotationStage } from '../../../store/ca/plan/rotation-stages.js';
-import { authoritiesOf } from '../../../store/ca/plan/rotation-stages.js';
-import { endRotation, readRotation } from '../../../store/ca/rotation-record.js';
+import { rotatedAuthorities } from '../../../store/ca/plan/rotation-stages.js';
+import { clearRotation, readRotation } from '../../../store/ca/rotation-record.js';
 import type { RotationRecord } from '../../../store/state/records.js';
 import type { StateDraft } from '../../../store/state/state-dir.js';
 import type { Topology } from '../../../store/topology/read.js';
-import { observeRestarts } from '../../rolling/observe-restarts.js';
+import { observeForRestart } from '../../rolling/observe-restarts.js';
 import type { RestartFacts } from '../../rolling/plan/check-restarts.js';
-import { checkRestarts } from '../../rolling/plan/check-restarts.js';
+import { checkRestartSafety } from '../../rolling/plan/check-restarts.js';
 import { restartMembers } from '../../rolling/restart-members.js';
-import type { Steps } from '../../runner/change.js';
-import { awaitAllIssued, type IssuedNode, issueMissing } from '../certificates/certify-nodes.js';
-import { installSequentially } from '../certificates/install-certificates.js';
-import { rehearseOperator, requireAccepted } from '../certificates/rehearse-chains.js';
-import type { Trust } from '../certificates/rehearse-locally.js';
-import { chainRejected, currentTrust, ownCaNotes, probeRejection } from '../certificates/rehearse-locally.js';
-import { renewAgents } from '../certificates/renew-nodes.js';
-import { dropInactiveAuthorities, enterStage, reissueLocalCertificates } from './enter-stage.js';
-import { cannotCertifyAdvice, restartsMembers } from './plan/plan-rotation.js';
+import type { AuditedSteps } from '../../runner/change.js';
+import {
+  awaitAllIssued,
+  type IssuedNodeCertificates,
+  issueMissingCertificates,
+} from '../certificates/certify-nodes.js';
+import { installCertificatesSequentially } from '../certificates/install-certificates.js';
+import { rehearseOperatorCertificate, requireCertificatesAccepted } from '../certificates/rehearse-chains.js';
+import type { TrustedRoots } from '../certificates/rehearse-locally.js';
+import {
+  chainRejectedFailure,
+  currentTrustedRoots,
+  findChainVerificationError,
+  userSuppliedCaProblems,
+} from '../certificates/rehearse-locally.js';
+import { renewAgentCertificates } from '../certificates/renew-nodes.js';
+import { dropInactiveAuthorities, enterRotationStage, reissueLocalCertificates } from './enter-stage.js';
+import { cannotCrossSignAdvice, stageRestartsMembers } from './plan/plan-rotation.js';
 
-export interface StageContext {
+export interface RotationStageContext {
   readonly context: CommandContext;
   readonly cluster: Cluster;
-  readonly reached: Reached;
+  readonly connections: AgentConnections;
   readonly record: RotationRecord;
 }
 
-export interface PreparedStage {
+export interface PreparedRotationStage {
   readonly draft: StateDraft;
-  readonly issued: readonly IssuedNode[];
+  readonly issued: readonly IssuedNodeCertificates[];
   readonly warnings: readonly string[];
 }
 
@@ -50,60 +59,71 @@ export interface PreparedStage {
  * Issues and tests the certificates for a rotation stage without saving or installing them. Throws Failure if a
  * certificate chain fails the test.
  */
-export function prepareStage(parts: StageContext, stage: RotationStage): Promise<PreparedStage> {
-  const { context, cluster, reached, record } = parts;
-  if (stage === 'restarting' || stage === 'overlapping') return draftStage(parts, stage, { note() {} });
+export function prepareRotationStage(
+  stageContext: RotationStageContext,
+  stage: RotationStage,
+): Promise<PreparedRotationStage> {
+  const { context, cluster, connections, record } = stageContext;
+  if (stage === 'restarting' || stage === 'overlapping')
+    return draftStage(stageContext, stage, { note() {} });
   return context.progress.phase('Issue and test the certificates', async (report) => {
-    const prepared = await draftStage(parts, stage, report);
+    const prepared = await draftStage(stageContext, stage, report);
     // The `trusting` stage changes only which CAs are trusted and leaves the certificate chains as they are. Test the
     // chains that the following `issuing` stage will install instead.
     const { draft, issued } =
       stage === 'trusting'
-        ? await draftStage({ ...parts, cluster: { ...cluster, state: prepared.draft } }, 'issuing', report)
+        ? await draftStage(
+            { ...stageContext, cluster: { ...cluster, state: prepared.draft } },
+            'issuing',
+            report,
+          )
         : prepared;
     const next = { ...cluster, state: draft };
     const isNew = (await readRotation(cluster.state)) === undefined;
-    const previous = isNew && !record.stolen ? await currentTrust(cluster.state) : undefined;
+    const previous = isNew && !record.stolen ? await currentTrustedRoots(cluster.state) : undefined;
     if (isNew) await requireProbesAccepted(next, previous);
-    const warnings = await requireAccepted(next, issued, reached.links, {
+    const warnings = await requireCertificatesAccepted(next, issued, connections.links, {
       previous,
       running: !record.stolen,
     });
-    if (stage !== 'trusting') await rehearseOperator(cluster, draft);
-    const notes = isNew ? ownCaNotes(cluster.topology).map((note) => `warning: ${note}`) : [];
+    if (stage !== 'trusting') await rehearseOperatorCertificate(cluster, draft);
+    const notes = isNew ? userSuppliedCaProblems(cluster.topology).map((note) => `warning: ${note}`) : [];
     return { ...prepared, warnings: [...warnings, ...notes] };
   });
 }
 
-export async function executeStage(
-  parts: StageContext,
+export async function executeRotationStage(
+  stageContext: RotationStageContext,
   stage: RotationStage,
-  prepared: PreparedStage,
-  operation: Steps,
+  prepared: PreparedRotationStage,
+  operation: AuditedSteps,
 ): Promise<void> {
-  const { cluster, record } = parts;
+  const { cluster, record } = stageContext;
   await operation.step(stage, async () => {
     await prepared.draft.commit();
     if (stage === 'overlapping') return;
-    await distribute(parts, prepared.issued, stage !== 'trusting' && stage !== 'restarting');
-    if (stage === 'aborting') await dropAbandoned(parts);
+    await distribute(stageContext, prepared.issued, stage !== 'trusting' && stage !== 'restarting');
+    if (stage === 'aborting') await dropAbandoned(stageContext);
     if (stage === 'aborting' || stage === 'finishing') {
       const draft = cluster.state.draft();
-      await endRotation(draft);
+      await clearRotation(draft);
       await draft.commit();
     }
     // Revoke the cross-certificates now that no node presents them.
-    if (stage === 'aborting') await distribute(parts, [], false);
+    if (stage === 'aborting') await distribute(stageContext, [], false);
   });
-  if (restartsMembers(record, stage)) await restartForTrust(parts, operation);
+  if (stageRestartsMembers(record, stage)) await restartForTrust(stageContext, operation);
 }
 
-export async function observeForRotation(maintenance: Maintenance, reached: Reached): Promise<RestartFacts> {
-  return observeRestarts(maintenance, reached, effectiveQuota(maintenance.cluster.topology.etcd));
+export async function observeForRotation(
+  maintenance: MaintenanceContext,
+  connections: AgentConnections,
+): Promise<RestartFacts> {
+  return observeForRestart(maintenance, connections, effectiveQuota(maintenance.cluster.topology.etcd));
 }
 
 export function requireRestartable(facts: RestartFacts, { etcd }: Topology, nodes: readonly string[]): void {
-  checkRestarts(facts, {
+  checkRestartSafety(facts, {
     nodes,
     quotaBytes: effectiveQuota(etcd),
     what: 'the members cannot be restarted now',
@@ -111,16 +131,16 @@ export function requireRestartable(facts: RestartFacts, { etcd }: Topology, node
 }
 
 async function draftStage(
-  parts: StageContext,
+  stageContext: RotationStageContext,
   stage: RotationStage,
-  report: PhaseReport,
-): Promise<PreparedStage> {
-  const { cluster, record } = parts;
+  report: PhaseReporter,
+): Promise<PreparedRotationStage> {
+  const { cluster, record } = stageContext;
   const isResumed = (await readRotation(cluster.state))?.stage === stage;
   const next = { ...cluster, state: cluster.state.draft() };
-  await enterStage(next, record, stage);
+  await enterRotationStage(next, record, stage);
   // Request all certificates at once, so that a single run produces every CSR that the operator must sign manually.
-  const members = stage === 'overlapping' ? [] : issueForMembers({ ...parts, cluster: next }, report);
+  const members = stage === 'overlapping' ? [] : issueForMembers({ ...stageContext, cluster: next }, report);
   await awaitAllIssued<unknown>([
     reissueLocalCertificates(next, record.stolen === true && stage === 'issuing' && !isResumed),
     members,
@@ -129,39 +149,44 @@ async function draftStage(
 }
 
 async function issueForMembers(
-  { cluster, reached, record: { former } }: StageContext,
-  report: PhaseReport,
-): Promise<IssuedNode[]> {
-  return (former.etcd ?? former.peer) === undefined ? [] : issueMissing(cluster, reached.links, report);
+  { cluster, connections, record: { former } }: RotationStageContext,
+  report: PhaseReporter,
+): Promise<IssuedNodeCertificates[]> {
+  return (former.etcd ?? former.peer) === undefined
+    ? []
+    : issueMissingCertificates(cluster, connections.links, report);
 }
 
-async function requireProbesAccepted(next: Cluster, previous: Trust | undefined): Promise<void> {
-  const underNew = await probeRejection(next, await currentTrust(next.state));
-  if (underNew !== undefined) throw chainRejected([underNew, ...ownCaNotes(next.topology)]);
-  const underPrevious = previous && (await probeRejection(next, previous));
-  if (underPrevious !== undefined) throw chainRejected([underPrevious], cannotCertifyAdvice());
+async function requireProbesAccepted(next: Cluster, previous: TrustedRoots | undefined): Promise<void> {
+  const newTrustError = await findChainVerificationError(next, await currentTrustedRoots(next.state));
+  if (newTrustError !== undefined)
+    throw chainRejectedFailure([newTrustError, ...userSuppliedCaProblems(next.topology)]);
+  const previousTrustError = previous && (await findChainVerificationError(next, previous));
+  if (previousTrustError !== undefined)
+    throw chainRejectedFailure([previousTrustError], cannotCrossSignAdvice());
 }
 
 async function distribute(
-  { context: { progress, terminal }, cluster, reached, record }: StageContext,
-  issued: readonly IssuedNode[],
+  { context: { progress, terminal }, cluster, connections, record }: RotationStageContext,
+  issued: readonly IssuedNodeCertificates[],
   toAgents: boolean,
 ): Promise<void> {
-  const requireAll = (silent: readonly FailedAgent[]) => {
-    if (silent.length > 0) throw combineNodeFailures(silent);
+  const requireAll = (unreachable: readonly FailedAgent[]) => {
+    if (unreachable.length > 0) throw combineNodeFailures(unreachable);
   };
   if (toAgents && record.former.agent !== undefined)
     await progress.phase('Install the agent certificates', async () => {
-      const nodes = reached.links.map(({ nodeAddress }) => nodeAddress.name);
+      const nodes = connections.links.map(({ nodeAddress }) => nodeAddress.name);
       requireAll(
-        (await renewAgents(cluster, await requireBootstrappedRecord(cluster), reached, nodes)).silent,
+        (await renewAgentCertificates(cluster, await requireBootstrappedRecord(cluster), connections, nodes))
+          .silent,
       );
     });
   if (issued.length > 0)
     await progress.phase('Install the etcd certificates', () =>
-      installSequentially(cluster.state, issued, reached.links, !record.stolen),
+      installCertificatesSequentially(cluster.state, issued, connections.links, !record.stolen),
     );
-  const missed = await syncRevocations(cluster.state, reached.links);
+  const missed = await syncRevocations(cluster.state, connections.links);
   for (const note of failedAgentNotes(missed, 'lacks the current revocation lists'))
     terminal.show(String(note));
 }
@@ -170,24 +195,28 @@ async function distribute(
  * Removes the new CAs from the trust bundles when a rotation is aborted. Call this only after every node has rolled
  * back to the previous CAs.
  */
-async function dropAbandoned(parts: StageContext): Promise<void> {
-  const draft = parts.cluster.state.draft();
-  for (const name of authoritiesOf(parts.record)) await dropInactiveAuthorities(draft, name, parts.record);
+async function dropAbandoned(stageContext: RotationStageContext): Promise<void> {
+  const draft = stageContext.cluster.state.draft();
+  for (const name of rotatedAuthorities(stageContext.record))
+    await dropInactiveAuthorities(draft, name, stageContext.record);
   await draft.commit();
-  await distribute(parts, await issueForMembers(parts, { note() {} }), true);
+  await distribute(stageContext, await issueForMembers(stageContext, { note() {} }), true);
 }
 
-async function restartForTrust({ context, cluster, reached }: StageContext, operation: Steps): Promise<void> {
-  const maintenance = await openMaintenance(context.stateDir);
-  const facts = await observeForRotation(maintenance, reached);
+async function restartForTrust(
+  { context, cluster, connections }: RotationStageContext,
+  operation: AuditedSteps,
+): Promise<void> {
+  const maintenance = await openMaintenanceContext(context.stateDir);
+  const facts = await observeForRotation(maintenance, connections);
   const nodes = maintenance.nodeAddresses
     .map(({ name }) => name)
     .filter((node) => facts.agents.get(node)?.pending?.trust !== false);
   requireRestartable(facts, cluster.topology, nodes);
-  await publishToAll(cluster, maintenance.record, reached);
+  await publishSpecsToAll(cluster, maintenance.record, connections);
   await restartMembers(context, {
     maintenance,
-    reached,
+    connections,
     nodes,
     repairs: [],
     operation,

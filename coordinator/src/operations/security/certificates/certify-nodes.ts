@@ -4,29 +4,37 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isIssuedBy, readCertificate } from '@etcd-agent/pki';
-import type { AgentMethods, Params, ResultOf } from '@etcd-agent/protocol';
+import type { AgentMethods, RpcParams, RpcResult } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import type { PhaseReport } from '../../../base/progress.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
+import type { PhaseReporter } from '../../../base/progress.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { type AdoptedPki, readAdoptedPki } from '../../../store/ca/adopted.js';
-import { issueMember, issueOperator, memberCertificateNames } from '../../../store/ca/issue.js';
-import { keptAddresses } from '../../../store/ca/ledger/kept-addresses.js';
-import { refuseRevoked } from '../../../store/ca/ledger/ledger.js';
-import { UnsignedRequests } from '../../../store/ca/signer/sign-externally.js';
-import { readAuthority, rebundled } from '../../../store/ca/signing-authority.js';
+import {
+  issueMemberCertificate,
+  issueOperatorCertificate,
+  memberCertificateNames,
+} from '../../../store/ca/issue.js';
+import { retainedCertificateAddresses } from '../../../store/ca/ledger/kept-addresses.js';
+import { assertNotRevoked } from '../../../store/ca/ledger/ledger.js';
+import { UnsignedRequestsFailure } from '../../../store/ca/signer/sign-externally.js';
+import { readAuthority, withCurrentChain } from '../../../store/ca/signing-authority.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import { type KeptChains, keptServerCertificate, withAdoptedNames } from './plan/kept-certificates.js';
+import {
+  type RetainedCertificateChains,
+  retainedServerCertificate,
+  withAdoptedCertificateNames,
+} from './plan/kept-certificates.js';
 import { renewLocalCertificates } from './renew-local.js';
 
 /** Timeout for key generation. Each host needs several keys, and an RSA 4096 key takes seconds of CPU time. */
 const keysMsMax = 180_000;
 
 /** A node's certificates, issued but not yet installed. */
-export interface IssuedNode {
+export interface IssuedNodeCertificates {
   readonly nodeAddress: NodeAddress;
-  readonly certificates: Params<AgentMethods, 'pki.install'>;
+  readonly certificates: RpcParams<AgentMethods, 'pki.install'>;
   /** Set if the server certificate is the one that the node had when it was adopted. */
   readonly keepsServer?: boolean;
 }
@@ -35,12 +43,12 @@ export interface IssuedNode {
  * Issues certificates for the given nodes without installing them. Throws a Failure for the first node that cannot
  * generate its keys. `keep` overrides which existing certificates of an adopted node are returned instead of new ones.
  */
-export async function issue(
+export async function issueCertificatesForNodes(
   { state, topology, nodeAddresses }: Cluster,
   links: readonly NodeLink[],
-  report: PhaseReport,
-  keep?: KeptChains,
-): Promise<readonly IssuedNode[]> {
+  report: PhaseReporter,
+  keep?: RetainedCertificateChains,
+): Promise<readonly IssuedNodeCertificates[]> {
   const now = new Date();
   const [etcdCa, peerCa] = await Promise.all([
     readAuthority(state, 'etcd', now),
@@ -54,17 +62,21 @@ export async function issue(
   const { algo, size } = pkiSettings.leaf.key;
   const pending = new Set(links.map(({ nodeAddress }) => nodeAddress.name));
   report.note(`generating ${algo} ${size} keys on ${[...pending].join(', ')}`);
-  const nodes = links.map(async (link): Promise<IssuedNode> => {
+  const nodes = links.map(async (link): Promise<IssuedNodeCertificates> => {
     const { nodeAddress } = link;
     try {
       const { key } = pkiSettings.leaf;
       const first = await link.call('pki.request', { key }, keysMsMax);
       const named = withKept(nodeAddress, nodeAddresses, first.present, peerCa.known, adopted);
-      const node = withAdoptedNames(named, topology, adopted);
+      const node = withAdoptedCertificateNames(named, topology, adopted);
       const kept =
         keep ??
         (topology.pki.adopted?.keepCertificates
-          ? keptServerCertificate((await readInstalledCertificates(link))?.etcd, etcdCa.known, nodeAddress)
+          ? retainedServerCertificate(
+              (await readInstalledCertificates(link))?.etcd,
+              etcdCa.known,
+              nodeAddress,
+            )
           : {});
       // An external CA copies the subject and SANs from the CSR, so ask the agent to include them.
       const isElsewhere = etcdCa.signer !== undefined || peerCa.signer !== undefined;
@@ -73,14 +85,21 @@ export async function issue(
         : first;
       const now = new Date();
       const [forEtcd, forPeer, forAgent] = await awaitAllIssued([
-        kept.etcd ?? issueMember(etcdCa, pkiSettings, { node, purpose: 'etcd', request: etcd }, now),
-        kept.peer ?? issueMember(peerCa, pkiSettings, { node, purpose: 'peer', request: peer }, now),
+        kept.etcd ??
+          issueMemberCertificate(etcdCa, pkiSettings, { node, purpose: 'etcd', request: etcd }, now),
+        kept.peer ??
+          issueMemberCertificate(peerCa, pkiSettings, { node, purpose: 'peer', request: peer }, now),
         client === undefined
           ? undefined
-          : issueOperator(etcdCa, pkiSettings, { name: `${node.name}-agent`, request: client }, now),
+          : issueOperatorCertificate(
+              etcdCa,
+              pkiSettings,
+              { name: `${node.name}-agent`, request: client },
+              now,
+            ),
       ]);
-      await refuseRevoked(state, 'etcd', forEtcd! + (forAgent ?? ''), node.name);
-      await refuseRevoked(state, 'peer', forPeer!, node.name);
+      await assertNotRevoked(state, 'etcd', forEtcd! + (forAgent ?? ''), node.name);
+      await assertNotRevoked(state, 'peer', forPeer!, node.name);
       pending.delete(nodeAddress.name);
       if (pending.size > 0) report.note(`generating ${algo} ${size} keys on ${[...pending].join(', ')}`);
       return {
@@ -92,7 +111,7 @@ export async function issue(
         },
       };
     } catch (error) {
-      throw error instanceof UnsignedRequests ? error : nodeFailure(nodeAddress, error);
+      throw error instanceof UnsignedRequestsFailure ? error : toNodeFailure(nodeAddress, error);
     }
   });
   const own = { authorities: [], operator: !isKnown, coordinator: false };
@@ -104,17 +123,17 @@ export async function issue(
 export async function awaitAllIssued<T>(issuing: readonly (Promise<T> | T)[]): Promise<T[]> {
   const outcomes = await Promise.allSettled(issuing);
   const failures = outcomes.flatMap((each) => (each.status === 'rejected' ? [each.reason as unknown] : []));
-  const unsigned = failures.filter((error) => error instanceof UnsignedRequests);
-  const other = failures.find((error) => !(error instanceof UnsignedRequests));
+  const unsigned = failures.filter((error) => error instanceof UnsignedRequestsFailure);
+  const other = failures.find((error) => !(error instanceof UnsignedRequestsFailure));
   if (other !== undefined) throw other;
-  if (unsigned.length > 0) throw new UnsignedRequests(unsigned.flatMap(({ files }) => files));
+  if (unsigned.length > 0) throw new UnsignedRequestsFailure(unsigned.flatMap(({ files }) => files));
   return outcomes.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
 }
 
 function withKept(
   nodeAddress: NodeAddress,
   all: readonly NodeAddress[],
-  present: ResultOf<AgentMethods, 'pki.request'>['present'],
+  present: RpcResult<AgentMethods, 'pki.request'>['present'],
   trusted: string,
   adopted: AdoptedPki | undefined,
 ): NodeAddress {
@@ -126,7 +145,7 @@ function withKept(
     ({ node, peer }) => node === nodeAddress.name && peer?.sha256 === fingerprint256,
   );
   const owner = isAdopted ? { ...subject, CN: nodeAddress.name } : subject;
-  const kept = keptAddresses(nodeAddress, all, { subject: owner, ips }, present.addresses);
+  const kept = retainedCertificateAddresses(nodeAddress, all, { subject: owner, ips }, present.addresses);
   return { ...nodeAddress, ips: [...new Set([...nodeAddress.ips, ...kept])] };
 }
 
@@ -134,24 +153,24 @@ function withKept(
  * Returns updated certificate files for nodes that are out of sync with the CAs in the state directory. Reuses any leaf
  * certificates that were issued by the current CAs.
  */
-export async function issueMissing(
+export async function issueMissingCertificates(
   cluster: Cluster,
   links: readonly NodeLink[],
-  report: PhaseReport,
-): Promise<IssuedNode[]> {
+  report: PhaseReporter,
+): Promise<IssuedNodeCertificates[]> {
   const now = new Date();
   const [etcdCa, peerCa] = await Promise.all([
     readAuthority(cluster.state, 'etcd', now),
     readAuthority(cluster.state, 'peer', now),
   ]);
-  const perNode = links.map(async (link): Promise<readonly IssuedNode[]> => {
+  const perNode = links.map(async (link): Promise<readonly IssuedNodeCertificates[]> => {
     const installed = await readInstalledCertificates(link);
-    if (installed?.client === undefined) return issue(cluster, [link], report);
-    const etcd = rebundled(installed.etcd, etcdCa);
-    const peer = rebundled(installed.peer, peerCa);
-    const client = rebundled(installed.client, etcdCa);
+    if (installed?.client === undefined) return issueCertificatesForNodes(cluster, [link], report);
+    const etcd = withCurrentChain(installed.etcd, etcdCa);
+    const peer = withCurrentChain(installed.peer, peerCa);
+    const client = withCurrentChain(installed.client, etcdCa);
     if (etcd === undefined || peer === undefined || client === undefined)
-      return issue(cluster, [link], report);
+      return issueCertificatesForNodes(cluster, [link], report);
     const certificates = { etcdCa: etcdCa.trusted, etcd, peerCa: peerCa.trusted, peer, client };
     return isDeepStrictEqual(certificates, installed)
       ? []
@@ -163,14 +182,17 @@ export async function issueMissing(
 /** Returns the node's installed certificates, or undefined if there are none or the agent is too old to report them. */
 export async function readInstalledCertificates(
   link: NodeLink,
-): Promise<IssuedNode['certificates'] | undefined> {
+): Promise<IssuedNodeCertificates['certificates'] | undefined> {
   try {
     return (await ignoreUnknownMethod(link.call('pki.installed', {})))?.certificates ?? undefined;
   } catch (error) {
-    throw nodeFailure(link.nodeAddress, error);
+    throw toNodeFailure(link.nodeAddress, error);
   }
 }
 
-export function linkFor({ nodeAddress: { name } }: IssuedNode, links: readonly NodeLink[]): NodeLink {
+export function linkForNode(
+  { nodeAddress: { name } }: IssuedNodeCertificates,
+  links: readonly NodeLink[],
+): NodeLink {
   return links.find(({ nodeAddress }) => nodeAddress.name === name)!;
 }

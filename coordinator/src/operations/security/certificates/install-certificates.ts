@@ -1,43 +1,48 @@
 /** Tests certificates and installs them on the nodes. */
 
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { ledgerEntries } from '../../../cluster/revocation/node-ledger.js';
+import { certificateLedgerEntries } from '../../../cluster/revocation/node-ledger.js';
 import { recordCertificates } from '../../../store/ca/ledger/ledger.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
-import { awaitAllIssued, type IssuedNode, linkFor, readInstalledCertificates } from './certify-nodes.js';
-import { requireAccepted } from './rehearse-chains.js';
+import {
+  awaitAllIssued,
+  type IssuedNodeCertificates,
+  linkForNode,
+  readInstalledCertificates,
+} from './certify-nodes.js';
+import { requireCertificatesAccepted } from './rehearse-chains.js';
 
 /** Timeout for installing certificates. It allows time for the agent to restart etcd if the CA has expired. */
 const installMsMax = 120_000;
 
 /** Tests and installs certificates in one step. Used by commands that change nodes but leave the CAs unchanged. */
-export async function rehearseAndInstall(
+export async function rehearseAndInstallCertificates(
   cluster: Cluster,
-  issued: readonly IssuedNode[],
+  issued: readonly IssuedNodeCertificates[],
   links: readonly NodeLink[],
 ): Promise<void> {
-  await requireAccepted(cluster, issued, links);
-  await installSequentially(cluster.state, issued, links);
+  await requireCertificatesAccepted(cluster, issued, links);
+  await installCertificatesSequentially(cluster.state, issued, links);
 }
 
 /**
  * Installs certificates on one node at a time. If the node's member is running, checks that it still works before
  * moving on. Throws Failure at the first error. If `rollBack` is true, the failed node reverts to its previous files.
  */
-export async function installSequentially(
+export async function installCertificatesSequentially(
   state: StateDir,
-  issued: readonly IssuedNode[],
+  issued: readonly IssuedNodeCertificates[],
   links: readonly NodeLink[],
   rollBack = true,
 ): Promise<void> {
   for (const [at, node] of issued.entries()) {
-    await recordInLedger(state, node, linkFor(node, links));
-    await install(node, linkFor(node, links), rollBack, issued.slice(at + 1));
+    await recordInLedger(state, node, linkForNode(node, links));
+    await install(node, linkForNode(node, links), rollBack, issued.slice(at + 1));
   }
 }
 
@@ -45,50 +50,53 @@ export async function installSequentially(
  * Installs certificates on all nodes at once if none has a member that could fail, and otherwise on one node at a time.
  * Throws the Failure of the first node that fails.
  */
-export async function installForBootstrap(
+export async function installBootstrapCertificates(
   state: StateDir,
-  issued: readonly IssuedNode[],
+  issued: readonly IssuedNodeCertificates[],
   links: readonly NodeLink[],
 ): Promise<void> {
-  if (links.some(({ hello }) => hello.generation > 0)) return installSequentially(state, issued, links);
-  for (const node of issued) await recordInLedger(state, node, linkFor(node, links));
-  await awaitAllIssued(issued.map((node) => install(node, linkFor(node, links), true, [])));
+  if (links.some(({ hello }) => hello.generation > 0))
+    return installCertificatesSequentially(state, issued, links);
+  for (const node of issued) await recordInLedger(state, node, linkForNode(node, links));
+  await awaitAllIssued(issued.map((node) => install(node, linkForNode(node, links), true, [])));
 }
 
 async function recordInLedger(
   state: StateDir,
-  { certificates, nodeAddress }: IssuedNode,
+  { certificates, nodeAddress }: IssuedNodeCertificates,
   link: NodeLink,
 ): Promise<void> {
   await recordCertificates(
     state,
     { node: nodeAddress.name },
-    [await readInstalledCertificates(link), certificates].flatMap((each) => ledgerEntries(each ?? {})),
+    [await readInstalledCertificates(link), certificates].flatMap((each) =>
+      certificateLedgerEntries(each ?? {}),
+    ),
   );
 }
 
 /** @param later the nodes that are left unchanged if this one fails */
 async function install(
-  { certificates, nodeAddress }: IssuedNode,
+  { certificates, nodeAddress }: IssuedNodeCertificates,
   link: NodeLink,
   rollBack: boolean,
-  later: readonly IssuedNode[],
+  later: readonly IssuedNodeCertificates[],
 ): Promise<void> {
   const problem = await replace(link, certificates, rollBack).catch((error: unknown) => {
-    throw nodeFailure(nodeAddress, error);
+    throw toNodeFailure(nodeAddress, error);
   });
   if (problem !== null)
     throw new Failure({
       exit: 'degraded',
       what: `${nodeAddress.name} failed with its new certificates${rollBack ? ' and was rolled back' : ''}${later.length > 0 ? '; the remaining nodes were not updated' : ''}`,
       where: [problem],
-      ...refusals.onlyWhenHealthy(),
+      ...refusalAdvice.onlyWhenHealthy(),
     });
 }
 
 async function replace(
   link: NodeLink,
-  certificates: IssuedNode['certificates'],
+  certificates: IssuedNodeCertificates['certificates'],
   rollBack: boolean,
 ): Promise<string | null> {
   const result = await ignoreUnknownMethod(

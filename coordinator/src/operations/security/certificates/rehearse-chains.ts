@@ -1,23 +1,28 @@
 /** Tests new certificates with real TLS handshakes on the nodes before the certificates are installed. */
-import { requestRejection } from '@etcd-agent/platform';
+import { mutualTlsRequestError } from '@etcd-agent/platform';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
-import { askAgents } from '../../../cluster/agents/ask-agents.js';
+import { queryAgents } from '../../../cluster/agents/ask-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
-import { viewCluster } from '../../../cluster/members/probe-members.js';
+import { probeCluster } from '../../../cluster/members/probe-members.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { readAuthority } from '../../../store/ca/signing-authority.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import { type IssuedNode, linkFor } from './certify-nodes.js';
-import type { Trust } from './rehearse-locally.js';
-import { chainRejected, currentTrust, ownCaNotes, rehearseClientChain } from './rehearse-locally.js';
+import { type IssuedNodeCertificates, linkForNode } from './certify-nodes.js';
+import type { TrustedRoots } from './rehearse-locally.js';
+import {
+  chainRejectedFailure,
+  currentTrustedRoots,
+  rehearseClientChain,
+  userSuppliedCaProblems,
+} from './rehearse-locally.js';
 
 /** Timeout for testing certificates on a node. The test may start up to three temporary etcd instances. */
-const answerMsMax = 240_000;
+const responseMsMax = 240_000;
 const memberMsMax = 2_000;
 
 interface ExtraTrust {
@@ -25,7 +30,7 @@ interface ExtraTrust {
    * The root CAs in use before the rotation. If set, certificates are also tested against these roots, because
    * applications may not trust the new ones yet.
    */
-  readonly previous?: Trust | undefined;
+  readonly previous?: TrustedRoots | undefined;
   /** If true, also test the certificates against the CAs currently loaded by each running member. */
   readonly running?: boolean;
 }
@@ -34,26 +39,26 @@ interface ExtraTrust {
  * On each node, tests the new certificates against the current root CAs and any other CAs that the caller specifies.
  * Per-node errors are returned rather than thrown.
  */
-export async function rehearseOnNodes(
+export async function rehearseCertificatesOnNodes(
   { state, topology }: Cluster,
-  issued: readonly IssuedNode[],
+  issued: readonly IssuedNodeCertificates[],
   links: readonly NodeLink[],
   { previous, running = false }: ExtraTrust = {},
 ): Promise<{ readonly warnings: string[]; readonly rejected: readonly FailedAgent[] }> {
-  const trusts = [await currentTrust(state), ...(previous === undefined ? [] : [previous])];
-  const nodes = new Map(issued.map((node) => [linkFor(node, links), node]));
-  const { answered, silent } = await askAgents({ links: [...nodes.keys()], failures: [] }, async (link) => {
+  const trusts = [await currentTrustedRoots(state), ...(previous === undefined ? [] : [previous])];
+  const nodes = new Map(issued.map((node) => [linkForNode(node, links), node]));
+  const { answered, silent } = await queryAgents({ links: [...nodes.keys()], failures: [] }, async (link) => {
     const {
       certificates,
       nodeAddress: { name, address },
     } = nodes.get(link)!;
     const result = await ignoreUnknownMethod(
-      link.call('pki.rehearse', { certificates, trusts, running, address }, answerMsMax),
+      link.call('pki.rehearse', { certificates, trusts, running, address }, responseMsMax),
     );
     if (result?.kind === 'failed')
-      throw chainRejected([
+      throw chainRejectedFailure([
         ...result.problems.map((problem) => `${name}: ${problem}`),
-        ...ownCaNotes(topology),
+        ...userSuppliedCaProblems(topology),
       ]);
     if (result?.kind === 'served') return [];
     return [
@@ -64,8 +69,10 @@ export async function rehearseOnNodes(
 }
 
 /** Tests the new certificates and returns any warnings. Throws a Failure for the first node that rejects a certificate. */
-export async function requireAccepted(...request: Parameters<typeof rehearseOnNodes>): Promise<string[]> {
-  const { warnings, rejected } = await rehearseOnNodes(...request);
+export async function requireCertificatesAccepted(
+  ...request: Parameters<typeof rehearseCertificatesOnNodes>
+): Promise<string[]> {
+  const { warnings, rejected } = await rehearseCertificatesOnNodes(...request);
   if (rejected[0] !== undefined) throw rejected[0].failure;
   return warnings;
 }
@@ -74,7 +81,7 @@ export async function requireAccepted(...request: Parameters<typeof rehearseOnNo
  * Tests the new operator certificate in `draft`. Throws Failure if OpenSSL rejects it. Also throws if the etcd members
  * accept the current certificate but reject the new one.
  */
-export async function rehearseOperator(
+export async function rehearseOperatorCertificate(
   { state, topology, nodeAddresses }: Cluster,
   draft: StateDir,
 ): Promise<void> {
@@ -84,14 +91,14 @@ export async function rehearseOperator(
   const rejections = (credentials: AdminCredentials) =>
     Promise.all(
       nodeAddresses.map(({ clientURL }) =>
-        requestRejection(`${clientURL}/version`, credentials, stored.ca, 5_000),
+        mutualTlsRequestError(`${clientURL}/version`, credentials, stored.ca, 5_000),
       ),
     );
   const found = await rejections(next);
   if (found.includes(undefined) || !(await rejections(stored)).includes(undefined)) return;
-  throw chainRejected([
+  throw chainRejectedFailure([
     `every member rejects the new operator certificate: ${found[0]}`,
-    ...ownCaNotes(topology),
+    ...userSuppliedCaProblems(topology),
   ]);
 }
 
@@ -99,11 +106,11 @@ export async function rehearseOperator(
  * Checks that the members accept `credentials`, which can be stale if the state directory is out of date. Throws
  * Failure if the TLS handshake fails on more than half of the running members.
  */
-export async function rehearseOnMembers(
+export async function rehearseCredentialsOnMembers(
   members: readonly NodeAddress[],
   credentials: AdminCredentials,
 ): Promise<void> {
-  const { endpoints } = await viewCluster(members, credentials, memberMsMax);
+  const { endpoints } = await probeCluster(members, credentials, memberMsMax);
   const failures = endpoints.flatMap(({ name, tlsError }) =>
     tlsError === undefined ? [] : `${name}: ${tlsError}`,
   );
@@ -112,5 +119,5 @@ export async function rehearseOnMembers(
       health.kind === 'unhealthy' && health.error === 'unreachable' && tlsError === undefined,
   );
   if (failures.length > (members.length - down.length) / 2)
-    throw chainRejected(failures, refusals.tlsFails());
+    throw chainRejectedFailure(failures, refusalAdvice.tlsFails());
 }

@@ -1,23 +1,24 @@
 /** Tests certificate chains with OpenSSL handshakes on the coordinator host. No agent is required. */
-import { authorityProblems, createRequest, generateKey, pathToRoot, readCertificate } from '@etcd-agent/pki';
+import { authorityProblems, chainToRoot, createCsr, generateKey, readCertificate } from '@etcd-agent/pki';
 import type { TlsIdentity, TlsRole } from '@etcd-agent/platform';
-import { opensslRejection } from '@etcd-agent/platform';
-import { refusals } from '../../../base/advice/refusals.js';
+import { opensslHandshakeError } from '@etcd-agent/platform';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { linkKey } from '../../../store/ca/authority.js';
-import { issueMember } from '../../../store/ca/issue.js';
+import { linkKeyRequest } from '../../../store/ca/authority.js';
+import { issueMemberCertificate } from '../../../store/ca/issue.js';
 import type { SigningAuthority } from '../../../store/ca/signing-authority.js';
-import { readAuthority, rootOf } from '../../../store/ca/signing-authority.js';
+import { readAuthority, rootCertificateOf } from '../../../store/ca/signing-authority.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { Topology } from '../../../store/topology/read.js';
 
 /** The trusted root certificates: one for client connections and one for peer connections. */
-export type Trust = Readonly<Record<'etcd' | 'peer', string>>;
+export type TrustedRoots = Readonly<Record<'etcd' | 'peer', string>>;
 
-export async function currentTrust(state: StateDir): Promise<Trust> {
-  const root = async (name: keyof Trust) => rootOf((await readAuthority(state, name, new Date())).known);
+export async function currentTrustedRoots(state: StateDir): Promise<TrustedRoots> {
+  const root = async (name: keyof TrustedRoots) =>
+    rootCertificateOf((await readAuthority(state, name, new Date())).known);
   return { etcd: await root('etcd'), peer: await root('peer') };
 }
 
@@ -25,18 +26,23 @@ export async function currentTrust(state: StateDir): Promise<Trust> {
  * Issues test certificates for each node using a throwaway key, and returns the first OpenSSL verification error, if
  * any. Skips CAs with an external signer.
  */
-export async function probeRejection(
+export async function findChainVerificationError(
   { state, topology }: Pick<Cluster, 'state' | 'topology'>,
-  trust: Trust,
+  trust: TrustedRoots,
 ): Promise<string | undefined> {
   const now = new Date();
-  const key = await generateKey(linkKey);
-  const request = await createRequest({ key, subject: { CN: 'rehearsal', names: [] } });
+  const key = await generateKey(linkKeyRequest);
+  const request = await createCsr({ key, subject: { CN: 'rehearsal', names: [] } });
   for (const purpose of ['etcd', 'peer'] as const) {
     const authority = await readAuthority(state, purpose, now);
     if (authority.signer !== undefined) continue;
     for (const node of nodeAddressesOf(topology)) {
-      const cert = await issueMember(authority, topology.pkiSettings, { node, purpose, request }, now);
+      const cert = await issueMemberCertificate(
+        authority,
+        topology.pkiSettings,
+        { node, purpose, request },
+        now,
+      );
       for (const role of ['server', 'client'] as const) {
         const why = await rejection({ cert, key }, role, trust[purpose]);
         if (why !== undefined) return `${node.name}: ${why}`;
@@ -48,11 +54,11 @@ export async function probeRejection(
 
 /** Throws Failure if OpenSSL rejects this client certificate. */
 export async function rehearseClientChain({ known }: SigningAuthority, identity: TlsIdentity): Promise<void> {
-  const why = await rejection(identity, 'client', rootOf(known));
-  if (why !== undefined) throw chainRejected([why, ...caNotes(known)]);
+  const why = await rejection(identity, 'client', rootCertificateOf(known));
+  if (why !== undefined) throw chainRejectedFailure([why, ...caNotes(known)]);
 }
 
-export function chainRejected(where: readonly string[], advice = refusals.unusableCa()): Failure {
+export function chainRejectedFailure(where: readonly string[], advice = refusalAdvice.unusableCa()): Failure {
   return new Failure({
     exit: 'refused',
     what: 'the new certificates failed a pre-installation test',
@@ -65,18 +71,18 @@ export function chainRejected(where: readonly string[], advice = refusals.unusab
  * Lists problems found in the user-supplied CAs, with a fix for each. These problems may explain why a certificate was
  * rejected.
  */
-export function ownCaNotes({ pkiSettings: { own = {} } }: Topology): string[] {
+export function userSuppliedCaProblems({ pkiSettings: { own = {} } }: Topology): string[] {
   return [...new Set(Object.values(own).flatMap(({ certificates }) => caNotes(certificates)))];
 }
 
 function caNotes(bundle: string): string[] {
-  return authorityProblems(pathToRoot(bundle).join(''), new Date()).map(
+  return authorityProblems(chainToRoot(bundle).join(''), new Date()).map(
     ({ problem, remedy }) => `${problem}; ${remedy}`,
   );
 }
 
 async function rejection(identity: TlsIdentity, role: TlsRole, root: string): Promise<string | undefined> {
-  const why = await opensslRejection(identity, role, root);
+  const why = await opensslHandshakeError(identity, role, root);
   if (why === undefined) return undefined;
   const { subject, issuerCN, dns, ips } = readCertificate(identity.cert);
   const names = [subject.CN, ...dns, ...ips].join(', ');

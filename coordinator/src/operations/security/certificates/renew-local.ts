@@ -9,35 +9,40 @@ import {
   splitCertificates,
 } from '@etcd-agent/pki';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { linkKey, operatorRequest, publicKeyOf } from '../../../store/ca/authority.js';
-import { agentCaExpiry, issueCoordinator, issueOperator, linkExpiry } from '../../../store/ca/issue.js';
-import { type CertificateRow, rowOf } from '../../../store/ca/ledger/certificate-row.js';
-import { recordCertificates, refuseRevoked, revokedSerialIn } from '../../../store/ca/ledger/ledger.js';
+import { createOperatorCsr, linkKeyRequest, publicKeyOf } from '../../../store/ca/authority.js';
+import {
+  agentCaExpiry,
+  issueCoordinatorCertificate,
+  issueOperatorCertificate,
+  linkCertificateExpiry,
+} from '../../../store/ca/issue.js';
+import { type CertificateRow, certificateRowOf } from '../../../store/ca/ledger/certificate-row.js';
+import { assertNotRevoked, recordCertificates, revokedSerialIn } from '../../../store/ca/ledger/ledger.js';
 import { isOwnCa } from '../../../store/ca/own-ca.js';
 import type {
-  AuthorityFacts,
   AuthorityName,
+  AuthorityState,
   PresentedCertificate,
-  Renewal,
-  RenewalFacts,
+  RenewalInputs,
+  RenewalPlan,
 } from '../../../store/ca/plan/renewal.js';
-import { readAuthority, rebundled, saveCaBundle } from '../../../store/ca/signing-authority.js';
+import { readAuthority, saveCaBundle, withCurrentChain } from '../../../store/ca/signing-authority.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 
-type Parts = Pick<Cluster, 'state' | 'topology'>;
+type LocalCluster = Pick<Cluster, 'state' | 'topology'>;
 
 const operatorFile = ['admin', 'etcd-client.pem'] as const;
 const coordinatorFile = ['link', 'coordinator.pem'] as const;
 
 export async function localCertificateFacts(
-  { state, topology }: Parts,
+  { state, topology }: LocalCluster,
   now: Date,
-): Promise<Omit<RenewalFacts, 'nodes'>> {
+): Promise<Omit<RenewalInputs, 'nodes'>> {
   const { leaf } = topology.pkiSettings;
-  const factsOf = async (name: AuthorityName): Promise<AuthorityFacts> => {
+  const factsOf = async (name: AuthorityName): Promise<AuthorityState> => {
     const { certificate, known, trusted, chain } = await readAuthority(state, name, now, true);
     const isOwn = await isOwnCa(state, certificate);
-    const signsForMs = parseExpiry(name === 'agent' ? linkExpiry : leaf.expiry);
+    const signsForMs = parseExpiry(name === 'agent' ? linkCertificateExpiry : leaf.expiry);
     const [first, ...others] = [trusted, known].flatMap(splitCertificates).map(certificateSha256);
     return {
       life: readCertificate(trusted),
@@ -50,7 +55,7 @@ export async function localCertificateFacts(
   const [etcd, peer, agent] = await Promise.all([factsOf('etcd'), factsOf('peer'), factsOf('agent')]);
   return {
     authorities: { etcd, peer, agent },
-    operator: shownIn((await state.text(...operatorFile))!),
+    operator: presentedCertificateIn((await state.text(...operatorFile))!),
     coordinator: readCertificate((await state.text(...coordinatorFile))!),
   };
 }
@@ -60,37 +65,42 @@ export async function localCertificateFacts(
  * other certificates.
  */
 export async function renewLocalCertificates(
-  { state, topology }: Parts,
-  plan: Pick<Renewal, 'authorities' | 'operator' | 'coordinator'>,
+  { state, topology }: LocalCluster,
+  plan: Pick<RenewalPlan, 'authorities' | 'operator' | 'coordinator'>,
   now: Date,
 ): Promise<CertificateRow[]> {
   const { name: cluster, pkiSettings } = topology;
   const rows: CertificateRow[] = [];
-  const row = (name: string, pem: string) => rows.push(rowOf('coordinator', name, pem));
+  const row = (name: string, pem: string) => rows.push(certificateRowOf('coordinator', name, pem));
   for (const name of plan.authorities) {
-    const former = await readAuthority(state, name, now, true);
+    const previous = await readAuthority(state, name, now, true);
     const renewed = await renewAuthority(
-      former,
+      previous,
       name === 'agent' ? agentCaExpiry : pkiSettings.ca.expiry,
       now,
     );
     // Keep the previous CAs in the bundle.
-    const others = splitCertificates(former.known).slice(1);
+    const others = splitCertificates(previous.known).slice(1);
     await saveCaBundle(state, name, [renewed.certificate, ...others].join(''));
     row(`${name} CA`, renewed.certificate);
   }
   if (plan.operator) {
     const authority = await readAuthority(state, 'etcd', now);
-    const request = await operatorRequest((await state.text('admin', 'etcd-client-key.pem'))!, pkiSettings);
-    const certificate = await issueOperator(authority, pkiSettings, { name: 'operator', request }, now);
-    await refuseRevoked(state, 'etcd', certificate, 'the operator');
+    const request = await createOperatorCsr((await state.text('admin', 'etcd-client-key.pem'))!, pkiSettings);
+    const certificate = await issueOperatorCertificate(
+      authority,
+      pkiSettings,
+      { name: 'operator', request },
+      now,
+    );
+    await assertNotRevoked(state, 'etcd', certificate, 'the operator');
     await keepOperator(state, certificate);
     row('operator', certificate);
   }
   if (plan.coordinator) {
     const authority = await readAuthority(state, 'agent', now);
-    const key = publicKeyIn((await state.text(...coordinatorFile))!);
-    const certificate = await issueCoordinator(authority, cluster, key, now);
+    const key = certificatePublicKey((await state.text(...coordinatorFile))!);
+    const certificate = await issueCoordinatorCertificate(authority, cluster, key, now);
     await state.write(certificate, ...coordinatorFile);
     row('coordinator', certificate);
   }
@@ -101,7 +111,10 @@ export async function renewLocalCertificates(
  * Saves the renewed operator certificate. If the existing certificate has been revoked, generates a new key and
  * certificate instead. This can happen if the state directory was imported from an old export.
  */
-export async function storeRenewedOperator({ state, topology }: Parts, certificate: string): Promise<void> {
+export async function storeRenewedOperatorCertificate(
+  { state, topology }: LocalCluster,
+  certificate: string,
+): Promise<void> {
   const revoked = await revokedSerialIn(state, 'etcd', (await state.text(...operatorFile))!);
   if (revoked === undefined) return keepOperator(state, certificate);
   const draft = state.draft();
@@ -120,11 +133,11 @@ async function keepOperator(state: StateDir, certificate: string): Promise<void>
 }
 
 /** Updates the operator and coordinator certificates to match the current CAs. */
-export async function syncLocalCertificates(cluster: Parts): Promise<void> {
+export async function syncLocalCertificates(cluster: LocalCluster): Promise<void> {
   const { state } = cluster;
   const now = new Date();
   const needsNew = async (name: AuthorityName, file: readonly string[]) => {
-    const kept = rebundled((await state.text(...file))!, await readAuthority(state, name, now));
+    const kept = withCurrentChain((await state.text(...file))!, await readAuthority(state, name, now));
     if (kept !== undefined) await state.write(kept, ...file);
     return kept === undefined;
   };
@@ -143,7 +156,7 @@ export async function syncLocalCertificates(cluster: Parts): Promise<void> {
  * Replaces the operator's key and certificate. `cluster.state` must be a `StateDraft`, so that the two files are
  * committed together.
  */
-export async function replaceOperatorKey(cluster: Parts): Promise<void> {
+export async function replaceOperatorKey(cluster: LocalCluster): Promise<void> {
   const { state, topology } = cluster;
   const pendingFile = ['admin', 'etcd-client-next-key.pem'];
   const key = (await state.text(...pendingFile)) ?? (await generateKey(topology.pkiSettings.leaf.key));
@@ -157,18 +170,18 @@ export async function replaceOperatorKey(cluster: Parts): Promise<void> {
 }
 
 /** Replaces the key and certificate that the coordinator uses to connect to agents. `state` must be a `StateDraft`. */
-export async function replaceLinkKey({ state, topology }: Parts): Promise<void> {
+export async function replaceCoordinatorKey({ state, topology }: LocalCluster): Promise<void> {
   const now = new Date();
-  const key = await generateKey(linkKey);
+  const key = await generateKey(linkKeyRequest);
   const authority = await readAuthority(state, 'agent', now);
   await state.write(key, 'link', 'coordinator-key.pem');
   await state.write(
-    await issueCoordinator(authority, topology.name, await publicKeyOf(key), now),
+    await issueCoordinatorCertificate(authority, topology.name, await publicKeyOf(key), now),
     ...coordinatorFile,
   );
 }
 
-function shownIn(text: string): PresentedCertificate {
+function presentedCertificateIn(text: string): PresentedCertificate {
   const [leaf, follower] = splitCertificates(text);
   return {
     ...readCertificate(leaf!),
@@ -176,6 +189,6 @@ function shownIn(text: string): PresentedCertificate {
   };
 }
 
-export function publicKeyIn(certificate: string): string {
+export function certificatePublicKey(certificate: string): string {
   return new X509Certificate(certificate).publicKey.export({ type: 'spki', format: 'pem' }).toString();
 }

@@ -5,8 +5,8 @@
 import { classifyExpiry, isDueForRenewal, readCertificate } from '@etcd-agent/pki';
 import type { CommandContext } from '../../../base/context.js';
 import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
-import { askAgents, ignoreRemovedNodeFailures } from '../../../cluster/agents/ask-agents.js';
-import type { Reached } from '../../../cluster/link/connect.js';
+import { ignoreRemovedNodeFailures, queryAgents } from '../../../cluster/agents/ask-agents.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
 import { refuseDuringRestore } from '../../../cluster/record/finished-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -15,25 +15,39 @@ import { syncRevocations } from '../../../cluster/revocation/revocation.js';
 import { readAdoptedPki } from '../../../store/ca/adopted.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { CertificateRow } from '../../../store/ca/ledger/certificate-row.js';
-import { rowOf } from '../../../store/ca/ledger/certificate-row.js';
-import { hasMonitors, nodesWithoutServerName } from '../../../store/ca/monitor.js';
+import { certificateRowOf } from '../../../store/ca/ledger/certificate-row.js';
+import { hasMonitorCertificates, nodesWithoutServerName } from '../../../store/ca/monitor.js';
 import { syncOwnCas } from '../../../store/ca/own-ca.js';
 import type { AuthorityName } from '../../../store/ca/plan/renewal.js';
 import { planRenewal } from '../../../store/ca/plan/renewal.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDraft } from '../../../store/state/state-dir.js';
 import { StateDir } from '../../../store/state/state-dir.js';
-import type { Change, Outline, Scope, Steps } from '../../runner/change.js';
-import { type IssuedNode, issue } from './certify-nodes.js';
-import { installSequentially } from './install-certificates.js';
+import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
+import { type IssuedNodeCertificates, issueCertificatesForNodes } from './certify-nodes.js';
+import { installCertificatesSequentially } from './install-certificates.js';
 import type { RenewalRequest, RenewFacts, RenewPlan } from './plan/plan-renew.js';
-import { planRenew, renewSteps } from './plan/plan-renew.js';
-import { rehearseOnNodes, rehearseOperator } from './rehearse-chains.js';
-import { chainRejected, currentTrust, ownCaNotes, probeRejection } from './rehearse-locally.js';
-import { localCertificateFacts, renewLocalCertificates, storeRenewedOperator } from './renew-local.js';
-import { nodeCertificateFacts, renewAgents, restrictToNodes, supportsKeyPinning } from './renew-nodes.js';
+import { describeRenewSteps, planRenew } from './plan/plan-renew.js';
+import { rehearseCertificatesOnNodes, rehearseOperatorCertificate } from './rehearse-chains.js';
+import {
+  chainRejectedFailure,
+  currentTrustedRoots,
+  findChainVerificationError,
+  userSuppliedCaProblems,
+} from './rehearse-locally.js';
+import {
+  localCertificateFacts,
+  renewLocalCertificates,
+  storeRenewedOperatorCertificate,
+} from './renew-local.js';
+import {
+  nodeCertificateFacts,
+  renewAgentCertificates,
+  restrictToNodes,
+  supportsKeyPinning,
+} from './renew-nodes.js';
 
-export interface Renewed {
+export interface CertificateRenewalResult {
   readonly certificates: readonly CertificateRow[];
   /** Renewed CAs, which members load at their next restart. */
   readonly authorities: readonly AuthorityName[];
@@ -49,19 +63,19 @@ interface Observed extends RenewFacts {
   /** An in-memory copy of the state directory that contains the replacement CAs. */
   readonly draft: StateDraft;
   readonly record: ClusterRecord | undefined;
-  readonly reached: Reached;
+  readonly reached: AgentConnections;
   readonly silent: readonly FailedAgent[];
 }
 
 interface Rehearsed {
   readonly draft: StateDraft;
   readonly rows: readonly CertificateRow[];
-  readonly issued: readonly IssuedNode[];
+  readonly issued: readonly IssuedNodeCertificates[];
   readonly operator: string;
   readonly missed: readonly FailedAgent[];
 }
 
-export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
+export class RenewCertificatesChange implements Change<Observed, RenewPlan, CertificateRenewalResult> {
   readonly action = 'certs renew';
   readonly interruptsMembers = false;
   readonly excludesMaintenance = false;
@@ -75,7 +89,7 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
     private readonly request: RenewalRequest,
   ) {}
 
-  async observe(scope: Scope): Promise<Observed> {
+  async observe(scope: ResourceScope): Promise<Observed> {
     const cluster = await openCluster(this.context.stateDir);
     const { state, topology, nodeAddresses } = cluster;
     for (const node of this.request.nodes) nodeAddressOf(cluster, node, this.action);
@@ -102,19 +116,19 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       nodeAddresses.filter(({ name }) => enrolled.has(name)),
       true,
     );
-    const reached = ignoreRemovedNodeFailures(all, record ?? { unwanted: [] });
-    const { answered, silent } = await askAgents(reached, (link) =>
+    const connections = ignoreRemovedNodeFailures(all, record ?? { unwanted: [] });
+    const { answered, silent } = await queryAgents(connections, (link) =>
       link.call('node.observe', { etcd: 'leave' }),
     );
     const adopted = await readAdoptedPki(state);
-    const unnamed = (await hasMonitors(state)) ? nodesWithoutServerName(reached.links) : [];
+    const unnamed = (await hasMonitorCertificates(state)) ? nodesWithoutServerName(connections.links) : [];
     const older = answered.filter(({ value }) => !supportsKeyPinning(value.certificates));
     return {
       ...own,
       cluster,
       draft,
       record,
-      reached,
+      reached: connections,
       silent,
       replaced,
       nodes: answered.map(({ nodeAddress, value }) => ({
@@ -130,15 +144,18 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
     return planRenew(this.request, observed, this.now);
   }
 
-  outline(plan: RenewPlan, observed: Observed): Outline {
-    return { steps: renewSteps(plan, observed), nodes: plan.members };
+  outline(plan: RenewPlan, observed: Observed): ChangeOutline {
+    return { steps: describeRenewSteps(plan, observed), nodes: plan.members };
   }
 
   async rehearse(plan: RenewPlan, { cluster, draft, reached, replaced }: Observed): Promise<string[]> {
     const next = { ...cluster, state: draft };
     const rows = await renewLocalCertificates(next, { ...plan, operator: false }, new Date());
-    const why = replaced.length > 0 ? await probeRejection(next, await currentTrust(draft)) : undefined;
-    if (why !== undefined) throw chainRejected([why, ...ownCaNotes(cluster.topology)]);
+    const why =
+      replaced.length > 0
+        ? await findChainVerificationError(next, await currentTrustedRoots(draft))
+        : undefined;
+    if (why !== undefined) throw chainRejectedFailure([why, ...userSuppliedCaProblems(cluster.topology)]);
     const { issued, missed, warnings } = await this.rehearseMembers(
       next,
       restrictToNodes(reached, plan.members),
@@ -149,7 +166,7 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       { authorities: [], coordinator: false, operator: plan.operator },
       new Date(),
     );
-    await rehearseOperator(cluster, withOperator.state);
+    await rehearseOperatorCertificate(cluster, withOperator.state);
     // Replace a working CA only if every node accepts the new one.
     const refusal = missed.find(
       ({ failure }) => replaced.length > 0 || (issued.length === 0 && failure.parts.exit === 'refused'),
@@ -165,7 +182,11 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
     return warnings;
   }
 
-  async execute(plan: RenewPlan, observed: Observed, { step }: Steps): Promise<Renewed> {
+  async execute(
+    plan: RenewPlan,
+    observed: Observed,
+    { step }: AuditedSteps,
+  ): Promise<CertificateRenewalResult> {
     const {
       cluster,
       cluster: { state },
@@ -183,7 +204,9 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
     ];
     await step('update the state directory', () => draft.commit());
     if (issued.length > 0)
-      await phase('Install the etcd certificates', () => installSequentially(state, issued, reached.links));
+      await phase('Install the etcd certificates', () =>
+        installCertificatesSequentially(state, issued, reached.links),
+      );
     const certified = restrictToNodes(
       reached,
       observed.nodes.filter(({ etcd }) => etcd !== undefined).map(({ node }) => node),
@@ -193,7 +216,7 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
     );
     if (plan.agents.length > 0) {
       const renewed = await phase('Install the agent certificates', () =>
-        renewAgents(cluster, record!, reached, plan.agents),
+        renewAgentCertificates(cluster, record!, reached, plan.agents),
       );
       certificates.push(...renewed.answered.flatMap(({ value }) => value));
       missed.push(...renewed.silent);
@@ -205,8 +228,12 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       plan.operator &&
       (!due || missed.length === 0 || classifyExpiry(observed.operator, this.now) !== 'good')
     ) {
-      await step("store the operator's certificate", () => storeRenewedOperator(cluster, operator));
-      certificates.push(rowOf('coordinator', 'operator', (await readAdminCredentials(state)).cert));
+      await step("store the operator's certificate", () =>
+        storeRenewedOperatorCertificate(cluster, operator),
+      );
+      certificates.push(
+        certificateRowOf('coordinator', 'operator', (await readAdminCredentials(state)).cert),
+      );
     }
     const kept = observed.nodes
       .filter(({ etcd }) => etcd?.adopted === 'fixed' && (!due || isDueForRenewal(etcd, this.now)))
@@ -214,17 +241,21 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
     return { certificates, authorities: plan.authorities, missed, agentsWait: plan.agentsWait, kept };
   }
 
-  audit({ certificates, missed }: Renewed) {
+  audit({ certificates, missed }: CertificateRenewalResult) {
     const renewed = certificates.map(({ node, name }) => `${name} of ${node}`);
     return { outcome: missed.length === 0 ? 'ok' : 'failed', after: { renewed } } as const;
   }
 
-  private async rehearseMembers(next: Cluster, reached: Reached) {
-    if (reached.links.length === 0) return { issued: [], missed: [], warnings: [] };
+  private async rehearseMembers(next: Cluster, connections: AgentConnections) {
+    if (connections.links.length === 0) return { issued: [], missed: [], warnings: [] };
     return this.context.progress.phase('Issue and test the certificates', async (report) => {
-      const { answered, silent } = await askAgents(reached, (link) => issue(next, [link], report));
+      const { answered, silent } = await queryAgents(connections, (link) =>
+        issueCertificatesForNodes(next, [link], report),
+      );
       const all = answered.flatMap(({ value }) => value);
-      const { warnings, rejected } = await rehearseOnNodes(next, all, reached.links, { running: true });
+      const { warnings, rejected } = await rehearseCertificatesOnNodes(next, all, connections.links, {
+        running: true,
+      });
       const issued = all.filter(
         (node) => !rejected.some(({ nodeAddress }) => nodeAddress === node.nodeAddress),
       );
@@ -242,8 +273,8 @@ export async function isRenewalDue({ stateDir }: CommandContext): Promise<boolea
   return operator !== undefined && isDueForRenewal(readCertificate(operator), new Date());
 }
 
-function rowsOf({ nodeAddress, certificates, keepsServer }: IssuedNode): CertificateRow[] {
+function rowsOf({ nodeAddress, certificates, keepsServer }: IssuedNodeCertificates): CertificateRow[] {
   return (keepsServer ? (['peer'] as const) : (['etcd', 'peer'] as const)).map((name) =>
-    rowOf(nodeAddress.name, name, certificates[name]),
+    certificateRowOf(nodeAddress.name, name, certificates[name]),
   );
 }

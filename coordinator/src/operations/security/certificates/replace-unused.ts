@@ -2,10 +2,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { initialAuthority } from '../../../store/ca/authority.js';
-import { readAuthority, saveAuthority, storedForm } from '../../../store/ca/signing-authority.js';
+import { readAuthority, saveAuthority, toStoredAuthority } from '../../../store/ca/signing-authority.js';
 import type { StateDraft } from '../../../store/state/state-dir.js';
 import type { Topology } from '../../../store/topology/read.js';
-import { chainRejected, currentTrust, ownCaNotes, probeRejection } from './rehearse-locally.js';
+import {
+  chainRejectedFailure,
+  currentTrustedRoots,
+  findChainVerificationError,
+  userSuppliedCaProblems,
+} from './rehearse-locally.js';
 
 /**
  * Returns an in-memory copy of the state directory in which the CAs are replaced by those in `target`. The previous CAs
@@ -22,11 +27,14 @@ export async function replaceUnusedAuthorities(
   );
   if (changed.length === 0) return draft;
   for (const name of changed) {
-    const previous = storedForm(await readAuthority(draft, name, now, true));
+    const previous = toStoredAuthority(await readAuthority(draft, name, now, true));
     await draft.writeJson(previous, 'ca', `unused-${name}-${now.getTime()}.json`);
     await saveAuthority(draft, name, await initialAuthority(draft, name, target.pkiSettings, now), '');
   }
-  const why = await probeRejection({ state: draft, topology: target }, await currentTrust(draft));
-  if (why !== undefined) throw chainRejected([why, ...ownCaNotes(target)]);
+  const why = await findChainVerificationError(
+    { state: draft, topology: target },
+    await currentTrustedRoots(draft),
+  );
+  if (why !== undefined) throw chainRejectedFailure([why, ...userSuppliedCaProblems(target)]);
   return draft;
 }

@@ -2,29 +2,29 @@
 import { clientCertificateName } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
-import { askAgents } from '../../../cluster/agents/ask-agents.js';
+import { queryAgents } from '../../../cluster/agents/ask-agents.js';
 import { confirmAuth, readAuthRecord } from '../../../cluster/auth/auth-drift.js';
-import { ensureLogin } from '../../../cluster/auth/etcd-login.js';
-import { readAccess, withAccess } from '../../../cluster/auth/with-access.js';
+import { ensureEtcdLogin } from '../../../cluster/auth/etcd-login.js';
+import { readAuthState, withAuthClient } from '../../../cluster/auth/with-access.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { type Maintenance, openMaintenance } from '../../../cluster/record/open-maintenance.js';
+import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
-import { readIssued, stillValid } from '../../../store/ca/ledger/issued.js';
-import { clientsOf } from '../../rolling/connected-clients.js';
-import type { Change, Scope } from '../../runner/change.js';
-import { applicationsOf } from './plan/access.js';
+import { readIssuedCertificates, validCertificates } from '../../../store/ca/ledger/issued.js';
+import { listConnectedClients } from '../../rolling/connected-clients.js';
+import type { Change, ResourceScope } from '../../runner/change.js';
+import { applicationsNeedingUsers } from './plan/access.js';
 import {
   type AuthFacts,
   type AuthPlan,
   type AuthStep,
-  authSteps,
-  planDisable,
-  planEnable,
+  authStepDescriptions,
+  planAuthDisable,
+  planAuthEnable,
 } from './plan/plan-auth.js';
 
 interface ObservedAuth extends AuthFacts {
-  readonly maintenance: Maintenance;
+  readonly maintenance: MaintenanceContext;
   readonly links?: readonly NodeLink[];
 }
 
@@ -40,14 +40,14 @@ export function authChange(stateDir: string, enabled: boolean): Change<ObservedA
       const { links, ...agents } = await observeAgents(scope, observed.maintenance);
       return { ...observed, agents, links };
     },
-    plan: enabled ? planEnable : planDisable,
+    plan: enabled ? planAuthEnable : planAuthDisable,
     outline({ steps }, { maintenance, access }) {
       const { name } = maintenance.cluster.topology;
       const question = enabled
         ? `Enable authentication on ${name}?`
         : `Allow every client with a certificate for ${name} to read and write all keys?`;
       return {
-        steps: steps.map((step) => authSteps[step]),
+        steps: steps.map((step) => authStepDescriptions[step]),
         confirmation: access.enabled === enabled ? undefined : { question },
       };
     },
@@ -55,44 +55,44 @@ export function authChange(stateDir: string, enabled: boolean): Change<ObservedA
       const { state, topology } = maintenance.cluster;
       const actions: Record<AuthStep, () => Promise<void>> = {
         async addRoot() {
-          await withAccess(maintenance, (access) => access.addRoot());
-          await ensureLogin(state, topology, links);
+          await withAuthClient(maintenance, (access) => access.addRoot());
+          await ensureEtcdLogin(state, topology, links);
         },
         // Read the credentials again, because the previous step may have added the login.
-        enable: async () => enableOrRollBack(await openMaintenance(stateDir)),
-        disable: () => withAccess(maintenance, (access) => access.disable()),
+        enable: async () => enableOrRollBack(await openMaintenanceContext(stateDir)),
+        disable: () => withAuthClient(maintenance, (access) => access.disable()),
         confirm: () => confirmAuth(state, enabled),
       };
-      for (const step of steps) await operation.step(authSteps[step], actions[step]);
+      for (const step of steps) await operation.step(authStepDescriptions[step], actions[step]);
     },
   };
 }
 
 export async function observeAuth(stateDir: string): Promise<ObservedAuth> {
-  const maintenance = await openMaintenance(stateDir);
+  const maintenance = await openMaintenanceContext(stateDir);
   const { state, topology } = maintenance.cluster;
   const members = await maintenance.observe();
   return {
     maintenance,
     topology,
     members,
-    access: await withAccess({ ...maintenance, observe: async () => members }, readAccess),
-    applications: applicationsOf(
-      stillValid(await readIssued(state), new Date()),
+    access: await withAuthClient({ ...maintenance, observe: async () => members }, readAuthState),
+    applications: applicationsNeedingUsers(
+      validCertificates(await readIssuedCertificates(state), new Date()),
       topology.etcd.clientCertificates,
     ),
     unconfirmed: (await readAuthRecord(state))?.unconfirmed === true,
   };
 }
 
-async function observeAgents(scope: Scope, { cluster, nodeAddresses }: Maintenance) {
-  const reached = await scope.agents(cluster, nodeAddresses);
-  const { answered, silent } = await askAgents(reached, (link) =>
+async function observeAgents(scope: ResourceScope, { cluster, nodeAddresses }: MaintenanceContext) {
+  const connections = await scope.agents(cluster, nodeAddresses);
+  const { answered, silent } = await queryAgents(connections, (link) =>
     link.call('node.observe', { etcd: 'leave' }),
   );
-  const clients = await clientsOf(reached.links, nodeAddresses);
+  const clients = await listConnectedClients(connections.links, nodeAddresses);
   return {
-    links: reached.links,
+    links: connections.links,
     failure: silent.length === 0 ? undefined : combineNodeFailures(silent),
     withoutCertificate: answered
       .filter(({ value }) => !value.certificates.some(({ name }) => name === clientCertificateName))
@@ -101,8 +101,8 @@ async function observeAgents(scope: Scope, { cluster, nodeAddresses }: Maintenan
   };
 }
 
-function enableOrRollBack(maintenance: Maintenance): Promise<void> {
-  return withAccess(maintenance, async (access) => {
+function enableOrRollBack(maintenance: MaintenanceContext): Promise<void> {
+  return withAuthClient(maintenance, async (access) => {
     await access.enable();
     const failing = (await maintenance.observe()).members.filter(({ healthy }) => !healthy);
     if (failing.length === 0) return;

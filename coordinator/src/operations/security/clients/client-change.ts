@@ -2,45 +2,54 @@
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import {
-  createRequest,
+  createCsr,
   generateKey,
   isLeafKey,
   PkiError,
   readCertificate,
-  readRequest,
+  readCertificateRequest,
   toPkcs8,
 } from '@etcd-agent/pki';
 import { FileError, linuxFiles } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { tryReadAccess } from '../../../cluster/auth/with-access.js';
-import { wantedNodes } from '../../../cluster/record/finished-record.js';
+import { tryReadAuthState } from '../../../cluster/auth/with-access.js';
+import { desiredNodes } from '../../../cluster/record/finished-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
-import { clientSubject, issueClient } from '../../../store/ca/issue.js';
-import { type Issued, readClients, readIssued, saveIssued } from '../../../store/ca/ledger/issued.js';
-import { refuseRevoked } from '../../../store/ca/ledger/ledger.js';
+import { clientSubject, issueClientCertificate } from '../../../store/ca/issue.js';
+import {
+  type IssuedCertificate,
+  readClientCertificates,
+  readIssuedCertificates,
+  saveIssuedCertificates,
+} from '../../../store/ca/ledger/issued.js';
+import { assertNotRevoked } from '../../../store/ca/ledger/ledger.js';
 import { readRotation, rotationAdvice } from '../../../store/ca/rotation-record.js';
 import { readAuthority } from '../../../store/ca/signing-authority.js';
-import type { Change, Steps } from '../../runner/change.js';
-import { rehearseOnMembers } from '../certificates/rehearse-chains.js';
+import type { AuditedSteps, Change } from '../../runner/change.js';
+import { rehearseCredentialsOnMembers } from '../certificates/rehearse-chains.js';
 import { rehearseClientChain } from '../certificates/rehearse-locally.js';
-import { type ClientPlan, type ClientRequest, planClient } from './plan/plan-client.js';
-import { fileNames } from './plan/settings.js';
+import {
+  type ClientCertificatePlan,
+  type ClientCertificateRequest,
+  planClientCertificate,
+} from './plan/plan-client.js';
+import { clientTlsFileNames } from './plan/settings.js';
 
 type Observed = Awaited<ReturnType<typeof observe>>;
 
-export function clientChange(
+export function clientCertificateChange(
   context: CommandContext,
-  request: ClientRequest,
-): Change<Observed, ClientPlan, Issued> {
+  request: ClientCertificateRequest,
+): Change<Observed, ClientCertificatePlan, IssuedCertificate> {
   return {
     action: 'certs client',
     interruptsMembers: false,
     excludesMaintenance: false,
     duringAdoption: 'refused',
     observe: () => observe(context.stateDir, request),
-    plan: (observed) => planClient(request, observed),
+    plan: (observed) => planClientCertificate(request, observed),
     outline: ({ key }, { directory }) => ({
       steps: [
         ...(key === 'generate' ? ['generate a key'] : []),
@@ -53,18 +62,18 @@ export function clientChange(
   };
 }
 
-async function observe(stateDir: string, { name, out, csr: csrFile }: ClientRequest) {
+async function observe(stateDir: string, { name, out, csr: csrFile }: ClientCertificateRequest) {
   const cluster = await openCluster(stateDir);
   const { state, nodeAddresses } = cluster;
   const record = await readClusterRecord(state);
   const rotation = await readRotation(state);
   const authority = await readAuthority(state, 'etcd', new Date());
-  const issued = await readIssued(state);
+  const issued = await readIssuedCertificates(state);
   const own = issued.filter((each) => each.name === name);
   const directory = resolve(out ?? own.at(-1)?.directory ?? name);
   const { key, isForeign } = await readClientDirectory(directory, own, authority.trusted);
   const csr = csrFile === undefined ? undefined : await readCsr(csrFile);
-  const proof = csr ?? (key && (await createRequest({ key, subject: { CN: 'client', names: [] } })));
+  const proof = csr ?? (key && (await createCsr({ key, subject: { CN: 'client', names: [] } })));
   return {
     cluster,
     authority,
@@ -73,24 +82,24 @@ async function observe(stateDir: string, { name, out, csr: csrFile }: ClientRequ
     key,
     isForeign,
     csr,
-    publicKeySha256: proof === undefined ? undefined : (await readRequest(proof)).publicKeySha256,
-    endpoints: wantedNodes(nodeAddresses, record).map(({ clientURL }) => clientURL),
-    members: record?.completedAt === undefined ? [] : wantedNodes(nodeAddresses, record),
-    replaced: (await readClients(state, new Date()))
+    publicKeySha256: proof === undefined ? undefined : (await readCertificateRequest(proof)).publicKeySha256,
+    endpoints: desiredNodes(nodeAddresses, record).map(({ clientURL }) => clientURL),
+    members: record?.completedAt === undefined ? [] : desiredNodes(nodeAddresses, record),
+    replaced: (await readClientCertificates(state, new Date()))
       .filter((each) => each.name === name && each.isAccepted)
       .map(({ certificate }) => readCertificate(certificate).serial),
     blockingRotation: rotation?.stage === 'trusting' ? rotationAdvice(rotation) : undefined,
-    access: await tryReadAccess(cluster, record),
+    access: await tryReadAuthState(cluster, record),
   };
 }
 
 async function issue(
   { progress }: CommandContext,
   name: string,
-  plan: ClientPlan,
+  plan: ClientCertificatePlan,
   observed: Observed,
-  operation: Steps,
-): Promise<Issued> {
+  operation: AuditedSteps,
+): Promise<IssuedCertificate> {
   const { cluster, authority, directory, csr } = observed;
   const { hasCN, expiry, program } = plan;
   const { pkiSettings } = cluster.topology;
@@ -106,16 +115,21 @@ async function issue(
   const isOffline = authority.signer !== undefined && 'requests' in authority.signer;
   if (isOffline) await writeKey();
   const now = new Date();
-  const request = csr ?? (await createRequest({ key: key!, subject: clientSubject(leaf, name, hasCN) }));
-  const certificate = await issueClient(authority, pkiSettings, { name, request, expiry, hasCN }, now);
-  await refuseRevoked(cluster.state, 'etcd', certificate, name);
+  const request = csr ?? (await createCsr({ key: key!, subject: clientSubject(leaf, name, hasCN) }));
+  const certificate = await issueClientCertificate(
+    authority,
+    pkiSettings,
+    { name, request, expiry, hasCN },
+    now,
+  );
+  await assertNotRevoked(cluster.state, 'etcd', certificate, name);
   if (key !== undefined) await rehearseClientChain(authority, { cert: certificate, key });
   // If we do not have the application's private key, use the operator certificate for the test connection to etcd.
   const identity = key === undefined ? await readAdminCredentials(cluster.state) : { cert: certificate, key };
-  await rehearseOnMembers(observed.members, { ...identity, ca: authority.trusted });
+  await rehearseCredentialsOnMembers(observed.members, { ...identity, ca: authority.trusted });
   if (!isOffline) await writeKey();
   const keyElsewhere = plan.key === 'elsewhere' || undefined;
-  const issued: Issued = {
+  const issued: IssuedCertificate = {
     name,
     certificate,
     issuedAt: now.toISOString(),
@@ -126,7 +140,7 @@ async function issue(
   };
   // Record the certificate before handing it out, so that it can always be revoked later.
   await operation.step('record the certificate', () =>
-    saveIssued(cluster.state, [...observed.issued, issued]),
+    saveIssuedCertificates(cluster.state, [...observed.issued, issued]),
   );
   await operation.step('write the certificate', () => writeClientFiles(directory, { certificate }));
   return issued;
@@ -137,7 +151,7 @@ async function readCsr(file: string): Promise<string> {
   const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
     throw invalid(`cannot be read (${error.code})`);
   });
-  await readRequest(text).catch((error: unknown) => {
+  await readCertificateRequest(text).catch((error: unknown) => {
     throw error instanceof PkiError ? invalid(error.message) : error;
   });
   return text;
@@ -150,11 +164,13 @@ async function readCsr(file: string): Promise<string> {
  */
 async function readClientDirectory(
   path: string,
-  issued: readonly Issued[],
+  issued: readonly IssuedCertificate[],
   ca: string,
 ): Promise<{ readonly key: string | undefined; readonly isForeign: boolean }> {
   const [trusted, certificate, key] = await Promise.all(
-    [fileNames.ca, fileNames.certificate, fileNames.key].map((name) => textOf(join(path, name))),
+    [clientTlsFileNames.ca, clientTlsFileNames.certificate, clientTlsFileNames.key].map((name) =>
+      textOf(join(path, name)),
+    ),
   );
   const isNew = trusted === undefined && certificate === undefined && key === undefined;
   const isOurs =
@@ -171,14 +187,14 @@ async function readClientDirectory(
  */
 async function writeClientFiles(
   path: string,
-  files: { readonly [File in keyof typeof fileNames]?: string | undefined },
+  files: { readonly [File in keyof typeof clientTlsFileNames]?: string | undefined },
 ): Promise<void> {
   // Create the directory only if it is missing, to preserve the permissions of an existing one.
   if ((await linuxFiles.stat(path)).kind === 'missing') await linuxFiles.makeDirectory(path, { mode: 0o700 });
   for (const file of ['ca', 'key', 'certificate'] as const) {
     const text = files[file];
     if (text !== undefined)
-      await linuxFiles.writeAtomic(join(path, fileNames[file]), text, {
+      await linuxFiles.writeAtomic(join(path, clientTlsFileNames[file]), text, {
         mode: file === 'key' ? 0o600 : 0o644,
       });
   }

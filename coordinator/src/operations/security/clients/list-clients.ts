@@ -1,14 +1,14 @@
 /** Lists every certificate that was issued to an application or for monitoring. */
 import { classifyExpiry, readCertificate } from '@etcd-agent/pki';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
-import { clientsOnPreviousCa, readClients } from '../../../store/ca/ledger/issued.js';
-import { readMonitors } from '../../../store/ca/monitor.js';
+import { clientsOnPreviousCa, readClientCertificates } from '../../../store/ca/ledger/issued.js';
+import { readMonitorCertificates } from '../../../store/ca/monitor.js';
 
 export async function listClients(stateDir: string) {
   const { state } = await openCluster(stateDir);
-  const former = await clientsOnPreviousCa(state);
+  const previous = await clientsOnPreviousCa(state);
   const now = new Date();
-  const applications = (await readClients(state, now)).map(
+  const applications = (await readClientCertificates(state, now)).map(
     ({ name, certificate, issuedAt, revokedAt, isReplaced, isTrusted }) => {
       const { serial, subject, notAfter, notBefore } = readCertificate(certificate);
       const retired = revokedAt !== undefined ? 'revoked' : isReplaced ? 'replaced' : undefined;
@@ -19,12 +19,12 @@ export async function listClients(stateDir: string) {
         issuedAt,
         notAfter: notAfter.toISOString(),
         revokedAt: revokedAt ?? null,
-        ca: retired === undefined && former.includes(name) ? 'former' : 'etcd',
+        ca: retired === undefined && previous.includes(name) ? 'former' : 'etcd',
         standing: retired ?? (isTrusted ? classifyExpiry({ notBefore, notAfter }, now) : 'untrusted'),
       };
     },
   );
-  const monitors = (await readMonitors(state, now)).map((monitor) => {
+  const monitors = (await readMonitorCertificates(state, now)).map((monitor) => {
     const { subject, notAfter, notBefore } = readCertificate(monitor.certificate);
     const retired = monitor.isRevoked ? 'revoked' : monitor.isReplaced ? 'replaced' : undefined;
     return {

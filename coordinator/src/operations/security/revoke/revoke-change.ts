@@ -2,44 +2,44 @@
 import { serialsOf } from '@etcd-agent/pki';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import {
-  askAgents,
   type FailedAgent,
   ignoreRemovedNodeFailures,
+  queryAgents,
 } from '../../../cluster/agents/ask-agents.js';
-import type { Reached } from '../../../cluster/link/connect.js';
-import { viewCluster } from '../../../cluster/members/probe-members.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
+import { probeCluster } from '../../../cluster/members/probe-members.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import {
   enforceRevocations,
-  runsWithoutLists,
+  runsWithoutCrls,
   syncRevocations,
 } from '../../../cluster/revocation/revocation.js';
-import { signedListsObstacle } from '../../../cluster/revocation/signed-lists.js';
+import { crlSigningBlocker } from '../../../cluster/revocation/signed-lists.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
-import { readIssued } from '../../../store/ca/ledger/issued.js';
+import { readIssuedCertificates } from '../../../store/ca/ledger/issued.js';
 import {
   addRevocations,
+  assertNotRevoked,
   clusterSerials,
   readLedger,
   recordCertificates,
-  refuseRevoked,
   revokeCertificate,
   revokePreviousOperatorKeys,
 } from '../../../store/ca/ledger/ledger.js';
-import { readMonitors } from '../../../store/ca/monitor.js';
+import { readMonitorCertificates } from '../../../store/ca/monitor.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
-import type { Change, Scope, Steps } from '../../runner/change.js';
-import { rehearseOnMembers } from '../certificates/rehearse-chains.js';
+import type { AuditedSteps, Change, ResourceScope } from '../../runner/change.js';
+import { rehearseCredentialsOnMembers } from '../certificates/rehearse-chains.js';
 import { replaceOperatorKey } from '../certificates/renew-local.js';
 import { planRevoke, type RevokeFacts, type RevokePlan, type RevokeTarget } from './plan/plan-revoke.js';
 
 interface Observed extends RevokeFacts {
   readonly cluster: Cluster;
-  readonly reached: Reached;
+  readonly reached: AgentConnections;
 }
 
 interface Revoked {
@@ -49,11 +49,11 @@ interface Revoked {
   readonly pending: readonly string[];
 }
 
-export function revokeChange(
+export function revokeCertificatesChange(
   { stateDir }: CommandContext,
   target: RevokeTarget,
 ): Change<Observed, RevokePlan, Revoked> {
-  const which = target.kind === 'operator' ? '--operator' : shellWord(target.which);
+  const which = target.kind === 'operator' ? '--operator' : shellQuote(target.which);
   return {
     action: 'certs revoke',
     interruptsMembers: false,
@@ -85,9 +85,9 @@ export function revokeChange(
       const missed = await operation.step('update the revocation lists', () =>
         (isMonitor ? syncRevocations : enforceRevocations)(state, reached.links),
       );
-      const { answered } = await askAgents(
+      const { answered } = await queryAgents(
         reached,
-        async (link) => isMonitor === true && runsWithoutLists(link),
+        async (link) => isMonitor === true && runsWithoutCrls(link),
       );
       return {
         missed: [...reached.failures, ...missed],
@@ -98,30 +98,30 @@ export function revokeChange(
   };
 }
 
-async function observe(scope: Scope, cluster: Cluster, target: RevokeTarget): Promise<Observed> {
+async function observe(scope: ResourceScope, cluster: Cluster, target: RevokeTarget): Promise<Observed> {
   const { state, nodeAddresses } = cluster;
   const record = (await readClusterRecord(state)) ?? { unwanted: [] as string[] };
   // Also send the revocation lists to removed nodes, because `member replace` can add them back to the cluster.
-  const reached = ignoreRemovedNodeFailures(await scope.agents(cluster, nodeAddresses), record);
+  const connections = ignoreRemovedNodeFailures(await scope.agents(cluster, nodeAddresses), record);
   const nodes = nodeAddresses.map(({ name }) => name).filter((name) => !record.unwanted.includes(name));
-  const { answered } = await askAgents(reached, (link) =>
+  const { answered } = await queryAgents(connections, (link) =>
     ignoreUnknownMethod(link.call('pki.revocations', {})),
   );
   const older = nodes.filter((node) =>
     answered.some(({ nodeAddress, value }) => nodeAddress.name === node && value === undefined),
   );
-  const why = older.length === 0 ? undefined : await signedListsObstacle(state);
+  const why = older.length === 0 ? undefined : await crlSigningBlocker(state);
   return {
     cluster,
-    reached,
+    reached: connections,
     nodes,
     outdated: why === undefined ? undefined : { nodes: older, why },
     applications: [
-      ...(await readIssued(state)).map(({ name, certificate, revokedAt }) => {
+      ...(await readIssuedCertificates(state)).map(({ name, certificate, revokedAt }) => {
         const [serial, ...chain] = serialsOf(certificate);
         return { name, serial: serial!, chain, isRevoked: revokedAt !== undefined };
       }),
-      ...(await readMonitors(state, new Date())).map(({ label: name, serial, isRevoked }) => ({
+      ...(await readMonitorCertificates(state, new Date())).map(({ label: name, serial, isRevoked }) => ({
         name,
         serial,
         chain: [],
@@ -156,7 +156,7 @@ async function ownSerials(
  * Replaces the operator's key and revokes the certificates issued for all previous keys. Both changes are written to
  * the state directory atomically.
  */
-async function revokeOperator(cluster: Cluster, operation: Steps): Promise<void> {
+async function revokeOperator(cluster: Cluster, operation: AuditedSteps): Promise<void> {
   const draft = cluster.state.draft();
   const previous = await readAdminCredentials(draft);
   await recordCertificates(draft, 'operator', [{ list: 'etcd', pem: previous.cert }]);
@@ -167,12 +167,12 @@ async function revokeOperator(cluster: Cluster, operation: Steps): Promise<void>
   // Always revoke the previous certificate. If the CA reused its serial number, this also revokes the new certificate,
   // so check for that on the next line.
   await revokeCertificate(draft, 'etcd', previous.cert);
-  await refuseRevoked(draft, 'etcd', next.cert, 'the operator');
+  await assertNotRevoked(draft, 'etcd', next.cert, 'the operator');
 
-  await rehearseOnMembers(cluster.nodeAddresses, next);
+  await rehearseCredentialsOnMembers(cluster.nodeAddresses, next);
   const [before, after] = await Promise.all(
     [previous, next].map(async (credentials) => {
-      const { endpoints } = await viewCluster(cluster.nodeAddresses, credentials);
+      const { endpoints } = await probeCluster(cluster.nodeAddresses, credentials);
       return endpoints.filter(({ status }) => status !== undefined).map(({ name }) => name);
     }),
   );

@@ -2,19 +2,22 @@
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { agentLevels } from '../../../cluster/agents/ask-agents.js';
-import { installedEtcds } from '../../../cluster/agents/etcd-versions.js';
-import { requireAgents, requireReplayable } from '../../../cluster/agents/plan/require-agents.js';
-import type { Finding } from '../../../cluster/preflight/findings.js';
-import { judge } from '../../../cluster/preflight/judge.js';
+import { agentFeatureLevels } from '../../../cluster/agents/ask-agents.js';
+import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
+import {
+  requireAgentFeatureLevel,
+  requireLogReplaySupport,
+} from '../../../cluster/agents/plan/require-agents.js';
+import type { PreflightFinding } from '../../../cluster/preflight/findings.js';
+import { evaluatePreflight } from '../../../cluster/preflight/judge.js';
 import { runPreflight } from '../../../cluster/preflight/run.js';
 import { readUploadConfig } from '../../../cluster/secrets/configure-uploads.js';
 import { readWebhookConfig, webhookSecret } from '../../../cluster/secrets/configure-webhook.js';
-import { checkDestination } from '../../rehearsal/check-destination.js';
-import { refuseHarmfulSettings, rehearse } from '../../rehearsal/rehearse.js';
-import type { Observed } from './observe-and-plan.js';
+import { checkBackupDestination } from '../../rehearsal/check-destination.js';
+import { refuseHarmfulSettings, rehearseTopology } from '../../rehearsal/rehearse.js';
+import type { BootstrapObservation } from './observe-and-plan.js';
 import type { BootstrapStep } from './plan/plan.js';
-import { hasData, isRunning, wantedNodes } from './plan/situation.js';
+import { desiredNodes, hasMemberData, isEtcdServiceActive } from './plan/situation.js';
 
 export class BootstrapChecks {
   private readonly rehearsed = new Set<string>();
@@ -26,7 +29,7 @@ export class BootstrapChecks {
    * Runs the checks that are possible before bootstrap changes anything, and returns any warnings. Skips checks that
    * depend on an earlier step, such as enrolling a node or installing etcd.
    */
-  async inAdvance(steps: readonly BootstrapStep[], observed: Observed): Promise<string[]> {
+  async runEarlyChecks(steps: readonly BootstrapStep[], observed: BootstrapObservation): Promise<string[]> {
     const [first] = steps;
     if (first?.kind === 'preflight') await this.preflight(first.nodes, observed);
     const unready = steps.flatMap((step) =>
@@ -36,7 +39,7 @@ export class BootstrapChecks {
   }
 
   /** Checks the webhook and the S3 destination, and returns any warnings. */
-  async destination(observed: Observed): Promise<string[]> {
+  async destination(observed: BootstrapObservation): Promise<string[]> {
     return [...(await this.webhook(observed)), ...(await this.bucket(observed))];
   }
 
@@ -47,10 +50,14 @@ export class BootstrapChecks {
     record,
     reset,
     situation,
-  }: Observed): Promise<string[]> {
+  }: BootstrapObservation): Promise<string[]> {
     const settings = webhookSecret.settingsOf(topology);
     if (settings === undefined) return [];
-    requireAgents(await agentLevels({ links: links.all, failures: [] }), 7, 'the webhook section');
+    requireAgentFeatureLevel(
+      await agentFeatureLevels({ links: links.all, failures: [] }),
+      7,
+      'the webhook section',
+    );
     try {
       await readWebhookConfig(settings);
       return [];
@@ -71,7 +78,7 @@ export class BootstrapChecks {
     record,
     reset,
     situation,
-  }: Observed): Promise<string[]> {
+  }: BootstrapObservation): Promise<string[]> {
     const settings = topology.snapshots?.s3;
     if (settings === undefined) return [];
     const hasClients = record?.completedAt !== undefined && !reset;
@@ -81,12 +88,12 @@ export class BootstrapChecks {
     );
     for (const { nodeAddress } of untested) this.uploaders.add(nodeAddress.name);
     // Older agents would reject their spec, so this is never just a warning.
-    requireAgents(await agentLevels({ links: untested, failures: [] }), 6, 'snapshots.s3');
+    requireAgentFeatureLevel(await agentFeatureLevels({ links: untested, failures: [] }), 6, 'snapshots.s3');
     try {
       const config = await readUploadConfig(state, settings);
       if (untested.length === 0) return [];
       return await this.context.progress.phase('Test the S3 destination', () =>
-        checkDestination(state, topology, config, untested),
+        checkBackupDestination(state, topology, config, untested),
       );
     } catch (error) {
       if (!(error instanceof Failure) || (!hasClients && situation.lost === undefined)) throw error;
@@ -98,11 +105,11 @@ export class BootstrapChecks {
   /** Runs the preflight checks on the given nodes. Throws Failure if a check fails. */
   preflight(
     nodes: readonly string[],
-    { cluster, links, record, reset }: Observed,
-  ): Promise<{ readonly warnings: readonly Finding[]; readonly etcdVersion: string }> {
+    { cluster, links, record, reset }: BootstrapObservation,
+  ): Promise<{ readonly warnings: readonly PreflightFinding[]; readonly etcdVersion: string }> {
     return this.context.progress.phase(`Check ${nodes.join(', ')}`, async () => {
       const reports = await runPreflight(links.named(nodes), cluster.topology);
-      const findings = judge(reports, reset ? undefined : record);
+      const findings = evaluatePreflight(reports, reset ? undefined : record);
       const failed = findings.filter(({ result }) => result === 'fail');
       if (failed.length > 0)
         throw new Failure({
@@ -127,22 +134,22 @@ export class BootstrapChecks {
    * only once. Existing members are skipped because their settings do not change.
    */
   async rehearse(
-    { cluster: { topology }, links, situation }: Observed,
+    { cluster: { topology }, links, situation }: BootstrapObservation,
     unready: readonly string[] = [],
   ): Promise<string[]> {
-    const pending = wantedNodes(situation)
-      .filter((node) => situation.reset || !(hasData(node) || isRunning(node)))
+    const pending = desiredNodes(situation)
+      .filter((node) => situation.reset || !(hasMemberData(node) || isEtcdServiceActive(node)))
       .map(({ nodeAddress }) => nodeAddress.name)
       .filter((name) => !this.rehearsed.has(name));
     if (pending.length === 0) return [];
     await refuseHarmfulSettings(this.context.stateDir, topology, pending);
     const nodes = pending.filter((name) => !unready.includes(name));
     for (const name of nodes) this.rehearsed.add(name);
-    const peers = links.named(wantedNodes(situation).map(({ nodeAddress }) => nodeAddress.name));
+    const peers = links.named(desiredNodes(situation).map(({ nodeAddress }) => nodeAddress.name));
     if (topology.snapshots?.continuous)
-      requireReplayable((await installedEtcds({ links: links.named(nodes) })).values());
-    return rehearse(this.context, {
-      reached: { links: peers, failures: [] },
+      requireLogReplaySupport((await installedEtcdVersions({ links: links.named(nodes) })).values());
+    return rehearseTopology(this.context, {
+      connections: { links: peers, failures: [] },
       topology,
       nodes,
       replacesData: true,

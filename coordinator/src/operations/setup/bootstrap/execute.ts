@@ -5,36 +5,43 @@
 
 import { observeUntil } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
-import type { PhaseReport } from '../../../base/progress.js';
+import type { PhaseReporter } from '../../../base/progress.js';
 import { system } from '../../../base/system.js';
 import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
-import { distributeLogin, ensureLogin } from '../../../cluster/auth/etcd-login.js';
+import { distributeEtcdLogin, ensureEtcdLogin } from '../../../cluster/auth/etcd-login.js';
 import { combineNodeFailures, runOnAllAgents } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
-import type { Finding } from '../../../cluster/preflight/findings.js';
-import { newRecord, saveClusterRecord } from '../../../cluster/record/cluster-record.js';
-import { wantedNodes } from '../../../cluster/record/finished-record.js';
-import { revokePreviousHosts } from '../../../cluster/revocation/node-ledger.js';
+import type { PreflightFinding } from '../../../cluster/preflight/findings.js';
+import { newClusterRecord, saveClusterRecord } from '../../../cluster/record/cluster-record.js';
+import { desiredNodes } from '../../../cluster/record/finished-record.js';
+import { revokePreviousHostCertificates } from '../../../cluster/revocation/node-ledger.js';
 import { syncRevocations } from '../../../cluster/revocation/revocation.js';
 import { sendSecret } from '../../../cluster/secrets/agent-secrets.js';
-import { uploadSecret } from '../../../cluster/secrets/configure-uploads.js';
+import { s3UploadSecret } from '../../../cluster/secrets/configure-uploads.js';
 import { sendMissingSecrets } from '../../../cluster/secrets/send-missing-secrets.js';
 import { readAdoptedPki } from '../../../store/ca/adopted.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import { decideInstalls, installEtcdOnNodes, refusalOf } from '../../install-etcd/install-on-nodes.js';
-import { claimDestination } from '../../rehearsal/check-destination.js';
-import { type IssuedNode, issue } from '../../security/certificates/certify-nodes.js';
-import { installForBootstrap } from '../../security/certificates/install-certificates.js';
-import { newNodeWarnings } from '../../security/certificates/plan/kept-certificates.js';
-import { requireAccepted } from '../../security/certificates/rehearse-chains.js';
-import { verify } from '../../verify/verify-cluster.js';
+import {
+  decideEtcdInstalls,
+  installEtcdOnNodes,
+  installRefusalFailure,
+} from '../../install-etcd/install-on-nodes.js';
+import { claimBackupDestination } from '../../rehearsal/check-destination.js';
+import {
+  type IssuedNodeCertificates,
+  issueCertificatesForNodes,
+} from '../../security/certificates/certify-nodes.js';
+import { installBootstrapCertificates } from '../../security/certificates/install-certificates.js';
+import { newNodeTrustWarnings } from '../../security/certificates/plan/kept-certificates.js';
+import { requireCertificatesAccepted } from '../../security/certificates/rehearse-chains.js';
+import { verifyCluster } from '../../verify/verify-cluster.js';
 import type { BootstrapChecks } from './checks.js';
-import type { Observed } from './observe-and-plan.js';
+import type { BootstrapObservation } from './observe-and-plan.js';
 import type { BootstrapStep } from './plan/plan.js';
 
-export interface ExecutionParts extends Observed {
+export interface BootstrapExecutionOptions extends BootstrapObservation {
   readonly context: CommandContext;
   readonly checks: BootstrapChecks;
   /** How long to wait for the started members to become healthy. */
@@ -43,16 +50,16 @@ export interface ExecutionParts extends Observed {
 
 export class BootstrapExecution {
   record: ClusterRecord | undefined;
-  warnings: readonly Finding[] = [];
+  warnings: readonly PreflightFinding[] = [];
   /** The cluster state from the most recent verification. */
-  seen: ClusterView | undefined;
-  private issued: Promise<readonly IssuedNode[]> | undefined;
+  clusterView: ClusterView | undefined;
+  private issued: Promise<readonly IssuedNodeCertificates[]> | undefined;
   /** The test of the certificates in `issued`. */
   private accepted: Promise<unknown> | undefined;
   private etcdVersion = '';
 
-  constructor(private readonly parts: ExecutionParts) {
-    this.record = parts.record;
+  constructor(private readonly options: BootstrapExecutionOptions) {
+    this.record = options.record;
   }
 
   /**
@@ -61,17 +68,17 @@ export class BootstrapExecution {
    * host and skew the disk latency measurement.
    */
   issueEarly(steps: readonly BootstrapStep[]): void {
-    const { cluster, links } = this.parts;
+    const { cluster, links } = this.options;
     const step = steps.find(({ kind }) => kind === 'certify');
     if (step?.kind !== 'certify' || cluster.topology.pkiSettings.leaf.key.algo !== 'ecdsa') return;
-    this.issued = issue(cluster, links.named(step.nodes), { note: () => {} });
+    this.issued = issueCertificatesForNodes(cluster, links.named(step.nodes), { note: () => {} });
     // Prevent an unhandled rejection. If a preflight check fails, this promise is never awaited.
     this.issued.catch(() => {});
   }
 
   execute(step: BootstrapStep): Promise<void> {
-    const { cluster, links } = this.parts;
-    const { progress } = this.parts.context;
+    const { cluster, links } = this.options;
+    const { progress } = this.options.context;
     switch (step.kind) {
       case 'enrol':
         return Promise.resolve();
@@ -92,14 +99,18 @@ export class BootstrapExecution {
       case 'certify':
         return progress.phase(`Issue certificates for ${formatNodeList(step.nodes)}`, async (report) => {
           const certified = links.named(step.nodes);
-          const issued = await (this.issued ?? issue(cluster, certified, report));
+          const issued = await (this.issued ?? issueCertificatesForNodes(cluster, certified, report));
           const renewed = issued
             .filter(({ keepsServer }) => !keepsServer)
             .map(({ nodeAddress }) => nodeAddress.name);
-          for (const line of newNodeWarnings(cluster.topology, await readAdoptedPki(cluster.state), renewed))
-            this.parts.context.terminal.show(line);
-          await (this.accepted ?? requireAccepted(cluster, issued, certified));
-          await installForBootstrap(cluster.state, issued, certified);
+          for (const line of newNodeTrustWarnings(
+            cluster.topology,
+            await readAdoptedPki(cluster.state),
+            renewed,
+          ))
+            this.options.context.terminal.show(line);
+          await (this.accepted ?? requireCertificatesAccepted(cluster, issued, certified));
+          await installBootstrapCertificates(cluster.state, issued, certified);
           const missed = await syncRevocations(cluster.state, links.all, step.nodes);
           // A new member must not start until its node has received the CRLs.
           const added = links.named(step.nodes).filter(({ hello }) => hello.generation === 0);
@@ -108,7 +119,7 @@ export class BootstrapExecution {
           );
           if (failures.length > 0) throw combineNodeFailures(failures);
           for (const note of failedAgentNotes(missed, 'may accept revoked certificates'))
-            this.parts.context.terminal.show(String(note));
+            this.options.context.terminal.show(String(note));
         });
       case 'record':
         return this.keepNextRecord(step.what);
@@ -123,12 +134,12 @@ export class BootstrapExecution {
     }
   }
 
-  private async install(nodes: readonly string[], report: PhaseReport): Promise<void> {
-    const { state, topology } = this.parts.cluster;
-    const links = this.parts.links.named(nodes);
+  private async install(nodes: readonly string[], report: PhaseReporter): Promise<void> {
+    const { state, topology } = this.options.cluster;
+    const links = this.options.links.named(nodes);
     const source = topology.etcd.install!;
-    const decisions = await decideInstalls(links, source);
-    const refusal = refusalOf(decisions);
+    const decisions = await decideEtcdInstalls(links, source);
+    const refusal = installRefusalFailure(decisions);
     if (refusal !== undefined) throw refusal;
     const outcomes = await installEtcdOnNodes(state, links, source, decisions, report);
     const failures = outcomes.flatMap((outcome) =>
@@ -145,16 +156,16 @@ export class BootstrapExecution {
   }
 
   private async preflight(nodes: readonly string[]): Promise<void> {
-    const { checks, context, cluster, links } = this.parts;
-    const { warnings, etcdVersion } = await checks.preflight(nodes, this.parts);
+    const { checks, context, cluster, links } = this.options;
+    const { warnings, etcdVersion } = await checks.preflight(nodes, this.options);
     this.warnings = warnings;
     this.etcdVersion = etcdVersion;
-    for (const warning of await checks.destination(this.parts)) context.terminal.show(warning);
+    for (const warning of await checks.destination(this.options)) context.terminal.show(warning);
     // Test the certificates alongside the settings. The `certify` step reports the result.
-    this.accepted = this.issued?.then((issued) => requireAccepted(cluster, issued, links.all));
+    this.accepted = this.issued?.then((issued) => requireCertificatesAccepted(cluster, issued, links.all));
     const settled = this.accepted?.catch(() => {});
     try {
-      for (const warning of await checks.rehearse(this.parts)) context.terminal.show(warning);
+      for (const warning of await checks.rehearse(this.options)) context.terminal.show(warning);
     } catch (error) {
       // A refused bootstrap must not leave a temporary etcd running.
       await settled;
@@ -167,8 +178,8 @@ export class BootstrapExecution {
    * interrupted bootstrap resumes from the saved record.
    */
   private async keepNextRecord(what: 'new' | 'next'): Promise<void> {
-    const { cluster, links, situation } = this.parts;
-    const base = what === 'new' ? newRecord(cluster, this.etcdVersion, situation.lost) : this.record!;
+    const { cluster, links, situation } = this.options;
+    const base = what === 'new' ? newClusterRecord(cluster, this.etcdVersion, situation.lost) : this.record!;
     const generation =
       Math.max(this.record?.generation ?? 0, ...links.all.map(({ hello }) => hello.generation)) + 1;
     this.record = { ...base, generation, ...links.digests(base) };
@@ -177,30 +188,30 @@ export class BootstrapExecution {
 
   private async configure(nodes: readonly string[]): Promise<void> {
     const record = this.record!;
-    const specs = this.parts.links.specs(record);
-    const { state, topology } = this.parts.cluster;
-    await distributeLogin(state, topology, this.parts.links.named(nodes));
-    await this.parts.links.onNodes(nodes, (link) =>
+    const specs = this.options.links.specs(record);
+    const { state, topology } = this.options.cluster;
+    await distributeEtcdLogin(state, topology, this.options.links.named(nodes));
+    await this.options.links.onNodes(nodes, (link) =>
       link.call('spec.apply', { spec: specs.find(({ node }) => node === link.nodeAddress.name)! }),
     );
     const settings = topology.snapshots?.s3;
     if (
       settings !== undefined &&
       record.completedAt === undefined &&
-      this.parts.situation.lost === undefined
+      this.options.situation.lost === undefined
     ) {
-      await sendSecret(uploadSecret, this.parts.cluster, this.parts.links.named(nodes));
-      await claimDestination(state, topology.name, settings);
+      await sendSecret(s3UploadSecret, this.options.cluster, this.options.links.named(nodes));
+      await claimBackupDestination(state, topology.name, settings);
     }
-    await sendMissingSecrets(this.parts.cluster, this.parts.links.named(nodes));
+    await sendMissingSecrets(this.options.cluster, this.options.links.named(nodes));
   }
 
-  private async verify(report: PhaseReport): Promise<void> {
-    const { cluster, links, timeoutMs } = this.parts;
+  private async verify(report: PhaseReporter): Promise<void> {
+    const { cluster, links, timeoutMs } = this.options;
     const record = this.record!;
     const credentials = await readAdminCredentials(cluster.state);
-    const nodeAddresses = wantedNodes(cluster.nodeAddresses, record);
-    this.seen = await verify({
+    const nodeAddresses = desiredNodes(cluster.nodeAddresses, record);
+    this.clusterView = await verifyCluster({
       nodeAddresses,
       links: links.named(nodeAddresses.map(({ name }) => name)),
       record,
@@ -208,10 +219,14 @@ export class BootstrapExecution {
       timeoutMs,
       report,
     });
-    await ensureLogin(cluster.state, cluster.topology, links.named(nodeAddresses.map(({ name }) => name)));
+    await ensureEtcdLogin(
+      cluster.state,
+      cluster.topology,
+      links.named(nodeAddresses.map(({ name }) => name)),
+    );
     // An earlier run may have been interrupted between sending the specs and the credentials.
     await sendMissingSecrets(cluster, links.all);
-    if (record.replaces.length > 0) await this.endReplacements(record);
+    if (record.replaces.length > 0) await this.finishReplacements(record);
     if (record.completedAt === undefined) {
       this.record = { ...record, completedAt: new Date().toISOString() };
       await saveClusterRecord(cluster.state, this.record, 'next');
@@ -222,16 +237,16 @@ export class BootstrapExecution {
    * Clears the `replaces` list in the cluster record once the replacement hosts have joined. The list authorizes those
    * nodes to join, so keeping it would let a host rejoin without approval after a later reinstallation.
    */
-  private async endReplacements(record: ClusterRecord): Promise<void> {
-    const { cluster, links, context } = this.parts;
+  private async finishReplacements(record: ClusterRecord): Promise<void> {
+    const { cluster, links, context } = this.options;
     const nodes = record.replaces.map(({ node }) => node);
-    await revokePreviousHosts(cluster.state, links.named(nodes));
+    await revokePreviousHostCertificates(cluster.state, links.named(nodes));
     const missed = await syncRevocations(cluster.state, links.all, nodes);
     for (const note of failedAgentNotes(missed, 'may accept revoked certificates'))
       context.terminal.show(String(note));
     this.record = { ...record, replaces: [] };
     await this.keepNextRecord('next');
-    await this.configure(this.parts.links.all.map(({ nodeAddress }) => nodeAddress.name));
+    await this.configure(this.options.links.all.map(({ nodeAddress }) => nodeAddress.name));
   }
 }
 
@@ -254,16 +269,16 @@ const logMsMax = 2_000;
  * To avoid this, we start one member first. Its requests fail immediately, because no peer is listening yet. Once it
  * has created its WAL, it can respond to the others.
  */
-export async function startMembers(links: readonly NodeLink[], bootstrapId: string): Promise<void> {
-  const start = (link: NodeLink) => link.call('etcd.start', { bootstrapId });
+export async function startMembers(links: readonly NodeLink[], incarnationId: string): Promise<void> {
+  const start = (link: NodeLink) => link.call('etcd.start', { bootstrapId: incarnationId });
   const [first] = [...links].sort((a, b) => (a.nodeAddress.peerURL < b.nodeAddress.peerURL ? -1 : 1));
   if (first === undefined) return;
-  const begun = start(first);
-  const hasLog = begun.then(() => waitForLog(first)).catch(() => {});
+  const started = start(first);
+  const hasLog = started.then(() => waitForLog(first)).catch(() => {});
   // Apply the timeout here as well as in `waitForLog`, so that a hung agent on the first node cannot prevent the other
   // members from starting.
-  const answers = Promise.race([hasLog, system.clock.sleep(logMsMax)]);
-  await runOnAllAgents(links, (link) => (link === first ? begun : answers.then(() => start(link))));
+  const firstReady = Promise.race([hasLog, system.clock.sleep(logMsMax)]);
+  await runOnAllAgents(links, (link) => (link === first ? started : firstReady.then(() => start(link))));
 }
 
 async function waitForLog(link: NodeLink): Promise<void> {

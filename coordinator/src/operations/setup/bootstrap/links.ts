@@ -3,11 +3,11 @@
  * operator has confirmed.
  */
 
-import { combineNodeFailures, reachAll, runOnAllAgents } from '../../../cluster/link/connect.js';
+import { combineNodeFailures, connectToNodes, runOnAllAgents } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { readToken } from '../../../cluster/link/join-tokens.js';
+import { readJoinToken } from '../../../cluster/link/join-tokens.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
-import { type Cluster, credentialsOf } from '../../../cluster/record/open-cluster.js';
+import { type Cluster, clusterLinkCredentials } from '../../../cluster/record/open-cluster.js';
 import { memberSpecs, type SpecInputs, specDigests } from '../../../cluster/specs/specs.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 
@@ -28,9 +28,9 @@ export class BootstrapLinks {
     const { state, topology, nodeAddresses } = this.cluster;
     this.close();
     this.toEnrol = mayEnrol ? new Set() : new Set(await namesWithTokens(this.cluster));
-    const { links, failures } = await reachAll(
+    const { links, failures } = await connectToNodes(
       nodeAddresses.filter(({ name }) => !this.toEnrol.has(name)),
-      { state, cluster: topology.name, credentials: await credentialsOf(this.cluster), mayEnrol },
+      { state, cluster: topology.name, credentials: await clusterLinkCredentials(this.cluster), mayEnrol },
     );
     this.all = links;
     // Ignore connection failures for removed members, because their hosts may be permanently offline.
@@ -71,6 +71,6 @@ export class BootstrapLinks {
 }
 
 async function namesWithTokens({ state, nodeAddresses }: Cluster): Promise<string[]> {
-  const tokens = await Promise.all(nodeAddresses.map(({ name }) => readToken(state, name)));
-  return nodeAddresses.filter((_place, index) => tokens[index] !== undefined).map(({ name }) => name);
+  const tokens = await Promise.all(nodeAddresses.map(({ name }) => readJoinToken(state, name)));
+  return nodeAddresses.filter((_nodeAddress, index) => tokens[index] !== undefined).map(({ name }) => name);
 }

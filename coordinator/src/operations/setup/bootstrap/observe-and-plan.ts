@@ -2,19 +2,19 @@
 
 import { hasQuorum } from '@etcd-agent/etcd';
 import { Failure } from '../../../base/failure.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
-import { viewCluster } from '../../../cluster/members/probe-members.js';
-import { readLostCluster } from '../../../cluster/record/finished-record.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
+import { probeCluster } from '../../../cluster/members/probe-members.js';
+import { readLostClusterRecord } from '../../../cluster/record/finished-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { requireArchitecture } from '../../install-etcd/architecture.js';
-import { decideInstalls, refusalOf } from '../../install-etcd/install-on-nodes.js';
+import { decideEtcdInstalls, installRefusalFailure } from '../../install-etcd/install-on-nodes.js';
 import { needsEtcdInstall } from '../../install-etcd/plan/plan-install.js';
 import { refuseAdoptedBootstrap } from '../../security/certificates/plan/kept-certificates.js';
 import type { BootstrapLinks } from './links.js';
 import { type BootstrapStep, planBootstrap } from './plan/plan.js';
-import type { NodeSituation, Situation } from './plan/situation.js';
+import type { BootstrapFacts, BootstrapNodeFacts } from './plan/situation.js';
 
 interface Connected {
   readonly cluster: Cluster;
@@ -23,18 +23,18 @@ interface Connected {
   readonly reset: boolean;
 }
 
-export interface Observed extends Connected {
-  readonly situation: Situation;
+export interface BootstrapObservation extends Connected {
+  readonly situation: BootstrapFacts;
 }
 
-export async function observeNodes(observed: Connected): Promise<Observed> {
+export async function observeBootstrapNodes(observed: Connected): Promise<BootstrapObservation> {
   const { cluster, links, record, reset } = observed;
-  const lost = await readLostCluster(cluster.state);
+  const lost = await readLostClusterRecord(cluster.state);
   if (record === undefined && lost === undefined) refuseAdoptedBootstrap(cluster.topology);
-  const before = await situations(observed);
+  const before = await readNodeFacts(observed);
   const started = record === undefined || reset ? [] : await everStarted(cluster, before);
   // Query the nodes again, because a member may have finished starting while we were reading etcd's member list.
-  const nodes = started.length === 0 ? before : await situations(observed);
+  const nodes = started.length === 0 ? before : await readNodeFacts(observed);
   // Computing the spec digests requires every node's certificate, so specs cannot be compared until all nodes are
   // enrolled.
   const digests = record === undefined || links.toEnrol.size > 0 ? undefined : links.digests(record);
@@ -56,7 +56,7 @@ export async function observeNodes(observed: Connected): Promise<Observed> {
 }
 
 /** Returns the bootstrap steps. If the bootstrap cannot proceed, throws a Failure that lists every reason. */
-export function stepsFor({ situation }: Observed): readonly BootstrapStep[] {
+export function requireBootstrapSteps({ situation }: BootstrapObservation): readonly BootstrapStep[] {
   const plan = planBootstrap(situation);
   if (plan.kind === 'steps') return plan.steps;
   throw new Failure({
@@ -67,9 +67,9 @@ export function stepsFor({ situation }: Observed): readonly BootstrapStep[] {
   });
 }
 
-async function situations({ cluster, links, record }: Connected): Promise<NodeSituation[]> {
+async function readNodeFacts({ cluster, links, record }: Connected): Promise<BootstrapNodeFacts[]> {
   return Promise.all(
-    cluster.nodeAddresses.map(async (nodeAddress): Promise<NodeSituation> => {
+    cluster.nodeAddresses.map(async (nodeAddress): Promise<BootstrapNodeFacts> => {
       const { name } = nodeAddress;
       const [link] = links.named([name]);
       if (link === undefined)
@@ -78,7 +78,7 @@ async function situations({ cluster, links, record }: Connected): Promise<NodeSi
         const snapshot = await link.call('node.observe', {});
         return { nodeAddress, kind: 'linked', snapshot, generation: link.hello.generation };
       } catch (error) {
-        throw nodeFailure(nodeAddress, error);
+        throw toNodeFailure(nodeAddress, error);
       }
     }),
   );
@@ -92,8 +92,8 @@ async function situations({ cluster, links, record }: Connected): Promise<NodeSi
 async function nodesToInstall({ cluster, links, reset }: Connected): Promise<readonly string[] | undefined> {
   const source = cluster.topology.etcd.install;
   if (source === undefined) return undefined;
-  const decisions = await decideInstalls(links.all, source);
-  const refusal = refusalOf(decisions);
+  const decisions = await decideEtcdInstalls(links.all, source);
+  const refusal = installRefusalFailure(decisions);
   if (refusal !== undefined) throw refusal;
   const nodes = decisions
     .filter((decision) => needsEtcdInstall(decision) || (reset && decision.kind === 'held'))
@@ -104,7 +104,7 @@ async function nodesToInstall({ cluster, links, reset }: Connected): Promise<rea
 }
 
 /** Timeout for etcd requests. It is short so that a hung member does not delay a resumed bootstrap. */
-const answerMsMax = 2_000;
+const responseMsMax = 2_000;
 
 /**
  * Returns the names of members that have started at least once, or an empty list if the member list is unavailable.
@@ -113,14 +113,17 @@ const answerMsMax = 2_000;
  * Bootstrap must never start such a member with an empty data directory. A member has run before if it has client
  * URLs, because it publishes them when it first serves requests.
  */
-async function everStarted(cluster: Cluster, nodes: readonly NodeSituation[]): Promise<readonly string[]> {
+async function everStarted(
+  cluster: Cluster,
+  nodes: readonly BootstrapNodeFacts[],
+): Promise<readonly string[]> {
   const running = nodes.filter((node) => node.kind === 'linked' && isUp(node.snapshot.service.kind));
   if (running.length === 0 || running.length === nodes.length) return [];
   const credentials = await readAdminCredentials(cluster.state);
-  const { members } = await viewCluster(
+  const { members } = await probeCluster(
     running.map(({ nodeAddress }) => nodeAddress),
     credentials,
-    answerMsMax,
+    responseMsMax,
   );
   // A member has started if it has client URLs. Its name is not a reliable indicator, because initial members have a
   // name even before they start.
@@ -134,10 +137,10 @@ function isUp(service: string): boolean {
 
 /** Returns true if a majority of the members can serve a linearizable read. */
 async function hasHealthyQuorum(cluster: Cluster): Promise<boolean> {
-  const { endpoints } = await viewCluster(
+  const { endpoints } = await probeCluster(
     cluster.nodeAddresses,
     await readAdminCredentials(cluster.state),
-    answerMsMax,
+    responseMsMax,
   );
   const healthy = endpoints.filter(({ health }) => health.kind === 'healthy').length;
   return hasQuorum(endpoints.length, healthy);

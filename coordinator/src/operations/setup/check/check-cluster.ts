@@ -1,43 +1,43 @@
 /** Runs the preflight checks on every node. Nodes with an outstanding join token are enrolled first. */
 
-import { stepsOf } from '../../../base/advice/advice.js';
+import { adviceStepTexts } from '../../../base/advice/advice.js';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { ExitName } from '../../../base/failure.js';
-import { askAgents } from '../../../cluster/agents/ask-agents.js';
-import { askDependents } from '../../../cluster/agents/ask-dependents.js';
-import { adviceOnNode } from '../../../cluster/agents/node-advice.js';
-import { type Reached, reachAll } from '../../../cluster/link/connect.js';
+import type { ExitCodeName } from '../../../base/failure.js';
+import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { queryDependentUnits } from '../../../cluster/agents/ask-dependents.js';
+import { adviceForNode } from '../../../cluster/agents/node-advice.js';
+import { type AgentConnections, connectToNodes } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { checkAgentConfig } from '../../../cluster/preflight/check-agent-config.js';
 import { checkAuthentication } from '../../../cluster/preflight/check-authentication.js';
-import { dependentFindings } from '../../../cluster/preflight/check-dependents.js';
-import { type Finding, finding } from '../../../cluster/preflight/findings.js';
-import { judge } from '../../../cluster/preflight/judge.js';
+import { checkDependentUnits } from '../../../cluster/preflight/check-dependents.js';
+import { type PreflightFinding, preflightFinding } from '../../../cluster/preflight/findings.js';
+import { evaluatePreflight } from '../../../cluster/preflight/judge.js';
 import { keyComparisonFindings } from '../../../cluster/preflight/judge-etcd.js';
 import { runPreflight } from '../../../cluster/preflight/run.js';
-import { type Cluster, credentialsOf, openCluster } from '../../../cluster/record/open-cluster.js';
+import { type Cluster, clusterLinkCredentials, openCluster } from '../../../cluster/record/open-cluster.js';
 import { syncEtcdVersion } from '../../../cluster/specs/publish-specs.js';
-import { ownCertificates } from '../../../cluster/status/gather.js';
+import { stateDirCertificates } from '../../../cluster/status/gather.js';
 import {
   type CertificateView,
-  certificateExit,
-  certificateLine,
+  certificateExitCode,
+  certificateExpiryLine,
   certificateRows,
   certificateWarnings,
-  renewals,
+  renewalCommands,
 } from '../../../cluster/status/security/certificates.js';
 import { tlsRemedy } from '../../../cluster/status/tls-advice.js';
 import { keyPermissionWarnings } from '../../../store/ca/authority.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { architectureRefusals, linksNeedingEtcd } from '../../install-etcd/architecture.js';
-import { decideInstalls } from '../../install-etcd/install-on-nodes.js';
+import { decideEtcdInstalls } from '../../install-etcd/install-on-nodes.js';
 import {
-  describeDecision,
+  describeInstallDecision,
+  type EtcdInstallSource,
   type InstallDecision,
   needsEtcdInstall,
-  type Source,
 } from '../../install-etcd/plan/plan-install.js';
 import { checkDiskCapacity } from './disk-capacity.js';
 
@@ -46,8 +46,8 @@ const own = 'coordinator';
 
 interface CheckResult {
   /** The check results, grouped by node. */
-  readonly findings: readonly Finding[];
-  readonly exit: ExitName;
+  readonly findings: readonly PreflightFinding[];
+  readonly exit: ExitCodeName;
   /** Whether an adoption has begun, or bootstrap has finished and every agent has received its member spec. */
   readonly isRunning: boolean;
   readonly keyNotes: readonly string[];
@@ -56,28 +56,28 @@ interface CheckResult {
 export async function checkCluster({ stateDir, progress }: CommandContext): Promise<CheckResult> {
   const cluster = await openCluster(stateDir);
   const { state, topology, nodeAddresses } = cluster;
-  const credentials = await credentialsOf(cluster);
+  const credentials = await clusterLinkCredentials(cluster);
   const lock = await state.lock('coordinator check');
-  const reached = await progress
+  const connections = await progress
     .phase('Connect to the agents', () =>
-      reachAll(nodeAddresses, { state, cluster: topology.name, credentials, mayEnrol: true }),
+      connectToNodes(nodeAddresses, { state, cluster: topology.name, credentials, mayEnrol: true }),
     )
     .finally(() => lock.release());
   try {
-    const record = await syncEtcdVersion(cluster, reached);
+    const record = await syncEtcdVersion(cluster, connections);
     const reports =
-      reached.links.length === 0
+      connections.links.length === 0
         ? []
-        : await progress.phase('Check', () => runPreflight(reached.links, topology));
-    const decisions = await decide(state, reached.links, topology.etcd.install);
+        : await progress.phase('Check', () => runPreflight(connections.links, topology));
+    const decisions = await decide(state, connections.links, topology.etcd.install);
     const waits =
       record === undefined
         ? []
-        : await Promise.all(reached.links.map((link) => healingFindings(cluster, link)));
-    const { answered: members } = await askAgents(reached, (link) => link.call('node.observe', {}));
-    const { answered: configs } = await askAgents(reached, checkAgentConfig);
-    const { answered: disks } = await askAgents(reached, (link) => checkDiskCapacity(link, topology));
-    const endings = [
+        : await Promise.all(connections.links.map((link) => healingFindings(cluster, link)));
+    const { answered: members } = await queryAgents(connections, (link) => link.call('node.observe', {}));
+    const { answered: configs } = await queryAgents(connections, checkAgentConfig);
+    const { answered: disks } = await queryAgents(connections, (link) => checkDiskCapacity(link, topology));
+    const expiries = [
       ...members.map(({ nodeAddress: { name: node }, value: { certificates } }) => ({
         node,
         rows: certificateRows(
@@ -85,18 +85,18 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
           new Date(),
         ),
       })),
-      { node: own, rows: certificateRows(await ownCertificates(cluster), new Date()) },
+      { node: own, rows: certificateRows(await stateDirCertificates(cluster), new Date()) },
     ];
-    const all: Finding[] = [
-      ...agentFindings(reached),
+    const all: PreflightFinding[] = [
+      ...agentFindings(connections),
       ...configs.flatMap(({ value }) => value),
-      ...judge(
+      ...evaluatePreflight(
         reports,
         record,
-        new Map(decisions.filter(needsEtcdInstall).map((each) => [each.node, describeDecision(each)])),
+        new Map(decisions.filter(needsEtcdInstall).map((each) => [each.node, describeInstallDecision(each)])),
       ),
       ...disks.flatMap(({ value }) => value),
-      ...(await askDependents(reached.links)).flatMap(dependentFindings),
+      ...(await queryDependentUnits(connections.links)).flatMap(checkDependentUnits),
       ...waits.flat(),
       ...(await checkAuthentication(
         cluster,
@@ -104,8 +104,8 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
         members.map(({ value }) => value.etcd),
       )),
       ...keyComparisonFindings(members.map(({ nodeAddress, value: { etcd } }) => ({ nodeAddress, etcd }))),
-      ...endings
-        .flatMap(({ node, rows }) => endingOf(node, rows))
+      ...expiries
+        .flatMap(({ node, rows }) => expiryFindings(node, rows))
         .filter(({ node, result }) => node !== own || result !== 'ok'),
       ...decisions.flatMap((each) => {
         if (each.kind !== 'refused') return [];
@@ -114,30 +114,30 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
       }),
     ];
     const findings =
-      record?.adoption?.stage === 'taking' ? whilePartlyAdopted(all, record.adoption.taken) : all;
+      record?.adoption?.stage === 'taking' ? findingsDuringAdoption(all, record.adoption.taken) : all;
     const exit = exitOf(
       findings,
-      reached.failures.map(({ failure }) => failure.parts.exit),
+      connections.failures.map(({ failure }) => failure.parts.exit),
     );
-    const isEnding = endings.some(({ rows }) => certificateExit(rows) !== 'ok');
+    const isExpiring = expiries.some(({ rows }) => certificateExitCode(rows) !== 'ok');
     const order = [...nodeAddresses.map(({ name }) => name), own];
     return {
       findings: order.flatMap((name) => findings.filter(({ node }) => node === name)),
-      exit: exit === 'ok' && isEnding ? 'degraded' : exit,
+      exit: exit === 'ok' && isExpiring ? 'degraded' : exit,
       isRunning:
         record?.adoption !== undefined ||
-        (record?.completedAt !== undefined && reached.links.every(({ hello }) => hello.generation > 0)),
+        (record?.completedAt !== undefined && connections.links.every(({ hello }) => hello.generation > 0)),
       keyNotes: await keyPermissionWarnings(state),
     };
   } finally {
-    for (const link of reached.links) link.close();
+    for (const link of connections.links) link.close();
   }
 }
 
-function agentFindings(reached: Reached): Finding[] {
+function agentFindings(connections: AgentConnections): PreflightFinding[] {
   return [
-    ...reached.failures.map(
-      ({ nodeAddress, failure: { parts } }): Finding => ({
+    ...connections.failures.map(
+      ({ nodeAddress, failure: { parts } }): PreflightFinding => ({
         node: nodeAddress.name,
         check: 'agent',
         result: 'fail',
@@ -145,8 +145,8 @@ function agentFindings(reached: Reached): Finding[] {
         ...(parts.next === undefined ? {} : { next: parts.next }),
       }),
     ),
-    ...reached.links.map(
-      ({ nodeAddress, hello }): Finding => ({
+    ...connections.links.map(
+      ({ nodeAddress, hello }): PreflightFinding => ({
         node: nodeAddress.name,
         check: 'agent',
         result: 'ok',
@@ -160,34 +160,36 @@ function agentFindings(reached: Reached): Finding[] {
 async function healingFindings(
   cluster: Cluster,
   { nodeAddress, call }: NodeLink,
-): Promise<readonly Finding[]> {
+): Promise<readonly PreflightFinding[]> {
   const { name: node, dataDir } = nodeAddress;
   const status = await call('heal.status', {}).catch(() => undefined);
   if (status === undefined) return [];
-  return adviceOnNode({ node, dataDir }, status, await tlsRemedy(cluster, status)).map((advice) => ({
+  return adviceForNode({ node, dataDir }, status, await tlsRemedy(cluster, status)).map((advice) => ({
     node,
     check: ['access', 'accessDenied'].includes(advice.situation) ? 'access' : 'healing',
     result: 'warn',
     message: advice.cause,
-    next: stepsOf(advice).join('\n'),
+    next: adviceStepTexts(advice).join('\n'),
   }));
 }
 
-function endingOf(node: string, rows: readonly CertificateView[]): Finding[] {
+function expiryFindings(node: string, rows: readonly CertificateView[]): PreflightFinding[] {
   const warnings = certificateWarnings(rows);
-  const next = renewals(rows).map((command) => `${coordinator()} ${command}`);
+  const next = renewalCommands(rows).map((command) => `${coordinator()} ${command}`);
   return warnings.length > 0
-    ? warnings.map((text) => finding({ name: node }, 'certificates', 'warn', text, { next: next.join('\n') }))
-    : [finding({ name: node }, 'certificates', 'ok', certificateLine(rows))];
+    ? warnings.map((text) =>
+        preflightFinding({ name: node }, 'certificates', 'warn', text, { next: next.join('\n') }),
+      )
+    : [preflightFinding({ name: node }, 'certificates', 'ok', certificateExpiryLine(rows))];
 }
 
 async function decide(
   state: StateDir,
   links: readonly NodeLink[],
-  source: Source | undefined,
+  source: EtcdInstallSource | undefined,
 ): Promise<InstallDecision[]> {
   if (source === undefined) return [];
-  const decisions = await decideInstalls(links, source);
+  const decisions = await decideEtcdInstalls(links, source);
   if (source.from !== 'file') return decisions;
   const refused = await architectureRefusals(
     state.file('etcd', source.sha256),
@@ -196,7 +198,7 @@ async function decide(
   return decisions.map((decision) => refused.find(({ node }) => node === decision.node) ?? decision);
 }
 
-function exitOf(findings: readonly Finding[], failures: readonly ExitName[]): ExitName {
+function exitOf(findings: readonly PreflightFinding[], failures: readonly ExitCodeName[]): ExitCodeName {
   if (failures.includes('identity')) return 'identity';
   if (failures.length > 0) return failures[0]!;
   return findings.some(({ result }) => result === 'fail') ? 'refused' : 'ok';
@@ -206,13 +208,24 @@ function exitOf(findings: readonly Finding[], failures: readonly ExitName[]): Ex
  * The checks would report the members that are not taken yet as foreign, and suggest stopping them. Their agents are
  * also unknown to the other agents, and healing is off on all nodes.
  */
-export function whilePartlyAdopted(findings: readonly Finding[], taken: readonly string[]): Finding[] {
+export function findingsDuringAdoption(
+  findings: readonly PreflightFinding[],
+  taken: readonly string[],
+): PreflightFinding[] {
   return findings.flatMap((each) => {
     const { node, check } = each;
     if (check === 'healing') return [];
     if (taken.includes(node)) return [each];
     if (check === 'unit')
-      return [finding({ name: node }, check, 'warn', 'this node is not taken yet', refusals.takeRemaining())];
+      return [
+        preflightFinding(
+          { name: node },
+          check,
+          'warn',
+          'this node is not taken yet',
+          refusalAdvice.takeRemaining(),
+        ),
+      ];
     return ['data-dir', 'wal-dir', 'environment', 'reach-agent'].includes(check) ? [] : [each];
   });
 }

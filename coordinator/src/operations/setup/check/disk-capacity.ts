@@ -1,15 +1,20 @@
 /** Compares each file system with what the topology needs once the database has reached its quota. */
 import { effectiveQuota } from '@etcd-agent/etcd';
-import { etcdReserveBytes, ignoreUnknownMethod, sizeText, snapshotReserveBytes } from '@etcd-agent/protocol';
+import {
+  etcdReserveBytes,
+  formatBytes,
+  ignoreUnknownMethod,
+  snapshotReserveBytes,
+} from '@etcd-agent/protocol';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { type Finding, finding } from '../../../cluster/preflight/findings.js';
+import { type PreflightFinding, preflightFinding } from '../../../cluster/preflight/findings.js';
 import type { Topology } from '../../../store/topology/read.js';
 
 /** Returns no finding if the agent is too old to report its file systems. */
 export async function checkDiskCapacity(
   { nodeAddress, call }: NodeLink,
   { etcd, snapshots }: Pick<Topology, 'etcd' | 'snapshots'>,
-): Promise<Finding[]> {
+): Promise<PreflightFinding[]> {
   const request = { dataDir: nodeAddress.dataDir, ...(snapshots?.dir && { snapshotDir: snapshots.dir }) };
   const { fileSystems = [] } = (await ignoreUnknownMethod(call('disk.capacity', request))) ?? {};
   const quota = effectiveQuota(etcd);
@@ -22,9 +27,15 @@ export async function checkDiskCapacity(
       ' and ',
     );
     const log = policy?.continuous ? ' plus the log archive' : '';
-    const message = `${sizeText(availableBytes)} available for ${uses}; a full ${sizeText(quota)} database needs ${sizeText(neededBytes)}${log}`;
-    return finding(nodeAddress, 'disk-budget', availableBytes < neededBytes ? 'warn' : 'ok', message, {
-      next: `enlarge the file system of ${path}, or lower ${policy ? `snapshots.keep, snapshots.minFreeBytes (${sizeText(policy.minFreeBytes)}) or ` : ''}the quota`,
-    });
+    const message = `${formatBytes(availableBytes)} available for ${uses}; a full ${formatBytes(quota)} database needs ${formatBytes(neededBytes)}${log}`;
+    return preflightFinding(
+      nodeAddress,
+      'disk-budget',
+      availableBytes < neededBytes ? 'warn' : 'ok',
+      message,
+      {
+        next: `enlarge the file system of ${path}, or lower ${policy ? `snapshots.keep, snapshots.minFreeBytes (${formatBytes(policy.minFreeBytes)}) or ` : ''}the quota`,
+      },
+    );
   });
 }

@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { callsOf } from './calls.js';
+import { buildHostSshCalls } from './calls.js';
 import { errorOutputLinesMax } from './install-host.js';
 import type { LocalPackage } from './plan/plan.js';
 import { checkedRemoteArgs, quoteForDisplay } from './remote-shell.js';
@@ -28,7 +28,7 @@ const file: LocalPackage = {
   path: '/home/ann/a b;c/etcd-agent_0.1.0~rc1_amd64.deb',
   sha256: 'aa',
 };
-const calls = callsOf('192.168.124.22', settings, 'abc', true);
+const calls = buildHostSshCalls('192.168.124.22', settings, 'abc', true);
 const all = [
   calls.probe(),
   calls.createUploadDir(),
@@ -90,7 +90,7 @@ it('the token is passed on stdin to a fixed command that runs as root', () => {
     '-',
   ]);
   expect(input).toEqual({ kind: 'joinToken' });
-  expect(callsOf('h', settings, 'abc', false).token().args).not.toContain('sudo');
+  expect(buildHostSshCalls('h', settings, 'abc', false).token().args).not.toContain('sudo');
 });
 
 it('a tilde in a version is encoded for the shell and decoded by the install script', () => {
@@ -102,7 +102,7 @@ it('a tilde in a version is encoded for the shell and decoded by the install scr
 
 it('IPv6 addresses are bracketed for scp', () => {
   const copy = (host: string) =>
-    callsOf(host, settings, 'abc', false).copy({ kind: 'copy', file }, directory).args.at(-1);
+    buildHostSshCalls(host, settings, 'abc', false).copy({ kind: 'copy', file }, directory).args.at(-1);
   expect(copy('fd00::1')).toBe(`[fd00::1]:${directory}/etcd-agent.deb`);
   expect(copy('ann@fd00::1')).toBe(`ann@[fd00::1]:${directory}/etcd-agent.deb`);
   expect(copy('etcd0')).toBe(`etcd0:${directory}/etcd-agent.deb`);
@@ -113,7 +113,7 @@ it.each(Object.entries(scripts))('%s is valid POSIX shell syntax', (_, text) => 
 });
 
 it('the probe script runs locally and prints the required keys', () => {
-  const text = execFileSync('sh', ['-s', '--'], { input: scripts.probeScript, encoding: 'utf8' });
+  const text = execFileSync('sh', ['-s', '--'], { input: scripts.probeHostScript, encoding: 'utf8' });
   for (const key of ['begin', 'machine', 'libc', 'user', 'end'])
     expect(text).toMatch(new RegExp(`^probe ${key} \\S`, 'm'));
 });

@@ -2,17 +2,17 @@
  * Builds the ssh or scp command for each step without running it, so that `--dry-run` can print the same commands that
  * a real run executes.
  */
-import type { InstallStep } from './plan/plan.js';
+import type { AgentInstallStep } from './plan/plan.js';
 import {
   createUploadDirScript,
   diagnoseScript,
-  enableScript,
+  enableAgentScript,
   installFromRepositoryScript,
   installScript,
-  probeScript,
+  probeHostScript,
   removeUploadDirScript,
 } from './scripts.js';
-import { type Call, type SshHost, type SshSettings, scpCall, scriptCall, sshCall } from './ssh.js';
+import { type SshCall, type SshHost, type SshSettings, scpCall, sshCall, sshScriptCall } from './ssh.js';
 
 const observeMsMax = 30_000;
 const shortMsMax = 60_000;
@@ -21,32 +21,37 @@ const copyMsMax = 15 * 60_000;
 /** Timeout for installing the package. It allows for slow mirrors and for waiting on the package manager's lock. */
 const installMsMax = 15 * 60_000;
 
-export interface HostCalls {
-  probe(): Call;
-  createUploadDir(): Call;
-  copy(step: InstallStep & { kind: 'copy' }, directory: string): Call;
-  install(step: InstallStep & { kind: 'install' }, directory: string): Call;
-  installFromRepository(step: InstallStep & { kind: 'installFromRepository' }): Call;
-  token(replacesCoordinator?: boolean): Call;
-  enable(): Call;
-  removeUploadDir(directory: string): Call;
-  diagnose(): Call;
+export interface HostSshCalls {
+  probe(): SshCall;
+  createUploadDir(): SshCall;
+  copy(step: AgentInstallStep & { kind: 'copy' }, directory: string): SshCall;
+  install(step: AgentInstallStep & { kind: 'install' }, directory: string): SshCall;
+  installFromRepository(step: AgentInstallStep & { kind: 'installFromRepository' }): SshCall;
+  token(replacesCoordinator?: boolean): SshCall;
+  enable(): SshCall;
+  removeUploadDir(directory: string): SshCall;
+  diagnose(): SshCall;
 }
 
 /**
  * Builds the ssh and scp commands for one host. `tag` identifies this cluster's temporary directories, so that
  * leftovers from earlier runs can be removed. Set `sudo` if the ssh user is not root.
  */
-export function callsOf(host: SshHost, settings: SshSettings, tag: string, sudo: boolean): HostCalls {
+export function buildHostSshCalls(
+  host: SshHost,
+  settings: SshSettings,
+  tag: string,
+  sudo: boolean,
+): HostSshCalls {
   const asRoot = sudo ? ['sudo', '-n'] : [];
   const script = (
     text: string,
     msMax: number,
     words: readonly string[] = [],
     before: readonly string[] = [],
-  ) => scriptCall(host, settings, { text, msMax, words, before });
+  ) => sshScriptCall(host, settings, { text, msMax, words, before });
   return {
-    probe: () => script(probeScript, observeMsMax),
+    probe: () => script(probeHostScript, observeMsMax),
     createUploadDir: () => script(createUploadDirScript, shortMsMax, [tag]),
     copy: ({ file }, directory) =>
       scpCall(host, settings, file.path, `${directory}/etcd-agent.${file.kind}`, copyMsMax),
@@ -54,7 +59,7 @@ export function callsOf(host: SshHost, settings: SshSettings, tag: string, sudo:
       script(
         installScript,
         installMsMax,
-        [by, directory, file.kind, file.sha256, wordOf(file.version)],
+        [by, directory, file.kind, file.sha256, escapeVersion(file.version)],
         asRoot,
       ),
     installFromRepository: ({ by }) => script(installFromRepositoryScript, installMsMax, [by], asRoot),
@@ -74,7 +79,7 @@ export function callsOf(host: SshHost, settings: SshSettings, tag: string, sudo:
         { kind: 'joinToken' },
         shortMsMax,
       ),
-    enable: () => script(enableScript, shortMsMax, [], asRoot),
+    enable: () => script(enableAgentScript, shortMsMax, [], asRoot),
     removeUploadDir: (directory) => script(removeUploadDirScript, shortMsMax, [directory]),
     diagnose: () => script(diagnoseScript, observeMsMax, [], asRoot),
   };
@@ -84,6 +89,6 @@ export function callsOf(host: SshHost, settings: SshSettings, tag: string, sudo:
  * Escapes `~` and `^` in a version string, because some shells treat them specially. The remote install script
  * unescapes them.
  */
-function wordOf(version: string): string {
+function escapeVersion(version: string): string {
   return version.replaceAll('~', '%7e').replaceAll('^', '%5e');
 }

@@ -1,29 +1,29 @@
 /** Context shared across all hosts during agent installation. */
 
-import type { ReachOptions } from '../../../cluster/link/reach-node.js';
+import type { NodeConnectOptions } from '../../../cluster/link/reach-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import type { DesiredState } from './plan/plan.js';
+import type { DesiredHostState } from './plan/plan.js';
 import type { SshHost, SshSettings } from './ssh.js';
 
 /** A node and its ssh destination. */
-export interface Target {
+export interface InstallTarget {
   readonly nodeAddress: NodeAddress;
   readonly host: SshHost;
 }
 
-export interface InstallContext {
+export interface AgentInstallContext {
   readonly cluster: Cluster;
   readonly settings: SshSettings;
-  readonly source: DesiredState['source'];
+  readonly source: DesiredHostState['source'];
   /** If true, `source` is ignored and the hosts keep the agent package that they already have. */
   readonly keepsPackage?: boolean;
   readonly replacesCoordinator?: boolean;
   /** A tag in the names of the temporary directories on a host. It identifies the cluster that they belong to. */
   readonly tag: string;
   readonly bootstrapped: boolean;
-  readonly reach: ReachOptions;
+  readonly reach: NodeConnectOptions;
   readonly signal: AbortSignal;
   /** Reports a short progress message. */
-  report(nodeAddress: NodeAddress, doing: string): void;
+  report(nodeAddress: NodeAddress, activity: string): void;
 }

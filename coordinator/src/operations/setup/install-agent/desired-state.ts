@@ -1,11 +1,11 @@
 /** Provides the settings and join token for installing a node's agent, based on the state directory. */
-import { encodeToken } from '@etcd-agent/protocol';
-import { createJoinToken, readToken } from '../../../cluster/link/join-tokens.js';
-import { readNode } from '../../../cluster/link/node-records.js';
-import { audit } from '../../../store/audit/audit.js';
+import { encodeJoinToken } from '@etcd-agent/protocol';
+import { createJoinToken, readJoinToken } from '../../../cluster/link/join-tokens.js';
+import { readNodeRecord } from '../../../cluster/link/node-records.js';
+import { appendAuditEntry } from '../../../store/audit/audit.js';
 import { readAuthority } from '../../../store/ca/signing-authority.js';
-import type { InstallContext, Target } from './context.js';
-import type { DesiredState, InstallStep } from './plan/plan.js';
+import type { AgentInstallContext, InstallTarget } from './context.js';
+import type { AgentInstallStep, DesiredHostState } from './plan/plan.js';
 
 /**
  * Lifetime of a join token. The token is normally used within a minute. Allowing an hour gives the operator time to
@@ -15,18 +15,18 @@ const tokenMs = 60 * 60_000;
 /** An outstanding join token is reused only if it has at least this much time left before it expires. */
 const tokenLeftMsMin = 5 * 60_000;
 
-export async function desiredStateFor(
-  { nodeAddress }: Target,
+export async function desiredHostStateFor(
+  { nodeAddress }: InstallTarget,
   {
     cluster,
     source,
     bootstrapped,
     replacesCoordinator,
-  }: Pick<InstallContext, 'cluster' | 'source' | 'bootstrapped' | 'replacesCoordinator'>,
-): Promise<DesiredState> {
+  }: Pick<AgentInstallContext, 'cluster' | 'source' | 'bootstrapped' | 'replacesCoordinator'>,
+): Promise<DesiredHostState> {
   const [node, token] = await Promise.all([
-    readNode(cluster.state, nodeAddress.name),
-    readToken(cluster.state, nodeAddress.name),
+    readNodeRecord(cluster.state, nodeAddress.name),
+    readJoinToken(cluster.state, nodeAddress.name),
   ]);
   const usable = token !== undefined && Date.parse(token.token.expiresAt) > Date.now() + tokenLeftMsMin;
   return {
@@ -48,15 +48,15 @@ export async function desiredStateFor(
  * as `coordinator token`.
  */
 export async function joinTokenFor(
-  { nodeAddress }: Target,
-  { cluster: { state, topology } }: InstallContext,
-  which: (InstallStep & { kind: 'token' })['which'],
+  { nodeAddress }: InstallTarget,
+  { cluster: { state, topology } }: AgentInstallContext,
+  which: (AgentInstallStep & { kind: 'token' })['which'],
 ): Promise<string> {
-  const out = which === 'out' ? await readToken(state, nodeAddress.name) : undefined;
-  if (out !== undefined) return encodeToken(out.token);
+  const out = which === 'out' ? await readJoinToken(state, nodeAddress.name) : undefined;
+  if (out !== undefined) return encodeJoinToken(out.token);
   const { certificate } = await readAuthority(state, 'agent', new Date());
   const { text, token } = await createJoinToken(state, topology.name, nodeAddress.name, certificate, tokenMs);
-  await audit(state, {
+  await appendAuditEntry(state, {
     action: 'token',
     node: nodeAddress.name,
     outcome: 'ok',

@@ -7,24 +7,24 @@ import { bootstrappedTestCluster } from '../../../testing/fake-agents.js';
 import { resultOfChange, runChange } from '../../runner/run-change.js';
 import { installAgentsChange } from './install-agents.js';
 import * as ssh from './ssh.js';
-import { runCall } from './ssh.js';
-import { targetsOf } from './targets.js';
+import { runSshCall } from './ssh.js';
+import { resolveInstallTargets } from './targets.js';
 
 // Test files share loaded modules, so vi.mock would depend on their order.
 beforeEach(() => {
   vi.spyOn(authority, 'readLinkCredentials').mockResolvedValue(undefined as never);
   vi.spyOn(authority, 'readAdminCredentials').mockResolvedValue(undefined as never);
   vi.spyOn(signing, 'readAuthority').mockResolvedValue({ certificate: '' } as never);
-  vi.spyOn(ssh, 'runCall');
+  vi.spyOn(ssh, 'runSshCall');
   return () => vi.restoreAllMocks();
 });
 
 it('probes each host once, continues after a failure and audits each host as a step', async () => {
-  vi.mocked(runCall).mockRejectedValue(new Error('ssh is broken'));
+  vi.mocked(runSshCall).mockRejectedValue(new Error('ssh is broken'));
   const { state, nodeAddresses } = (await bootstrappedTestCluster()).cluster;
   const context = silentContext(state.path);
   const change = installAgentsChange(context, {
-    targets: targetsOf(nodeAddresses, [], []),
+    targets: resolveInstallTargets(nodeAddresses, [], []),
     settings: { options: [], configFile: undefined, user: undefined },
     source: { kind: 'repository' },
     signal: new AbortController().signal,
@@ -32,7 +32,7 @@ it('probes each host once, continues after a failure and audits each host as a s
     resume: 'coordinator install --repo',
   });
   expect(resultOfChange(await runChange(context, change))).toHaveLength(3);
-  expect(runCall).toHaveBeenCalledTimes(3);
+  expect(runSshCall).toHaveBeenCalledTimes(3);
   const steps = nodeAddresses.map(({ name }) => ({
     step: `install on ${name}`,
     outcome: 'failed',

@@ -3,45 +3,48 @@
 import { createHash } from 'node:crypto';
 import type { CommandContext } from '../../../base/context.js';
 import type { Failure } from '../../../base/failure.js';
-import { inParallel } from '../../../base/in-parallel.js';
+import { mapInParallel } from '../../../base/in-parallel.js';
 import {
   type Cluster,
-  credentialsOf,
+  clusterLinkCredentials,
   openCluster,
   readClusterRecord,
 } from '../../../cluster/record/open-cluster.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { readAuthority } from '../../../store/ca/signing-authority.js';
-import type { Change, Steps } from '../../runner/change.js';
-import type { InstallContext, Target } from './context.js';
+import type { AuditedSteps, Change } from '../../runner/change.js';
+import type { AgentInstallContext, InstallTarget } from './context.js';
 import type { HostObservation } from './install-host.js';
-import { type HostOutcome, hostFailure, installOnHost, observeHost } from './install-host.js';
+import { type HostInstallOutcome, hostFailure, installAgentOnHost, observeHost } from './install-host.js';
 
 interface InstallRequest
-  extends Pick<InstallContext, 'settings' | 'source' | 'keepsPackage' | 'replacesCoordinator' | 'signal'> {
-  readonly targets: readonly Target[];
+  extends Pick<
+    AgentInstallContext,
+    'settings' | 'source' | 'keepsPackage' | 'replacesCoordinator' | 'signal'
+  > {
+  readonly targets: readonly InstallTarget[];
   readonly parallel: number;
   readonly resume: string;
 }
 
-export interface HostPlan {
-  readonly target: Target;
+export interface HostInstallPlan {
+  readonly target: InstallTarget;
   readonly observation: HostObservation | Failure;
 }
 
-export interface InstallResult {
-  readonly target: Target;
-  readonly outcome: HostOutcome;
+export interface AgentInstallResult {
+  readonly target: InstallTarget;
+  readonly outcome: HostInstallOutcome;
 }
 
-interface Observed extends InstallContext {
-  readonly hosts: readonly HostPlan[];
+interface Observed extends AgentInstallContext {
+  readonly hosts: readonly HostInstallPlan[];
 }
 
 export function installAgentsChange(
   { stateDir, progress }: CommandContext,
   { targets, parallel, resume, ...given }: InstallRequest,
-): Change<Observed, readonly HostPlan[], InstallResult[]> {
+): Change<Observed, readonly HostInstallPlan[], AgentInstallResult[]> {
   const hostCount = targets.length === 1 ? 'one host' : `${targets.length} hosts`;
   return {
     action: loggedActions.install,
@@ -51,7 +54,7 @@ export function installAgentsChange(
     async observe() {
       const context = await contextOf(await openCluster(stateDir), given);
       const hosts = await progress.phase(`Inspect ${hostCount}`, () =>
-        inParallel(targets, parallel, async (target) => ({
+        mapInParallel(targets, parallel, async (target) => ({
           target,
           observation: await observeHost(target, context).catch((error: unknown) =>
             hostFailure(target, error),
@@ -69,9 +72,9 @@ export function installAgentsChange(
     execute: (hosts, context, operation) =>
       progress.phase(`Install etcd-agent on ${hostCount}`, ({ note }) => {
         let finished = 0;
-        const report: InstallContext['report'] = ({ name }, doing) =>
-          note(`${name}: ${doing} (${finished} of ${hosts.length} done)`);
-        return inParallel(hosts, parallel, async (host) => {
+        const report: AgentInstallContext['report'] = ({ name }, activity) =>
+          note(`${name}: ${activity} (${finished} of ${hosts.length} done)`);
+        return mapInParallel(hosts, parallel, async (host) => {
           const outcome = await installAsStep(host, { ...context, report }, operation);
           finished += 1;
           report(host.target.nodeAddress, outcome.failure === undefined ? 'done' : 'failed');
@@ -92,21 +95,21 @@ export function installAgentsChange(
   };
 }
 
-const stepOf = ({ nodeAddress }: Target) => `install on ${nodeAddress.name}`;
+const stepOf = ({ nodeAddress }: InstallTarget) => `install on ${nodeAddress.name}`;
 
 /**
  * Installs the agent on one host and records the step in the audit log. Failures are thrown inside the step so that
  * they are logged, then caught and returned so that installation continues on the other hosts.
  */
 async function installAsStep(
-  { target, observation }: HostPlan,
-  context: InstallContext,
-  operation: Steps,
-): Promise<HostOutcome> {
-  let outcome: HostOutcome | undefined;
+  { target, observation }: HostInstallPlan,
+  context: AgentInstallContext,
+  operation: AuditedSteps,
+): Promise<HostInstallOutcome> {
+  let outcome: HostInstallOutcome | undefined;
   try {
     return await operation.step(stepOf(target), async () => {
-      outcome = await installOnHost(target, context, observation);
+      outcome = await installAgentOnHost(target, context, observation);
       if (outcome.failure !== undefined) throw outcome.failure;
       return outcome;
     });
@@ -118,11 +121,11 @@ async function installAsStep(
 
 async function contextOf(
   cluster: Cluster,
-  given: Pick<InstallContext, 'settings' | 'source' | 'keepsPackage' | 'signal'>,
-): Promise<InstallContext> {
+  given: Pick<AgentInstallContext, 'settings' | 'source' | 'keepsPackage' | 'signal'>,
+): Promise<AgentInstallContext> {
   const { state, topology } = cluster;
   const [credentials, authority, record] = await Promise.all([
-    credentialsOf(cluster),
+    clusterLinkCredentials(cluster),
     readAuthority(state, 'agent', new Date()),
     readClusterRecord(state),
   ]);

@@ -4,19 +4,19 @@
  */
 
 import type { ProgramResult } from '@etcd-agent/platform';
-import { orByHand } from '../../../base/advice/refusals.js';
-import { runAgain } from '../../../base/advice/retry.js';
+import { manualInstallAdvice } from '../../../base/advice/refusals.js';
+import { rerunAdvice } from '../../../base/advice/retry.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
-import { callsOf, type HostCalls } from './calls.js';
-import type { InstallContext, Target } from './context.js';
-import { desiredStateFor, joinTokenFor } from './desired-state.js';
-import { type InstallPlan, type InstallStep, planInstall } from './plan/plan.js';
-import { type HostProbe, parseProbe } from './plan/probe.js';
-import { signatureAdvice } from './plan/signature.js';
-import { type Call, manualSshCommand, runCall } from './ssh.js';
+import { buildHostSshCalls, type HostSshCalls } from './calls.js';
+import type { AgentInstallContext, InstallTarget } from './context.js';
+import { desiredHostStateFor, joinTokenFor } from './desired-state.js';
+import { type AgentInstallPlan, type AgentInstallStep, planAgentInstall } from './plan/plan.js';
+import { type HostProbe, parseHostProbe } from './plan/probe.js';
+import { packageSignatureAdvice } from './plan/signature.js';
+import { manualSshCommand, runSshCall, type SshCall } from './ssh.js';
 import { sshFailure } from './ssh-failure.js';
-import { diagnose, waitForInstalledAgent } from './wait-for-agent.js';
+import { diagnoseUnreachableAgent, waitForInstalledAgent } from './wait-for-agent.js';
 
 /**
  * Maximum number of output lines to show for a failed command. This is enough for two package installation attempts (a
@@ -25,10 +25,10 @@ import { diagnose, waitForInstalledAgent } from './wait-for-agent.js';
 export const errorOutputLinesMax = 10;
 
 /** The result for one host. `done` lists the completed steps even if a later step failed. */
-export interface HostOutcome {
+export interface HostInstallOutcome {
   readonly version: string | undefined;
   readonly before: string | undefined;
-  readonly done: readonly InstallStep['kind'][];
+  readonly done: readonly AgentInstallStep['kind'][];
   readonly kept: readonly string[];
   readonly failure: Failure | undefined;
   readonly runsEtcd?: HostProbe['runsEtcd'];
@@ -36,48 +36,52 @@ export interface HostOutcome {
 
 export interface HostObservation {
   readonly probe: HostProbe;
-  readonly plan: InstallPlan;
-  readonly calls: HostCalls;
+  readonly plan: AgentInstallPlan;
+  readonly calls: HostSshCalls;
 }
 
 /** Probes a host and plans the installation without changing anything. Throws Failure if the probe fails. */
 export async function observeHost(
-  target: Target,
-  context: InstallContext,
+  target: InstallTarget,
+  context: AgentInstallContext,
   packageDone = context.keepsPackage === true,
 ): Promise<HostObservation> {
   const { probe } = await probeHost(target, context);
-  const plan = planInstall(probe, await desiredStateFor(target, context), packageDone);
-  const calls = callsOf(target.host, context.settings, context.tag, probe.root.kind === 'sudo');
+  const plan = planAgentInstall(probe, await desiredHostStateFor(target, context), packageDone);
+  const calls = buildHostSshCalls(target.host, context.settings, context.tag, probe.root.kind === 'sudo');
   return { probe, plan, calls };
 }
 
 /** Runs the inspection script on a host. Does not need a state directory. Throws Failure if the script fails. */
 export async function probeHost(
-  target: Target,
-  context: Pick<InstallContext, 'settings' | 'signal'>,
+  target: InstallTarget,
+  context: Pick<AgentInstallContext, 'settings' | 'signal'>,
 ): Promise<{ readonly probe: HostProbe; readonly output: string }> {
-  const { stdout } = await call(target, context, callsOf(target.host, context.settings, '', false).probe());
-  const reading = parseProbe(stdout);
+  const { stdout } = await call(
+    target,
+    context,
+    buildHostSshCalls(target.host, context.settings, '', false).probe(),
+  );
+  const reading = parseHostProbe(stdout);
   if (reading.kind === 'unreadable') {
     throw new Failure({
       exit: 'failed',
       what: `cannot inspect ${target.nodeAddress.name}: ${reading.why}`,
       where: [`${target.nodeAddress.name} (ssh ${target.host})`],
       cause: 'the remote account has no POSIX shell, or is restricted to a single command',
-      next: `pass --user NAME with an account that has a shell, ${orByHand}`,
+      next: `pass --user NAME with an account that has a shell, ${manualInstallAdvice}`,
     });
   }
   return { probe: reading.probe, output: stdout };
 }
 
 /** Runs the installation steps on one host. Errors are returned in the outcome rather than thrown. */
-export async function installOnHost(
-  target: Target,
-  context: InstallContext,
+export async function installAgentOnHost(
+  target: InstallTarget,
+  context: AgentInstallContext,
   first: HostObservation | Failure,
-): Promise<HostOutcome> {
-  const work = new Work(target, context);
+): Promise<HostInstallOutcome> {
+  const work = new HostInstallation(target, context);
   try {
     if (first instanceof Failure) throw first;
     let observation = first;
@@ -88,7 +92,7 @@ export async function installOnHost(
     while (remaining.length > 0) {
       const [step, ...rest] = remaining;
       if (context.signal.aborted) throw interrupted();
-      await work.carryOut(step!, observation);
+      await work.execute(step!, observation);
       work.done.push(step!.kind);
       remaining = rest;
       if (step!.kind === 'install' || step!.kind === 'installFromRepository') {
@@ -108,10 +112,10 @@ export async function installOnHost(
 }
 
 function stepsOf(
-  { nodeAddress, host }: Target,
+  { nodeAddress, host }: InstallTarget,
   { plan }: HostObservation,
-  work: Work,
-): readonly InstallStep[] {
+  work: HostInstallation,
+): readonly AgentInstallStep[] {
   if (plan.kind === 'steps') {
     work.kept = plan.kept;
     return plan.steps;
@@ -128,7 +132,11 @@ function stepsOf(
  * Throws Failure if the package manager reported success but did not install the package. This prevents an endless
  * retry loop.
  */
-function assertInstalled({ nodeAddress }: Target, { installed, status }: HostProbe, step: InstallStep): void {
+function assertInstalled(
+  { nodeAddress }: InstallTarget,
+  { installed, status }: HostProbe,
+  step: AgentInstallStep,
+): void {
   const found = step.kind === 'install' ? installed[step.file.kind] : (installed.deb ?? installed.rpm);
   const right = step.kind === 'install' ? found === step.file.version : found !== undefined;
   if (right && status.kind !== 'absent') return;
@@ -140,21 +148,21 @@ function assertInstalled({ nodeAddress }: Target, { installed, status }: HostPro
 }
 
 /** Runs the installation steps on one host. Keeps track of the step results and the temporary upload directory. */
-class Work {
-  readonly done: InstallStep['kind'][] = [];
+class HostInstallation {
+  readonly done: AgentInstallStep['kind'][] = [];
   kept: readonly string[] = [];
   before: string | undefined;
   version: string | undefined;
-  private uploadDir: { readonly directory: string; readonly calls: HostCalls } | undefined;
+  private uploadDir: { readonly directory: string; readonly calls: HostSshCalls } | undefined;
 
   constructor(
-    private readonly target: Target,
-    private readonly context: InstallContext,
+    private readonly target: InstallTarget,
+    private readonly context: AgentInstallContext,
   ) {}
 
-  async carryOut(step: InstallStep, { calls }: HostObservation): Promise<void> {
+  async execute(step: AgentInstallStep, { calls }: HostObservation): Promise<void> {
     const { target, context } = this;
-    context.report(target.nodeAddress, saying[step.kind]);
+    context.report(target.nodeAddress, stepLabels[step.kind]);
     switch (step.kind) {
       case 'copy':
         await call(target, context, calls.copy(step, await this.createUploadDir(calls)));
@@ -182,11 +190,11 @@ class Work {
         await call(target, context, calls.enable(), 'failed to start etcd-agent.service');
         return;
       case 'answer':
-        return this.answer(calls);
+        return this.waitForAgent(calls);
     }
   }
 
-  outcome(failure: Failure | undefined): HostOutcome {
+  outcome(failure: Failure | undefined): HostInstallOutcome {
     const { before, version, done, kept } = this;
     return { before, version, done, kept, failure };
   }
@@ -195,7 +203,7 @@ class Work {
   async removeUploadDir(): Promise<void> {
     const { uploadDir, context } = this;
     if (uploadDir === undefined) return;
-    await runCall(
+    await runSshCall(
       { ...uploadDir.calls.removeUploadDir(uploadDir.directory), msMax: 5_000 },
       '',
       new AbortController().signal,
@@ -203,7 +211,7 @@ class Work {
     context.report(this.target.nodeAddress, 'cleaned up');
   }
 
-  private async createUploadDir(calls: HostCalls): Promise<string> {
+  private async createUploadDir(calls: HostSshCalls): Promise<string> {
     if (this.uploadDir !== undefined) return this.uploadDir.directory;
     const { stdout } = await call(
       this.target,
@@ -217,27 +225,27 @@ class Work {
         exit: 'failed',
         what: `failed to create the upload directory on ${this.target.nodeAddress.name}`,
         where: lastLines(stdout),
-        ...failedThereAdvice({ node: this.target.nodeAddress.name }),
+        ...remoteFailureAdvice({ node: this.target.nodeAddress.name }),
       });
     }
     this.uploadDir = { directory, calls };
     return directory;
   }
 
-  private async answer(calls: HostCalls): Promise<void> {
+  private async waitForAgent(calls: HostSshCalls): Promise<void> {
     const { target, context } = this;
-    const answer = await waitForInstalledAgent(target.nodeAddress, context.reach, context.signal);
-    if (answer.kind === 'answered') {
-      this.version ??= answer.version;
+    const result = await waitForInstalledAgent(target.nodeAddress, context.reach, context.signal);
+    if (result.kind === 'answered') {
+      this.version ??= result.version;
       return;
     }
-    if (answer.kind === 'failed' || context.signal.aborted) throw answer.failure;
+    if (result.kind === 'failed' || context.signal.aborted) throw result.failure;
     const { stdout } = await call(target, context, calls.diagnose()).catch(() => ({ stdout: '' }));
-    throw diagnose(target.nodeAddress, stdout, answer.refused);
+    throw diagnoseUnreachableAgent(target.nodeAddress, stdout, result.refused);
   }
 }
 
-const saying: Readonly<Record<InstallStep['kind'], string>> = {
+const stepLabels: Readonly<Record<AgentInstallStep['kind'], string>> = {
   copy: 'copying the package',
   install: 'installing',
   installFromRepository: 'installing from the repository',
@@ -251,16 +259,16 @@ const saying: Readonly<Record<InstallStep['kind'], string>> = {
  * fails.
  */
 async function call(
-  { nodeAddress, host }: Target,
-  { settings, signal }: Pick<InstallContext, 'settings' | 'signal'>,
-  what: Call,
+  { nodeAddress, host }: InstallTarget,
+  { settings, signal }: Pick<AgentInstallContext, 'settings' | 'signal'>,
+  what: SshCall,
   whatFailed = 'a command failed',
   joinToken = '',
 ): Promise<ProgramResult> {
-  const result = await runCall(what, joinToken, signal);
+  const result = await runSshCall(what, joinToken, signal);
   if (signal.aborted) throw interrupted();
-  const reached = { node: nodeAddress.name, host, byHand: manualSshCommand(host, settings) };
-  const failure = sshFailure(reached, what.program, result);
+  const sshTarget = { node: nodeAddress.name, host, byHand: manualSshCommand(host, settings) };
+  const failure = sshFailure(sshTarget, what.program, result);
   if (failure !== undefined) throw failure;
   if (result.kind === 'exited' && result.code === 0) return result;
   const output = `${result.stdout}\n${result.stderr}`;
@@ -268,7 +276,7 @@ async function call(
     exit: 'failed',
     what: `${nodeAddress.name}: ${whatFailed}`,
     where: lastLines(output),
-    ...(signatureAdvice(nodeAddress.name, output) ?? failedThereAdvice({ node: nodeAddress.name })),
+    ...(packageSignatureAdvice(nodeAddress.name, output) ?? remoteFailureAdvice({ node: nodeAddress.name })),
   });
 }
 
@@ -283,12 +291,12 @@ function interrupted(): Failure {
   return new Failure({ exit: 'interrupted', what: 'interrupted' });
 }
 
-export function hostFailure({ nodeAddress }: Target, error: unknown): Failure {
+export function hostFailure({ nodeAddress }: InstallTarget, error: unknown): Failure {
   if (error instanceof Failure) return error;
   const message = error instanceof Error ? error.message : String(error);
   return new Failure({ exit: 'failed', what: `${nodeAddress.name}: ${message}` }, { cause: error });
 }
 
-function failedThereAdvice({ node }: { node: string }): Remedy {
-  return { next: `fix the reported error on ${node}, then ${runAgain}` };
+function remoteFailureAdvice({ node }: { node: string }): Remedy {
+  return { next: `fix the reported error on ${node}, then ${rerunAdvice}` };
 }

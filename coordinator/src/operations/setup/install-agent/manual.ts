@@ -2,23 +2,27 @@
 import { basename } from 'node:path';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import type { DesiredState, LocalPackage } from './plan/plan.js';
+import type { DesiredHostState, LocalPackage } from './plan/plan.js';
 import { quoteForDisplay } from './remote-shell.js';
 
 /**
  * Returns manual installation instructions that can be pasted into a shell. There are three commands per host, with
  * explanations in shell comments.
  */
-export function manualText(
+export function manualInstallInstructions(
   nodeAddresses: readonly NodeAddress[],
-  source: DesiredState['source'],
+  source: DesiredHostState['source'],
   replacesCoordinator = false,
 ): string {
   const option = replacesCoordinator ? ' --replace-coordinator' : '';
   return nodeAddresses.map((nodeAddress) => hostText(nodeAddress, source, option)).join('\n\n');
 }
 
-function hostText({ name, address }: NodeAddress, source: DesiredState['source'], option: string): string {
+function hostText(
+  { name, address }: NodeAddress,
+  source: DesiredHostState['source'],
+  option: string,
+): string {
   return [
     `# ${name} (${address}): run as root`,
     ...installLines(source),
@@ -27,7 +31,7 @@ function hostText({ name, address }: NodeAddress, source: DesiredState['source']
   ].join('\n');
 }
 
-function installLines(source: DesiredState['source']): string[] {
+function installLines(source: DesiredHostState['source']): string[] {
   if (source.kind === 'repository')
     return ['apt-get install -y etcd-agent    # or: dnf install -y etcd-agent'];
   const [first, ...others] = source.files.map(installLine);

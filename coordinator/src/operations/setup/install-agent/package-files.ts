@@ -6,7 +6,7 @@
 import { basename, resolve } from 'node:path';
 import { linuxFiles, sha256OfFile } from '@etcd-agent/platform';
 import { Failure } from '../../../base/failure.js';
-import { newestFirst, readPackageName } from './plan/package-name.js';
+import { parsePackageFileName, sortPackagesNewestFirst } from './plan/package-name.js';
 import type { LocalPackage } from './plan/plan.js';
 
 const magic = { deb: Buffer.from('!<arch>\n'), rpm: Buffer.from([0xed, 0xab, 0xee, 0xdb]) } as const;
@@ -20,7 +20,7 @@ export async function readPackageFiles(paths: readonly string[]): Promise<readon
   const problems = readings.flatMap((reading) => (typeof reading === 'string' ? [reading] : []));
   const files = readings.flatMap((reading) => (typeof reading === 'string' ? [] : [reading]));
   const newest = new Map<string, LocalPackage>();
-  for (const file of newestFirst(files)) {
+  for (const file of sortPackagesNewestFirst(files)) {
     const target = `${file.kind} ${file.machine}`;
     const chosen = newest.get(target);
     if (chosen === undefined) newest.set(target, file);
@@ -37,7 +37,7 @@ export async function readPackageFiles(paths: readonly string[]): Promise<readon
 }
 
 async function readPackageFile(path: string): Promise<LocalPackage | string> {
-  const name = readPackageName(basename(path));
+  const name = parsePackageFileName(basename(path));
   // The shell passes a wildcard on unchanged if it matches nothing.
   if (name === undefined && path.includes('*'))
     return `${path}: the shell did not expand this wildcard to any file`;

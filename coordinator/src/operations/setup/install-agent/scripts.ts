@@ -5,7 +5,7 @@
  */
 
 /** Inspects the host without changing it, and prints `probe KEY VALUE` lines for plan/probe.ts to parse. */
-export const probeScript = `probe_host() {
+export const probeHostScript = `probe_host() {
   PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin LC_ALL=C
   export PATH LC_ALL
   has() { command -v "$1" >/dev/null 2>&1; }
@@ -147,7 +147,7 @@ install_newest </dev/null
 `;
 
 /** Enables and starts the agent service. Runs as root and takes no arguments. */
-export const enableScript = `enable() {
+export const enableAgentScript = `enable() {
   systemctl enable --now etcd-agent.service 2>&1
 }
 enable </dev/null

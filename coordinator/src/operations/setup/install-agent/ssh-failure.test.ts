@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { sshFailure } from './ssh-failure.js';
 
 const n0 = { node: 'n0', host: '10.0.0.1', byHand: 'ssh -F f 10.0.0.1' };
-const said = (stderr: string, code = 255) => ({ kind: 'exited', code, stdout: '', stderr }) as const;
+const exitedWith = (stderr: string, code = 255) => ({ kind: 'exited', code, stdout: '', stderr }) as const;
 
 it.each([
   [
@@ -51,7 +51,7 @@ it.each([
   ],
   ['Timeout, server 10.0.0.1 not responding.\n', 'unreachable', 'was lost', 'again'],
 ])('classifies the ssh error: %s', (stderr, exit, what, next) => {
-  const failure = sshFailure(n0, 'ssh', said(stderr));
+  const failure = sshFailure(n0, 'ssh', exitedWith(stderr));
   expect(failure?.parts).toMatchObject({
     exit,
     what: expect.stringContaining(what),
@@ -64,13 +64,13 @@ it.each([
   ['scp: write remote "/var/tmp/x": Failure\n', 'failed', 'cannot write'],
   ['scp: Received message too long 1416392805\n', 'failed', 'cannot copy files'],
 ])('classifies the scp error: %s', (stderr, exit, what) => {
-  const failure = sshFailure(n0, 'scp', said(stderr, 1));
+  const failure = sshFailure(n0, 'scp', exitedWith(stderr, 1));
   expect(failure?.parts).toMatchObject({ exit, what: expect.stringContaining(what) });
 });
 
 it('the exit status of a remote command is not treated as an ssh failure', () => {
-  expect(sshFailure(n0, 'ssh', said('E: no space', 100))).toBeUndefined();
-  expect(sshFailure(n0, 'ssh', said('', 0))).toBeUndefined();
+  expect(sshFailure(n0, 'ssh', exitedWith('E: no space', 100))).toBeUndefined();
+  expect(sshFailure(n0, 'ssh', exitedWith('', 0))).toBeUndefined();
 });
 
 it('a missing ssh client is reported with the package to install and the --manual alternative', () => {

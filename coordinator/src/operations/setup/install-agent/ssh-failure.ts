@@ -1,8 +1,8 @@
 /** Translates ssh and scp errors into actionable messages. Performs no I/O. */
-import { describeResult, type ProgramResult } from '@etcd-agent/platform';
-import { orByHand } from '../../../base/advice/refusals.js';
-import { runAgainToResume } from '../../../base/advice/retry.js';
-import { Failure, type FailureParts } from '../../../base/failure.js';
+import { describeProgramResult, type ProgramResult } from '@etcd-agent/platform';
+import { manualInstallAdvice } from '../../../base/advice/refusals.js';
+import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
+import { Failure, type FailureDetails } from '../../../base/failure.js';
 
 /** The exit status that ssh uses for its own errors. scp uses 1 or 255. */
 const sshStatus = 255;
@@ -16,15 +16,15 @@ export interface SshTarget {
 
 /** Returns a Failure if the ssh connection failed, or undefined if the remote command ran to completion. */
 export function sshFailure(
-  reached: SshTarget,
+  target: SshTarget,
   program: 'ssh' | 'scp',
   result: ProgramResult,
 ): Failure | undefined {
   if (result.kind === 'exited' && result.code === 0) return undefined;
   if (result.kind === 'exited' && program === 'ssh' && result.code !== sshStatus) return undefined;
   return new Failure({
-    where: [`${reached.node} (${reached.host})`],
-    ...partsOf(reached, program, result),
+    where: [`${target.node} (${target.host})`],
+    ...partsOf(target, program, result),
   });
 }
 
@@ -32,7 +32,7 @@ export function sshFailure(
  * Patterns for classifying ssh failures. They match on the message text, because OpenSSH uses the same exit code for
  * all of these failures. The first match wins.
  */
-const words = [
+const errorPatterns = [
   ['hostKeyChanged', /REMOTE HOST IDENTIFICATION HAS CHANGED|host key for .* has changed/i],
   ['hostKeyUnknown', /Host key verification failed|No \S+ host key is known|authenticity of host/i],
   ['loginRefused', /Permission denied|Too many authentication failures|No supported authentication/i],
@@ -48,15 +48,15 @@ const words = [
   ],
 ] as const;
 
-function partsOf(reached: SshTarget, program: string, result: ProgramResult): FailureParts {
-  const { node, host } = reached;
+function partsOf(target: SshTarget, program: string, result: ProgramResult): FailureDetails {
+  const { node, host } = target;
   if (result.kind === 'notStarted') {
     const cause = result.code === 'ENOENT' ? `${program} was not found in PATH` : result.message;
     return {
       exit: 'failed',
       what: `cannot run ${program}`,
       cause,
-      next: `install openssh-client (openssh-clients), ${orByHand}`,
+      next: `install openssh-client (openssh-clients), ${manualInstallAdvice}`,
     };
   }
   if (result.kind === 'timedOut') {
@@ -64,14 +64,14 @@ function partsOf(reached: SshTarget, program: string, result: ProgramResult): Fa
     return {
       exit: 'unreachable',
       what,
-      next: `check the host with ${reached.byHand}, then ${runAgainToResume}`,
+      next: `check the host with ${target.byHand}, then ${rerunToResumeAdvice}`,
     };
   }
   const lines = result.stderr.split(/\r?\n/).filter((line) => line.trim() !== '');
   const all = lines.join('\n');
   const cause = lines.slice(-2).join('; ').trim();
-  const trouble = words.find(([, said]) => said.test(all))?.[0] ?? 'notReached';
-  switch (trouble) {
+  const problem = errorPatterns.find(([, pattern]) => pattern.test(all))?.[0] ?? 'notReached';
+  switch (problem) {
     case 'hostKeyChanged': {
       const what = `the ssh host key of ${node} has changed`;
       return {
@@ -79,7 +79,7 @@ function partsOf(reached: SshTarget, program: string, result: ProgramResult): Fa
         what,
         cause:
           'the host was reinstalled, another host has its address, or the connection is being intercepted',
-        next: `find out why the key changed; if the host was reinstalled: ssh-keygen -R ${reached.host}, connect once with ${reached.byHand}, then ${runAgainToResume}`,
+        next: `find out why the key changed; if the host was reinstalled: ssh-keygen -R ${target.host}, connect once with ${target.byHand}, then ${rerunToResumeAdvice}`,
       };
     }
     case 'hostKeyUnknown': {
@@ -88,7 +88,7 @@ function partsOf(reached: SshTarget, program: string, result: ProgramResult): Fa
         exit: 'identity',
         what,
         cause,
-        next: `connect once with ${reached.byHand} and verify the fingerprint, then ${runAgainToResume}`,
+        next: `connect once with ${target.byHand} and verify the fingerprint, then ${rerunToResumeAdvice}`,
       };
     }
     case 'loginRefused':
@@ -96,7 +96,7 @@ function partsOf(reached: SshTarget, program: string, result: ProgramResult): Fa
         exit: 'identity',
         what: `ssh authentication to ${node} failed`,
         cause: `${cause}; password and passphrase prompts are disabled`,
-        next: `load your key with ssh-add (ssh-add -l lists loaded keys), pass --user NAME, or try connecting manually: ${reached.byHand}; then ${runAgainToResume}`,
+        next: `load your key with ssh-add (ssh-add -l lists loaded keys), pass --user NAME, or try connecting manually: ${target.byHand}; then ${rerunToResumeAdvice}`,
       };
     case 'hostUnnamed': {
       const what = `cannot resolve host name ${host} for ${node}`;
@@ -104,7 +104,7 @@ function partsOf(reached: SshTarget, program: string, result: ProgramResult): Fa
         exit: 'unreachable',
         what,
         cause,
-        next: `check the DNS record, and the address of ${reached.node} in the topology file\nif ssh must use another name, pass --host ${reached.node}=HOST, or add a Host entry to your ssh configuration`,
+        next: `check the DNS record, and the address of ${target.node} in the topology file\nif ssh must use another name, pass --host ${target.node}=HOST, or add a Host entry to your ssh configuration`,
       };
     }
     case 'noScp':
@@ -112,7 +112,7 @@ function partsOf(reached: SshTarget, program: string, result: ProgramResult): Fa
         exit: 'failed',
         what: `cannot copy files to ${node} with scp`,
         cause: `${cause}; either sftp is unavailable or the account's shell startup files print output`,
-        next: `fix scp access, use --repo to avoid copying files, ${orByHand}`,
+        next: `fix scp access, use --repo to avoid copying files, ${manualInstallAdvice}`,
       };
     case 'uploadDirFull': {
       const what = `cannot write the package file on ${node}`;
@@ -120,7 +120,7 @@ function partsOf(reached: SshTarget, program: string, result: ProgramResult): Fa
         exit: 'failed',
         what,
         cause,
-        next: `free up space in /var/tmp on ${reached.node}, then ${runAgainToResume}`,
+        next: `free up space in /var/tmp on ${target.node}, then ${rerunToResumeAdvice}`,
       };
     }
     case 'cut':
@@ -128,9 +128,9 @@ function partsOf(reached: SshTarget, program: string, result: ProgramResult): Fa
       return {
         exit: 'unreachable',
         what:
-          trouble === 'cut' ? `the ssh connection to ${node} was lost` : `${node} is unreachable over ssh`,
-        cause: cause === '' ? describeResult(program, result) : cause,
-        next: `check that sshd is running and try connecting manually: ${reached.byHand}; then ${runAgainToResume}`,
+          problem === 'cut' ? `the ssh connection to ${node} was lost` : `${node} is unreachable over ssh`,
+        cause: cause === '' ? describeProgramResult(program, result) : cause,
+        next: `check that sshd is running and try connecting manually: ${target.byHand}; then ${rerunToResumeAdvice}`,
       };
   }
 }

@@ -20,7 +20,7 @@ export interface SshSettings {
 export type SshHost = string;
 
 /** A single ssh or scp invocation. */
-export interface Call {
+export interface SshCall {
   readonly program: 'ssh' | 'scp';
   readonly args: readonly string[];
   /**
@@ -35,7 +35,7 @@ export interface Call {
 }
 
 /** Builds the ssh command that runs one of the scripts in scripts.ts on the host. */
-export function scriptCall(
+export function sshScriptCall(
   host: SshHost,
   settings: SshSettings,
   script: {
@@ -44,7 +44,7 @@ export function scriptCall(
     readonly before?: readonly string[];
     readonly msMax: number;
   },
-): Call {
+): SshCall {
   const words = [...(script.before ?? []), 'sh', '-s', '--', ...(script.words ?? [])];
   return sshCall(host, settings, words, { kind: 'script', text: script.text }, script.msMax);
 }
@@ -53,22 +53,28 @@ export function sshCall(
   host: SshHost,
   settings: SshSettings,
   words: readonly string[],
-  input: Call['input'],
+  input: SshCall['input'],
   msMax: number,
-): Call {
+): SshCall {
   // ssh joins the arguments with spaces, which is safe because none needs quoting.
   const args = ['-T', '-x', ...commonArguments(settings), '--', host, ...checkedRemoteArgs(words)];
   return { program: 'ssh', args, input, msMax };
 }
 
 /** Builds an scp upload command. `from` must be absolute, or scp would treat any text before a colon as a host name. */
-export function scpCall(host: SshHost, settings: SshSettings, from: string, to: string, msMax: number): Call {
+export function scpCall(
+  host: SshHost,
+  settings: SshSettings,
+  from: string,
+  to: string,
+  msMax: number,
+): SshCall {
   const args = [...commonArguments(settings), '--', from, `${bracketed(host)}:${checkedRemoteArgs([to])[0]}`];
   return { program: 'scp', args, input: { kind: 'none' }, msMax };
 }
 
 function commonArguments({ options, configFile, user }: SshSettings): string[] {
-  const ours = [
+  const defaultOptions = [
     // Disable prompts, because several connections run in parallel.
     'BatchMode=yes',
     ...options,
@@ -88,7 +94,7 @@ function commonArguments({ options, configFile, user }: SshSettings): string[] {
   ];
   return [
     ...(configFile === undefined ? [] : ['-F', configFile]),
-    ...ours.flatMap((option) => ['-o', option]),
+    ...defaultOptions.flatMap((option) => ['-o', option]),
   ];
 }
 
@@ -100,8 +106,8 @@ function bracketed(host: SshHost): string {
 }
 
 /** Runs an ssh or scp command and waits for it to exit. Kills the process if `signal` is aborted. Never rejects. */
-export function runCall(
-  { program, args, input, msMax }: Call,
+export function runSshCall(
+  { program, args, input, msMax }: SshCall,
   joinToken: string,
   signal: AbortSignal,
 ): Promise<ProgramResult> {
@@ -130,7 +136,7 @@ export function manualSshCommand(host: SshHost, { options, configFile, user }: S
 }
 
 /** Formats an ssh or scp invocation for pasting into a shell. Any script is included as a here-document. */
-export function formatSshCall({ program, args, input }: Call): string {
+export function formatSshCall({ program, args, input }: SshCall): string {
   const line = [program, ...args].map(quoteForDisplay).join(' ');
   if (input.kind === 'script') return `${line} <<'SCRIPT'\n${input.text}SCRIPT`;
   return input.kind === 'joinToken' ? `${line}    # the join token is passed on standard input` : line;

@@ -1,16 +1,18 @@
 /** Tests host selection and the rejection of invalid hosts. */
 import { expect, it } from 'vitest';
-import { inParallel } from '../../../base/in-parallel.js';
+import { mapInParallel } from '../../../base/in-parallel.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import { parseTopology } from '../../../store/topology/read.js';
-import { threeNodes } from '../../../testing/topologies.js';
-import { manualText } from './manual.js';
-import { checkedSshOptions, targetsOf } from './targets.js';
+import { threeNodeTopology } from '../../../testing/topologies.js';
+import { manualInstallInstructions } from './manual.js';
+import { checkedSshOptions, resolveInstallTargets } from './targets.js';
 
-const nodeAddresses = nodeAddressesOf(parseTopology(threeNodes, 'c.yaml', () => '').topology);
+const nodeAddresses = nodeAddressesOf(parseTopology(threeNodeTopology, 'c.yaml', () => '').topology);
 const [first, second] = nodeAddresses;
 const hosts = (names: string[], mapping: string[] = []) =>
-  targetsOf(nodeAddresses, names, mapping).map(({ nodeAddress, host }) => `${nodeAddress.name} ${host}`);
+  resolveInstallTargets(nodeAddresses, names, mapping).map(
+    ({ nodeAddress, host }) => `${nodeAddress.name} ${host}`,
+  );
 
 it('targets default to all nodes at their addresses, and can be selected and mapped to hosts', () => {
   expect(hosts([])).toEqual(nodeAddresses.map(({ name, address }) => `${name} ${address}`));
@@ -53,7 +55,7 @@ it('host key checking cannot be disabled', () => {
 it('parallel tasks respect the concurrency limit, and results keep the input order', async () => {
   let now = 0;
   let most = 0;
-  const outcomes = await inParallel([3, 1, 2, 0], 2, async (n) => {
+  const outcomes = await mapInParallel([3, 1, 2, 0], 2, async (n) => {
     now += 1;
     most = Math.max(most, now);
     await new Promise((resolve) => setTimeout(resolve, n));
@@ -73,7 +75,7 @@ it('manual installation prints three commands per host, with no secrets', () => 
     sha256: '',
   });
   const files = [file('deb', '/x/etcd-agent_1_all.deb'), file('rpm', '/x/etcd-agent-1-1.noarch.rpm')];
-  const [text] = manualText(nodeAddresses, { kind: 'files', files }).split('\n\n');
+  const [text] = manualInstallInstructions(nodeAddresses, { kind: 'files', files }).split('\n\n');
   const commands = text!.split('\n').filter((line) => !line.startsWith('#'));
   expect(commands).toEqual([
     'apt-get install -y ./etcd-agent_1_all.deb',

@@ -1,8 +1,8 @@
 /** Selects the target nodes and their ssh destinations. Performs no I/O. */
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import type { Target } from './context.js';
+import type { InstallTarget } from './context.js';
 
 /**
  * A host name or address with an optional `user@` prefix. A leading dash is rejected because ssh would parse it as an
@@ -16,11 +16,11 @@ const checkedHostKeys = /^StrictHostKeyChecking=(yes|ask|accept-new)$/i;
  * Pairs each selected node with its ssh destination. `mapping` contains `NODE=HOST` overrides. Throws a usage error for
  * invalid input.
  */
-export function targetsOf(
+export function resolveInstallTargets(
   nodeAddresses: readonly NodeAddress[],
   names: readonly string[],
   mapping: readonly string[],
-): Target[] {
+): InstallTarget[] {
   const known = nodeAddresses.map(({ name }) => name);
   const hosts = new Map(mapping.map((pair) => pairOf(pair, known)));
   const unknown = names.filter((name) => !known.includes(name));
@@ -28,7 +28,7 @@ export function targetsOf(
     throw new Failure({
       exit: 'usage',
       what: `there is no node ${unknown.join(', ')} in this cluster`,
-      ...refusals.noSuchNode({ subcommand: 'install', nodes: known }),
+      ...refusalAdvice.noSuchNode({ subcommand: 'install', nodes: known }),
     });
   }
   return nodeAddresses

@@ -3,15 +3,15 @@
  * agent.
  */
 import { DialError, observeUntil, systemClock } from '@etcd-agent/platform';
-import { refusals } from '../../../base/advice/refusals.js';
-import { runAgain } from '../../../base/advice/retry.js';
-import { Failure, type FailureParts, type Remedy } from '../../../base/failure.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
-import { type ReachOptions, reachNode } from '../../../cluster/link/reach-node.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { rerunAdvice } from '../../../base/advice/retry.js';
+import { Failure, type FailureDetails, type Remedy } from '../../../base/failure.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
+import { connectToNode, type NodeConnectOptions } from '../../../cluster/link/reach-node.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 
 /** How long to wait for the agent to start listening. Its first start can take several seconds on a slow disk. */
-const answerMsMax = 30_000;
+const responseMsMax = 30_000;
 const pauseMs = 500;
 
 export type AgentConnectResult =
@@ -23,23 +23,26 @@ export type AgentConnectResult =
 /** Retries until the agent responds, a permanent error occurs or the timeout expires. */
 export async function waitForInstalledAgent(
   nodeAddress: NodeAddress,
-  options: ReachOptions,
+  options: NodeConnectOptions,
   signal: AbortSignal,
 ): Promise<AgentConnectResult> {
   return observeUntil(
-    () => answerNow(nodeAddress, options),
+    () => connectOnce(nodeAddress, options),
     ({ kind }) => kind !== 'silent' || signal.aborted,
-    { clock: systemClock, everyMs: pauseMs, untilMs: systemClock.monotonicMs() + answerMsMax },
+    { clock: systemClock, everyMs: pauseMs, untilMs: systemClock.monotonicMs() + responseMsMax },
   );
 }
 
-async function answerNow(nodeAddress: NodeAddress, options: ReachOptions): Promise<AgentConnectResult> {
+async function connectOnce(
+  nodeAddress: NodeAddress,
+  options: NodeConnectOptions,
+): Promise<AgentConnectResult> {
   try {
-    const link = await reachNode(nodeAddress, options);
+    const link = await connectToNode(nodeAddress, options);
     link.close();
     return { kind: 'answered', version: link.hello.version };
   } catch (error) {
-    const failure = nodeFailure(nodeAddress, error);
+    const failure = toNodeFailure(nodeAddress, error);
     return error instanceof DialError && ['connect', 'timeout', 'stalled'].includes(error.stage)
       ? { kind: 'silent', failure, refused: error.code === 'ECONNREFUSED' }
       : { kind: 'failed', failure };
@@ -54,12 +57,16 @@ const openPorts: Readonly<Record<string, (ports: readonly number[]) => string>> 
 };
 
 /**
- * Builds an error that explains why the agent is unreachable. `told` is the output of `diagnoseScript`, and `refused`
+ * Builds an error that explains why the agent is unreachable. `output` is the output of `diagnoseScript`, and `refused`
  * is true if the host refused the connection.
  */
-export function diagnose(nodeAddress: NodeAddress, told: string, refused: boolean): Failure {
+export function diagnoseUnreachableAgent(
+  nodeAddress: NodeAddress,
+  output: string,
+  refused: boolean,
+): Failure {
   const values = (key: string) =>
-    told
+    output
       .split('\n')
       .flatMap((line) => (line.startsWith(`${key} `) ? [line.slice(key.length + 1).trim()] : []));
   const unit = values('unit')[0];
@@ -77,13 +84,13 @@ function partsOf(
   unit: string | undefined,
   firewall: string | undefined,
   refused: boolean,
-): FailureParts {
+): FailureDetails {
   const { name, agentPort, clientPort, peerPort } = nodeAddress;
   if (unit !== 'active') {
     return {
       exit: 'unreachable',
       what: `etcd-agent is not running on ${name}: the unit state is ${unit ?? 'unknown'}`,
-      ...refusals.agentFails({ node: name }),
+      ...refusalAdvice.agentFails({ node: name }),
     };
   }
   if (refused && firewall === undefined) {
@@ -91,7 +98,7 @@ function partsOf(
       exit: 'unreachable',
       what: `etcd-agent is running on ${name}, but nothing is listening on ${nodeAddress.address} port ${agentPort}`,
       cause: "the address or port in the agent's configuration does not match the topology",
-      next: `on ${name}: set listen: "[::]:${agentPort}" in /etc/etcd-agent/agent.yaml, run systemctl restart etcd-agent; then ${runAgain}`,
+      next: `on ${name}: set listen: "[::]:${agentPort}" in /etc/etcd-agent/agent.yaml, run systemctl restart etcd-agent; then ${rerunAdvice}`,
     };
   }
   return {
@@ -117,6 +124,6 @@ function portsClosedAdvice({
       firewall === undefined
         ? 'a firewall between this host and the node is blocking the connection'
         : `${firewall} on ${node} or a network firewall is blocking the connection`,
-    next: `${open === undefined ? `allow traffic to TCP ports ${ports.join(', ')} on ${node}` : `on ${node}: ${open}`}; then ${runAgain}`,
+    next: `${open === undefined ? `allow traffic to TCP ports ${ports.join(', ')} on ${node}` : `on ${node}: ${open}`}; then ${rerunAdvice}`,
   };
 }

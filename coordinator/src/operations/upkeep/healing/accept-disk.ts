@@ -2,9 +2,9 @@
  * Lets the operator confirm that an empty file system is the correct location for a node's data directory, so that the
  * agent can use it.
  */
-import type { AgentMethods, ResultOf } from '@etcd-agent/protocol';
+import type { AgentMethods, RpcResult } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { operatorName } from '../../../store/audit/operator.js';
@@ -14,7 +14,7 @@ import type { Change } from '../../runner/change.js';
 export function acceptDiskChange(
   { stateDir }: CommandContext,
   node: string,
-): Change<NodeLink, string, ResultOf<AgentMethods, 'disk.accept'>> {
+): Change<NodeLink, string, RpcResult<AgentMethods, 'disk.accept'>> {
   return {
     action: 'node accept-disk',
     interruptsMembers: false,
@@ -29,18 +29,19 @@ export function acceptDiskChange(
       if (links[0] === undefined) throw failures[0]!.failure;
       return links[0];
     },
-    plan: ({ nodeAddress }) => `accept the file system that now contains ${directoriesOf(nodeAddress)}`,
+    plan: ({ nodeAddress }) =>
+      `accept the file system that now contains ${formatDataDirectories(nodeAddress)}`,
     outline: (step) => ({ nodes: [node], steps: [step] }),
     execute: (step, link, operation) =>
       operation.step(step, () =>
         link.call('disk.accept', { by: operatorName() }).catch((error: unknown) => {
-          throw nodeFailure(link.nodeAddress, error);
+          throw toNodeFailure(link.nodeAddress, error);
         }),
       ),
     audit: (after) => ({ after }),
   };
 }
 
-export function directoriesOf({ dataDir, walDir }: NodeLink['nodeAddress']): string {
+export function formatDataDirectories({ dataDir, walDir }: NodeLink['nodeAddress']): string {
   return walDir === undefined ? dataDir : `${dataDir} and ${walDir}`;
 }

@@ -1,10 +1,14 @@
 /** Pauses and resumes automatic repair on every reachable agent. */
-import type { AgentMethods, Params } from '@etcd-agent/protocol';
+import type { AgentMethods, RpcParams } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { type Answers, askAgents, failedAgentsDocument } from '../../../cluster/agents/ask-agents.js';
-import type { Reached } from '../../../cluster/link/connect.js';
+import {
+  type AgentResponses,
+  failedAgentsDocument,
+  queryAgents,
+} from '../../../cluster/agents/ask-agents.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { operatorName } from '../../../store/audit/operator.js';
 import type { Change } from '../../runner/change.js';
@@ -12,19 +16,19 @@ import type { Change } from '../../runner/change.js';
 /** Maximum length of the pause reason. Agents enforce the same limit. */
 const reasonCharsMax = 500;
 
-export interface PauseRequest {
+export interface PauseHealingRequest {
   readonly forMs: number;
   readonly reason: string;
 }
 
-interface Paused extends Answers<unknown> {
-  readonly pause: Params<AgentMethods, 'heal.pause'>;
+interface Paused extends AgentResponses<unknown> {
+  readonly pause: RpcParams<AgentMethods, 'heal.pause'>;
 }
 
-export function pauseChange(
+export function pauseHealingChange(
   context: CommandContext,
-  { forMs, reason }: PauseRequest,
-): Change<Reached, string, Paused> {
+  { forMs, reason }: PauseHealingRequest,
+): Change<AgentConnections, string, Paused> {
   if (reason.trim() === '' || reason.length > reasonCharsMax) {
     throw new Failure({
       exit: 'usage',
@@ -33,29 +37,29 @@ export function pauseChange(
     });
   }
 
-  return broadcast(context, 'pause', { forMs, reason }, async (reached) => {
+  return broadcast(context, 'pause', { forMs, reason }, async (connections) => {
     // Compute the pause's end time after connecting to the agents, because connecting can take several seconds.
     const pause = { until: new Date(Date.now() + forMs).toISOString(), reason, by: operatorName() };
-    return { pause, ...(await askAgents(reached, (link) => link.call('heal.pause', pause))) };
+    return { pause, ...(await queryAgents(connections, (link) => link.call('heal.pause', pause))) };
   });
 }
 
 export function resumeHealingChange(context: CommandContext) {
-  return broadcast(context, 'resume', {}, (reached) =>
-    askAgents(reached, (link) => link.call('heal.resume', { by: operatorName() })),
+  return broadcast(context, 'resume', {}, (connections) =>
+    queryAgents(connections, (link) => link.call('heal.resume', { by: operatorName() })),
   );
 }
 
-export function notifiedAgents({ answered, silent }: Answers<unknown>) {
+export function notifiedAgents({ answered, silent }: AgentResponses<unknown>) {
   return { told: answered.map(({ nodeAddress }) => nodeAddress.name), silent: failedAgentsDocument(silent) };
 }
 
-function broadcast<R extends Answers<unknown>>(
+function broadcast<R extends AgentResponses<unknown>>(
   { stateDir }: CommandContext,
   verb: 'pause' | 'resume',
   detail: object,
-  send: (reached: Reached) => Promise<R>,
-): Change<Reached, string, R> {
+  send: (connections: AgentConnections) => Promise<R>,
+): Change<AgentConnections, string, R> {
   return {
     action: `heal ${verb}`,
     interruptsMembers: false,
@@ -68,10 +72,10 @@ function broadcast<R extends Answers<unknown>>(
     },
     plan: () => `${verb} healing on every reachable agent`,
     outline: (step) => ({ steps: [step] }),
-    execute: (step, reached, operation) => operation.step(step, () => send(reached)),
-    audit: (answers) => ({
-      outcome: answers.answered.length > 0 ? 'ok' : 'failed',
-      after: { ...detail, ...notifiedAgents(answers) },
+    execute: (step, connections, operation) => operation.step(step, () => send(connections)),
+    audit: (responses) => ({
+      outcome: responses.answered.length > 0 ? 'ok' : 'failed',
+      after: { ...detail, ...notifiedAgents(responses) },
     }),
   };
 }

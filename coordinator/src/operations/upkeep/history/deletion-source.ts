@@ -2,12 +2,12 @@
 import { compactedRevision } from '@etcd-agent/etcd';
 import { linuxFiles } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { runAgain } from '../../../base/advice/retry.js';
+import { rerunAdvice } from '../../../base/advice/retry.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { Moment } from '../../../base/moments.js';
+import type { PointInTime } from '../../../base/moments.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { type ReplayedFile, withPointInTime } from '../../backup/history/point-in-time.js';
+import { type ReplayedSnapshotFile, withPointInTimeSnapshot } from '../../backup/history/point-in-time.js';
 import type { KeyRestoreRequest, RevisionRange } from '../keys/restore-request.js';
 import { findLiveRevision } from './live-revision.js';
 
@@ -20,7 +20,7 @@ interface DeletionRequest {
 }
 
 /** Replayed files exist only until `use` returns. */
-export async function withDeletionSource<T>(
+export async function withDeletedKeysSource<T>(
   context: CommandContext,
   cluster: Cluster,
   { deleted, prefix, from, ...access }: DeletionRequest,
@@ -29,7 +29,7 @@ export async function withDeletionSource<T>(
   const before = Number(deleted.revision) - 1;
   if (from === undefined && (await findLiveRevision(context, cluster, momentAt(before))) !== undefined)
     return use({ revision: String(before) });
-  const withReplay = (revision: number, useFile: (file: ReplayedFile) => Promise<T>) => {
+  const withReplay = (revision: number, useFile: (file: ReplayedSnapshotFile) => Promise<T>) => {
     let isReplayed = false;
     const request = {
       until: momentAt(revision),
@@ -38,7 +38,7 @@ export async function withDeletionSource<T>(
       prefix,
       ...access,
     } as const;
-    return withPointInTime(
+    return withPointInTimeSnapshot(
       context,
       cluster,
       revision > before ? { ...request, deletedAfter: before } : request,
@@ -62,7 +62,7 @@ export async function withDeletionSource<T>(
   });
 }
 
-function momentAt(revision: number): Moment {
+function momentAt(revision: number): PointInTime {
   return { kind: 'revision', revision, typed: String(revision) };
 }
 
@@ -76,7 +76,7 @@ function withDeletionAdvice(
   const next = [
     `${coordinator()} data log PREFIX   # prints the undo commands that are still possible`,
     ...(topology.snapshots?.s3 && !recoveryFile
-      ? [`to search the bucket too, ${runAgain} with --recovery-file FILE`]
+      ? [`to search the bucket too, ${rerunAdvice} with --recovery-file FILE`]
       : []),
     `${coordinator()} snapshot list   # a snapshot may still have the keys`,
   ];

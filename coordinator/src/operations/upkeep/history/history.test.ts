@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { planUndo } from './plan/undo.js';
-import { abandonedHistories, recentBase } from './search-scope.js';
+import { planKeyUndo } from './plan/undo.js';
+import { abandonedHistories, defaultSearchBaseSnapshot } from './search-scope.js';
 
 /** Revision N was written at N ms. */
 function range(from: number, until: number, history = 'old') {
@@ -51,14 +51,14 @@ it.each([
     { reason: 'olderAgent' },
   ],
 ])('a delete %s has an undo only if it works', (_, change, sources, undo) => {
-  expect(planUndo(change, sources)).toMatchObject(undo);
+  expect(planKeyUndo(change, sources)).toMatchObject(undo);
 });
 
 it('the default search reaches a snapshot before both the compaction and the recent period', () => {
-  expect(recentBase(ranges, 35, 35)?.revision).toBe(30);
-  expect(recentBase(ranges, 30, 35)?.revision).toBe(20);
-  expect(recentBase(ranges, 35, 25)?.revision).toBe(20);
-  expect(recentBase(ranges, 35, 15)).toBeUndefined();
+  expect(defaultSearchBaseSnapshot(ranges, 35, 35)?.revision).toBe(30);
+  expect(defaultSearchBaseSnapshot(ranges, 30, 35)?.revision).toBe(20);
+  expect(defaultSearchBaseSnapshot(ranges, 35, 25)?.revision).toBe(20);
+  expect(defaultSearchBaseSnapshot(ranges, 35, 15)).toBeUndefined();
 });
 
 it('abandoned histories are searched newest first, if they overlap the period', () => {

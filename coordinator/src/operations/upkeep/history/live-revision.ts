@@ -2,14 +2,18 @@
 import { EtcdError, keyAfter, pageBytesMax } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { Moment } from '../../../base/moments.js';
+import type { PointInTime } from '../../../base/moments.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import type { Point } from '../../backup/history/plan/windows.js';
-import { pinTime, type ResolvedUntil, resolvedUntil } from '../../backup/history/point-in-time.js';
+import type { RecoveryTarget } from '../../backup/history/plan/windows.js';
 import {
-  currentHistory,
-  resolvePoint,
-  revisionPoint,
+  pinUntilOption,
+  type ResolvedPointInTime,
+  toResolvedPointInTime,
+} from '../../backup/history/point-in-time.js';
+import {
+  currentHistoryId,
+  recoveryTargetAtRevision,
+  resolveRecoveryTarget,
   withHistoryAgents,
 } from '../../backup/history/resolve-point.js';
 import { openKeyClient } from '../keys/failover-key-client.js';
@@ -20,42 +24,44 @@ const anyKey = { from: Uint8Array.of(0), end: keyAfter(Uint8Array.of(0)) };
 export async function findLiveRevision(
   context: CommandContext,
   cluster: Cluster,
-  until: Moment,
-): Promise<ResolvedUntil | undefined> {
-  pinTime(until);
-  const reach = await openKeyClient(context, pageBytesMax);
+  until: PointInTime,
+): Promise<ResolvedPointInTime | undefined> {
+  pinUntilOption(until);
+  const keyClient = await openKeyClient(context, pageBytesMax);
   try {
     const point = await pointOf(context, cluster, until);
     if (point === undefined || point.target === 'end') return undefined;
     const { revision } = point.target;
     // The comparison reports a future revision and any other error, with advice.
-    const error = await reach
+    const error = await keyClient
       .call(async (client) => {
         const current = await client.count(anyKey, '0');
         if (revision < Number(current.revision)) await client.count(anyKey, String(revision));
       })
       .catch((thrown: unknown) => thrown);
     if (!(error instanceof EtcdError && error.kind === 'compacted'))
-      return resolvedUntil(until, revision, point);
+      return toResolvedPointInTime(until, revision, point);
     context.terminal.show(`etcd has compacted revision ${revision}`);
     return undefined;
   } finally {
-    reach.close();
+    keyClient.close();
   }
 }
 
 async function pointOf(
   { progress }: CommandContext,
   cluster: Cluster,
-  until: Moment,
-): Promise<Point | undefined> {
-  if (until.kind !== 'time') return revisionPoint(until);
-  const history = await currentHistory(cluster);
+  until: PointInTime,
+): Promise<RecoveryTarget | undefined> {
+  if (until.kind !== 'time') return recoveryTargetAtRevision(until);
+  const history = await currentHistoryId(cluster);
   if (history === undefined) return undefined;
   return progress.phase('Find the revision', () =>
-    withHistoryAgents(cluster, (reached) => resolvePoint(reached, history, until)).catch((error: unknown) => {
-      if (error instanceof Failure && cluster.topology.snapshots?.continuous) return undefined;
-      throw error;
-    }),
+    withHistoryAgents(cluster, (connections) => resolveRecoveryTarget(connections, history, until)).catch(
+      (error: unknown) => {
+        if (error instanceof Failure && cluster.topology.snapshots?.continuous) return undefined;
+        throw error;
+      },
+    ),
   );
 }

@@ -2,43 +2,48 @@
 import { historyLimits } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { wantedNodes } from '../../../cluster/record/finished-record.js';
+import { desiredNodes } from '../../../cluster/record/finished-record.js';
 import { type Cluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { noArchiveFailure } from '../../backup/history/failures.js';
-import { hostRanges, selectRanges } from '../../backup/history/from-hosts.js';
-import type { LocatedRange } from '../../backup/history/plan/windows.js';
-import { currentHistory, withHistoryAgents } from '../../backup/history/resolve-point.js';
+import { queryRecoverableRanges, selectRecoverableRanges } from '../../backup/history/from-hosts.js';
+import type { ArchiveRange } from '../../backup/history/plan/windows.js';
+import { currentHistoryId, withHistoryAgents } from '../../backup/history/resolve-point.js';
 import { parseEscapedKey } from '../keys/key-text.js';
-import { type HistoryLog, type LogQuery, searchHistory, searchProblem } from './search-history.js';
-import { abandonedHistories, recentStartMs } from './search-scope.js';
+import {
+  describeSearchFailure,
+  type KeyHistoryQuery,
+  type KeyHistorySearchResult,
+  searchKeyHistory,
+} from './search-history.js';
+import { abandonedHistories, defaultSearchStartMs } from './search-scope.js';
 
-export interface LogRequest extends LogQuery {
+export interface KeyHistoryRequest extends KeyHistoryQuery {
   /** A snapshot whose history is the only one to list. */
   readonly from: string | undefined;
 }
 
-export interface NodeLog extends HistoryLog {
+export interface KeyHistoryReport extends KeyHistorySearchResult {
   /** The end of the newest abandoned history that was not searched. */
-  readonly unsearched?: LocatedRange;
+  readonly unsearched?: ArchiveRange;
 }
 
-export async function readLog(
+export async function readKeyHistory(
   context: CommandContext,
   cluster: Cluster,
-  request: LogRequest,
-): Promise<NodeLog> {
+  request: KeyHistoryRequest,
+): Promise<KeyHistoryReport> {
   if (parseEscapedKey(request.prefix).length > historyLimits.keyBytesMax)
     throw new Failure({
       exit: 'usage',
       what: `the prefix is longer than ${historyLimits.keyBytesMax} bytes`,
     });
-  const nodeAddresses = wantedNodes(cluster.nodeAddresses, await readClusterRecord(cluster.state));
-  const current = await currentHistory(cluster);
-  const startMs = recentStartMs(request, Date.now());
-  return withHistoryAgents({ ...cluster, nodeAddresses }, async (reached) => {
-    const { ranges, problems } = await hostRanges(reached);
+  const nodeAddresses = desiredNodes(cluster.nodeAddresses, await readClusterRecord(cluster.state));
+  const current = await currentHistoryId(cluster);
+  const startMs = defaultSearchStartMs(request, Date.now());
+  return withHistoryAgents({ ...cluster, nodeAddresses }, async (connections) => {
+    const { ranges, problems } = await queryRecoverableRanges(connections);
     const search = (history: string | undefined, limit: number) =>
-      searchHistory(context, reached.links, {
+      searchKeyHistory(context, connections.links, {
         ...request,
         limit,
         startMs,
@@ -46,7 +51,7 @@ export async function readLog(
         ranges: ranges.filter((range) => range.history === history),
       });
     if (request.from !== undefined) {
-      const [named] = await selectRanges(cluster, ranges, current, request.from);
+      const [named] = await selectRecoverableRanges(cluster, ranges, current, request.from);
       if (named !== undefined) return search(named.history, request.limit);
       throw noArchiveFailure(
         cluster,
@@ -64,7 +69,7 @@ export async function readLog(
       try {
         log = continuedIn(log, await search(previous.history, remaining));
       } catch (error) {
-        const warning = `the history before a restore was not searched: ${searchProblem(error)}`;
+        const warning = `the history before a restore was not searched: ${describeSearchFailure(error)}`;
         return { ...log, warnings: [...log.warnings, warning] };
       }
     }
@@ -72,7 +77,7 @@ export async function readLog(
   });
 }
 
-function continuedIn(newer: HistoryLog, older: HistoryLog): HistoryLog {
+function continuedIn(newer: KeyHistorySearchResult, older: KeyHistorySearchResult): KeyHistorySearchResult {
   return {
     ...older,
     changes: [...older.changes, ...newer.changes],

@@ -5,22 +5,27 @@ import {
   historyLimits,
   ignoreUnknownMethod,
   type KeyChange,
-  type KeyLog,
+  type KeyChangeLog,
   LinkError,
 } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { Moment } from '../../../base/moments.js';
-import { agentLevel } from '../../../cluster/agents/ask-agents.js';
+import type { PointInTime } from '../../../base/moments.js';
+import { agentFeatureLevel } from '../../../cluster/agents/ask-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { onFirstThatWorks } from '../../backup/history/from-hosts.js';
-import { type LocatedRange, windowsOf } from '../../backup/history/plan/windows.js';
-import { clockProblem } from '../../backup/history/resolve-point.js';
+import { tryHostsInOrder } from '../../backup/history/from-hosts.js';
+import { type ArchiveRange, recoveryWindowsOf } from '../../backup/history/plan/windows.js';
+import { clockSkewProblem } from '../../backup/history/resolve-point.js';
 import { parseEscapedKey } from '../keys/key-text.js';
-import { planUndo, type Undo } from './plan/undo.js';
-import { hasWholeDeletes, type Period, quickReplayBytesMax, recentBase } from './search-scope.js';
+import { type KeyUndoPlan, planKeyUndo } from './plan/undo.js';
+import {
+  defaultSearchBaseSnapshot,
+  hasCompleteDeletions,
+  quickReplayBytesMax,
+  type SearchPeriod,
+} from './search-scope.js';
 
-export interface LogQuery extends Period {
+export interface KeyHistoryQuery extends SearchPeriod {
   readonly prefix: string;
   readonly limit: number;
   readonly values: boolean;
@@ -28,22 +33,22 @@ export interface LogQuery extends Period {
   readonly deletion?: { readonly root: string; readonly revision: number | null };
 }
 
-interface Search extends LogQuery {
+interface Search extends KeyHistoryQuery {
   /** The history to search instead of the current one. */
   readonly abandoned: string | undefined;
   /** The archives of that history on all hosts. */
-  readonly ranges: readonly LocatedRange[];
+  readonly ranges: readonly ArchiveRange[];
   /** Without `since`, the archive is searched at least back to this time. */
   readonly startMs: number;
 }
 
-export interface ListedChange extends KeyChange {
+export interface ListedKeyChange extends KeyChange {
   readonly abandoned: boolean;
-  readonly undo: Undo;
+  readonly undo: KeyUndoPlan;
 }
 
-export interface HistoryLog extends Omit<KeyLog, 'changes'> {
-  readonly changes: readonly ListedChange[];
+export interface KeyHistorySearchResult extends Omit<KeyChangeLog, 'changes'> {
+  readonly changes: readonly ListedKeyChange[];
   readonly omitsRoutine?: boolean | undefined;
   readonly node: string;
   readonly warnings: readonly string[];
@@ -58,44 +63,45 @@ export interface HistoryLog extends Omit<KeyLog, 'changes'> {
 interface Host {
   readonly link: NodeLink;
   readonly warnings: readonly string[];
-  readonly ranges: readonly LocatedRange[];
+  readonly ranges: readonly ArchiveRange[];
 }
 
 type Bound = { atMs: number } | { revision: number } | null;
 
-export async function searchHistory(
+export async function searchKeyHistory(
   context: CommandContext,
   links: readonly NodeLink[],
   search: Search,
-): Promise<HistoryLog> {
+): Promise<KeyHistorySearchResult> {
   const { since, until, abandoned } = search;
   const hosts = await rankHosts(links, search);
   const archives = hosts.filter(({ ranges }) => ranges.length > 0);
   const readRecentArchive = (revision: number) =>
-    onFirstThatWorks(context, archives, async (host) => {
+    tryHostsInOrder(context, archives, async (host) => {
       const newest = Math.min(revision, Math.max(...host.ranges.map((range) => range.until.revision)));
-      const base = recentBase(host.ranges, newest, search.startMs);
+      const base = defaultSearchBaseSnapshot(host.ranges, newest, search.startMs);
       const log = await read(context, host, search, { revision: (base?.revision ?? 0) + 1 });
       const isAtBase = base !== undefined && !log.more && log.historyAfter === null;
       return isAtBase ? { ...log, historyAfter: base, hasOlderArchive: true } : log;
     });
   if (abandoned !== undefined && since === undefined)
     return readRecentArchive(until?.kind === 'revision' ? until.revision : Number.POSITIVE_INFINITY);
-  const log = await onFirstThatWorks(context, abandoned === undefined ? hosts : archives, (host) =>
+  const log = await tryHostsInOrder(context, abandoned === undefined ? hosts : archives, (host) =>
     read(context, host, search, boundOf(since, host.link)),
   );
   if (since !== undefined || log.more || log.historyAfter === null || archives.length === 0) return log;
   // The operator is probably looking for that delete, and should not have to wait for older changes.
-  if (hasWholeDeletes(log) && (await isReplaySlow(archives[0]!))) return { ...log, hasOlderArchive: true };
+  if (hasCompleteDeletions(log) && (await isReplaySlow(archives[0]!)))
+    return { ...log, hasOlderArchive: true };
   return readRecentArchive(log.historyAfter.revision).catch((error: unknown) => ({
     ...log,
     hasOlderArchive: true,
-    warnings: [...log.warnings, `the archive was not searched: ${searchProblem(error)}`],
+    warnings: [...log.warnings, `the archive was not searched: ${describeSearchFailure(error)}`],
   }));
 }
 
 /** Describes a failed search whose newer results are still worth listing. Throws any other error again. */
-export function searchProblem(error: unknown): string {
+export function describeSearchFailure(error: unknown): string {
   if (!(error instanceof Failure) || error.parts.exit === 'interrupted') throw error;
   return error.parts.where?.join('; ') ?? error.parts.what;
 }
@@ -111,12 +117,12 @@ async function rankHosts(links: readonly NodeLink[], search: Search): Promise<Ho
   const hosts = await Promise.all(
     links.map(async (link) => {
       const ranges = search.ranges.filter(({ where }) => where === link.nodeAddress.name);
-      const window = windowsOf(ranges, undefined).at(-1);
+      const window = recoveryWindowsOf(ranges, undefined).at(-1);
       return {
         link,
         ranges,
-        warnings: [isAbandoned ? [] : await healthWarnings(link), clockProblem(link) ?? []].flat(),
-        level: (await agentLevel(link).catch(ignoreErrors(Fault, LinkError))) ?? 0,
+        warnings: [isAbandoned ? [] : await healthWarnings(link), clockSkewProblem(link) ?? []].flat(),
+        level: (await agentFeatureLevel(link).catch(ignoreErrors(Fault, LinkError))) ?? 0,
         first: window?.from.revision ?? Number.MAX_SAFE_INTEGER,
         last: isAbandoned ? (window?.until.revision ?? 0) : 0,
       };
@@ -149,7 +155,7 @@ async function read(
   { link, warnings, ranges }: Host,
   search: Search,
   since: Bound,
-): Promise<HistoryLog> {
+): Promise<KeyHistorySearchResult> {
   const node = link.nodeAddress.name;
   const abandoned = search.abandoned !== undefined;
   const subject = abandoned ? 'history before a restore' : since && !search.since ? 'archive' : 'history';
@@ -159,7 +165,7 @@ async function read(
   const sources = { compacted, ranges: search.ranges };
   return {
     ...log,
-    changes: changes.map((change) => ({ ...change, abandoned, undo: planUndo(change, sources) })),
+    changes: changes.map((change) => ({ ...change, abandoned, undo: planKeyUndo(change, sources) })),
     node,
     warnings,
     hasOlderArchive: false,
@@ -172,7 +178,7 @@ async function queryAgent(
   link: NodeLink,
   { prefix, until, limit, values, abandoned, deletion }: Search,
   since: Bound,
-): Promise<KeyLog & { readonly compacted: number | null }> {
+): Promise<KeyChangeLog & { readonly compacted: number | null }> {
   const params = {
     prefix: Buffer.from(parseEscapedKey(prefix)).toString('base64'),
     since,
@@ -196,7 +202,7 @@ async function queryAgent(
   return { ...(await link.call('history.log', params, historyLimits.replayMsMax)), compacted: 0 };
 }
 
-function boundOf(moment: Moment | undefined, { clock }: NodeLink): Bound {
+function boundOf(moment: PointInTime | undefined, { clock }: NodeLink): Bound {
   if (moment === undefined || moment.kind === 'end') return null;
   return moment.kind === 'time'
     ? { atMs: Math.max(0, moment.atMs + clock.offsetMs) }

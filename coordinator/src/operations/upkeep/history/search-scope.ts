@@ -1,30 +1,30 @@
 /** Decides how much of the archive `data log` searches. Each snapshot that the search passes costs a replay. */
-import { earlyMsMax } from '@etcd-agent/etcd';
-import type { KeyLog } from '@etcd-agent/protocol';
-import type { Moment } from '../../../base/moments.js';
-import type { LocatedRange } from '../../backup/history/plan/windows.js';
+import { sampleAgeMsMax } from '@etcd-agent/etcd';
+import type { KeyChangeLog } from '@etcd-agent/protocol';
+import type { PointInTime } from '../../../base/moments.js';
+import type { ArchiveRange } from '../../backup/history/plan/windows.js';
 
 /** Without `--since`, the search covers at least this period. */
 const recentMs = 3_600_000;
 
-export interface Period {
-  readonly since: Moment | undefined;
-  readonly until: Moment | undefined;
+export interface SearchPeriod {
+  readonly since: PointInTime | undefined;
+  readonly until: PointInTime | undefined;
 }
 
 /** A replay of a larger snapshot takes seconds to minutes. */
 export const quickReplayBytesMax = 128 * 1024 ** 2;
 
 /** Whether the log has deletes, and none of them can be the end of a mass delete that a compaction has cut. */
-export function hasWholeDeletes({
+export function hasCompleteDeletions({
   changes,
   historyAfter,
-}: { readonly changes: Readonly<KeyLog['changes']> } & Pick<KeyLog, 'historyAfter'>): boolean {
+}: { readonly changes: Readonly<KeyChangeLog['changes']> } & Pick<KeyChangeLog, 'historyAfter'>): boolean {
   const oldest = changes.find(({ operation }) => operation === 'delete');
-  return Date.parse(oldest?.at ?? '') - Date.parse(historyAfter?.at ?? '') > earlyMsMax;
+  return Date.parse(oldest?.at ?? '') - Date.parse(historyAfter?.at ?? '') > sampleAgeMsMax;
 }
 
-export function recentStartMs({ until }: Period, nowMs: number): number {
+export function defaultSearchStartMs({ until }: SearchPeriod, nowMs: number): number {
   return (until?.kind === 'time' ? until.atMs : nowMs) - recentMs;
 }
 
@@ -33,11 +33,11 @@ export function recentStartMs({ until }: Period, nowMs: number): number {
  * @param ranges of one history on one host
  * @param revision the newest one that must be read from the archive
  */
-export function recentBase(
-  ranges: readonly LocatedRange[],
+export function defaultSearchBaseSnapshot(
+  ranges: readonly ArchiveRange[],
   revision: number,
   startMs: number,
-): LocatedRange['from'] | undefined {
+): ArchiveRange['from'] | undefined {
   return ranges
     .map(({ from }) => from)
     .sort((a, b) => a.revision - b.revision)
@@ -47,10 +47,10 @@ export function recentBase(
 
 /** Returns the last range of each abandoned history that overlaps the period, newest first. */
 export function abandonedHistories(
-  ranges: readonly LocatedRange[],
+  ranges: readonly ArchiveRange[],
   current: string | undefined,
-  { since, until }: Period,
-): LocatedRange[] {
+  { since, until }: SearchPeriod,
+): ArchiveRange[] {
   return ranges
     .filter(({ history }) => history !== current)
     .filter((range) => since === undefined || compare(range.until, since) >= 0)
@@ -59,7 +59,7 @@ export function abandonedHistories(
     .filter(({ history }, at, all) => all.findIndex((other) => other.history === history) === at);
 }
 
-function compare({ revision, at }: LocatedRange['from'], moment: Moment): number {
+function compare({ revision, at }: ArchiveRange['from'], moment: PointInTime): number {
   if (moment.kind === 'end') return -1;
   return moment.kind === 'time' ? Date.parse(at) - moment.atMs : revision - moment.revision;
 }

@@ -5,7 +5,7 @@
 import { EtcdError, type KeyRange, keyAfter, walkKeys } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 import type { FailoverKeyClient } from './failover-key-client.js';
-import { keysMax, type Pace, paceAfter } from './plan/pace.js';
+import { type BatchPacing, batchKeysMax, nextBatchPacing } from './plan/pace.js';
 
 /**
  * Maximum number of deletion passes. Without a limit, a client that keeps writing keys could prolong the deletion
@@ -13,15 +13,15 @@ import { keysMax, type Pace, paceAfter } from './plan/pace.js';
  */
 const passesMax = 3;
 
-export interface Deletion {
+export interface DeleteKeysOptions {
   readonly ranges: readonly KeyRange[];
-  readonly reach: Pick<FailoverKeyClient, 'call'>;
+  readonly keyClient: Pick<FailoverKeyClient, 'call'>;
   readonly clock: Clock;
   readonly onProgress: (deleted: number) => void;
   readonly signal: AbortSignal;
 }
 
-export interface DeletionResult {
+export interface DeleteKeysResult {
   /** The number of keys deleted. */
   readonly deleted: number;
   /**
@@ -36,7 +36,7 @@ export interface DeletionResult {
 }
 
 /** Thrown when an etcd error stops the deletion partway through. */
-export class DeletionError extends Error {
+export class DeleteKeysError extends Error {
   constructor(
     override readonly cause: EtcdError,
     readonly deleted: number,
@@ -45,10 +45,10 @@ export class DeletionError extends Error {
   }
 }
 
-/** Deletes all keys in the given ranges. Throws {@link DeletionError} if an etcd request fails. */
-export async function deleteKeys(deletion: Deletion): Promise<DeletionResult> {
-  const { ranges, reach, signal } = deletion;
-  let end: DeletionResult = { deleted: 0, left: 0, transactions: 0, longestMs: 0, interrupted: false };
+/** Deletes all keys in the given ranges. Throws {@link DeleteKeysError} if an etcd request fails. */
+export async function deleteKeys(deletion: DeleteKeysOptions): Promise<DeleteKeysResult> {
+  const { ranges, keyClient, signal } = deletion;
+  let end: DeleteKeysResult = { deleted: 0, left: 0, transactions: 0, longestMs: 0, interrupted: false };
   try {
     for (let pass = 0; pass < passesMax; pass += 1) {
       for (const range of ranges) {
@@ -61,43 +61,43 @@ export async function deleteKeys(deletion: Deletion): Promise<DeletionResult> {
           };
           deletion.onProgress(end.deleted);
           if (signal.aborted)
-            return { ...end, left: await countKeysInRanges(ranges, reach), interrupted: true };
+            return { ...end, left: await countKeysInRanges(ranges, keyClient), interrupted: true };
         }
       }
-      const left = await countKeysInRanges(ranges, reach);
+      const left = await countKeysInRanges(ranges, keyClient);
       end = { ...end, left };
       if (left === 0) return end;
     }
     return end;
   } catch (error) {
-    if (error instanceof EtcdError) throw new DeletionError(error, end.deleted);
+    if (error instanceof EtcdError) throw new DeleteKeysError(error, end.deleted);
     throw error;
   }
 }
 
 export async function countKeysInRanges(
   ranges: readonly KeyRange[],
-  reach: Pick<FailoverKeyClient, 'call'>,
+  keyClient: Pick<FailoverKeyClient, 'call'>,
 ): Promise<number> {
   let sum = 0;
-  for (const range of ranges) sum += (await reach.call((client) => client.count(range, '0'))).count;
+  for (const range of ranges) sum += (await keyClient.call((client) => client.count(range, '0'))).count;
   return sum;
 }
 
 async function* deleteRange(
   range: KeyRange,
-  { reach, clock }: Deletion,
+  { keyClient, clock }: DeleteKeysOptions,
 ): AsyncGenerator<{ readonly keys: number; readonly tookMs: number }> {
-  let pace: Pace = { keys: keysMax, pauseMs: 0 };
-  const call = reach.call.bind(reach);
+  let pace: BatchPacing = { keys: batchKeysMax, pauseMs: 0 };
+  const call = keyClient.call.bind(keyClient);
   for await (const { keys } of walkKeys({ range, limit: () => pace.keys, revision: '0', call })) {
-    const began = clock.monotonicMs();
+    const startedMs = clock.monotonicMs();
     // Delete everything from the first to the last key of this page, inclusive. Keys written to that range since the
     // page was read are also deleted, as they would be if the whole prefix were deleted in one request.
     const page = { from: keys[0]!.key, end: keyAfter(keys.at(-1)!.key) };
     await call((client) => client.deleteRange(page));
-    const tookMs = clock.monotonicMs() - began;
-    pace = paceAfter(pace, tookMs);
+    const tookMs = clock.monotonicMs() - startedMs;
+    pace = nextBatchPacing(pace, tookMs);
     yield { keys: keys.length, tookMs };
     await clock.sleep(pace.pauseMs);
   }

@@ -2,29 +2,33 @@
 import { pageBytesMax } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals, restoreCommand } from '../../../base/advice/refusals.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { dataRestoreCommand, refusalAdvice } from '../../../base/advice/refusals.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { asEtcdFailure, etcdFailure } from '../../../cluster/members/etcd-failure.js';
+import { etcdFailure, rethrowAsEtcdFailure } from '../../../cluster/members/etcd-failure.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
 import type { TakeSnapshotRequest } from '../../backup/snapshots/take-snapshot.js';
-import { snapshotTarget, takeSnapshot, verifyTakenSnapshot } from '../../backup/snapshots/take-snapshot.js';
-import type { Change, Steps } from '../../runner/change.js';
-import type { DeletionResult } from './delete-keys.js';
-import { countKeysInRanges, DeletionError, deleteKeys } from './delete-keys.js';
+import {
+  resolveSnapshotDestination,
+  takeSnapshot,
+  verifyTakenSnapshot,
+} from '../../backup/snapshots/take-snapshot.js';
+import type { AuditedSteps, Change } from '../../runner/change.js';
+import type { DeleteKeysResult } from './delete-keys.js';
+import { countKeysInRanges, DeleteKeysError, deleteKeys } from './delete-keys.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { openKeyClient } from './failover-key-client.js';
 import { parseEscapedKey } from './key-text.js';
-import { onceASecond } from './once-a-second.js';
+import { throttleProgress } from './once-a-second.js';
 import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
 
-export interface DeleteRequest {
+export interface DeletePrefixesRequest {
   readonly prefixes: readonly string[];
   readonly snapshot: TakeSnapshotRequest;
 }
 
-export interface PrefixCount {
+export interface PrefixKeyCount {
   readonly prefix: string;
   readonly keys: number;
 }
@@ -37,13 +41,13 @@ export interface UndoSnapshot {
 
 interface Observed {
   readonly cluster: Cluster;
-  readonly reach: FailoverKeyClient;
-  readonly counts: readonly PrefixCount[];
+  readonly keyClient: FailoverKeyClient;
+  readonly counts: readonly PrefixKeyCount[];
 }
 
 interface Deleted {
   readonly saved: UndoSnapshot;
-  readonly deletion: DeletionResult;
+  readonly deletion: DeleteKeysResult;
   readonly seconds: number;
   /** The command that resumes the deletion. */
   readonly command: string;
@@ -53,9 +57,9 @@ interface Deleted {
  * Builds the `data delete` operation. The plan consists only of the number of keys to delete. The step descriptions
  * omit that number, because it may change while the confirmation prompt is waiting for input.
  */
-export function deleteChange(
+export function deletePrefixesChange(
   context: CommandContext,
-  request: DeleteRequest,
+  request: DeletePrefixesRequest,
 ): Change<Observed, number, Deleted> {
   const { prefixes, snapshot } = request;
   const why = invalidPrefixReason(prefixes.map(parseEscapedKey));
@@ -72,13 +76,13 @@ export function deleteChange(
     duringAdoption: 'onceTaken',
     async observe(scope) {
       const cluster = await openCluster(context.stateDir);
-      const reach = await openKeyClient(context, pageBytesMax);
-      scope.defer(() => reach.close());
-      const counts = await countEach(reach, prefixes).catch(
-        asEtcdFailure('cannot count the keys', { next: `${coordinator()} status` }),
+      const keyClient = await openKeyClient(context, pageBytesMax);
+      scope.defer(() => keyClient.close());
+      const counts = await countEach(keyClient, prefixes).catch(
+        rethrowAsEtcdFailure('cannot count the keys', { next: `${coordinator()} status` }),
       );
-      if (counts.some(({ keys }) => keys > 0)) await snapshotTarget(cluster, snapshot);
-      return { cluster, reach, counts };
+      if (counts.some(({ keys }) => keys > 0)) await resolveSnapshotDestination(cluster, snapshot);
+      return { cluster, keyClient, counts };
     },
     plan: ({ counts }) => counts.reduce((sum, { keys }) => sum + keys, 0),
     outline: (total, { cluster, counts }) => ({
@@ -108,33 +112,36 @@ export function deleteChange(
   };
 }
 
-export function undoNotes({ file, revision }: UndoSnapshot, counts: readonly PrefixCount[] = []): string[] {
+export function undoDeletionNotes(
+  { file, revision }: UndoSnapshot,
+  counts: readonly PrefixKeyCount[] = [],
+): string[] {
   return [
     ...counts
       .filter(({ keys }) => keys > 0)
       .map(
         ({ prefix }) =>
-          `undo: ${restoreCommand(prefix)} --from ${shellWord(file)}   # restores only these keys, except leased ones`,
+          `undo: ${dataRestoreCommand(prefix)} --from ${shellQuote(file)}   # restores only these keys, except leased ones`,
       ),
-    `undo: ${coordinator()} restore ${shellWord(file)}   # restores all data as of revision ${revision}; any later writes are lost`,
+    `undo: ${coordinator()} restore ${shellQuote(file)}   # restores all data as of revision ${revision}; any later writes are lost`,
   ];
 }
 
 function commandFor(prefixes: readonly string[]): string {
-  return `${coordinator()} data delete ${prefixes.map(shellWord).join(' ')}`;
+  return `${coordinator()} data delete ${prefixes.map(shellQuote).join(' ')}`;
 }
 
 async function saveAndDelete(
   { progress, terminal }: CommandContext,
   {
     cluster,
-    reach,
+    keyClient,
     counts,
     prefixes,
     snapshot,
     total,
-  }: DeleteRequest & Observed & { readonly total: number },
-  operation: Steps,
+  }: DeletePrefixesRequest & Observed & { readonly total: number },
+  operation: AuditedSteps,
   signal: AbortSignal,
 ): Promise<Deleted> {
   const command = commandFor(prefixes);
@@ -142,38 +149,50 @@ async function saveAndDelete(
     takeSnapshot(cluster, { ...snapshot, signal }, progress),
   );
   await operation.step('test the restore', () => verifyTakenSnapshot(cluster, saved, progress));
-  for (const line of undoNotes(saved, counts)) terminal.show(line);
+  for (const line of undoDeletionNotes(saved, counts)) terminal.show(line);
   if (signal.aborted)
     throw new Failure({
       exit: 'interrupted',
       what: 'interrupted; nothing was deleted',
-      ...refusals.deletionCutShort({ command }),
+      ...refusalAdvice.deletionInterrupted({ command }),
     });
   try {
-    const began = performance.now();
+    const startedMs = performance.now();
     const deletion = await operation.step('delete', () =>
       progress.phase('Delete the keys', ({ note }) => {
-        const onProgress = onceASecond((deleted) => note(`${deleted} of ${total} keys`));
+        const onProgress = throttleProgress((deleted) => note(`${deleted} of ${total} keys`));
         const ranges = deletionRanges(prefixes.map(parseEscapedKey));
-        return deleteKeys({ ranges, reach, clock: systemClock, onProgress, signal });
+        return deleteKeys({ ranges, keyClient, clock: systemClock, onProgress, signal });
       }),
     );
-    return { saved, deletion, command, seconds: (performance.now() - began) / 1_000 };
+    return { saved, deletion, command, seconds: (performance.now() - startedMs) / 1_000 };
   } catch (error) {
-    throw error instanceof DeletionError ? stoppedEarly(error, undoNotes(saved, counts), command) : error;
+    throw error instanceof DeleteKeysError
+      ? stoppedEarly(error, undoDeletionNotes(saved, counts), command)
+      : error;
   }
 }
 
-function stoppedEarly({ cause, deleted }: DeletionError, undo: readonly string[], command: string): Failure {
-  const next = [refusals.deletionCutShort({ command }).next, ...undo].join('\n');
+function stoppedEarly(
+  { cause, deleted }: DeleteKeysError,
+  undo: readonly string[],
+  command: string,
+): Failure {
+  const next = [refusalAdvice.deletionInterrupted({ command }).next, ...undo].join('\n');
   const { parts } = etcdFailure(cause, `the deletion stopped after ${deleted} keys`, { next });
   return new Failure({ ...parts, next }, { cause });
 }
 
 /** Counts the keys under each prefix. A key that matches two prefixes is included in both counts. */
-async function countEach(reach: FailoverKeyClient, prefixes: readonly string[]): Promise<PrefixCount[]> {
-  const counts: PrefixCount[] = [];
+async function countEach(
+  keyClient: FailoverKeyClient,
+  prefixes: readonly string[],
+): Promise<PrefixKeyCount[]> {
+  const counts: PrefixKeyCount[] = [];
   for (const prefix of prefixes)
-    counts.push({ prefix, keys: await countKeysInRanges(deletionRanges([parseEscapedKey(prefix)]), reach) });
+    counts.push({
+      prefix,
+      keys: await countKeysInRanges(deletionRanges([parseEscapedKey(prefix)]), keyClient),
+    });
   return counts;
 }

@@ -13,9 +13,9 @@ test.each([
   const health = { kind: 'unhealthy', why: 'timeout' } as const;
   const endpoints = [{ name: 'etcd0', endpoint: 'https://127.0.0.1:1', health, status: undefined, commits }];
   const client = new FailoverKeyClient({
-    look: async () => ({ endpoints, members: undefined }),
+    observe: async () => ({ endpoints, members: undefined }),
     credentials: { ca: '', cert: '', key: '' },
-    answerBytesMax: 1,
+    responseBytesMax: 1,
     clock: { monotonicMs: () => nowMs, now: () => new Date(nowMs), sleep } satisfies Clock,
   });
   await expect(client.call(async () => {})).rejects.toMatchObject({ parts: { exit } });

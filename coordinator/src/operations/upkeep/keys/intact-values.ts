@@ -1,44 +1,44 @@
 /** Kubernetes marks an object with finalizers before it deletes it, so an undo must restore the value before the mark. */
-import { EtcdError, keyAfter, keyText, kubernetes, type StoredKey } from '@etcd-agent/etcd';
-import { restoreCommand } from '../../../base/advice/refusals.js';
+import { EtcdError, formatKey, keyAfter, kubernetes, type StoredKey } from '@etcd-agent/etcd';
+import { dataRestoreCommand } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
-import { type KeyPair, type LiveKey, stateOf } from './plan/restore-plan.js';
+import { keyDiffStateOf, type LiveKey, type SourceAndLiveKey } from './plan/restore-plan.js';
 
 const reason = 'Kubernetes marked for deletion before the last compaction';
 const commandsMax = 10;
 
-export function isMarked(value: Uint8Array): boolean {
-  return kubernetes.markedMsOf(value) !== undefined;
+export function isMarkedForDeletion(value: Uint8Array): boolean {
+  return kubernetes.deletionTimestampMsOf(value) !== undefined;
 }
 
 /**
  * Omits an object whose intact value was compacted, and passes it to `onSkip`. A snapshot's keys have no `modRevision`,
  * and must already have been read with `skipsUpdate`.
  */
-export async function* withIntactValues(
-  pairs: AsyncIterable<KeyPair>,
-  reach: Pick<FailoverKeyClient, 'call'>,
+export async function* withPreDeletionValues(
+  pairs: AsyncIterable<SourceAndLiveKey>,
+  keyClient: Pick<FailoverKeyClient, 'call'>,
   onSkip?: (marked: StoredKey) => void,
-): AsyncGenerator<KeyPair> {
+): AsyncGenerator<SourceAndLiveKey> {
   for await (const pair of pairs) {
     let source = pair.source;
-    while (source !== undefined && stateOf(pair) !== 'leased' && isMarked(source.value))
-      source = await previousValue(reach, source);
+    while (source !== undefined && keyDiffStateOf(pair) !== 'leased' && isMarkedForDeletion(source.value))
+      source = await previousValue(keyClient, source);
     if (source === undefined) onSkip?.(pair.source!);
     else yield { ...pair, source };
   }
 }
 
 async function previousValue(
-  reach: Pick<FailoverKeyClient, 'call'>,
+  keyClient: Pick<FailoverKeyClient, 'call'>,
   { key, modRevision }: StoredKey & Partial<LiveKey>,
 ): Promise<LiveKey | undefined> {
   if (modRevision === undefined) return undefined;
   const revision = String(BigInt(modRevision) - 1n);
   try {
     return (
-      await reach.call((client) => client.pageWithValues({ from: key, end: keyAfter(key) }, 1, revision))
+      await keyClient.call((client) => client.pageWithValues({ from: key, end: keyAfter(key) }, 1, revision))
     ).keys[0];
   } catch (error) {
     if (error instanceof EtcdError && error.kind === 'compacted') return undefined;
@@ -46,7 +46,7 @@ async function previousValue(
   }
 }
 
-/** Collects the objects that `withIntactValues` omits. */
+/** Collects the objects that `withPreDeletionValues` omits. */
 export class SkippedObjects {
   count = 0;
   private readonly commands: string[] = [];
@@ -54,8 +54,8 @@ export class SkippedObjects {
   add({ key, value }: StoredKey): void {
     this.count += 1;
     if (this.commands.length === commandsMax) return;
-    const markedSeconds = kubernetes.markedMsOf(value)! / 1_000;
-    this.commands.push(`${restoreCommand(keyText(key))} --until @${markedSeconds} --dry-run`);
+    const markedSeconds = kubernetes.deletionTimestampMsOf(value)! / 1_000;
+    this.commands.push(`${dataRestoreCommand(formatKey(key))} --until @${markedSeconds} --dry-run`);
   }
 
   warning(): string {

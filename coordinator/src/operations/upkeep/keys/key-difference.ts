@@ -9,22 +9,28 @@ import {
   walkKeys,
 } from '@etcd-agent/etcd';
 import type { FailoverKeyClient } from './failover-key-client.js';
-import { keyText } from './key-text.js';
-import { type KeyPair, type KeyState, keyStates, type LiveKey, stateOf } from './plan/restore-plan.js';
+import { formatKey } from './key-text.js';
+import {
+  type KeyDiffState,
+  keyDiffStateOf,
+  keyDiffStates,
+  type LiveKey,
+  type SourceAndLiveKey,
+} from './plan/restore-plan.js';
 
 /** The size of the first page. Later pages aim for half of the response size limit, to save round trips. */
 const pageKeys = 500;
 const pageKeysMax = 2_000;
 const sampleKeysMax = 5;
 
-export interface Difference {
-  readonly counts: Readonly<Record<KeyState, number>>;
+export interface KeyDiffSummary {
+  readonly counts: Readonly<Record<KeyDiffState, number>>;
   /** The first few keys in each state, or all of them with `--keys`, escaped. */
-  readonly samples: Readonly<Record<KeyState, readonly string[]>>;
+  readonly samples: Readonly<Record<KeyDiffState, readonly string[]>>;
 }
 
 export async function* keysAtRevision(
-  reach: Pick<FailoverKeyClient, 'call'>,
+  keyClient: Pick<FailoverKeyClient, 'call'>,
   range: KeyRange,
   revision: string,
 ): AsyncGenerator<LiveKey> {
@@ -33,7 +39,7 @@ export async function* keysAtRevision(
     range,
     revision,
     limit: () => limit,
-    call: (run) => reach.call((client) => run({ page: (...query) => client.pageWithValues(...query) })),
+    call: (run) => keyClient.call((client) => run({ page: (...query) => client.pageWithValues(...query) })),
   });
   for await (const { keys } of pages) {
     const bytes = keys.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
@@ -42,10 +48,10 @@ export async function* keysAtRevision(
   }
 }
 
-export async function* pairKeys(
+export async function* pairSourceAndLiveKeys(
   sourceKeys: AsyncIterator<StoredKey, void>,
   liveKeys: AsyncIterator<LiveKey, void>,
-): AsyncGenerator<KeyPair> {
+): AsyncGenerator<SourceAndLiveKey> {
   let source = await sourceKeys.next();
   let live = await liveKeys.next();
   while (!source.done || !live.done) {
@@ -64,9 +70,9 @@ export async function* pairDeletedKeys(
   before: AsyncIterator<StoredKey, void>,
   after: AsyncIterator<StoredKey, void>,
   liveKeys: AsyncIterator<LiveKey, void>,
-): AsyncGenerator<KeyPair> {
+): AsyncGenerator<SourceAndLiveKey> {
   let kept = await after.next();
-  for await (const pair of pairKeys(before, liveKeys)) {
+  for await (const pair of pairSourceAndLiveKeys(before, liveKeys)) {
     if (pair.source === undefined) continue;
     const { key } = pair.source;
     while (!kept.done && compareKeys(kept.value.key, key) < 0) kept = await after.next();
@@ -75,7 +81,7 @@ export async function* pairDeletedKeys(
 }
 
 /** Returns the smallest range that contains the keys, or undefined if there are none. */
-export async function spanOf(keys: AsyncIterable<StoredKey>): Promise<KeyRange | undefined> {
+export async function enclosingKeyRange(keys: AsyncIterable<StoredKey>): Promise<KeyRange | undefined> {
   let first: Uint8Array | undefined;
   let last: Uint8Array | undefined;
   for await (const { key } of keys) {
@@ -85,25 +91,25 @@ export async function spanOf(keys: AsyncIterable<StoredKey>): Promise<KeyRange |
   return first && last && { from: first, end: keyAfter(last) };
 }
 
-export async function summarize(
-  pairs: AsyncIterable<KeyPair>,
+export async function summarizeKeyDiff(
+  pairs: AsyncIterable<SourceAndLiveKey>,
   onProgress: (compared: number) => void,
   listsAllKeys = false,
-): Promise<Difference> {
+): Promise<KeyDiffSummary> {
   const counts = byState(() => 0);
   const samples = byState((): string[] => []);
   let compared = 0;
   for await (const pair of pairs) {
-    const state = stateOf(pair);
+    const state = keyDiffStateOf(pair);
     counts[state] += 1;
     if (listsAllKeys || counts[state] <= sampleKeysMax)
-      samples[state].push(keyText((pair.source ?? pair.live)!.key));
+      samples[state].push(formatKey((pair.source ?? pair.live)!.key));
     compared += 1;
     if (compared % pageKeys === 0) onProgress(compared);
   }
   return { counts, samples };
 }
 
-function byState<T>(initial: () => T): Record<KeyState, T> {
-  return Object.fromEntries(keyStates.map((state) => [state, initial()])) as Record<KeyState, T>;
+function byState<T>(initial: () => T): Record<KeyDiffState, T> {
+  return Object.fromEntries(keyDiffStates.map((state) => [state, initial()])) as Record<KeyDiffState, T>;
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { keyText, parseEscapedKey } from './key-text.js';
+import { formatKey, parseEscapedKey } from './key-text.js';
 
 it.each<[string, Uint8Array, string]>([
   ['a path', Buffer.from('/kubernetes.io/pods/ä'), '/kubernetes.io/pods/ä'],
@@ -9,7 +9,7 @@ it.each<[string, Uint8Array, string]>([
   ['a backslash', Buffer.from('a\\xff'), 'a\\\\xff'],
   ['a right-to-left override', Buffer.from('a\u202eb'), 'a\\xe2\\x80\\xaeb'],
 ])('a key with %s is printed as readable text that parses back', (_name, key, text) => {
-  expect(keyText(key)).toBe(text);
+  expect(formatKey(key)).toBe(text);
   expect([...parseEscapedKey(text)]).toEqual([...key]);
 });
 
@@ -22,7 +22,7 @@ it('every key round-trips through its text form', () => {
   );
   fc.assert(
     fc.property(keys, (key) => {
-      expect([...parseEscapedKey(keyText(key))]).toEqual([...key]);
+      expect([...parseEscapedKey(formatKey(key))]).toEqual([...key]);
     }),
   );
 });

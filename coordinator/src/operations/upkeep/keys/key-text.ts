@@ -1,8 +1,8 @@
-/** Parses the escaped keys that `keyText` prints. */
+/** Parses the escaped keys that `formatKey` prints. */
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { Failure } from '../../../base/failure.js';
 
-export { keyText, utf8 } from '@etcd-agent/etcd';
+export { decodeUtf8, formatKey } from '@etcd-agent/etcd';
 
 /** Parses an escaped key. Throws Failure for any escape other than `\xNN` or `\\`. */
 export function parseEscapedKey(text: string): Uint8Array {

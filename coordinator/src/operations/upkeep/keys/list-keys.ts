@@ -1,12 +1,12 @@
 /** Lists and counts keys without reading their values, and reads the value of a single key. */
 import {
+  agentKeyPrefix,
   applicationKeyRanges,
   EtcdError,
   isInRange,
   type KeyMetadata,
   keyAfter,
-  leasedKey,
-  ownKeyPrefix,
+  leaseMapKey,
   pageBytesMax,
   prefixRange,
   walkKeys,
@@ -14,10 +14,10 @@ import {
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { asEtcdFailure, etcdFailure } from '../../../cluster/members/etcd-failure.js';
+import { etcdFailure, rethrowAsEtcdFailure } from '../../../cluster/members/etcd-failure.js';
 import { type FailoverKeyClient, openKeyClient } from './failover-key-client.js';
 import { parseEscapedKey } from './key-text.js';
-import { GroupCounts, segmentsIn } from './plan/group-counts.js';
+import { countPathSegments, KeyGroupCounter } from './plan/group-counts.js';
 
 /** Maximum number of keys per page, kept small so that etcd can serve each request quickly. */
 const pageKeysMax = 2_000;
@@ -35,19 +35,23 @@ export async function countKeys(
   context: CommandContext,
   prefix: Uint8Array,
   depth: number | undefined,
-): Promise<KeyListing & { readonly groups: GroupCounts }> {
-  const groups = new GroupCounts(depth ?? (prefix.length === 0 ? depthDefault : segmentsIn(prefix) + 1));
+): Promise<KeyListing & { readonly groups: KeyGroupCounter }> {
+  const groups = new KeyGroupCounter(
+    depth ?? (prefix.length === 0 ? depthDefault : countPathSegments(prefix) + 1),
+  );
   const count = async (keys: readonly KeyMetadata[]) => {
     for (const { key } of keys) groups.add(key);
   };
-  const reach = await openKeyClient(context, pageBytesMax);
+  const keyClient = await openKeyClient(context, pageBytesMax);
   try {
     return {
       groups,
-      ...(await context.progress.phase('Count the keys', ({ note }) => walkAll(reach, prefix, count, note))),
+      ...(await context.progress.phase('Count the keys', ({ note }) =>
+        walkAll(keyClient, prefix, count, note),
+      )),
     };
   } finally {
-    reach.close();
+    keyClient.close();
   }
 }
 
@@ -56,19 +60,21 @@ export async function listKeys(
   { prefix, withLeases }: { readonly prefix: Uint8Array; readonly withLeases: boolean },
   onPage: (keys: readonly KeyMetadata[]) => Promise<void>,
 ): Promise<KeyListing> {
-  const reach = await openKeyClient(context, pageBytesMax);
+  const keyClient = await openKeyClient(context, pageBytesMax);
   try {
-    if (!withLeases) return await walkAll(reach, prefix, onPage);
-    const leases = await reach
+    if (!withLeases) return await walkAll(keyClient, prefix, onPage);
+    const leases = await keyClient
       .call((client) => client.leases())
       .catch(
-        asEtcdFailure('cannot read the leases attached to the keys', { next: `${coordinator()} status` }),
+        rethrowAsEtcdFailure('cannot read the leases attached to the keys', {
+          next: `${coordinator()} status`,
+        }),
       );
-    return await walkAll(reach, prefix, (keys) =>
-      onPage(keys.map((facts) => ({ ...facts, lease: leases.get(leasedKey(facts.key)) ?? facts.lease }))),
+    return await walkAll(keyClient, prefix, (keys) =>
+      onPage(keys.map((facts) => ({ ...facts, lease: leases.get(leaseMapKey(facts.key)) ?? facts.lease }))),
     );
   } finally {
-    reach.close();
+    keyClient.close();
   }
 }
 
@@ -77,20 +83,20 @@ export async function listKeys(
  * the latest revision.
  */
 async function walkAll(
-  reach: FailoverKeyClient,
+  keyClient: FailoverKeyClient,
   prefix: Uint8Array,
   take: (keys: readonly KeyMetadata[]) => Promise<void>,
   note?: (text: string) => void,
 ): Promise<KeyListing> {
   let total = 0;
   let noted = performance.now();
-  let revision = await now(reach);
+  let revision = await now(keyClient);
   let changed = false;
   for (let rest = applicationKeyRanges([prefixRange(prefix)]); rest.length > 0; ) {
     const range = rest[0]!;
     let from = range.from;
     try {
-      const walk = { range, limit: () => pageKeysMax, revision, call: reach.call.bind(reach) };
+      const walk = { range, limit: () => pageKeysMax, revision, call: keyClient.call.bind(keyClient) };
       for await (const page of walkKeys(walk)) {
         await take(page.keys);
         total += page.keys.length;
@@ -105,17 +111,17 @@ async function walkAll(
       if (error.kind !== 'compacted')
         throw etcdFailure(error, 'cannot finish reading the keys', { next: `${coordinator()} status` });
       changed = true;
-      revision = await now(reach);
+      revision = await now(keyClient);
       rest = [{ from, end: range.end }, ...rest.slice(1)];
     }
   }
   return { total, revision, changed };
 }
 
-async function now(reach: FailoverKeyClient): Promise<string> {
+async function now(keyClient: FailoverKeyClient): Promise<string> {
   try {
     const nothing = { from: Buffer.of(0), end: Buffer.of(0, 0) };
-    return (await reach.call((client) => client.count(nothing, '0'))).revision;
+    return (await keyClient.call((client) => client.count(nothing, '0'))).revision;
   } catch (error) {
     if (error instanceof EtcdError)
       throw etcdFailure(error, 'cannot read the keys', { next: `${coordinator()} status` });
@@ -133,9 +139,9 @@ const valueBytesMax = 64 * 1024 * 1024;
 export async function readKey(context: CommandContext, text: string) {
   const key = parseEscapedKey(text);
   if (key.length === 0 || isOwn(key)) throw noSuchKey(text);
-  const reach = await openKeyClient(context, valueBytesMax);
+  const keyClient = await openKeyClient(context, valueBytesMax);
   try {
-    const found = await reach.call((client) => client.read(key));
+    const found = await keyClient.call((client) => client.read(key));
     if (found === undefined) throw noSuchKey(text);
     return found;
   } catch (error) {
@@ -143,12 +149,12 @@ export async function readKey(context: CommandContext, text: string) {
       throw etcdFailure(error, `cannot read ${text}`, { next: `${coordinator()} status` });
     throw error;
   } finally {
-    reach.close();
+    keyClient.close();
   }
 }
 
 function isOwn(key: Uint8Array): boolean {
-  return isInRange(key, prefixRange(Buffer.from(ownKeyPrefix)));
+  return isInRange(key, prefixRange(Buffer.from(agentKeyPrefix)));
 }
 
 function noSuchKey(text: string): Failure {

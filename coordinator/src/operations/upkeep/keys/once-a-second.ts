@@ -1,5 +1,5 @@
 /** Limits the rate of progress messages. */
-export function onceASecond(act: (value: number) => void): (value: number) => void {
+export function throttleProgress(act: (value: number) => void): (value: number) => void {
   let lastMs = performance.now();
   return (value) => {
     if (performance.now() - lastMs < 1_000) return;

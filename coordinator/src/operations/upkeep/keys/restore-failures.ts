@@ -1,24 +1,24 @@
 /** Explains why `data restore` cannot start or continue. */
 import { EtcdError } from '@etcd-agent/etcd';
-import { coordinator, sameCommand } from '../../../base/advice/coordinator.js';
-import { refusals, restoreCommand } from '../../../base/advice/refusals.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { coordinator, rerunCommand } from '../../../base/advice/coordinator.js';
+import { dataRestoreCommand, refusalAdvice } from '../../../base/advice/refusals.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
 import { etcdFailure } from '../../../cluster/members/etcd-failure.js';
 import {
+  describeRestoreSource,
+  formatRevisionRange,
   fullRestoreCommand,
   type KeyRestoreRequest,
-  revisionsText,
-  sourceText,
-  underText,
+  underPrefixText,
 } from './restore-request.js';
 
 /**
  * Converts an error to a Failure that starts with `what`. Unexpected errors are returned unchanged.
  * @param retention the topology's `maintenance.emergencyRetention`
  */
-export function restoreFailure(
+export function keyRestoreFailure(
   error: unknown,
   what: string,
   { prefix, source, deleted }: KeyRestoreRequest,
@@ -28,7 +28,7 @@ export function restoreFailure(
     return keyAccessFailure(error, what);
   // The source revision is never newer than the compared one, so it is always the first to be compacted.
   const advice = deleted
-    ? refusals.comparisonOutdated()
+    ? refusalAdvice.comparisonOutdated()
     : revisionCompactedAdvice({ prefix, revision: source.revision, retention });
   return new Failure(
     { exit: 'failed', what: `${what}: revision ${source.revision} has been compacted`, ...advice },
@@ -36,7 +36,7 @@ export function restoreFailure(
   );
 }
 
-/** Like `restoreFailure`, for any source. */
+/** Like `keyRestoreFailure`, for any source. */
 export function keyAccessFailure(error: unknown, what: string): unknown {
   const failure = (why: string, advice: Remedy) =>
     new Failure({ exit: 'failed', what: `${what}: ${why}`, ...advice }, { cause: error });
@@ -49,11 +49,11 @@ export function keyAccessFailure(error: unknown, what: string): unknown {
       next: [
         `${coordinator()} alarm list`,
         `for NOSPACE: ${coordinator()} quota set SIZE; ${coordinator()} alarm disarm NOSPACE   # compacting instead would discard the history that --revision reads`,
-        `then: ${sameCommand()}`,
+        `then: ${rerunCommand()}`,
       ].join('\n'),
     });
-  if (error.kind !== 'compacted') return etcdFailure(error, what, refusals.onlyWhenHealthy());
-  return failure('the revision of the comparison has been compacted', refusals.comparisonOutdated());
+  if (error.kind !== 'compacted') return etcdFailure(error, what, refusalAdvice.onlyWhenHealthy());
+  return failure('the revision of the comparison has been compacted', refusalAdvice.comparisonOutdated());
 }
 
 export function refuseFutureRevision({ prefix, source, deleted }: KeyRestoreRequest, current: string): void {
@@ -65,7 +65,7 @@ export function refuseFutureRevision({ prefix, source, deleted }: KeyRestoreRequ
     what: `revision ${revision} does not exist yet; the cluster is at revision ${current}`,
     next: deleted
       ? listDeletes(prefix)
-      : `${restoreCommand(prefix)} --revision N --dry-run   # N is a revision before the keys were deleted or changed`,
+      : `${dataRestoreCommand(prefix)} --revision N --dry-run   # N is a revision before the keys were deleted or changed`,
   });
 }
 
@@ -75,20 +75,20 @@ export function noKeysFailure(request: KeyRestoreRequest): Failure {
   if (deleted !== undefined)
     return new Failure({
       exit: 'failed',
-      what: `no key${underText(prefix)} was deleted at revision ${revisionsText(deleted)}`,
+      what: `no key${underPrefixText(prefix)} was deleted at revision ${formatRevisionRange(deleted)}`,
       next: listDeletes(prefix),
     });
   const parent = prefix.slice(0, prefix.slice(0, -1).lastIndexOf('/') + 1) || '/';
   const command = `${fullRestoreCommand({ ...request, prefix: parent, overwrite: false })} --dry-run`;
   return new Failure({
     exit: 'failed',
-    what: `${sourceText(request)} has no keys${underText(prefix)}`,
+    what: `${describeRestoreSource(request)} has no keys${underPrefixText(prefix)}`,
     ...noKeysInSourceAdvice({ command: parent === prefix || prefix === '' ? undefined : command }),
   });
 }
 
 function listDeletes(prefix: string): string {
-  return `${coordinator()} data log ${shellWord(prefix.replace(/^-/, '\\x2d'))}   # lists the deletes and their revisions`;
+  return `${coordinator()} data log ${shellQuote(prefix.replace(/^-/, '\\x2d'))}   # lists the deletes and their revisions`;
 }
 
 function revisionCompactedAdvice({
@@ -102,7 +102,7 @@ function revisionCompactedAdvice({
 }): Remedy {
   return {
     cause: `etcd discards its history up to the compacted revision${retention === undefined ? '' : `; when the database is near its quota, the agents ${retention === 'auto' ? 'compact it' : `keep only the last ${retention} revisions`} (maintenance.emergencyRetention)`}`,
-    next: `${coordinator()} snapshot list   # find a snapshot that has the keys\n${restoreCommand(prefix)} --from FILE\nif snapshots.continuous is enabled: ${restoreCommand(prefix)} --until ${revision}`,
+    next: `${coordinator()} snapshot list   # find a snapshot that has the keys\n${dataRestoreCommand(prefix)} --from FILE\nif snapshots.continuous is enabled: ${dataRestoreCommand(prefix)} --until ${revision}`,
   };
 }
 

@@ -1,6 +1,6 @@
 import { EtcdError, type GuardedPut, type KeyClient } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
-import { type KeyPair, stateOf } from './plan/restore-plan.js';
+import { keyDiffStateOf, type SourceAndLiveKey } from './plan/restore-plan.js';
 import { KeyWriter } from './restore-keys.js';
 
 const stored = (key: string, value = 'value') => ({
@@ -31,7 +31,7 @@ async function restore(
     read: async (key: Uint8Array) => ({ value: store.get(String(key)) }),
   } as unknown as KeyClient;
   const writer = new KeyWriter({
-    reach: {
+    keyClient: {
       async call(run) {
         if (losesReplies) await run(client);
         return run(client);
@@ -41,7 +41,7 @@ async function restore(
     clock: { monotonicMs: () => nowMs, sleep: async (ms) => void pauses.push(ms) },
     beforeBatch: () => {},
   });
-  async function* pairs(): AsyncGenerator<KeyPair> {
+  async function* pairs(): AsyncGenerator<SourceAndLiveKey> {
     for (const [key, value] of Object.entries(values)) {
       nowMs += readMs;
       yield { source: stored(key, value), live: undefined };
@@ -83,6 +83,6 @@ it.each([
 
 it('skips a key that has acquired a lease in the cluster', () => {
   expect(
-    stateOf({ source: stored('a'), live: { ...stored('a', 'other'), lease: '1f', modRevision: '5' } }),
+    keyDiffStateOf({ source: stored('a'), live: { ...stored('a', 'other'), lease: '1f', modRevision: '5' } }),
   ).toBe('leased');
 });

@@ -5,15 +5,20 @@
 import { EtcdError, type GuardedPut } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 import type { FailoverKeyClient } from './failover-key-client.js';
-import { keyText } from './key-text.js';
-import { keysMax, type Pace, writePaceAfter } from './plan/pace.js';
-import { type KeyPair, putFor, type RequestLimits, requestBytes } from './plan/restore-plan.js';
+import { formatKey } from './key-text.js';
+import { type BatchPacing, batchKeysMax, nextWriteBatchPacing } from './plan/pace.js';
+import {
+  type EtcdRequestLimits,
+  guardedPutFor,
+  putRequestBytes,
+  type SourceAndLiveKey,
+} from './plan/restore-plan.js';
 
 /** Larger transactions would delay other clients, even if etcd accepts them. */
 const batchBytesMax = 1024 * 1024;
 const sampleKeysMax = 5;
 
-export interface RestoreTally {
+export interface KeyRestoreCounts {
   /** Missing keys that were restored. */
   created: number;
   overwritten: number;
@@ -26,16 +31,16 @@ export interface RestoreTally {
 }
 
 export interface KeyWriterOptions {
-  readonly reach: Pick<FailoverKeyClient, 'call'>;
-  readonly limits: RequestLimits;
+  readonly keyClient: Pick<FailoverKeyClient, 'call'>;
+  readonly limits: EtcdRequestLimits;
   readonly clock: Pick<Clock, 'monotonicMs' | 'sleep'>;
   /** Called before each batch. Throws to stop the restore. */
-  readonly beforeBatch: (tally: RestoreTally) => void;
+  readonly beforeBatch: (tally: KeyRestoreCounts) => void;
 }
 
 export class KeyWriter {
   /** Remains valid after an error. */
-  readonly tally: RestoreTally = {
+  readonly tally: KeyRestoreCounts = {
     created: 0,
     overwritten: 0,
     conflicts: 0,
@@ -43,18 +48,18 @@ export class KeyWriter {
     transactions: 0,
     skipped: { conflicts: [], tooLarge: [] },
   };
-  private pace: Pace = { keys: keysMax, pauseMs: 0 };
+  private pace: BatchPacing = { keys: batchKeysMax, pauseMs: 0 };
   private repliedMs = 0;
 
   constructor(private readonly options: KeyWriterOptions) {}
 
   restore(
-    pairs: AsyncIterable<KeyPair>,
+    pairs: AsyncIterable<SourceAndLiveKey>,
     overwrite: boolean,
     signal: AbortSignal,
   ): Promise<'complete' | 'interrupted'> {
     async function* puts(): AsyncGenerator<GuardedPut | undefined> {
-      for await (const pair of pairs) yield putFor(pair, overwrite);
+      for await (const pair of pairs) yield guardedPutFor(pair, overwrite);
     }
     return this.writeAll(puts(), signal);
   }
@@ -70,7 +75,7 @@ export class KeyWriter {
     for await (const put of puts) {
       if (signal.aborted) return 'interrupted';
       if (put === undefined) continue;
-      const putBytes = requestBytes(put.key.length, put.value.length);
+      const putBytes = putRequestBytes(put.key.length, put.value.length);
       if (batch.length >= Math.min(this.pace.keys, limits.operations) || bytes + putBytes > bytesMax) {
         await this.write(batch);
         batch = [];
@@ -86,18 +91,18 @@ export class KeyWriter {
   /** Uses one transaction, unless etcd rejects its size. */
   async write(puts: readonly GuardedPut[]): Promise<void> {
     if (puts.length === 0) return;
-    const { reach, clock, beforeBatch } = this.options;
+    const { keyClient, clock, beforeBatch } = this.options;
     beforeBatch(this.tally);
     // The time spent collecting this batch counts toward the pause.
     const pauseMs = this.repliedMs + this.pace.pauseMs - clock.monotonicMs();
     if (pauseMs > 0) await clock.sleep(pauseMs);
     let attempts = 0;
-    let began = 0;
+    let startedMs = 0;
     let conflicts: readonly GuardedPut[];
     try {
-      conflicts = await reach.call((client) => {
+      conflicts = await keyClient.call((client) => {
         attempts += 1;
-        began = clock.monotonicMs();
+        startedMs = clock.monotonicMs();
         return client.putIfUnchanged(puts);
       });
     } catch (error) {
@@ -105,7 +110,7 @@ export class KeyWriter {
       throw error;
     }
     this.repliedMs = clock.monotonicMs();
-    this.pace = writePaceAfter(this.pace, this.repliedMs - began);
+    this.pace = nextWriteBatchPacing(this.pace, this.repliedMs - startedMs);
     this.tally.transactions += 1;
     if (conflicts.length === 0) {
       for (const put of puts) this.countRestored(put);
@@ -128,7 +133,7 @@ export class KeyWriter {
   }
 
   private async isStored({ key, value }: GuardedPut): Promise<boolean> {
-    const found = await this.options.reach.call((client) => client.read(key));
+    const found = await this.options.keyClient.call((client) => client.read(key));
     return found !== undefined && Buffer.compare(found.value, value) === 0;
   }
 
@@ -138,6 +143,6 @@ export class KeyWriter {
 
   private countSkipped(reason: 'conflicts' | 'tooLarge', { key }: GuardedPut): void {
     this.tally[reason] += 1;
-    if (this.tally[reason] <= sampleKeysMax) this.tally.skipped[reason].push(keyText(key));
+    if (this.tally[reason] <= sampleKeysMax) this.tally.skipped[reason].push(formatKey(key));
   }
 }

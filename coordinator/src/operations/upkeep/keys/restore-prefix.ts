@@ -3,134 +3,150 @@
  * the confirmation it repeats the comparison at that same revision, and writes the keys as they stream past.
  */
 
-import { type KeyRange, keyAfter, kubernetes, latin1, pageBytesMax } from '@etcd-agent/etcd';
+import { decodeLatin1, type KeyRange, keyAfter, kubernetes, pageBytesMax } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
-import { isFromCluster } from '../../backup/snapshots/snapshot-file.js';
-import type { Change, Outline, Scope, Steps } from '../../runner/change.js';
+import { isSnapshotFromCluster } from '../../backup/snapshots/snapshot-file.js';
+import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { openKeyClient } from './failover-key-client.js';
-import { isMarked, SkippedObjects, withIntactValues } from './intact-values.js';
+import { isMarkedForDeletion, SkippedObjects, withPreDeletionValues } from './intact-values.js';
 import {
-  type Difference,
+  enclosingKeyRange,
+  type KeyDiffSummary,
   keysAtRevision,
   pairDeletedKeys,
-  pairKeys,
-  spanOf,
-  summarize,
+  pairSourceAndLiveKeys,
+  summarizeKeyDiff,
 } from './key-difference.js';
 import { parseEscapedKey } from './key-text.js';
-import { onceASecond } from './once-a-second.js';
+import { throttleProgress } from './once-a-second.js';
 import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
-import { type KeyPair, requestLimits } from './plan/restore-plan.js';
-import { noKeysFailure, refuseFutureRevision, restoreFailure } from './restore-failures.js';
-import { KeyWriter, type RestoreTally } from './restore-keys.js';
-import { fullRestoreCommand, type KeyRestoreRequest, sourceText, underText } from './restore-request.js';
-import { SnapshotSource } from './snapshot-source.js';
+import { etcdRequestLimits, type SourceAndLiveKey } from './plan/restore-plan.js';
+import { keyRestoreFailure, noKeysFailure, refuseFutureRevision } from './restore-failures.js';
+import { type KeyRestoreCounts, KeyWriter } from './restore-keys.js';
+import {
+  describeRestoreSource,
+  fullRestoreCommand,
+  type KeyRestoreRequest,
+  underPrefixText,
+} from './restore-request.js';
+import { SnapshotKeyReader } from './snapshot-source.js';
 
-export interface Comparison extends Difference {
+export interface PrefixComparison extends KeyDiffSummary {
   /** The cluster revision that the source was compared with. */
   readonly revision: string;
   readonly sourceRevision: string;
   readonly warnings: readonly string[];
 }
 
-export interface KeysRestored extends Readonly<RestoreTally> {
+export interface KeyRestoreResult extends Readonly<KeyRestoreCounts> {
   readonly interrupted: boolean;
   readonly seconds: number;
 }
 
 interface Observed {
   readonly cluster: Cluster;
-  readonly reach: FailoverKeyClient;
-  readonly comparison: Comparison;
+  readonly keyClient: FailoverKeyClient;
+  readonly comparison: PrefixComparison;
 }
 
 /** Returns the key ranges under the prefix, or all application keys if it is empty. Throws Failure if the prefix is invalid. */
-export function restoreRanges(prefix: string): readonly KeyRange[] {
+export function keyRangesToRestore(prefix: string): readonly KeyRange[] {
   const prefixes = [parseEscapedKey(prefix)];
   const why = prefix === '' ? undefined : invalidPrefixReason(prefixes);
-  if (why !== undefined) throw new Failure({ exit: 'usage', what: why, ...refusals.restoreUsage() });
+  if (why !== undefined) throw new Failure({ exit: 'usage', what: why, ...refusalAdvice.restoreUsage() });
   return deletionRanges(prefixes);
 }
 
 /** The plan is the number of keys to write. Call `close` after the run. */
-export class RestorePrefixChange implements Change<Observed, number, KeysRestored> {
+export class RestorePrefixChange implements Change<Observed, number, KeyRestoreResult> {
   readonly action = 'data restore';
   readonly interruptsMembers = false;
   readonly excludesMaintenance = false;
   readonly duringAdoption = 'onceTaken';
   private readonly ranges: readonly KeyRange[];
-  private snapshot: SnapshotSource | undefined;
-  private snapshotAfter: SnapshotSource | undefined;
-  private shown: { readonly clusterId: string | undefined; readonly comparison: Comparison } | undefined;
+  private snapshot: SnapshotKeyReader | undefined;
+  private snapshotAfter: SnapshotKeyReader | undefined;
+  private shown:
+    | { readonly clusterId: string | undefined; readonly comparison: PrefixComparison }
+    | undefined;
 
   constructor(
     private readonly context: CommandContext,
     private readonly request: KeyRestoreRequest,
-    private readonly onCompared: (comparison: Comparison) => void,
+    private readonly onCompared: (comparison: PrefixComparison) => void,
     private readonly listsAllKeys: boolean,
   ) {
-    this.ranges = restoreRanges(request.prefix);
+    this.ranges = keyRangesToRestore(request.prefix);
   }
 
-  async observe(scope: Scope): Promise<Observed> {
+  async observe(scope: ResourceScope): Promise<Observed> {
     const cluster = await openCluster(this.context.stateDir);
-    const reach = await openKeyClient(
+    const keyClient = await openKeyClient(
       this.context,
-      pageBytesMax + requestLimits(cluster.topology.etcd).bytes,
+      pageBytesMax + etcdRequestLimits(cluster.topology.etcd).bytes,
     );
-    scope.defer(() => reach.close());
+    scope.defer(() => keyClient.close());
     const clusterId = (await readClusterRecord(cluster.state))?.clusterId;
     // The runner observes again after the prompt. A new comparison would treat the writes made during the prompt as
     // confirmed, and overwrite them.
     if (this.shown === undefined) {
-      this.shown = { clusterId, comparison: await this.compare(cluster, reach) };
+      this.shown = { clusterId, comparison: await this.compare(cluster, keyClient) };
       this.onCompared(this.shown.comparison);
     }
     if (this.shown.clusterId !== clusterId)
       throw new Failure({
         exit: 'refused',
         what: 'the cluster was replaced after the comparison',
-        ...refusals.changedMeanwhile(),
+        ...refusalAdvice.changedConcurrently(),
       });
-    return { cluster, reach, comparison: this.shown.comparison };
+    return { cluster, keyClient, comparison: this.shown.comparison };
   }
 
   plan({ comparison: { counts } }: Observed): number {
     return counts.missing + (this.request.overwrite ? counts.changed : 0);
   }
 
-  outline(total: number, { cluster, comparison: { counts, revision } }: Observed): Outline {
+  outline(total: number, { cluster, comparison: { counts, revision } }: Observed): ChangeOutline {
     const { prefix, source, overwrite, deleted } = this.request;
     const { name } = cluster.topology;
     const steps = [
-      ...(counts.missing > 0 ? [`restore the missing keys${underText(prefix)} (${counts.missing})`] : []),
+      ...(counts.missing > 0
+        ? [`restore the missing keys${underPrefixText(prefix)} (${counts.missing})`]
+        : []),
       ...(total > counts.missing
-        ? [`overwrite the changed keys${underText(prefix)} (${counts.changed})`]
+        ? [`overwrite the changed keys${underPrefixText(prefix)} (${counts.changed})`]
         : []),
     ];
     return {
       steps,
       confirmation: overwrite
-        ? { question: `These keys in ${name} will get their values from ${sourceText(this.request)}.`, name }
-        : { question: `Restore these keys in ${name} from ${sourceText(this.request)}?` },
+        ? {
+            question: `These keys in ${name} will get their values from ${describeRestoreSource(this.request)}.`,
+            name,
+          }
+        : { question: `Restore these keys in ${name} from ${describeRestoreSource(this.request)}?` },
       before: { prefix, source, ...(deleted && { deleted }), revision, counts },
       resume: fullRestoreCommand(this.request),
     };
   }
 
-  execute(total: number, { cluster, reach, comparison }: Observed, operation: Steps): Promise<KeysRestored> {
+  execute(
+    total: number,
+    { cluster, keyClient, comparison }: Observed,
+    operation: AuditedSteps,
+  ): Promise<KeyRestoreResult> {
     const { context, request } = this;
     const write = async (signal: AbortSignal, note: (text: string) => void) => {
-      const began = performance.now();
-      const report = onceASecond((restored) => note(`${restored} of ${total} keys`));
+      const startedMs = performance.now();
+      const report = throttleProgress((restored) => note(`${restored} of ${total} keys`));
       const writer = new KeyWriter({
-        reach,
-        limits: requestLimits(cluster.topology.etcd),
+        keyClient,
+        limits: etcdRequestLimits(cluster.topology.etcd),
         clock: systemClock,
         beforeBatch: ({ created, overwritten }) => {
           this.snapshot?.requireUnchanged();
@@ -139,16 +155,20 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
       });
       const { tally } = writer;
       const end = await writer
-        .restore(this.pairs(reach, comparison), request.overwrite, signal)
+        .restore(this.pairs(keyClient, comparison), request.overwrite, signal)
         .catch((error: unknown) => {
-          throw restoreFailure(
+          throw keyRestoreFailure(
             error,
             `stopped after restoring ${tally.created + tally.overwritten} of ${total} keys`,
             request,
             cluster.topology.maintenance?.emergencyRetention,
           );
         });
-      return { ...tally, interrupted: end === 'interrupted', seconds: (performance.now() - began) / 1_000 };
+      return {
+        ...tally,
+        interrupted: end === 'interrupted',
+        seconds: (performance.now() - startedMs) / 1_000,
+      };
     };
     return context.cancellation.abortable((signal) =>
       operation.step('restore the keys', () =>
@@ -157,7 +177,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
     );
   }
 
-  audit({ skipped: _, ...after }: KeysRestored) {
+  audit({ skipped: _, ...after }: KeyRestoreResult) {
     return { outcome: after.interrupted || after.tooLarge > 0 ? 'failed' : 'ok', after } as const;
   }
 
@@ -166,14 +186,14 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
     this.snapshotAfter?.close();
   }
 
-  private async compare(cluster: Cluster, reach: FailoverKeyClient): Promise<Comparison> {
+  private async compare(cluster: Cluster, keyClient: FailoverKeyClient): Promise<PrefixComparison> {
     const {
       request,
       context: { progress },
     } = this;
     const { prefix, source, deleted } = request;
     const fail = (error: unknown): never => {
-      throw restoreFailure(
+      throw keyRestoreFailure(
         error,
         'cannot compare the keys',
         request,
@@ -182,20 +202,21 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
     };
     if ('file' in source)
       await progress.phase('Verify the snapshot', async () => {
-        this.snapshot = await SnapshotSource.open(source.path);
-        if (source.afterPath !== undefined) this.snapshotAfter = await SnapshotSource.open(source.afterPath);
+        this.snapshot = await SnapshotKeyReader.open(source.path);
+        if (source.afterPath !== undefined)
+          this.snapshotAfter = await SnapshotKeyReader.open(source.afterPath);
       });
     const backend = this.snapshot?.file.backend;
     const newestRevision = 'revision' in source ? source.revision : backend!.revision;
     const sourceRevision = deleted ? String(Number(deleted.revision) - 1) : newestRevision;
     const oneKey = { from: this.ranges[0]!.from, end: keyAfter(this.ranges[0]!.from) };
-    const { revision } = await reach.call((client) => client.count(oneKey, '0')).catch(fail);
+    const { revision } = await keyClient.call((client) => client.count(oneKey, '0')).catch(fail);
     refuseFutureRevision(request, revision);
     const skipped = new SkippedObjects();
     const difference = await progress.phase('Compare the keys', ({ note }) =>
-      summarize(
-        this.pairs(reach, { revision, sourceRevision }, skipped),
-        onceASecond((keys) => note(`${keys} keys`)),
+      summarizeKeyDiff(
+        this.pairs(keyClient, { revision, sourceRevision }, skipped),
+        throttleProgress((keys) => note(`${keys} keys`)),
         this.listsAllKeys,
       ).catch(fail),
     );
@@ -204,10 +225,10 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
       throw skipped.count > 0 ? skipped.failure() : noKeysFailure(request);
     const warnings = [
       ...(skipped.count > 0 ? [skipped.warning()] : []),
-      ...(backend === undefined || isFromCluster(backend, cluster.nodeAddresses)
+      ...(backend === undefined || isSnapshotFromCluster(backend, cluster.nodeAddresses)
         ? []
         : ['the snapshot is from another cluster, or predates an address change']),
-      ...(kubernetes.overlaps(latin1(parseEscapedKey(prefix)))
+      ...(kubernetes.overlapsPrefixes(decodeLatin1(parseEscapedKey(prefix)))
         ? [
             'if Kubernetes uses these keys, its controllers may delete restored objects whose owners are missing; stop the API servers first, or use --namespace or --crd',
           ]
@@ -217,26 +238,26 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
   }
 
   private async *pairs(
-    reach: FailoverKeyClient,
-    { revision, sourceRevision }: Pick<Comparison, 'revision' | 'sourceRevision'>,
+    keyClient: FailoverKeyClient,
+    { revision, sourceRevision }: Pick<PrefixComparison, 'revision' | 'sourceRevision'>,
     skipped?: SkippedObjects,
-  ): AsyncGenerator<KeyPair> {
+  ): AsyncGenerator<SourceAndLiveKey> {
     const { deleted } = this.request;
     for (const whole of this.ranges) {
       // Keys that are only in the cluster are not reported with --deleted, so they need not be read.
       const range =
-        deleted && this.snapshot ? await spanOf(this.snapshot.keys(whole, sourceRevision)) : whole;
+        deleted && this.snapshot ? await enclosingKeyRange(this.snapshot.keys(whole, sourceRevision)) : whole;
       if (range === undefined) continue;
       const source =
-        this.snapshot?.keys(range, deleted && sourceRevision, deleted && isMarked) ??
-        keysAtRevision(reach, range, sourceRevision);
-      const live = keysAtRevision(reach, range, revision);
-      if (deleted === undefined) yield* pairKeys(source, live);
+        this.snapshot?.keys(range, deleted && sourceRevision, deleted && isMarkedForDeletion) ??
+        keysAtRevision(keyClient, range, sourceRevision);
+      const live = keysAtRevision(keyClient, range, revision);
+      if (deleted === undefined) yield* pairSourceAndLiveKeys(source, live);
       else {
         const after =
           (this.snapshotAfter ?? this.snapshot)?.keys(range) ??
-          keysAtRevision(reach, range, deleted.lastRevision);
-        yield* withIntactValues(pairDeletedKeys(source, after, live), reach, (marked) =>
+          keysAtRevision(keyClient, range, deleted.lastRevision);
+        yield* withPreDeletionValues(pairDeletedKeys(source, after, live), keyClient, (marked) =>
           skipped?.add(marked),
         );
       }

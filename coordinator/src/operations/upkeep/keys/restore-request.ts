@@ -1,8 +1,8 @@
 /** The arguments of `data restore`. */
 import { resolve } from 'node:path';
-import { restoreCommand } from '../../../base/advice/refusals.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
-import type { ResolvedUntil } from '../../backup/history/point-in-time.js';
+import { dataRestoreCommand } from '../../../base/advice/refusals.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
+import type { ResolvedPointInTime } from '../../backup/history/point-in-time.js';
 
 interface FromSnapshot {
   /** The value of `--from` that selects this snapshot. */
@@ -23,50 +23,50 @@ export interface RevisionRange {
   readonly lastRevision: string;
 }
 
-export interface KeyRestoreRequest extends KeySource {
+export interface KeyRestoreRequest extends KeyRestoreSource {
   /** Escaped as in the output of `data list`. Empty for `--all`. */
   readonly prefix: string;
   readonly overwrite: boolean;
 }
 
-export interface KeySource {
+export interface KeyRestoreSource {
   readonly source: SourceName;
   /** If set, a snapshot is the base from which the log was replayed. */
-  readonly until?: ResolvedUntil;
+  readonly until?: ResolvedPointInTime;
   /** Selects only the keys that existed before these revisions, and not after them. */
   readonly deleted?: RevisionRange;
 }
 
 export function fullRestoreCommand(request: KeyRestoreRequest): string {
-  return `${restoreCommand(request.prefix)} ${sourceOptions(request)}${request.overwrite ? ' --overwrite' : ''}`;
+  return `${dataRestoreCommand(request.prefix)} ${formatRestoreSourceFlags(request)}${request.overwrite ? ' --overwrite' : ''}`;
 }
 
-export function revisionsText<T extends string | number>({
+export function formatRevisionRange<T extends string | number>({
   revision,
   lastRevision,
 }: Record<keyof RevisionRange, T>): string {
   return revision === lastRevision ? String(revision) : `${revision}-${lastRevision}`;
 }
 
-export function sourceOptions({ source, until, deleted }: KeySource): string {
-  const point = deleted ? `--deleted ${revisionsText(deleted)}` : until && `--until ${until.revision}`;
+export function formatRestoreSourceFlags({ source, until, deleted }: KeyRestoreSource): string {
+  const point = deleted ? `--deleted ${formatRevisionRange(deleted)}` : until && `--until ${until.revision}`;
   if ('revision' in source) return point ?? `--revision ${source.revision}`;
   return point === undefined ? snapshotOptions(source) : `${snapshotOptions(source)} ${point}`;
 }
 
 function snapshotOptions({ file, recoveryFile, credentialsFile }: FromSnapshot): string {
   return [
-    `--from ${shellWord(file)}`,
-    ...(recoveryFile ? [`--recovery-file ${shellWord(resolve(recoveryFile))}`] : []),
-    ...(credentialsFile ? [`--credentials-file ${shellWord(resolve(credentialsFile))}`] : []),
+    `--from ${shellQuote(file)}`,
+    ...(recoveryFile ? [`--recovery-file ${shellQuote(resolve(recoveryFile))}`] : []),
+    ...(credentialsFile ? [`--credentials-file ${shellQuote(resolve(credentialsFile))}`] : []),
   ].join(' ');
 }
 
-export function underText(prefix: string): string {
+export function underPrefixText(prefix: string): string {
   return prefix === '' ? '' : ` under ${prefix}`;
 }
 
-export function sourceText({ source, until, deleted }: KeySource): string {
+export function describeRestoreSource({ source, until, deleted }: KeyRestoreSource): string {
   if (deleted !== undefined) return `revision ${Number(deleted.revision) - 1}`;
   if (until !== undefined) return `revision ${until.revision}`;
   return 'file' in source ? source.file : `revision ${source.revision}`;

@@ -4,14 +4,14 @@ import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { BoltError, type KeyRange, type StoredKey, snapshotKeys } from '@etcd-agent/etcd';
 import { allocatePage } from '@etcd-agent/platform';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { checkSnapshotFile, type SnapshotFile } from '../../backup/snapshots/snapshot-file.js';
 
 /** Synchronous reads are much faster for small records, but signals and connections need the event loop. */
-const readsPerTurn = 512;
+const readsPerYield = 512;
 
-export class SnapshotSource {
+export class SnapshotKeyReader {
   private reads = 0;
 
   private constructor(
@@ -21,12 +21,12 @@ export class SnapshotSource {
   ) {}
 
   /** Throws Failure unless the file has a correct checksum. */
-  static async open(path: string): Promise<SnapshotSource> {
+  static async open(path: string): Promise<SnapshotKeyReader> {
     const modifiedMs = modificationTime(path);
     const file = await checkSnapshotFile(path);
     if (file.seal === 'none')
       throw unusable(file, 'it has no checksum: the file is truncated, or is a copy of a database file');
-    return new SnapshotSource(file, openSync(file.path, 'r'), modifiedMs);
+    return new SnapshotKeyReader(file, openSync(file.path, 'r'), modifiedMs);
   }
 
   /** @param revision an earlier one than the snapshot's, which it has not compacted */
@@ -56,7 +56,7 @@ export class SnapshotSource {
 
   private async read(offset: number, length: number): Promise<Uint8Array> {
     this.reads += 1;
-    if (this.reads % readsPerTurn === 0) await setImmediate();
+    if (this.reads % readsPerYield === 0) await setImmediate();
     const buffer = allocatePage(length);
     return buffer.subarray(0, readSync(this.descriptor, buffer, 0, length, offset));
   }
@@ -76,6 +76,6 @@ function unusable({ path }: SnapshotFile, cause: string): Failure {
     exit: 'failed',
     what: `${path} is not a valid snapshot`,
     cause,
-    ...refusals.snapshotDamaged(),
+    ...refusalAdvice.snapshotDamaged(),
   });
 }

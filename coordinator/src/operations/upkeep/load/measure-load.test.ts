@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { latencyOf } from '../../../testing/healing.js';
-import { walRank } from './measure-load.js';
+import { walSourceRank } from './measure-load.js';
 
 test('data top reads the WAL of a slow follower only after those of the other healthy members', () => {
   const names = ['down', 'slow', 'leader', 'follower'];
@@ -10,6 +10,6 @@ test('data top reads the WAL of a slow follower only after those of the other he
     answers: node !== 'down',
     isLeader: node === 'leader',
   }));
-  const rank = (name: string) => walRank(name, members, [{ node: 'slow', latency: latencyOf('disk') }]);
+  const rank = (name: string) => walSourceRank(name, members, [{ node: 'slow', latency: latencyOf('disk') }]);
   expect(names.toSorted((a, b) => rank(a) - rank(b))).toEqual(['follower', 'leader', 'slow', 'down']);
 });

@@ -1,30 +1,30 @@
 /** Collects the cluster's writes from one member's WAL, and the slow reads from every member's log. */
 
 import {
+  formatDuration,
   ignoreUnknownMethod,
-  loadLimits,
+  loadReportLimits,
   type NodeLatency,
   type ReadLoad,
-  timeText,
   type WriteLoad,
 } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { stageCommand } from '../../../base/advice/route.js';
+import { suggestedStageCommand } from '../../../base/advice/route.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import {
-  type Answers,
-  askAgents,
-  exitForResponses,
+  type AgentResponses,
+  exitCodeForResponses,
   type FailedAgent,
+  queryAgents,
   withAgents,
 } from '../../../cluster/agents/ask-agents.js';
-import { askLatencies } from '../../../cluster/agents/ask-latencies.js';
+import { queryLatencies } from '../../../cluster/agents/ask-latencies.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { hasNoSpace, type MemberState } from '../../../cluster/members/plan/member-states.js';
-import { openMaintenance } from '../../../cluster/record/open-maintenance.js';
+import { hasNoSpaceAlarm, type MemberState } from '../../../cluster/members/plan/member-states.js';
+import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 
-export interface LoadRequest {
+export interface MeasureLoadRequest {
   readonly sampleMs: number;
   /** How far back to search the logs. */
   readonly periodMs: number;
@@ -37,49 +37,56 @@ export interface ClusterLoad {
   readonly isFull: boolean;
   /** Undefined if no agent could read its WAL. */
   readonly writes: { readonly node: string; readonly load: WriteLoad } | undefined;
-  readonly reads: Answers<ReadLoad>['answered'];
+  readonly reads: AgentResponses<ReadLoad>['answered'];
   /** The nodes whose WAL or log could not be read. */
   readonly silent: readonly FailedAgent[];
 }
 
 /** Lets the agent report its own timeout first. */
-const callMsMax = loadLimits.readMsMax + 10_000;
+const callMsMax = loadReportLimits.readMsMax + 10_000;
 
 /** Throws Failure if no agent provides anything. */
 export async function measureLoad(
   { stateDir, progress }: CommandContext,
-  { sampleMs, periodMs, limit }: LoadRequest,
+  { sampleMs, periodMs, limit }: MeasureLoadRequest,
 ): Promise<ClusterLoad> {
-  const { cluster, nodeAddresses, observe } = await openMaintenance(stateDir);
-  const [state, latencies] = await Promise.all([observe(), askLatencies(cluster, nodeAddresses)]);
+  const { cluster, nodeAddresses, observe } = await openMaintenanceContext(stateDir);
+  const [state, latencies] = await Promise.all([observe(), queryLatencies(cluster, nodeAddresses)]);
   const { members } = state;
-  const rank = ({ nodeAddress }: NodeLink) => walRank(nodeAddress.name, members, latencies);
-  return withAgents(cluster, nodeAddresses, async (reached) => {
+  const rank = ({ nodeAddress }: NodeLink) => walSourceRank(nodeAddress.name, members, latencies);
+  return withAgents(cluster, nodeAddresses, async (connections) => {
     const failed: FailedAgent[] = [];
-    const writes = await progress.phase(`Sampling writes for ${timeText(sampleMs)}`, async ({ note }) => {
-      for (const link of [...reached.links].sort((a, b) => rank(a) - rank(b))) {
-        const node = link.nodeAddress.name;
-        note(`reading the WAL of ${node}`);
-        const { answered, silent } = await askAgents({ links: [link], failures: [] }, () =>
-          supported(link, link.call('load.writes', { sampleMs, limit }, sampleMs + callMsMax)),
-        );
-        if (answered[0] !== undefined) return { node, load: answered[0].value };
-        failed.push(...silent);
-      }
-      return undefined;
-    });
+    const writes = await progress.phase(
+      `Sampling writes for ${formatDuration(sampleMs)}`,
+      async ({ note }) => {
+        for (const link of [...connections.links].sort((a, b) => rank(a) - rank(b))) {
+          const node = link.nodeAddress.name;
+          note(`reading the WAL of ${node}`);
+          const { answered, silent } = await queryAgents({ links: [link], failures: [] }, () =>
+            supported(link, link.call('load.writes', { sampleMs, limit }, sampleMs + callMsMax)),
+          );
+          if (answered[0] !== undefined) return { node, load: answered[0].value };
+          failed.push(...silent);
+        }
+        return undefined;
+      },
+    );
     const reads = await progress.phase('Searching the etcd logs for slow reads', () =>
-      askAgents(reached, (link) => supported(link, link.call('load.reads', { periodMs, limit }, callMsMax))),
+      queryAgents(connections, (link) =>
+        supported(link, link.call('load.reads', { periodMs, limit }, callMsMax)),
+      ),
     );
     const keyOf = ({ nodeAddress, failure }: FailedAgent) => `${nodeAddress.name} ${failure.parts.what}`;
-    const silent = [...new Map([...failed, ...reads.silent].map((each) => [keyOf(each), each])).values()];
-    if (writes === undefined && reads.answered.length === 0) throw noResponse(silent);
-    return { members, isFull: hasNoSpace(state), writes, reads: reads.answered, silent };
+    const unreachable = [
+      ...new Map([...failed, ...reads.silent].map((each) => [keyOf(each), each])).values(),
+    ];
+    if (writes === undefined && reads.answered.length === 0) throw noResponse(unreachable);
+    return { members, isFull: hasNoSpaceAlarm(state), writes, reads: reads.answered, silent: unreachable };
   });
 }
 
 /** Every WAL has the same entries. Prefer one that is current, then spare a slow member, and then the leader. */
-export function walRank(
+export function walSourceRank(
   name: string,
   members: readonly Pick<MemberState, 'node' | 'healthy' | 'answers' | 'isLeader'>[],
   latencies: readonly NodeLatency[],
@@ -96,16 +103,16 @@ async function supported<T>({ nodeAddress: { name } }: NodeLink, call: Promise<T
   throw new Failure({
     exit: 'refused',
     what: `the agent on ${name} is too old for data top`,
-    next: `to upgrade the agent: ${stageCommand(`install ${name}`)} --package FILE`,
+    next: `to upgrade the agent: ${suggestedStageCommand(`install ${name}`)} --package FILE`,
   });
 }
 
-function noResponse(silent: readonly FailedAgent[]): Failure {
-  const next = new Set(silent.map(({ failure }) => failure.parts.next ?? `${coordinator()} status`));
+function noResponse(unreachable: readonly FailedAgent[]): Failure {
+  const next = new Set(unreachable.map(({ failure }) => failure.parts.next ?? `${coordinator()} status`));
   return new Failure({
-    exit: exitForResponses({ answered: [], silent }),
+    exit: exitCodeForResponses({ answered: [], silent: unreachable }),
     what: 'no agent could read its WAL or its etcd log',
-    where: silent.map(({ nodeAddress, failure }) => `${nodeAddress.name}: ${failure.parts.what}`),
+    where: unreachable.map(({ nodeAddress, failure }) => `${nodeAddress.name}: ${failure.parts.what}`),
     next: [...next].join('\n'),
   });
 }

@@ -9,7 +9,7 @@ test('compact allows time for a large database, and waits for a member that is s
   onTestFinished(() => client.mockRestore());
   const fileBytes = 8 * 1024 ** 3;
   const stateOf = (...responses: boolean[]) => ({
-    members: responses.map((answers) => ({ answers, fileBytes })),
+    members: responses.map((responds) => ({ answers: responds, fileBytes })),
   });
   const state = stateOf(true, true, false);
   const observe = vi

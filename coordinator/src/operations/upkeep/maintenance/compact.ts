@@ -1,19 +1,19 @@
 /** Compacts the key history on every member. */
 
-import { EtcdError, workMsMax } from '@etcd-agent/etcd';
+import { EtcdError, timeoutMsForSize } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
-import { loadMsPerByte } from '@etcd-agent/protocol';
+import { dbLoadMsPerByte } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
 import { etcdFailure } from '../../../cluster/members/etcd-failure.js';
-import { Members } from '../../../cluster/members/members.js';
+import { MemberClients } from '../../../cluster/members/members.js';
 import { withMaintenanceClient } from '../../../cluster/members/observe-members.js';
 import type { ClusterState, MemberState } from '../../../cluster/members/plan/member-states.js';
 import { memberSizes } from '../../../cluster/members/plan/member-states.js';
-import type { Maintenance } from '../../../cluster/record/open-maintenance.js';
-import { healthyMember, openMaintenance } from '../../../cluster/record/open-maintenance.js';
+import type { MaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import { openMaintenanceContext, pickHealthyMember } from '../../../cluster/record/open-maintenance.js';
 import type { Change } from '../../runner/change.js';
 
 export interface CompactRequest {
@@ -22,7 +22,7 @@ export interface CompactRequest {
   readonly keep: number;
 }
 
-interface Observed extends Maintenance {
+interface Observed extends MaintenanceContext {
   readonly state: ClusterState;
   readonly endpoint: string;
   readonly newest: bigint;
@@ -47,10 +47,10 @@ export function compactChange(
     excludesMaintenance: true,
     duringAdoption: 'onceTaken',
     async observe() {
-      const maintenance = await openMaintenance(stateDir);
+      const maintenance = await openMaintenanceContext(stateDir);
       const state = await maintenance.observe();
-      const { node, endpoint } = healthyMember(state);
-      newest ??= await new Members(state.members, maintenance.credentials).newestRevision(node);
+      const { node, endpoint } = pickHealthyMember(state);
+      newest ??= await new MemberClients(state.members, maintenance.credentials).newestRevision(node);
       return { ...maintenance, state, endpoint, newest };
     },
     plan({ newest }) {
@@ -75,13 +75,13 @@ export function compactChange(
       const fileBytes = Math.max(...state.members.map((member) => member.fileBytes ?? 0));
       const outcome = await operation.step(`compact at ${target}`, () =>
         progress.phase(`Compact at revision ${target}`, () =>
-          compactAt(target, endpoint, credentials, workMsMax(fileBytes)),
+          compactAt(target, endpoint, credentials, timeoutMsForSize(fileBytes)),
         ),
       );
       // The other members compact in the background, and may not respond meanwhile.
       const responding = ({ members }: ClusterState) => members.filter(({ answers }) => answers).length;
       const { clock } = system;
-      const schedule = { clock, everyMs: 500, untilMs: clock.monotonicMs() + fileBytes * loadMsPerByte };
+      const schedule = { clock, everyMs: 500, untilMs: clock.monotonicMs() + fileBytes * dbLoadMsPerByte };
       const { members } = await progress.phase('Wait for the members', () =>
         observeUntil(observe, (current) => responding(current) >= responding(state), schedule),
       );

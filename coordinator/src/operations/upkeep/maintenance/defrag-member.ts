@@ -1,34 +1,39 @@
 /** Defragments one member: offline through its agent if the pause would be noticeable, and otherwise online through etcd. */
-import { defragMsMax, EtcdError, isPauseNoticeable } from '@etcd-agent/etcd';
+import { defragMsMax, EtcdError, isDefragPauseNoticeable } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
-import { ignoreUnknownMethod, loadMsPerByte, sizeText } from '@etcd-agent/protocol';
+import { dbLoadMsPerByte, formatBytes, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { Progress } from '../../../base/progress.js';
-import { nodeFailure } from '../../../cluster/link/dial-error.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { etcdFailure } from '../../../cluster/members/etcd-failure.js';
 import { withMaintenanceClient } from '../../../cluster/members/observe-members.js';
 import type { ClusterState, MemberState } from '../../../cluster/members/plan/member-states.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
 import { operatorName } from '../../../store/audit/operator.js';
-import { type DefragMethod, defragWarnings, freeSpaceBlocker, stopObstacle } from './plan/defrag-rules.js';
+import {
+  type DefragMethod,
+  defragWarnings,
+  freeSpaceBlocker,
+  memberStopBlocker,
+} from './plan/defrag-rules.js';
 
 /** How long to ask again while the agent's view of the cluster lags, or while a crashed agent's lock has not expired. */
 const settleMsMax = 15_000;
-const againMs = 100;
+const retryMs = 100;
 /** Allows for the stop, the start and the agent's own wait for the member to catch up. */
 const restartMsMax = 180_000;
 
-export interface Target {
+export interface DefragTarget {
   readonly member: MemberState;
   /** Includes the members that are down. */
   readonly state: ClusterState;
   readonly links: readonly NodeLink[];
 }
 
-export interface Defragmented {
+export interface MemberDefragResult {
   readonly node: string;
   readonly beforeBytes: number;
   readonly afterBytes: number;
@@ -37,20 +42,20 @@ export interface Defragmented {
   readonly warnings: readonly string[];
 }
 
-export async function predictMethod(target: Target): Promise<DefragMethod> {
+export async function predictDefragMethod(target: DefragTarget): Promise<DefragMethod> {
   return (await tryOffline(target, true)).method;
 }
 
 export function defragMember(
   progress: Progress,
   credentials: AdminCredentials,
-  target: Target,
-): Promise<Defragmented> {
+  target: DefragTarget,
+): Promise<MemberDefragResult> {
   const { member } = target;
   const { node, fileBytes: beforeBytes = 0 } = member;
   return progress.phase(`Defragment ${node}`, async ({ note }) => {
-    const began = performance.now();
-    note(sizeText(beforeBytes));
+    const startedMs = performance.now();
+    note(formatBytes(beforeBytes));
     const offline = await tryOffline(target, false);
     const warnings = defragWarnings(member, offline.method);
     const afterBytes =
@@ -60,39 +65,42 @@ export function defragMember(
           [`the member will be unresponsive for up to ${Math.ceil(forMs / 1_000)} s`, ...warnings].join('; '),
         ),
       ));
-    const ms = Math.round(performance.now() - began);
+    const ms = Math.round(performance.now() - startedMs);
     return { node, beforeBytes, afterBytes, ms, method: offline.method.kind, warnings };
   });
 }
 
 async function tryOffline(
-  target: Target,
+  target: DefragTarget,
   dryRun: boolean,
 ): Promise<{ readonly method: DefragMethod; readonly afterBytes?: number }> {
   const { member, state, links } = target;
   const link = linkOf(target);
   const online = (why: string | undefined, hasAgent = link !== undefined) =>
     ({ method: { kind: 'online', why, hasAgent } }) as const;
-  if (!isPauseNoticeable(member)) return online(undefined);
+  if (!isDefragPauseNoticeable(member)) return online(undefined);
   const agents = links.map(({ nodeAddress }) => nodeAddress.name);
-  const obstacle = stopObstacle(state, member, agents);
-  if (obstacle !== undefined || link === undefined) return online(obstacle);
-  const timeoutMs = defragMsMax(member) + restartMsMax + (member.fileBytes ?? 0) * loadMsPerByte;
-  const answer = await observeUntil(
+  const blocker = memberStopBlocker(state, member, agents);
+  if (blocker !== undefined || link === undefined) return online(blocker);
+  const timeoutMs = defragMsMax(member) + restartMsMax + (member.fileBytes ?? 0) * dbLoadMsPerByte;
+  const response = await observeUntil(
     () => ignoreUnknownMethod(link.call('defrag.offline', { by: operatorName(), dryRun }, timeoutMs)),
     (each) => each?.kind !== 'declined' || !each.isTransient,
-    { clock: systemClock, everyMs: againMs, untilMs: systemClock.monotonicMs() + settleMsMax },
+    { clock: systemClock, everyMs: retryMs, untilMs: systemClock.monotonicMs() + settleMsMax },
   ).catch((error: unknown) => {
-    throw nodeFailure(link.nodeAddress, error);
+    throw toNodeFailure(link.nodeAddress, error);
   });
-  if (answer === undefined) return online('its agent is too old', false);
-  if (answer.kind === 'declined') return online(answer.why);
-  return { method: { kind: 'offline' }, ...(answer.kind === 'done' && { afterBytes: answer.afterBytes }) };
+  if (response === undefined) return online('its agent is too old', false);
+  if (response.kind === 'declined') return online(response.why);
+  return {
+    method: { kind: 'offline' },
+    ...(response.kind === 'done' && { afterBytes: response.afterBytes }),
+  };
 }
 
 /** etcd is unresponsive meanwhile, so the member's agent is first told not to restart it. Returns the new file size. */
 async function defragOnline(
-  target: Target,
+  target: DefragTarget,
   credentials: AdminCredentials,
   onBegin: (forMs: number) => void,
 ): Promise<number> {
@@ -102,16 +110,16 @@ async function defragOnline(
   const forMs = defragMsMax(member);
   const announce = async (ms: number) =>
     link?.call('defrag.announce', { forMs: ms, by: operatorName() }).catch((error: unknown) => {
-      throw nodeFailure(link.nodeAddress, error);
+      throw toNodeFailure(link.nodeAddress, error);
     });
   const announced = await announce(forMs);
-  const trouble = announced && freeSpaceBlocker(member, announced.freeBytes);
+  const spaceBlocker = announced && freeSpaceBlocker(member, announced.freeBytes);
   let over = true;
   try {
-    if (trouble !== undefined)
+    if (spaceBlocker !== undefined)
       throw new Failure({
         exit: 'refused',
-        what: trouble,
+        what: spaceBlocker,
         next: `free up disk space on ${node}, then ${coordinator()} defrag ${node}`,
       });
     onBegin(forMs);
@@ -126,7 +134,7 @@ async function defragOnline(
       error,
       `${node} did not confirm that defragmentation finished`,
       over
-        ? refusals.memberUnhealthy({ node })
+        ? refusalAdvice.memberUnhealthy({ node })
         : {
             next: `defragmentation may still be running: ${coordinator()} health; once all members are healthy: ${coordinator()} defrag ${node}`,
           },
@@ -137,6 +145,6 @@ async function defragOnline(
   }
 }
 
-function linkOf({ member, links }: Target): NodeLink | undefined {
+function linkOf({ member, links }: DefragTarget): NodeLink | undefined {
   return links.find(({ nodeAddress }) => nodeAddress.name === member.node);
 }

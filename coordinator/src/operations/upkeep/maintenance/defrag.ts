@@ -3,26 +3,26 @@
 import { systemClock } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
-import { reachAgents } from '../../../cluster/agents/ask-agents.js';
-import { askLatencies } from '../../../cluster/agents/ask-latencies.js';
-import type { Reached } from '../../../cluster/link/connect.js';
+import { connectToAgents } from '../../../cluster/agents/ask-agents.js';
+import { queryLatencies } from '../../../cluster/agents/ask-latencies.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
 import type { ClusterState } from '../../../cluster/members/plan/member-states.js';
-import { hasNoSpace, memberSizes } from '../../../cluster/members/plan/member-states.js';
+import { hasNoSpaceAlarm, memberSizes } from '../../../cluster/members/plan/member-states.js';
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
-import { type Maintenance, openMaintenance } from '../../../cluster/record/open-maintenance.js';
-import { refuseOlderState } from '../../../cluster/specs/publish-specs.js';
-import { oneMemberAtATime } from '../../rolling/one-member-at-a-time.js';
+import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import { refuseStaleState } from '../../../cluster/specs/publish-specs.js';
+import { runRollingChange } from '../../rolling/one-member-at-a-time.js';
 import { withoutNodes } from '../../rolling/plan/next-member.js';
-import { connectWith } from '../../rolling/transfer-leadership.js';
-import type { Change, Scope } from '../../runner/change.js';
-import { type Defragmented, defragMember, predictMethod } from './defrag-member.js';
-import { type DefragMethod, versionBlockers } from './plan/defrag-rules.js';
+import { createMemberConnector } from '../../rolling/transfer-leadership.js';
+import type { Change, ResourceScope } from '../../runner/change.js';
+import { defragMember, type MemberDefragResult, predictDefragMethod } from './defrag-member.js';
+import { type DefragMethod, defragVersionBlockers } from './plan/defrag-rules.js';
 import type { DefragPlan, DefragRequest } from './plan/plan-defrag.js';
 import { planDefrag } from './plan/plan-defrag.js';
 
-interface Observed extends Maintenance {
+interface Observed extends MaintenanceContext {
   readonly state: ClusterState;
-  readonly reached: Reached;
+  readonly connections: AgentConnections;
   /** By node, how its member would be defragmented. Filled only in a dry run. */
   readonly methods: ReadonlyMap<string, DefragMethod>;
 }
@@ -32,7 +32,7 @@ type Request = DefragRequest & { readonly dryRun: boolean };
 export function defragChange(
   context: CommandContext,
   request: Request,
-): Change<Observed, DefragPlan, Defragmented[]> {
+): Change<Observed, DefragPlan, MemberDefragResult[]> {
   const { force, yes } = request;
   const resume = (nodes: readonly string[]) =>
     `${coordinator()} defrag ${nodes.join(' ')}${force ? ' --force' : ''}${yes ? ' --yes' : ''}`;
@@ -43,14 +43,14 @@ export function defragChange(
     excludesMaintenance: true,
     duringAdoption: 'onceTaken',
     observe: (scope) => observeNodes(context, request, scope),
-    plan({ state, reached }) {
+    plan({ state, connections }) {
       const plan = planDefrag(state, request);
       // A member whose agent does not respond is defragmented through etcd. Other errors suggest the wrong host.
-      const rejected = reached.failures.find(
+      const rejected = connections.failures.find(
         ({ nodeAddress, failure }) =>
           plan.nodes.includes(nodeAddress.name) && failure.parts.exit !== 'unreachable',
       );
-      if (rejected !== undefined && !hasNoSpace(state)) throw rejected.failure;
+      if (rejected !== undefined && !hasNoSpaceAlarm(state)) throw rejected.failure;
       return plan;
     },
     outline: ({ nodes }, { state }) => ({
@@ -60,10 +60,10 @@ export function defragChange(
       resume: resume(nodes),
     }),
     async execute({ nodes, skipped }, observed, operation) {
-      const done: Defragmented[] = [];
-      const { links } = observed.reached;
+      const done: MemberDefragResult[] = [];
+      const { links } = observed.connections;
       let { state } = observed;
-      await oneMemberAtATime({
+      await runRollingChange({
         nodes,
         operation,
         resume,
@@ -72,16 +72,16 @@ export function defragChange(
           return withoutNodes(state, skipped);
         },
         cancellation: context.cancellation,
-        connect: connectWith(observed.credentials),
+        connect: createMemberConnector(observed.credentials),
         latencies: () =>
-          askLatencies(
+          queryLatencies(
             observed.cluster,
             links.map(({ nodeAddress }) => nodeAddress),
           ),
         clock: systemClock,
         verb: 'defragment',
         moreBlockers: ({ members }) =>
-          versionBlockers(
+          defragVersionBlockers(
             members.filter(({ node }) => nodes.includes(node)),
             force,
           ),
@@ -98,25 +98,26 @@ export function defragChange(
 async function observeNodes(
   { stateDir }: CommandContext,
   { nodes, dryRun }: Request,
-  scope: Scope,
+  scope: ResourceScope,
 ): Promise<Observed> {
-  const maintenance = await openMaintenance(stateDir);
+  const maintenance = await openMaintenanceContext(stateDir);
   const { cluster, nodeAddresses, record } = maintenance;
   for (const node of nodes) nodeAddressOf(cluster, node, 'defrag');
-  const reaching = reachAgents(cluster, nodeAddresses).then((reached) => {
-    for (const link of reached.links) scope.defer(() => link.close());
-    return reached;
+  const reaching = connectToAgents(cluster, nodeAddresses).then((connections) => {
+    for (const link of connections.links) scope.defer(() => link.close());
+    return connections;
   });
-  const [state, reached] = await Promise.all([maintenance.observe(), reaching]);
+  const [state, connections] = await Promise.all([maintenance.observe(), reaching]);
   // Defragmentation publishes no configuration, so a stale state directory must not delay the recovery from NOSPACE.
-  if (!hasNoSpace(state)) refuseOlderState(record, reached);
+  if (!hasNoSpaceAlarm(state)) refuseStaleState(record, connections);
   const predicted = state.members.filter(
     ({ node, healthy }) => dryRun && healthy && (nodes.length === 0 || nodes.includes(node)),
   );
   const methods = await Promise.all(
     predicted.map(
-      async (member) => [member.node, await predictMethod({ member, state, links: reached.links })] as const,
+      async (member) =>
+        [member.node, await predictDefragMethod({ member, state, links: connections.links })] as const,
     ),
   );
-  return { ...maintenance, state, reached, methods: new Map(methods) };
+  return { ...maintenance, state, connections, methods: new Map(methods) };
 }

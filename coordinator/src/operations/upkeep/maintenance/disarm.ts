@@ -1,24 +1,24 @@
 /** Disarms alarms whose cause has been resolved, then verifies that every healthy member accepts writes. */
-import { type Alarm, ownKeyPrefix } from '@etcd-agent/etcd';
+import { type Alarm, agentKeyPrefix } from '@etcd-agent/etcd';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
-import { asEtcdFailure } from '../../../cluster/members/etcd-failure.js';
-import { Members } from '../../../cluster/members/members.js';
-import { alarmLines, memberSizes } from '../../../cluster/members/plan/member-states.js';
+import { rethrowAsEtcdFailure } from '../../../cluster/members/etcd-failure.js';
+import { MemberClients } from '../../../cluster/members/members.js';
+import { memberAlarms, memberSizes } from '../../../cluster/members/plan/member-states.js';
 import {
-  healthyMember,
-  type Maintenance,
-  openMaintenance,
+  type MaintenanceContext,
+  openMaintenanceContext,
+  pickHealthyMember,
 } from '../../../cluster/record/open-maintenance.js';
-import type { Change, Steps } from '../../runner/change.js';
+import type { AuditedSteps, Change } from '../../runner/change.js';
 import type { DisarmInputs } from './plan/plan-disarm.js';
 import { planDisarm } from './plan/plan-disarm.js';
 
-interface Observed extends Maintenance, DisarmInputs {}
+interface Observed extends MaintenanceContext, DisarmInputs {}
 
 /** Builds the `alarm disarm` operation, which returns any alarms that remain active. */
-export function disarmChange(
+export function disarmAlarmsChange(
   { stateDir }: CommandContext,
   type: string | undefined,
 ): Change<Observed, readonly Alarm[], readonly Alarm[]> {
@@ -28,16 +28,18 @@ export function disarmChange(
     excludesMaintenance: true,
     duringAdoption: 'onceTaken',
     observe: () =>
-      observeAlarms(stateDir).catch(asEtcdFailure('cannot check the alarms', refusals.alarmActive())),
+      observeAlarms(stateDir).catch(
+        rethrowAsEtcdFailure('cannot check the alarms', refusalAdvice.alarmActive()),
+      ),
     plan: (observed) => planDisarm(observed, type),
     outline: (alarms, { state }) => ({
       steps: alarms.length === 0 ? [] : [...alarms.map(stepOf), writeStep],
-      before: { alarms: alarmLines(state.alarms, state.members), members: memberSizes(state.members) },
+      before: { alarms: memberAlarms(state.alarms, state.members), members: memberSizes(state.members) },
       resume: `${coordinator()} alarm disarm ${alarms[0]?.type}`,
     }),
     execute: (alarms, observed, operation) =>
       disarm(alarms, observed, operation).catch(
-        asEtcdFailure(`disarming ${alarms[0]!.type} did not finish`, refusals.alarmActive()),
+        rethrowAsEtcdFailure(`disarming ${alarms[0]!.type} did not finish`, refusalAdvice.alarmActive()),
       ),
   };
 }
@@ -46,11 +48,11 @@ const stepOf = ({ type, memberId }: Alarm) => `disarm ${type} on member ${member
 const writeStep = 'test a write through every healthy member';
 
 async function observeAlarms(stateDir: string): Promise<Observed> {
-  const maintenance = await openMaintenance(stateDir);
+  const maintenance = await openMaintenanceContext(stateDir);
   const { cluster, credentials } = maintenance;
   const state = await maintenance.observe();
-  const { node } = healthyMember(state);
-  const members = new Members(state.members, credentials);
+  const { node } = pickHealthyMember(state);
+  const members = new MemberClients(state.members, credentials);
   const hashes = state.alarms.some(({ type }) => type === 'CORRUPT')
     ? await members.hashAt(await members.newestRevision(node))
     : [];
@@ -60,16 +62,16 @@ async function observeAlarms(stateDir: string): Promise<Observed> {
 async function disarm(
   alarms: readonly Alarm[],
   observed: Observed,
-  operation: Steps,
+  operation: AuditedSteps,
 ): Promise<readonly Alarm[]> {
   const { state, credentials } = observed;
-  const members = new Members(state.members, credentials);
+  const members = new MemberClients(state.members, credentials);
   try {
-    const admin = await members.connect(healthyMember(state).node);
+    const admin = await members.connect(pickHealthyMember(state).node);
     for (const alarm of alarms) await operation.step(stepOf(alarm), () => admin.disarm(alarm));
     await operation.step(writeStep, async () => {
       for (const { node } of state.members.filter(({ healthy }) => healthy))
-        await members.testWrite(node, `${ownKeyPrefix}disarm/${node}`);
+        await members.testWrite(node, `${agentKeyPrefix}disarm/${node}`);
     });
   } finally {
     await members.close();

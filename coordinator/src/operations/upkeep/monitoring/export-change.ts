@@ -4,38 +4,38 @@ import { join, resolve } from 'node:path';
 import { keyMatches, PkiError, readCertificate } from '@etcd-agent/pki';
 import { linuxFiles } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
-import { agentLevels } from '../../../cluster/agents/ask-agents.js';
-import { requireAgents } from '../../../cluster/agents/plan/require-agents.js';
-import { requireBootstrappedRecord, wantedNodes } from '../../../cluster/record/finished-record.js';
+import { agentFeatureLevels } from '../../../cluster/agents/ask-agents.js';
+import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import {
   defaultMonitorName,
-  isMonitorUsable,
-  issueMonitor,
+  isMonitorCertificateUsable,
+  issueMonitorCredentials,
   type MonitorCredentials,
   monitorAuthority,
   nodesWithoutServerName,
-  readMonitors,
+  readMonitorCertificates,
 } from '../../../store/ca/monitor.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
-import type { Change, Scope, Steps } from '../../runner/change.js';
+import type { AuditedSteps, Change, ResourceScope } from '../../runner/change.js';
 import {
   type ExistingFile,
-  inspectDirectory,
-  readExisting,
-  writeExported,
-  writeManifest,
+  inspectExportDirectory,
+  readExistingFile,
+  writeExportedFile,
+  writeExportManifest,
 } from './export-directory.js';
-import { generatedFiles } from './generated-files.js';
+import { generateMonitoringFiles } from './generated-files.js';
 import {
-  type ExportOptions,
-  type FileFacts,
-  type FilesPlan,
-  planFiles,
-  previousExport,
-  resolveOptions,
+  type ExportFileFacts,
+  type ExportFilesPlan,
+  type MonitoringExportOptions,
+  planExportFiles,
+  previousExportManifest,
+  resolveExportOptions,
 } from './plan/plan-export.js';
-import { fileNames } from './plan/scrape-config.js';
+import { monitoringFileNames } from './plan/scrape-config.js';
 
 type Observed = Awaited<ReturnType<typeof observe>>;
 
@@ -45,11 +45,11 @@ interface Exported {
   readonly movedAside: readonly string[];
 }
 
-export function exportChange(
+export function monitoringExportChange(
   { stateDir }: CommandContext,
   typed: string,
-  options: ExportOptions,
-): Change<Observed, FilesPlan, Exported> {
+  options: MonitoringExportOptions,
+): Change<Observed, ExportFilesPlan, Exported> {
   const directory = resolve(typed);
   return {
     action: 'monitoring export',
@@ -58,8 +58,8 @@ export function exportChange(
     duringAdoption: 'refused',
     observe: (scope) => observe(scope, stateDir, typed, options),
     plan: ({ levels, files, previous }) => {
-      requireAgents(levels, 7, 'monitoring with Prometheus');
-      return planFiles(files, previous?.digests);
+      requireAgentFeatureLevel(levels, 7, 'monitoring with Prometheus');
+      return planExportFiles(files, previous?.digests);
     },
     outline: (_plan, { monitor, name }) => ({
       steps: [
@@ -72,15 +72,20 @@ export function exportChange(
   };
 }
 
-async function observe(scope: Scope, stateDir: string, typed: string, given: ExportOptions) {
+async function observe(
+  scope: ResourceScope,
+  stateDir: string,
+  typed: string,
+  given: MonitoringExportOptions,
+) {
   const directory = resolve(typed);
   const cluster = await openCluster(stateDir);
   const { state, topology } = cluster;
-  const previous = previousExport(typed, await inspectDirectory(directory), topology.name);
-  const options = resolveOptions(given, previous?.options);
+  const previous = previousExportManifest(typed, await inspectExportDirectory(directory), topology.name);
+  const options = resolveExportOptions(given, previous?.options);
   const name = options.name ?? defaultMonitorName;
-  const nodes = wantedNodes(cluster.nodeAddresses, await requireBootstrappedRecord(cluster));
-  const generated = generatedFiles({
+  const nodes = desiredNodes(cluster.nodeAddresses, await requireBootstrappedRecord(cluster));
+  const generated = generateMonitoringFiles({
     cluster: topology.name,
     nodes,
     authority: await monitorAuthority(state),
@@ -88,9 +93,9 @@ async function observe(scope: Scope, stateDir: string, typed: string, given: Exp
     docsUrl: options.docsUrl,
   });
   const existing = new Map<string, ExistingFile | undefined>();
-  const files: FileFacts[] = [];
+  const files: ExportFileFacts[] = [];
   for (const [file, text] of generated) {
-    const found = await readExisting(directory, file);
+    const found = await readExistingFile(directory, file);
     existing.set(file, found);
     files.push({
       name: file,
@@ -100,29 +105,29 @@ async function observe(scope: Scope, stateDir: string, typed: string, given: Exp
     });
   }
   const monitor = await readMonitorFiles(state, directory, name);
-  const reached = await scope.agents(cluster, nodes);
-  const levels = await agentLevels(reached);
-  const unnamed = nodesWithoutServerName(reached.links);
+  const connections = await scope.agents(cluster, nodes);
+  const levels = await agentFeatureLevels(connections);
+  const unnamed = nodesWithoutServerName(connections.links);
   return { directory, cluster, nodes, previous, options, name, existing, files, monitor, levels, unnamed };
 }
 
 async function write(
-  { files, digests }: FilesPlan,
+  { files, digests }: ExportFilesPlan,
   { directory, cluster: { state, topology }, options, name, existing, monitor }: Observed,
-  operation: Steps,
+  operation: AuditedSteps,
 ): Promise<Exported> {
   // The manifest is first, so that an interrupted run is recognized. The certificate is last, so that none is issued
   // for a directory that cannot be written.
   await operation.step('write the configuration', async () => {
-    await writeManifest(directory, { cluster: topology.name, options, digests });
+    await writeExportManifest(directory, { cluster: topology.name, options, digests });
     for (const { name: file, text, action } of files) {
-      if (action === 'edited') await writeExported(directory, `${file}.new`, text);
-      else if (action !== 'unchanged') await writeExported(directory, file, text, existing.get(file));
+      if (action === 'edited') await writeExportedFile(directory, `${file}.new`, text);
+      else if (action !== 'unchanged') await writeExportedFile(directory, file, text, existing.get(file));
     }
   });
   if (monitor.isUsable) return { certificate: monitor.certificate!.text, movedAside: [] };
   return operation.step('issue the certificate', async () => {
-    const issued = await issueMonitor(state, topology.name, { name, directory }, new Date());
+    const issued = await issueMonitorCredentials(state, topology.name, { name, directory }, new Date());
     const movedAside = await replaceMonitorFiles(directory, monitor, issued, operation.id);
     return { certificate: issued.certificate, movedAside };
   });
@@ -137,9 +142,9 @@ type MonitorFiles = Awaited<ReturnType<typeof readMonitorFiles>>;
 /** Checks and replaces the monitor certificate and its key in an export directory. */
 async function readMonitorFiles(state: StateDir, directory: string, name: string) {
   const now = new Date();
-  const certificate = await readExisting(directory, fileNames.certificate);
-  const key = await readExisting(directory, fileNames.key);
-  const all = await readMonitors(state, now);
+  const certificate = await readExistingFile(directory, monitoringFileNames.certificate);
+  const key = await readExistingFile(directory, monitoringFileNames.key);
+  const all = await readMonitorCertificates(state, now);
   const recorded = all.find((each) => each.certificate === certificate?.text);
   const isPair = recorded !== undefined && key !== undefined && matches(recorded.certificate, key.text);
   return {
@@ -150,12 +155,15 @@ async function readMonitorFiles(state: StateDir, directory: string, name: string
     elsewhere: all.find(
       (each) => each.name === name && each.isAccepted && !each.isReplaced && each !== recorded,
     ),
-    isUsable: isPair && recorded.name === name && (await isMonitorUsable(state, recorded.certificate, now)),
+    isUsable:
+      isPair &&
+      recorded.name === name &&
+      (await isMonitorCertificateUsable(state, recorded.certificate, now)),
     /** The files that this state directory did not issue. */
     foreign: [
-      ...(key !== undefined && (!isPair || key.isLink) ? [fileNames.key] : []),
+      ...(key !== undefined && (!isPair || key.isLink) ? [monitoringFileNames.key] : []),
       ...(certificate !== undefined && (recorded === undefined || certificate.isLink)
-        ? [fileNames.certificate]
+        ? [monitoringFileNames.certificate]
         : []),
     ],
   };
@@ -173,8 +181,8 @@ async function replaceMonitorFiles(
   // Keep the access that was granted to Prometheus, but never write a key that every user can read.
   const access =
     previous.key === undefined ? { mode: 0o600 } : { ...previous.key, mode: previous.key.mode & 0o660 };
-  await writeExported(directory, fileNames.key, key, access);
-  await writeExported(directory, fileNames.certificate, certificate, previous.certificate);
+  await writeExportedFile(directory, monitoringFileNames.key, key, access);
+  await writeExportedFile(directory, monitoringFileNames.certificate, certificate, previous.certificate);
   return previous.foreign.map(aside);
 }
 

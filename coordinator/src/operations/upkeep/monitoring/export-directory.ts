@@ -2,7 +2,7 @@
 import { dirname, join } from 'node:path';
 import { linuxFiles } from '@etcd-agent/platform';
 import * as z from 'zod';
-import type { DirectoryState, Manifest } from './plan/plan-export.js';
+import type { ExportDirectoryState, ExportManifest } from './plan/plan-export.js';
 
 const manifestName = '.etcd-agent-export';
 
@@ -19,7 +19,7 @@ export interface ExistingFile {
   readonly owner: { readonly uid: number; readonly gid: number };
 }
 
-export async function inspectDirectory(directory: string): Promise<DirectoryState> {
+export async function inspectExportDirectory(directory: string): Promise<ExportDirectoryState> {
   const { kind } = await linuxFiles.stat(directory);
   if (kind === 'missing')
     return {
@@ -30,11 +30,11 @@ export async function inspectDirectory(directory: string): Promise<DirectoryStat
   const names = await linuxFiles.list(directory);
   // An interrupted first run can leave the manifest's temporary file.
   if (names.every((name) => name.startsWith(`.${manifestName}.`))) return { kind: 'empty' };
-  const manifest = parseManifest((await readExisting(directory, manifestName))?.text ?? '');
+  const manifest = parseManifest((await readExistingFile(directory, manifestName))?.text ?? '');
   return manifest === undefined ? { kind: 'foreign' } : { kind: 'exported', manifest };
 }
 
-export async function readExisting(directory: string, name: string): Promise<ExistingFile | undefined> {
+export async function readExistingFile(directory: string, name: string): Promise<ExistingFile | undefined> {
   const path = join(directory, name);
   const status = await linuxFiles.stat(path);
   if (status.kind === 'missing') return undefined;
@@ -44,13 +44,13 @@ export async function readExisting(directory: string, name: string): Promise<Exi
 }
 
 /** Creates the directory if necessary. Prometheus runs as another user, so only the key is private. */
-export async function writeManifest(directory: string, manifest: Manifest): Promise<void> {
+export async function writeExportManifest(directory: string, manifest: ExportManifest): Promise<void> {
   if (!(await linuxFiles.exists(directory))) await linuxFiles.makeDirectory(directory, { mode: 0o755 });
-  await writeExported(directory, manifestName, `${JSON.stringify(manifest, null, 2)}\n`);
+  await writeExportedFile(directory, manifestName, `${JSON.stringify(manifest, null, 2)}\n`);
 }
 
 /** Writes a file with the owner and mode of the one that it replaces, so that Prometheus can still read it. */
-export async function writeExported(
+export async function writeExportedFile(
   directory: string,
   name: string,
   text: string,
@@ -61,7 +61,7 @@ export async function writeExported(
   await linuxFiles.writeAtomic(join(directory, name), text, canKeepOwner ? { mode, owner } : { mode });
 }
 
-function parseManifest(text: string): Manifest | undefined {
+function parseManifest(text: string): ExportManifest | undefined {
   try {
     return manifestSchema.parse(JSON.parse(text));
   } catch {

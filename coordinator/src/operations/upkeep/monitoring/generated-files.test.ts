@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { generatedFiles } from './generated-files.js';
-import { dashboard } from './plan/dashboard.js';
+import { generateMonitoringFiles } from './generated-files.js';
+import { grafanaDashboard } from './plan/dashboard.js';
 
 it('writes IPv4 addresses, IPv6 addresses and DNS names as targets', () => {
   const nodes = ['192.0.2.1', '2001:db8::1', 'etcd.example'].map((address) => ({
@@ -9,7 +9,7 @@ it('writes IPv4 addresses, IPv6 addresses and DNS names as targets', () => {
     address,
     agentPort: 2400,
   }));
-  const files = generatedFiles({ cluster: 'null', nodes, authority: '' });
+  const files = generateMonitoringFiles({ cluster: 'null', nodes, authority: '' });
   expect(JSON.parse(files.get('targets.json')!)).toEqual(
     ['192.0.2.1:2400', '[2001:db8::1]:2400', 'etcd.example:2400'].map((target) => ({
       targets: [target],
@@ -20,14 +20,14 @@ it('writes IPv4 addresses, IPv6 addresses and DNS names as targets', () => {
 
 it('keeps special characters in a path as text', () => {
   const hostDirectory = `/etc/it's: "a" #1`;
-  const files = generatedFiles({ cluster: 'prod', nodes: [], authority: '', hostDirectory });
+  const files = generateMonitoringFiles({ cluster: 'prod', nodes: [], authority: '', hostDirectory });
   expect(parse(files.get('scrape.yml')!).scrape_configs[1].tls_config.ca_file).toBe(
     `${hostDirectory}/ca.pem`,
   );
 });
 
 it('every alert description names its section in alerts.md, for readers who cannot open the link', () => {
-  const files = generatedFiles({ cluster: 'prod', nodes: [], authority: '' });
+  const files = generateMonitoringFiles({ cluster: 'prod', nodes: [], authority: '' });
   const { rules } = parse(files.get('rules.yml')!).groups[0];
   expect(rules.length).toBeGreaterThan(0);
   for (const { alert, annotations } of rules)
@@ -35,7 +35,7 @@ it('every alert description names its section in alerts.md, for readers who cann
 });
 
 it('fills the dashboard grid without gaps or overlaps', () => {
-  const cells = dashboard().panels.flatMap(({ gridPos: { x, y, w, h } }) =>
+  const cells = grafanaDashboard().panels.flatMap(({ gridPos: { x, y, w, h } }) =>
     Array.from({ length: w * h }, (_, index) => (y + Math.floor(index / w)) * 24 + x + (index % w)),
   );
   expect(cells.sort((a, b) => a - b)).toEqual(cells.map((_, index) => index));

@@ -1,18 +1,18 @@
 /** Renders the exported files, except for the certificate and its key. */
 import { stringify } from 'yaml';
-import { dashboard } from './plan/dashboard.js';
-import { ruleFile } from './plan/rules.js';
+import { grafanaDashboard } from './plan/dashboard.js';
+import { prometheusRuleFile } from './plan/rules.js';
 import {
-  fileNames,
-  mixinSettings,
+  etcdMixinSettings,
+  monitoringFileNames,
   scrapeConfig,
-  standaloneConfig,
-  targetGroups,
+  scrapeTargetGroups,
+  standalonePrometheusConfig,
 } from './plan/scrape-config.js';
 
-export interface FileInputs {
+export interface MonitoringFileInputs {
   readonly cluster: string;
-  readonly nodes: Parameters<typeof targetGroups>[1];
+  readonly nodes: Parameters<typeof scrapeTargetGroups>[1];
   /** The CA bundle that verifies the agents. */
   readonly authority: string;
   /** The absolute path of the directory on the Prometheus host. */
@@ -21,7 +21,7 @@ export interface FileInputs {
 }
 
 /** Returns the contents by file name. */
-export function generatedFiles(inputs: FileInputs): ReadonlyMap<string, string> {
+export function generateMonitoringFiles(inputs: MonitoringFileInputs): ReadonlyMap<string, string> {
   const { cluster, nodes, authority, hostDirectory, docsUrl } = inputs;
   const usage =
     hostDirectory === undefined
@@ -29,13 +29,13 @@ export function generatedFiles(inputs: FileInputs): ReadonlyMap<string, string> 
       : 'List this file under scrape_config_files, or copy the jobs into your scrape_configs.';
   const mixin = [
     "If Prometheus also loads etcd's own rules (etcd-mixin), generate them with this _config:",
-    ...mixinSettings.map((line) => `  ${line}`),
+    ...etcdMixinSettings.map((line) => `  ${line}`),
   ];
   return new Map([
-    [fileNames.ca, authority],
-    [fileNames.targets, json(targetGroups(cluster, nodes))],
+    [monitoringFileNames.ca, authority],
+    [monitoringFileNames.targets, json(scrapeTargetGroups(cluster, nodes))],
     [
-      fileNames.scrape,
+      monitoringFileNames.scrape,
       yaml(
         `Scrape jobs for etcd cluster ${cluster}.`,
         [usage, ...mixin],
@@ -43,22 +43,22 @@ export function generatedFiles(inputs: FileInputs): ReadonlyMap<string, string> 
       ),
     ],
     [
-      fileNames.rules,
+      monitoringFileNames.rules,
       yaml(
         `Alert rules for etcd cluster ${cluster}.`,
         ['List this file under rule_files.'],
-        ruleFile(cluster, docsUrl),
+        prometheusRuleFile(cluster, docsUrl),
       ),
     ],
     [
-      fileNames.prometheus,
+      monitoringFileNames.prometheus,
       yaml(
         `A complete Prometheus configuration for etcd cluster ${cluster}.`,
         ['To send notifications, add an alerting section that names your Alertmanager.'],
-        standaloneConfig(cluster),
+        standalonePrometheusConfig(cluster),
       ),
     ],
-    [fileNames.dashboard, json(dashboard())],
+    [monitoringFileNames.dashboard, json(grafanaDashboard())],
   ]);
 }
 

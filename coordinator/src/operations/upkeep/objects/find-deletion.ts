@@ -1,27 +1,27 @@
 /** Finds the cluster's Kubernetes prefix, and the deletion of a Namespace or CRD in its history. */
-import { keyText, kubernetes, latin1 } from '@etcd-agent/etcd';
-import type { CascadeSummary } from '@etcd-agent/protocol';
+import { decodeLatin1, formatKey, kubernetes } from '@etcd-agent/etcd';
+import type { CascadeDeleteSummary } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import { shellWord } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-word.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/moments.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { readLog } from '../history/read-log.js';
+import { readKeyHistory } from '../history/read-log.js';
 import { parseEscapedKey } from '../keys/key-text.js';
 import type { RevisionRange } from '../keys/restore-request.js';
 
-export interface Deletion extends CascadeSummary {
+export interface ObjectDeletion extends CascadeDeleteSummary {
   readonly range: RevisionRange;
   readonly at: string | null;
 }
 
-export async function findTarget(
-  reader: kubernetes.LiveReader,
-  named: Omit<kubernetes.Target, 'root'>,
+export async function findTargetObject(
+  reader: kubernetes.LiveKeyReader,
+  named: Omit<kubernetes.CascadeTarget, 'root'>,
   prefix: string,
-): Promise<kubernetes.Target> {
-  const roots = await kubernetes.findRoots(reader, latin1(parseEscapedKey(prefix)));
+): Promise<kubernetes.CascadeTarget> {
+  const roots = await kubernetes.findRegistryRoots(reader, decodeLatin1(parseEscapedKey(prefix)));
   if (roots.length === 1) return { ...named, root: roots[0]! };
   if (roots.length === 0)
     throw new Failure({
@@ -33,29 +33,29 @@ export async function findTarget(
   throw new Failure({
     exit: 'usage',
     what: 'several Kubernetes clusters share this etcd; name the prefix of one',
-    next: roots.map((root) => `${objectsCommand({ ...named, root })} --dry-run`).join('\n'),
+    next: roots.map((root) => `${restoreObjectsCommand({ ...named, root })} --dry-run`).join('\n'),
   });
 }
 
-export function objectsCommand({ root, kind, name }: kubernetes.Target): string {
-  const prefix = kubernetes.defaultRoots.includes(root) ? '' : `${shellWord(escapedKey(root))} `;
-  return `${coordinator()} data restore ${prefix}--${kind} ${shellWord(escapedKey(name))}`;
+export function restoreObjectsCommand({ root, kind, name }: kubernetes.CascadeTarget): string {
+  const prefix = kubernetes.defaultRegistryRoots.includes(root) ? '' : `${shellQuote(escapedKey(root))} `;
+  return `${coordinator()} data restore ${prefix}--${kind} ${shellQuote(escapedKey(name))}`;
 }
 
 export function escapedKey(key: string): string {
-  return keyText(Buffer.from(key, 'latin1'));
+  return formatKey(Buffer.from(key, 'latin1'));
 }
 
 /** @param revision one within the deletion, or null for the latest deletion */
-export async function findDeletion(
+export async function findObjectDeletion(
   context: CommandContext,
   cluster: Cluster,
-  target: kubernetes.Target,
+  target: kubernetes.CascadeTarget,
   revision: number | null,
-): Promise<Deletion> {
+): Promise<ObjectDeletion> {
   const { root, kind, name } = target;
-  const key = kubernetes.targetKey(target);
-  const { changes, historyAfter, warnings } = await readLog(context, cluster, {
+  const key = kubernetes.cascadeTargetKey(target);
+  const { changes, historyAfter, warnings } = await readKeyHistory(context, cluster, {
     prefix: escapedKey(key),
     deletion: { root, revision },
     since: { kind: 'revision', revision: 1, typed: '1' },
@@ -83,9 +83,9 @@ export async function findDeletion(
       cause: `the name ${revision === null ? '' : 'or revision '}is wrong, it was not deleted, ${start ? 'the deletion is older, ' : ''}or the ${kind} object is encrypted or was deleted directly in etcd`,
     }),
     next: [
-      `${coordinator()} data log ${shellWord(escapedKey(kubernetes.directoryOf(key)))}   # lists the recent deletions`,
+      `${coordinator()} data log ${shellQuote(escapedKey(kubernetes.keyDirectoryOf(key)))}   # lists the recent deletions`,
       `${coordinator()} snapshot list`,
-      `to choose the state yourself: ${objectsCommand(target)} --from SNAPSHOT   # or --until TIME`,
+      `to choose the state yourself: ${restoreObjectsCommand(target)} --from SNAPSHOT   # or --until TIME`,
     ].join('\n'),
   });
 }

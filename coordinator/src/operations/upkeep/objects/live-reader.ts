@@ -1,26 +1,26 @@
 /** Reads the current Kubernetes objects through the key client. */
-import { type KeyRange, type kubernetes, latin1, prefixRange, walkKeys } from '@etcd-agent/etcd';
+import { decodeLatin1, type KeyRange, type kubernetes, prefixRange, walkKeys } from '@etcd-agent/etcd';
 import type { FailoverKeyClient } from '../keys/failover-key-client.js';
 import { keysAtRevision } from '../keys/key-difference.js';
 
 const pageKeys = 2_000;
 
-export function liveReader(reach: FailoverKeyClient): kubernetes.LiveReader {
+export function createLiveObjectReader(keyClient: FailoverKeyClient): kubernetes.LiveKeyReader {
   return {
-    read: (key) => reach.call((client) => client.read(Buffer.from(key, 'latin1'))),
-    entries: (prefix) => keysAtRevision(reach, rangeUnder(prefix), '0'),
+    read: (key) => keyClient.call((client) => client.read(Buffer.from(key, 'latin1'))),
+    entries: (prefix) => keysAtRevision(keyClient, keyRangeUnderPrefix(prefix), '0'),
     async *keys(prefix) {
       const pages = walkKeys({
-        range: rangeUnder(prefix),
+        range: keyRangeUnderPrefix(prefix),
         revision: '0',
         limit: () => pageKeys,
-        call: (run) => reach.call(run),
+        call: (run) => keyClient.call(run),
       });
-      for await (const { keys } of pages) yield* keys.map(({ key }) => latin1(key));
+      for await (const { keys } of pages) yield* keys.map(({ key }) => decodeLatin1(key));
     },
   };
 }
 
-export function rangeUnder(prefix: string): KeyRange {
+export function keyRangeUnderPrefix(prefix: string): KeyRange {
   return prefixRange(Buffer.from(prefix, 'latin1'));
 }

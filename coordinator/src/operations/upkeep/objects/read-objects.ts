@@ -1,47 +1,51 @@
 /** Reads a Namespace or CRD and its objects from an earlier revision or a snapshot. */
 import { applicationKeyRanges, kubernetes, type StoredKey } from '@etcd-agent/etcd';
 import { Failure } from '../../../base/failure.js';
-import type { PhaseReport } from '../../../base/progress.js';
+import type { PhaseReporter } from '../../../base/progress.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { isFromCluster } from '../../backup/snapshots/snapshot-file.js';
+import { isSnapshotFromCluster } from '../../backup/snapshots/snapshot-file.js';
 import type { FailoverKeyClient } from '../keys/failover-key-client.js';
 import { keysAtRevision } from '../keys/key-difference.js';
-import { onceASecond } from '../keys/once-a-second.js';
-import { type KeySource, sourceText } from '../keys/restore-request.js';
-import { SnapshotSource } from '../keys/snapshot-source.js';
-import { type Deletion, objectsCommand } from './find-deletion.js';
-import { rangeUnder } from './live-reader.js';
+import { throttleProgress } from '../keys/once-a-second.js';
+import { describeRestoreSource, type KeyRestoreSource } from '../keys/restore-request.js';
+import { SnapshotKeyReader } from '../keys/snapshot-source.js';
+import { type ObjectDeletion, restoreObjectsCommand } from './find-deletion.js';
+import { keyRangeUnderPrefix } from './live-reader.js';
 import type { ValueSpool } from './value-spool.js';
 
-export interface ObjectRequest extends KeySource {
+export interface ObjectRestoreRequest extends KeyRestoreSource {
   readonly cluster: Cluster;
-  readonly reach: FailoverKeyClient;
+  readonly keyClient: FailoverKeyClient;
   readonly spool: ValueSpool;
-  readonly target: kubernetes.Target;
+  readonly target: kubernetes.CascadeTarget;
   /** Undefined if the operator chose the source. */
-  readonly deletion: Deletion | undefined;
+  readonly deletion: ObjectDeletion | undefined;
 }
 
-export interface Selection extends ObjectRequest {
+export interface ObjectSelection extends ObjectRestoreRequest {
   readonly objects: readonly kubernetes.SourceObject[];
   readonly sourceRevision: string;
   readonly isFromOtherCluster: boolean;
 }
 
-export async function readObjects(request: ObjectRequest, { note }: PhaseReport): Promise<Selection> {
-  const { cluster, reach, spool, target, deletion, source, deleted } = request;
+export async function readKubernetesObjects(
+  request: ObjectRestoreRequest,
+  { note }: PhaseReporter,
+): Promise<ObjectSelection> {
+  const { cluster, keyClient, spool, target, deletion, source, deleted } = request;
   if ('revision' in source) await refuseFutureRevision(request, source.revision);
-  const snapshot = 'file' in source ? await SnapshotSource.open(source.path) : undefined;
+  const snapshot = 'file' in source ? await SnapshotKeyReader.open(source.path) : undefined;
   const newest = 'revision' in source ? source.revision : snapshot!.file.backend.revision;
   const sourceRevision = deleted ? String(Number(deleted.revision) - 1) : newest;
   // Each range of a snapshot costs a scan of the whole file.
-  const prefixes = (snapshot ? undefined : deletion?.directories) ?? kubernetes.prefixesOf(target.root);
-  const report = onceASecond((count) => note(`${count} keys`));
+  const prefixes =
+    (snapshot ? undefined : deletion?.directories) ?? kubernetes.registryPrefixesOf(target.root);
+  const report = throttleProgress((count) => note(`${count} keys`));
   async function* keys(): AsyncGenerator<StoredKey> {
     let count = 0;
-    for (const range of applicationKeyRanges(prefixes.map(rangeUnder)))
+    for (const range of applicationKeyRanges(prefixes.map(keyRangeUnderPrefix)))
       for await (const key of snapshot?.keys(range, sourceRevision) ??
-        keysAtRevision(reach, range, sourceRevision)) {
+        keysAtRevision(keyClient, range, sourceRevision)) {
         count += 1;
         report(count);
         yield key;
@@ -53,16 +57,19 @@ export async function readObjects(request: ObjectRequest, { note }: PhaseReport)
     snapshot?.requireUnchanged();
     requireIntactTarget(request, objects);
     const isFromOtherCluster =
-      snapshot !== undefined && !isFromCluster(snapshot.file.backend, cluster.nodeAddresses);
+      snapshot !== undefined && !isSnapshotFromCluster(snapshot.file.backend, cluster.nodeAddresses);
     return { ...request, objects, sourceRevision, isFromOtherCluster };
   } finally {
     snapshot?.close();
   }
 }
 
-async function refuseFutureRevision({ reach, target }: ObjectRequest, requested: string): Promise<void> {
-  const { revision } = await reach.call((client) =>
-    client.count(rangeUnder(kubernetes.targetKey(target)), '0'),
+async function refuseFutureRevision(
+  { keyClient, target }: ObjectRestoreRequest,
+  requested: string,
+): Promise<void> {
+  const { revision } = await keyClient.call((client) =>
+    client.count(keyRangeUnderPrefix(kubernetes.cascadeTargetKey(target)), '0'),
   );
   if (BigInt(requested) <= BigInt(revision)) return;
   throw new Failure({
@@ -72,18 +79,21 @@ async function refuseFutureRevision({ reach, target }: ObjectRequest, requested:
   });
 }
 
-function requireIntactTarget(request: ObjectRequest, objects: readonly kubernetes.SourceObject[]): void {
+function requireIntactTarget(
+  request: ObjectRestoreRequest,
+  objects: readonly kubernetes.SourceObject[],
+): void {
   const { target } = request;
-  const key = kubernetes.targetKey(target);
+  const key = kubernetes.cascadeTargetKey(target);
   const found = objects.find((object) => object.key === key);
   if (found !== undefined && !kubernetes.isTerminating(found)) return;
   throw new Failure({
     exit: 'failed',
-    what: `${target.kind} ${target.name} ${found ? 'is already terminating' : 'does not exist'} in ${sourceText(request)}`,
+    what: `${target.kind} ${target.name} ${found ? 'is already terminating' : 'does not exist'} in ${describeRestoreSource(request)}`,
     next: searchAdvice(target),
   });
 }
 
-function searchAdvice(target: kubernetes.Target): string {
-  return `${objectsCommand(target)} --dry-run   # finds the moment before the deletion`;
+function searchAdvice(target: kubernetes.CascadeTarget): string {
+  return `${restoreObjectsCommand(target)} --dry-run   # finds the moment before the deletion`;
 }

@@ -1,20 +1,20 @@
 /** The `data restore` operation for a Namespace or CRD. Unlike a prefix, it is compared again after the prompt. */
 import { type GuardedPut, kubernetes } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
-import { sameCommand } from '../../../base/advice/coordinator.js';
+import { rerunCommand } from '../../../base/advice/coordinator.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { PhaseReport } from '../../../base/progress.js';
-import type { Change, Outline, Steps } from '../../runner/change.js';
-import { onceASecond } from '../keys/once-a-second.js';
-import { type RequestLimits, requestBytes, requestLimits } from '../keys/plan/restore-plan.js';
+import type { PhaseReporter } from '../../../base/progress.js';
+import type { AuditedSteps, Change, ChangeOutline } from '../../runner/change.js';
+import { throttleProgress } from '../keys/once-a-second.js';
+import { type EtcdRequestLimits, etcdRequestLimits, putRequestBytes } from '../keys/plan/restore-plan.js';
 import { keyAccessFailure } from '../keys/restore-failures.js';
 import { KeyWriter } from '../keys/restore-keys.js';
-import type { KeysRestored } from '../keys/restore-prefix.js';
-import { sourceOptions, sourceText } from '../keys/restore-request.js';
-import { objectsCommand } from './find-deletion.js';
-import { liveReader } from './live-reader.js';
-import type { Selection } from './read-objects.js';
+import type { KeyRestoreResult } from '../keys/restore-prefix.js';
+import { describeRestoreSource, formatRestoreSourceFlags } from '../keys/restore-request.js';
+import { restoreObjectsCommand } from './find-deletion.js';
+import { createLiveObjectReader } from './live-reader.js';
+import type { ObjectSelection } from './read-objects.js';
 
 type Plan = kubernetes.RestorePlan;
 
@@ -22,24 +22,24 @@ type Plan = kubernetes.RestorePlan;
 const watchDelayMs = 2_000;
 const leasePollMs = 500;
 
-export class RestoreObjectsChange implements Change<Plan, Plan, KeysRestored> {
+export class RestoreObjectsChange implements Change<Plan, Plan, KeyRestoreResult> {
   readonly action = 'data restore';
   readonly interruptsMembers = false;
   readonly excludesMaintenance = false;
   readonly duringAdoption = 'onceTaken';
-  private readonly reader: kubernetes.LiveReader;
-  private readonly limits: RequestLimits;
+  private readonly reader: kubernetes.LiveKeyReader;
+  private readonly limits: EtcdRequestLimits;
   private isShown = false;
   private idleLeaseRevision: string | undefined;
 
   /** @param show receives the first plan; undefined in a dry run, which does not check the controller manager */
   constructor(
     private readonly context: CommandContext,
-    private readonly selection: Selection,
+    private readonly selection: ObjectSelection,
     private readonly show: ((plan: Plan) => void) | undefined,
   ) {
-    this.reader = liveReader(selection.reach);
-    this.limits = requestLimits(selection.cluster.topology.etcd);
+    this.reader = createLiveObjectReader(selection.keyClient);
+    this.limits = etcdRequestLimits(selection.cluster.topology.etcd);
   }
 
   async observe(): Promise<Plan> {
@@ -58,11 +58,11 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeysRestored> {
     return plan;
   }
 
-  outline({ objects, risks, hazard }: Plan): Outline {
+  outline({ objects, risks, hazard }: Plan): ChangeOutline {
     const { target, cluster, source, sourceRevision, deleted } = this.selection;
     const { name } = cluster.topology;
     const byKind = kubernetes.indexBy(objects.filter(kubernetes.isRestored), ({ kind }) => [kind]);
-    const what = `${target.kind} ${target.name} in ${name} from ${sourceText(this.selection)}`;
+    const what = `${target.kind} ${target.name} in ${name} from ${describeRestoreSource(this.selection)}`;
     return {
       steps: [...byKind].map(([kind, { length }]) => `restore ${kind} (${length})`),
       confirmation:
@@ -70,11 +70,11 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeysRestored> {
           ? { question: `This restores ${what}, although ${risks.join(', and ')}.`, name }
           : { question: `Restore ${what}?` },
       before: { target, source, sourceRevision, risks, hazard },
-      resume: `${objectsCommand(target)} ${deleted ? `--deleted ${deleted.revision}` : sourceOptions(this.selection)}`,
+      resume: `${restoreObjectsCommand(target)} ${deleted ? `--deleted ${deleted.revision}` : formatRestoreSourceFlags(this.selection)}`,
     };
   }
 
-  execute(plan: Plan, _observed: Plan, operation: Steps): Promise<KeysRestored> {
+  execute(plan: Plan, _observed: Plan, operation: AuditedSteps): Promise<KeyRestoreResult> {
     const { cancellation, progress } = this.context;
     return cancellation.abortable((signal) =>
       operation.step('restore the objects', () =>
@@ -83,7 +83,7 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeysRestored> {
     );
   }
 
-  audit({ skipped: _, ...after }: KeysRestored): {
+  audit({ skipped: _, ...after }: KeyRestoreResult): {
     outcome: 'ok' | 'failed';
     after: Record<string, unknown>;
   } {
@@ -93,7 +93,7 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeysRestored> {
   private async compare(): Promise<Plan> {
     const { target, objects, isFromOtherCluster } = this.selection;
     const live = await kubernetes.readLiveState(this.reader, target.root, objects);
-    const current = live.objects.get(kubernetes.targetKey(target));
+    const current = live.objects.get(kubernetes.cascadeTargetKey(target));
     if (
       kubernetes.isTerminating(current) &&
       !objects.some(({ content }) => content?.uid === current!.content!.uid)
@@ -101,7 +101,7 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeysRestored> {
       throw new Failure({
         exit: 'refused',
         what: `another ${target.kind} named ${target.name} is being deleted`,
-        next: `when it is gone: ${sameCommand()}`,
+        next: `when it is gone: ${rerunCommand()}`,
       });
     const plan = kubernetes.planRestore(target, objects, live, (decisions) =>
       this.fitsTransaction(decisions),
@@ -116,16 +116,16 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeysRestored> {
     return { ...plan, risks };
   }
 
-  private fitsTransaction(decisions: readonly kubernetes.Decision[]): boolean {
+  private fitsTransaction(decisions: readonly kubernetes.RestoreDecision[]): boolean {
     const bytes = decisions.reduce(
-      (sum, { object }) => sum + requestBytes(object.key.length, object.bytes),
+      (sum, { object }) => sum + putRequestBytes(object.key.length, object.bytes),
       0,
     );
     return decisions.length <= this.limits.operations && bytes <= this.limits.bytes;
   }
 
   /** Watches the Lease for its duration, which does not depend on any host's clock. */
-  private async requireIdleLease(hazard: string, { note }: PhaseReport): Promise<void> {
+  private async requireIdleLease(hazard: string, { note }: PhaseReporter): Promise<void> {
     const read = () => kubernetes.readControllerLease(this.reader, this.selection.target.root);
     const first = await read();
     if (first === undefined || first.modRevision === this.idleLeaseRevision) return;
@@ -137,18 +137,22 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeysRestored> {
           exit: 'refused',
           what: 'the Kubernetes controller manager is running',
           cause: hazard,
-          next: `${kubernetes.stopControllersAdvice}\nthen: ${sameCommand()}`,
+          next: `${kubernetes.stopControllersAdvice}\nthen: ${rerunCommand()}`,
         });
     }
     this.idleLeaseRevision = first.modRevision;
   }
 
-  private async write({ groups }: Plan, { note }: PhaseReport, signal: AbortSignal): Promise<KeysRestored> {
-    const beganMs = performance.now();
+  private async write(
+    { groups }: Plan,
+    { note }: PhaseReporter,
+    signal: AbortSignal,
+  ): Promise<KeyRestoreResult> {
+    const startedMs = performance.now();
     const total = groups.reduce((sum, { decisions }) => sum + decisions.length, 0);
-    const report = onceASecond((restored) => note(`${restored} of ${total} objects`));
+    const report = throttleProgress((restored) => note(`${restored} of ${total} objects`));
     const writer = new KeyWriter({
-      reach: this.selection.reach,
+      keyClient: this.selection.keyClient,
       limits: this.limits,
       clock: systemClock,
       beforeBatch: ({ created, overwritten }) => report(created + overwritten),
@@ -169,10 +173,10 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeysRestored> {
       );
     }
     const interrupted = signal.aborted && tally.created + tally.overwritten < total;
-    return { ...tally, interrupted, seconds: (performance.now() - beganMs) / 1_000 };
+    return { ...tally, interrupted, seconds: (performance.now() - startedMs) / 1_000 };
   }
 
-  private *puts(decisions: readonly kubernetes.Decision[]): Generator<GuardedPut> {
+  private *puts(decisions: readonly kubernetes.RestoreDecision[]): Generator<GuardedPut> {
     for (const { object, live } of decisions)
       yield {
         key: Buffer.from(object.key, 'latin1'),

@@ -2,7 +2,7 @@
 
 import { closeSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { createUnnamedFile } from '@etcd-agent/platform';
-import { refusals } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 
 const pendingBytesMax = 256 * 1024;
@@ -28,7 +28,10 @@ export async function withValueSpool<T>(
       written = end;
     } catch (cause) {
       const what = `cannot write to ${directory}: ${(cause as Error).message}`;
-      throw new Failure({ exit: 'failed', what, ...refusals.ownDiskFull({ path: directory }) }, { cause });
+      throw new Failure(
+        { exit: 'failed', what, ...refusalAdvice.localDiskFull({ path: directory }) },
+        { cause },
+      );
     }
   };
   try {

@@ -7,28 +7,28 @@ import { readCertificate, serialsOf, splitCertificates } from '@etcd-agent/pki';
 import type { StateDir } from '../../state/state-dir.js';
 import { readRotation } from '../rotation-record.js';
 import type { SigningAuthority } from '../signing-authority.js';
-import { keyId, rootOf } from '../signing-authority.js';
-import { readIssued } from './issued.js';
-import type { ListName } from './ledger.js';
+import { caKeyId, rootCertificateOf } from '../signing-authority.js';
+import { readIssuedCertificates } from './issued.js';
+import type { RevocationListName } from './ledger.js';
 import { addRevocations, readLedger, updateLedger } from './ledger.js';
 
-export async function recordAbandoned(
+export async function recordAbandonedCrossCertificates(
   state: StateDir,
-  list: ListName,
+  list: RevocationListName,
   { chain, known }: SigningAuthority,
 ): Promise<void> {
-  const cross = splitCertificates(chain).filter((pem) => keyId(pem) === keyId(rootOf(known)));
+  const cross = splitCertificates(chain).filter((pem) => caKeyId(pem) === caKeyId(rootCertificateOf(known)));
   await updateLedger(state, ({ abandoned = { etcd: [], peer: [] } }) => ({
     abandoned: { ...abandoned, [list]: [...abandoned[list], ...cross.flatMap((pem) => serialsOf(pem))] },
   }));
 }
 
-export async function revokeAbandoned(state: StateDir): Promise<void> {
+export async function revokeAbandonedCrossCertificates(state: StateDir): Promise<void> {
   const { abandoned } = await readLedger(state);
   // Do not revoke the cross-certificate while the CA rotation is being aborted. The nodes keep presenting the
   // certificate until the abort completes.
   if (abandoned === undefined || (await readRotation(state))?.stage === 'aborting') return;
-  const presented = (await readIssued(state))
+  const presented = (await readIssuedCertificates(state))
     .filter(
       ({ revokedAt, certificate }) =>
         revokedAt === undefined && readCertificate(certificate).notAfter > new Date(),

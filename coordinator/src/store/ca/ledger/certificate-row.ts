@@ -22,9 +22,9 @@ export interface CertificateRow {
 }
 
 /** The placeholder used as the node name for application certificates, which do not belong to any node. */
-export const clientNode = 'client';
+export const clientRowLabel = 'client';
 
-export function rowOf(node: string, name: string, pem: string): CertificateRow {
+export function certificateRowOf(node: string, name: string, pem: string): CertificateRow {
   const { notBefore, notAfter } = readCertificate(pem);
   return { node, name, notBefore: notBefore.toISOString(), notAfter: notAfter.toISOString() };
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { keptAddresses } from './kept-addresses.js';
+import { retainedCertificateAddresses } from './kept-addresses.js';
 
 const n1 = { name: 'n1', address: '10.0.0.11', peerAddress: '10.0.0.11', ips: ['10.1.0.11'] };
 const n2 = { name: 'n2', address: '10.0.0.2', peerAddress: '10.0.0.2', ips: [] };
@@ -7,6 +7,6 @@ const present = { subject: { CN: 'n1', names: [] }, ips: ['10.0.0.11', '10.0.0.1
 
 test("an IP address stays in a node's certificate if the host still has it and no node uses it in the topology", () => {
   const has = ['127.0.0.1', '10.0.0.1', '10.0.0.2', '10.0.0.11', '10.9.9.9'];
-  expect(keptAddresses(n1, [n1, n2], present, has)).toEqual(['10.0.0.1']);
-  expect(keptAddresses(n2, [n1, n2], present, has)).toEqual([]);
+  expect(retainedCertificateAddresses(n1, [n1, n2], present, has)).toEqual(['10.0.0.1']);
+  expect(retainedCertificateAddresses(n2, [n1, n2], present, has)).toEqual([]);
 });

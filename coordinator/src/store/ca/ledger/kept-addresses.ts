@@ -13,7 +13,7 @@ type Named = Pick<NodeAddress, 'name' | 'address' | 'peerAddress' | 'ips'>;
  * @param present the node's current certificate, issued by this cluster's CA
  * @param has the addresses currently assigned to the host
  */
-export function keptAddresses(
+export function retainedCertificateAddresses(
   node: Named,
   all: readonly Named[],
   present: Pick<Certificate, 'subject' | 'ips'>,

@@ -11,9 +11,9 @@ import { type LedgerRecord, ledgerRecordSchema } from '../../state/records.js';
 import type { StateDir } from '../../state/state-dir.js';
 import { readAdoptedPki } from '../adopted.js';
 import { readAuthority } from '../signing-authority.js';
-import { readIssued, saveIssued } from './issued.js';
+import { readIssuedCertificates, saveIssuedCertificates } from './issued.js';
 
-export type ListName = keyof Revocations;
+export type RevocationListName = keyof Revocations;
 export type LedgerEntry = LedgerRecord['certificates'][number];
 
 const file = ['ca', 'ledger.json'] as const;
@@ -40,7 +40,7 @@ export async function updateLedger(
 export async function recordCertificates(
   state: StateDir,
   holder: { node: string } | 'operator',
-  certificates: readonly { list: ListName; pem: string }[],
+  certificates: readonly { list: RevocationListName; pem: string }[],
 ): Promise<void> {
   const node = holder === 'operator' ? null : holder.node;
   const entries = certificates.map(({ list, pem }): LedgerEntry => {
@@ -65,14 +65,14 @@ export async function addRevocations(
   state: StateDir,
   ...added: readonly Partial<Revocations>[]
 ): Promise<Revocations> {
-  const issued = await readIssued(state);
+  const issued = await readIssuedCertificates(state);
   const serials = issued.map(({ certificate }) => serialsOf(certificate)[0]!);
   const all: Partial<Revocations>[] = [
     { etcd: serials.filter((_, at) => issued[at]!.revokedAt !== undefined) },
     ...added,
   ];
   const { revoked } = await updateLedger(state, (ledger) => {
-    const union = (list: ListName) => [
+    const union = (list: RevocationListName) => [
       ...new Set([ledger.revoked, ...all].flatMap((each) => each[list] ?? [])),
     ];
     return { revoked: { etcd: union('etcd'), peer: union('peer') } };
@@ -81,7 +81,7 @@ export async function addRevocations(
   const marked = issued.map((each, at) =>
     revoked.etcd.includes(serials[at]!) ? { ...each, revokedAt: each.revokedAt ?? now } : each,
   );
-  if (!isDeepStrictEqual(issued, marked)) await saveIssued(state, marked);
+  if (!isDeepStrictEqual(issued, marked)) await saveIssuedCertificates(state, marked);
   return revoked;
 }
 
@@ -89,7 +89,11 @@ export async function addRevocations(
  * Revokes the first certificate in `pem`. If that certificate belongs to an intermediate CA, etcd will reject every
  * client whose chain includes that CA.
  */
-export async function revokeCertificate(state: StateDir, list: ListName, pem: string): Promise<void> {
+export async function revokeCertificate(
+  state: StateDir,
+  list: RevocationListName,
+  pem: string,
+): Promise<void> {
   await addRevocations(state, { [list]: serialsOf(pem).slice(0, 1) });
 }
 
@@ -99,7 +103,10 @@ export async function revokeCertificate(state: StateDir, list: ListName, pem: st
  */
 export async function revokePreviousOperatorKeys(state: StateDir): Promise<LedgerEntry[]> {
   const current = readCertificate((await state.text('admin', 'etcd-client.pem'))!).publicKeySha256;
-  return revokeRecorded(state, ({ node, publicKeySha256 }) => node === null && publicKeySha256 !== current);
+  return revokeLedgerEntries(
+    state,
+    ({ node, publicKeySha256 }) => node === null && publicKeySha256 !== current,
+  );
 }
 
 /**
@@ -107,7 +114,7 @@ export async function revokePreviousOperatorKeys(state: StateDir): Promise<Ledge
  * the client and peer CAs may share a root. Returns the entries that were skipped because a certificate still in use
  * has the same serial number.
  */
-export async function revokeRecorded(
+export async function revokeLedgerEntries(
   state: StateDir,
   matches: (entry: LedgerEntry) => boolean,
 ): Promise<LedgerEntry[]> {
@@ -117,12 +124,14 @@ export async function revokeRecorded(
   );
   if (entries.length === 0) return [];
   const inUse = await clusterSerials(state, matches);
-  const applications = (await readIssued(state)).filter(({ revokedAt }) => revokedAt === undefined);
+  const applications = (await readIssuedCertificates(state)).filter(
+    ({ revokedAt }) => revokedAt === undefined,
+  );
   inUse.etcd.push(...applications.flatMap(({ certificate }) => serialsOf(certificate)));
   // Applications of an adopted cluster often use a copy of a member's certificate.
   for (const { etcd, peer } of (await readAdoptedPki(state))?.nodes ?? [])
     inUse.etcd.push(...(etcd?.serials ?? []), ...(peer?.serials ?? []));
-  const unshared = (list: ListName) =>
+  const unshared = (list: RevocationListName) =>
     entries.map(({ serial }) => serial).filter((serial) => !inUse[list].includes(serial));
   await addRevocations(state, { etcd: unshared('etcd'), peer: unshared('peer') });
   return entries.filter(({ list, serial }) => inUse[list].includes(serial));
@@ -137,7 +146,7 @@ export async function clusterSerials(
   except: (entry: LedgerEntry) => boolean = () => false,
 ): Promise<Revocations> {
   const entries = (await readLedger(state)).certificates.filter((entry) => !except(entry));
-  const of = async (list: ListName) => [
+  const of = async (list: RevocationListName) => [
     ...serialsOf((await readAuthority(state, list, new Date(), true)).chain),
     ...entries.flatMap((entry) => (entry.list === list ? [entry.serial, ...entry.chain] : [])),
   ];
@@ -148,7 +157,7 @@ export async function clusterSerials(
 /** Returns the first revoked serial number in the chain, if any. */
 export async function revokedSerialIn(
   state: StateDir,
-  list: ListName,
+  list: RevocationListName,
   pem: string,
 ): Promise<string | undefined> {
   const { revoked } = await readLedger(state);
@@ -159,9 +168,9 @@ export async function revokedSerialIn(
  * Throws Failure if a newly issued chain contains a revoked serial number. This can happen if an external CA returns an
  * old certificate or reuses a serial number.
  */
-export async function refuseRevoked(
+export async function assertNotRevoked(
   state: StateDir,
-  list: ListName,
+  list: RevocationListName,
   pem: string,
   name: string,
 ): Promise<void> {

@@ -1,27 +1,27 @@
 import { expect, test } from 'vitest';
-import { type NodeFacts, nodesAhead, planRenewal, type RenewalFacts } from './renewal.js';
+import { type NodeCertificateState, nodesWithNewerCa, planRenewal, type RenewalInputs } from './renewal.js';
 
 const dayMs = 24 * 3_600_000;
 const now = new Date('2030-01-01T00:00:00Z');
-const life = (days: number, left: number) => ({
+const lifetime = (days: number, left: number) => ({
   notBefore: new Date(now.getTime() + (left - days) * dayMs),
   notAfter: new Date(now.getTime() + left * dayMs),
 });
 const known = ['present', 'former'] as const;
 const authorities = {
-  etcd: { life: life(730, 665), known, signsForMs: 365 * dayMs },
-  peer: { life: life(730, 665), known, signsForMs: 365 * dayMs },
-  agent: { life: life(7_300, 6_650), known, signsForMs: 3_650 * dayMs },
+  etcd: { life: lifetime(730, 665), known, signsForMs: 365 * dayMs },
+  peer: { life: lifetime(730, 665), known, signsForMs: 365 * dayMs },
+  agent: { life: lifetime(7_300, 6_650), known, signsForMs: 3_650 * dayMs },
 };
-const ca = (sha256: string, days = 730, left = 665) => ({ ...life(days, left), sha256 });
+const ca = (sha256: string, days = 730, left = 665) => ({ ...lifetime(days, left), sha256 });
 const currentCas = { etcd: ca('present'), peer: ca('present'), agent: ca('present', 7_300, 6_650) };
-const node = (name: string, more: Partial<NodeFacts> = {}): NodeFacts => ({
-  ...{ node: name, agent: life(3_650, 3_000), etcd: life(365, 300), peer: life(365, 300) },
+const node = (name: string, more: Partial<NodeCertificateState> = {}): NodeCertificateState => ({
+  ...{ node: name, agent: lifetime(3_650, 3_000), etcd: lifetime(365, 300), peer: lifetime(365, 300) },
   ...{ authorities: currentCas, inUse: [] },
   ...more,
 });
-const facts = (more: Partial<RenewalFacts> = {}): RenewalFacts => ({
-  ...{ authorities, operator: life(365, 300), coordinator: life(3_650, 3_000) },
+const facts = (more: Partial<RenewalInputs> = {}): RenewalInputs => ({
+  ...{ authorities, operator: lifetime(365, 300), coordinator: lifetime(3_650, 3_000) },
   nodes: [node('n1'), node('n2')],
   ...more,
 });
@@ -36,25 +36,25 @@ test('nothing is renewed in the first two thirds of its lifetime, unless a full 
 });
 
 test('only certificates in the last third of their lifetime are renewed', () => {
-  const nodes = [node('n1', { peer: life(365, 100) }), node('n2', { agent: life(3_650, 1_000) })];
+  const nodes = [node('n1', { peer: lifetime(365, 100) }), node('n2', { agent: lifetime(3_650, 1_000) })];
   expect(planRenewal(facts({ nodes }), false, now)).toEqual({ ...nothing, members: ['n1'], agents: ['n2'] });
 });
 
 test('an expiring CA is renewed only once a certificate that it signs is due, and is then sent to every node', () => {
-  const etcd = { life: life(365, 100), known, signsForMs: 365 * dayMs };
+  const etcd = { life: lifetime(365, 100), known, signsForMs: 365 * dayMs };
   const nodes = ['n1', 'n2'].map((name) => node(name, { authorities: { etcd: ca('present', 365, 100) } }));
   const changed = { authorities: { ...authorities, etcd }, nodes };
   expect(planRenewal(facts(changed), false, now)).toEqual(nothing);
-  expect(planRenewal(facts({ ...changed, operator: life(365, 100) }), false, now)).toEqual({
+  expect(planRenewal(facts({ ...changed, operator: lifetime(365, 100) }), false, now)).toEqual({
     ...{ ...nothing, authorities: ['etcd'], operator: true },
     members: ['n1', 'n2'],
   });
 });
 
 test('a CA whose lifetime is shorter than that of its certificates is not renewed on every run', () => {
-  const etcd = { life: life(365, 360), known, signsForMs: 3_650 * dayMs };
-  const seen = facts({ authorities: { ...authorities, etcd }, nodes: [] });
-  expect(planRenewal(seen, true, now).authorities).toEqual([]);
+  const etcd = { life: lifetime(365, 360), known, signsForMs: 3_650 * dayMs };
+  const observed = facts({ authorities: { ...authorities, etcd }, nodes: [] });
+  expect(planRenewal(observed, true, now).authorities).toEqual([]);
 });
 
 test('a node that missed a CA renewal is updated, and a node that reports no CA is skipped', () => {
@@ -63,11 +63,11 @@ test('a node that missed a CA renewal is updated, and a node that reports no CA 
     node('n2', { authorities: {} }),
   ];
   expect(planRenewal(facts({ nodes }), false, now)).toEqual({ ...nothing, members: ['n1'] });
-  expect(nodesAhead(facts({ nodes }))).toEqual([]);
+  expect(nodesWithNewerCa(facts({ nodes }))).toEqual([]);
 });
 
 test('a renewal includes a member whose running etcd was started with a CA that has since expired', () => {
-  const nodes = [node('n1', { inUse: [life(365, 0)] }), node('n2', { inUse: [life(365, 1)] })];
+  const nodes = [node('n1', { inUse: [lifetime(365, 0)] }), node('n2', { inUse: [lifetime(365, 1)] })];
   expect(planRenewal(facts({ nodes }), false, now)).toEqual({ ...nothing, members: ['n1'] });
 });
 
@@ -76,7 +76,7 @@ test('a node is ahead of the state directory only if it has a newer CA that the 
     node('n1', { authorities: { peer: ca('former', 730, 729) } }),
     node('n2', { authorities: { peer: ca('other', 730, 729) } }),
   ];
-  expect(nodesAhead(facts({ nodes }))).toEqual(['n2']);
+  expect(nodesWithNewerCa(facts({ nodes }))).toEqual(['n2']);
   expect(planRenewal(facts({ nodes: nodes.slice(0, 1) }), false, now)).toEqual({
     ...nothing,
     members: ['n1'],
@@ -86,9 +86,9 @@ test('a node is ahead of the state directory only if it has a newer CA that the 
 test('certificates signed by a previous intermediate CA are reissued', () => {
   const etcd = { ...authorities.etcd, follower: 'new' };
   const nodes = [
-    node('n1', { etcd: { ...life(365, 360), follower: 'former' } }),
-    node('n2', { etcd: { ...life(365, 360), follower: 'new' } }),
+    node('n1', { etcd: { ...lifetime(365, 360), follower: 'former' } }),
+    node('n2', { etcd: { ...lifetime(365, 360), follower: 'new' } }),
   ];
-  const seen = facts({ authorities: { ...authorities, etcd }, nodes });
-  expect(planRenewal(seen, false, now)).toEqual({ ...nothing, operator: true, members: ['n1'] });
+  const observed = facts({ authorities: { ...authorities, etcd }, nodes });
+  expect(planRenewal(observed, false, now)).toEqual({ ...nothing, operator: true, members: ['n1'] });
 });

@@ -10,7 +10,7 @@ import { type CertificateLifetime, isDueForRenewal } from '@etcd-agent/pki';
  */
 export type AuthorityName = 'etcd' | 'peer' | 'agent';
 
-export interface AuthorityFacts {
+export interface AuthorityState {
   readonly life: Required<CertificateLifetime>;
   /** SHA-256 fingerprints of the CA certificates in the state directory, starting with the primary trusted CA. */
   readonly known: readonly [string, ...string[]];
@@ -30,7 +30,7 @@ export interface PresentedCertificate extends CertificateLifetime {
   readonly adopted?: 'renewable' | 'fixed' | undefined;
 }
 
-export interface NodeFacts {
+export interface NodeCertificateState {
   readonly node: string;
   /** The node's agent, server and peer certificates. Each is undefined if the node does not have it. */
   readonly agent: CertificateLifetime | undefined;
@@ -50,14 +50,14 @@ export interface NodeFacts {
   readonly inUse: readonly CertificateLifetime[];
 }
 
-export interface RenewalFacts {
-  readonly authorities: Readonly<Record<AuthorityName, AuthorityFacts>>;
+export interface RenewalInputs {
+  readonly authorities: Readonly<Record<AuthorityName, AuthorityState>>;
   readonly operator: PresentedCertificate;
   readonly coordinator: CertificateLifetime;
-  readonly nodes: readonly NodeFacts[];
+  readonly nodes: readonly NodeCertificateState[];
 }
 
-export interface Renewal {
+export interface RenewalPlan {
   readonly authorities: readonly AuthorityName[];
   readonly operator: boolean;
   readonly coordinator: boolean;
@@ -71,31 +71,34 @@ const names = ['etcd', 'peer', 'agent'] as const;
 
 /** Selects the certificates and CAs to renew. If `all` is set, certificates that are not due yet are included too. */
 export function planRenewal(
-  { authorities, operator, coordinator, nodes }: RenewalFacts,
+  { authorities, operator, coordinator, nodes }: RenewalInputs,
   all: boolean,
   now: CertificateLifetime['notAfter'],
-): Renewal {
-  const isWanted = (life: CertificateLifetime | undefined) =>
-    life !== undefined && (all || isDueForRenewal(life, now));
-  const isBehind = (node: NodeFacts, name: AuthorityName) =>
+): RenewalPlan {
+  const shouldRenew = (lifetime: CertificateLifetime | undefined) =>
+    lifetime !== undefined && (all || isDueForRenewal(lifetime, now));
+  const isBehind = (node: NodeCertificateState, name: AuthorityName) =>
     (node.authorities[name]?.sha256 ?? authorities[name].known[0]) !== authorities[name].known[0];
-  const isFollowed = (shown: PresentedCertificate | undefined, { follower }: AuthorityFacts) =>
+  const isFollowed = (shown: PresentedCertificate | undefined, { follower }: AuthorityState) =>
     shown === undefined || shown.adopted !== undefined || shown.follower === follower;
   const own = {
-    operator: isWanted(operator) || !isFollowed(operator, authorities.etcd),
-    coordinator: isWanted(coordinator) || endOf(authorities.agent.life) <= now.getTime(),
+    operator: shouldRenew(operator) || !isFollowed(operator, authorities.etcd),
+    coordinator: shouldRenew(coordinator) || expiryOf(authorities.agent.life) <= now.getTime(),
   };
-  const trustsDropped = ({ previous = [] }: NodeFacts) =>
+  const trustsDropped = ({ previous = [] }: NodeCertificateState) =>
     previous.some((sha256) => !names.some((name) => authorities[name].known.includes(sha256)));
   const agents = nodes.filter(
     (node) =>
-      isWanted(node.agent) || node.lacksServerName === true || trustsDropped(node) || isBehind(node, 'agent'),
+      shouldRenew(node.agent) ||
+      node.lacksServerName === true ||
+      trustsDropped(node) ||
+      isBehind(node, 'agent'),
   );
   const members = nodes.filter(
     (node) =>
-      (isWanted(node.etcd) && node.etcd?.adopted !== 'fixed') ||
-      isWanted(node.peer) ||
-      isWanted(node.client) ||
+      (shouldRenew(node.etcd) && node.etcd?.adopted !== 'fixed') ||
+      shouldRenew(node.peer) ||
+      shouldRenew(node.client) ||
       trustsDropped(node) ||
       isBehind(node, 'etcd') ||
       isBehind(node, 'peer') ||
@@ -103,18 +106,18 @@ export function planRenewal(
       !isFollowed(node.peer, authorities.peer) ||
       // A member that still has an expired CA certificate loaded rejects new connections. Select it too, because
       // reinstalling the CA certificates triggers the restart that it needs.
-      node.inUse.some((life) => endOf(life) <= now.getTime()),
+      node.inUse.some((lifetime) => expiryOf(lifetime) <= now.getTime()),
   );
-  const isShort = ({ life, signsForMs }: AuthorityFacts) =>
-    endOf(life) - now.getTime() < Math.min(signsForMs, (endOf(life) - life.notBefore!.getTime()) / 2);
+  const isShort = ({ life, signsForMs }: AuthorityState) =>
+    expiryOf(life) - now.getTime() < Math.min(signsForMs, (expiryOf(life) - life.notBefore!.getTime()) / 2);
   const signs: Readonly<Record<AuthorityName, boolean>> = {
     etcd: own.operator || members.length > 0,
     peer: members.length > 0,
     agent: own.coordinator || agents.length > 0,
   };
   const renewed = names.filter((name) => signs[name] && isShort(authorities[name]));
-  const named = (some: readonly NodeFacts[], everybody: boolean) =>
-    (everybody ? nodes : some).map(({ node }) => node);
+  const named = (some: readonly NodeCertificateState[], includesAll: boolean) =>
+    (includesAll ? nodes : some).map(({ node }) => node);
   return {
     authorities: renewed,
     ...own,
@@ -127,19 +130,19 @@ export function planRenewal(
  * Returns the nodes that have a newer CA than this state directory does. This happens when the CA was renewed or
  * rotated from another copy of the state directory.
  */
-export function nodesAhead({
+export function nodesWithNewerCa({
   authorities,
   nodes,
-}: Pick<RenewalFacts, 'authorities' | 'nodes'>): readonly string[] {
+}: Pick<RenewalInputs, 'authorities' | 'nodes'>): readonly string[] {
   return nodes
     .filter((node) =>
       names.some((name) => {
-        const life = node.authorities[name];
+        const lifetime = node.authorities[name];
         const { known, life: own } = authorities[name];
-        if (life === undefined || known.includes(life.sha256)) return false;
+        if (lifetime === undefined || known.includes(lifetime.sha256)) return false;
         // A node's CA also counts as newer if the node lists our current CA among its previous CAs. Dates alone can be
         // misleading, because a corporate root CA often predates the CA that it replaces.
-        return isNewer(life, own) || node.previous?.includes(known[0]) === true;
+        return isNewer(lifetime, own) || node.previous?.includes(known[0]) === true;
       }),
     )
     .map(({ node }) => node);
@@ -151,10 +154,10 @@ export function nodesAhead({
  */
 function isNewer(one: CertificateLifetime, other: CertificateLifetime): boolean {
   return one.notBefore === undefined || other.notBefore === undefined
-    ? endOf(one) > endOf(other)
+    ? expiryOf(one) > expiryOf(other)
     : one.notBefore > other.notBefore;
 }
 
-function endOf({ notAfter }: CertificateLifetime): number {
+function expiryOf({ notAfter }: CertificateLifetime): number {
   return notAfter.getTime();
 }

@@ -18,14 +18,14 @@ import type { AuthorityName } from './renewal.js';
 
 export type RotationStage = NonNullable<RotationRecord['stage']>;
 
-export function stageOf({ stage, stolen, exchanged, finishing }: RotationRecord): RotationStage {
+export function rotationStageOf({ stage, stolen, exchanged, finishing }: RotationRecord): RotationStage {
   if (stage !== undefined) return stage;
   if (finishing) return 'finishing';
   if (exchanged) return 'overlapping';
   return stolen ? 'dropping' : 'issuing';
 }
 
-export function atStage(record: RotationRecord, stage: RotationStage): RotationRecord {
+export function withRotationStage(record: RotationRecord, stage: RotationStage): RotationRecord {
   const { startedAt, former, stolen, monitored } = record;
   const isFinishing = stage === 'finishing' && hasOverlap(record);
   const exchanged = stage === 'overlapping' || isFinishing || undefined;
@@ -33,8 +33,8 @@ export function atStage(record: RotationRecord, stage: RotationStage): RotationR
 }
 
 /** Returns `stage` and the stages that follow it automatically. */
-export function stagesFrom(record: RotationRecord, stage: RotationStage): RotationStage[] {
-  const isAgentOnly = authoritiesOf(record).every((name) => name === 'agent');
+export function rotationStagesFrom(record: RotationRecord, stage: RotationStage): RotationStage[] {
+  const isAgentOnly = rotatedAuthorities(record).every((name) => name === 'agent');
   const successors: Partial<Record<RotationStage, RotationStage>> = {
     trusting: 'issuing',
     issuing: hasOverlap(record) ? (isAgentOnly ? 'overlapping' : 'restarting') : 'dropping',
@@ -42,20 +42,20 @@ export function stagesFrom(record: RotationRecord, stage: RotationStage): Rotati
     dropping: 'finishing',
   };
   const next = successors[stage];
-  return [stage, ...(next === undefined ? [] : stagesFrom(record, next))];
+  return [stage, ...(next === undefined ? [] : rotationStagesFrom(record, next))];
 }
 
 function hasOverlap({ former, stolen, monitored }: RotationRecord): boolean {
   return (former.etcd !== undefined || monitored === true) && stolen !== true;
 }
 
-export function authoritiesOf({ former }: RotationRecord): AuthorityName[] {
+export function rotatedAuthorities({ former }: RotationRecord): AuthorityName[] {
   return (['etcd', 'peer', 'agent'] as const).filter((name) => former[name] !== undefined);
 }
 
 /** Returns the `certs rotate-ca` action that the operator must run next to continue this rotation. */
-export function nextAction(record: RotationRecord): 'rotate' | 'finish' | 'abort' {
-  const stage = stageOf(record);
+export function nextRotationAction(record: RotationRecord): 'rotate' | 'finish' | 'abort' {
+  const stage = rotationStageOf(record);
   if (stage === 'aborting') return 'abort';
   return stage === 'overlapping' || (stage === 'finishing' && hasOverlap(record)) ? 'finish' : 'rotate';
 }

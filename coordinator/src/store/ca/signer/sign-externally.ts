@@ -3,26 +3,26 @@
  * treated as untrusted input and validated.
  */
 import { join } from 'node:path';
-import { isDueForRenewal, readCertificate, readRequest } from '@etcd-agent/pki';
+import { isDueForRenewal, readCertificate, readCertificateRequest } from '@etcd-agent/pki';
 import { linuxFiles, systemClock } from '@etcd-agent/platform';
-import { runAgainToResume } from '../../../base/advice/retry.js';
+import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
 import { Failure } from '../../../base/failure.js';
 import type { Signer } from '../../topology/schema/pki-settings.js';
 import {
   type CertificateRejection,
+  certificateHasHost,
   checkSignedCertificate,
   type ExternalCa,
   findLeafForKey,
-  hasHost,
-  type Requested,
+  type RequestedCertificate,
 } from './signer-answer.js';
-import { answerBytesMax, runSigner, signingFailure } from './signer-program.js';
+import { runSigner, signerResponseBytesMax, signingFailure } from './signer-program.js';
 
 const signerMsMax = 60_000;
 /** Allowance for clock skew between nodes, since many CAs do not backdate certificates. */
 const clockMs = 3_000;
 
-export interface ExternalSigningRequest extends Requested {
+export interface ExternalSigningRequest extends RequestedCertificate {
   /** The base name of the CSR and certificate files, such as `etcd0-server`. */
   readonly name: string;
   /** A CSR containing the requested subject and hosts. */
@@ -38,7 +38,7 @@ export interface ExternalSigningRequest extends Requested {
  * Thrown when CSRs are waiting to be signed manually. Each entry in `files` gives the path of a CSR. If a certificate
  * was provided but rejected, the entry includes the reason.
  */
-export class UnsignedRequests extends Failure {
+export class UnsignedRequestsFailure extends Failure {
   constructor(readonly files: readonly string[]) {
     super({
       exit: 'refused',
@@ -47,7 +47,7 @@ export class UnsignedRequests extends Failure {
           ? 'a certificate request is waiting to be signed'
           : `${files.length} certificate requests are waiting to be signed`,
       where: files,
-      next: `have each NAME.csr signed, save the certificate as NAME.pem in the same directory, then ${runAgainToResume}`,
+      next: `have each NAME.csr signed, save the certificate as NAME.pem in the same directory, then ${rerunToResumeAdvice}`,
     });
   }
 }
@@ -59,85 +59,85 @@ export class UnsignedRequests extends Failure {
 export async function signExternally(
   signer: Signer,
   authority: ExternalCa,
-  asked: ExternalSigningRequest,
+  requested: ExternalSigningRequest,
   msMax = signerMsMax,
 ): Promise<string> {
   const leaf =
     'program' in signer
-      ? await fromProgram(signer.program, authority, asked, msMax)
-      : await fromDirectory(signer.requests, authority, asked);
+      ? await fromProgram(signer.program, authority, requested, msMax)
+      : await fromDirectory(signer.requests, authority, requested);
   return leaf + authority.chain;
 }
 
 async function fromProgram(
   program: readonly string[],
   authority: ExternalCa,
-  asked: ExternalSigningRequest,
+  requested: ExternalSigningRequest,
   msMax: number,
 ): Promise<string> {
   const rejected = ({ kind, why }: CertificateRejection) =>
     signingFailure(
-      asked.name,
+      requested.name,
       `${program[0]} returned an unusable certificate: ${why}`,
       kind === 'unknownCa'
         ? {
-            next: `fix the external signer, or put the issuing CA first in the CA chain file and apply the topology (if the cluster is not bootstrapped yet, initialize a new state directory instead); then ${runAgainToResume}`,
+            next: `fix the external signer, or put the issuing CA first in the CA chain file and apply the topology (if the cluster is not bootstrapped yet, initialize a new state directory instead); then ${rerunToResumeAdvice}`,
           }
         : undefined,
     );
   const leaf = findLeafForKey(
-    await runSigner(program, asked, msMax),
-    (await readRequest(asked.request)).publicKeySha256,
+    await runSigner(program, requested, msMax),
+    (await readCertificateRequest(requested.request)).publicKeySha256,
   );
   if (typeof leaf !== 'string') throw rejected(leaf);
   await untilValid(leaf);
-  const objection = checkSignedCertificate(leaf, authority, { ...asked, now: systemClock.now() });
-  if (objection !== undefined) throw rejected(objection);
+  const rejection = checkSignedCertificate(leaf, authority, { ...requested, now: systemClock.now() });
+  if (rejection !== undefined) throw rejected(rejection);
   return leaf;
 }
 
 async function fromDirectory(
   directory: string,
   authority: ExternalCa,
-  asked: ExternalSigningRequest,
+  requested: ExternalSigningRequest,
 ): Promise<string> {
-  const file = (extension: string) => join(directory, `${asked.name}.${extension}`);
+  const file = (extension: string) => join(directory, `${requested.name}.${extension}`);
   let reason = '';
   if (await linuxFiles.exists(file('pem'))) {
-    const answer = await storedAnswer(file('pem'), authority, asked);
-    if (typeof answer === 'string') return answer;
+    const response = await storedResponse(file('pem'), authority, requested);
+    if (typeof response === 'string') return response;
     const previous = await linuxFiles.readText(file('csr')).catch(() => '');
-    if (answer.kind === 'invalid' && (await areSame(previous, asked.request)))
-      throw signingFailure(asked.name, `${file('pem')} is not a usable certificate: ${answer.why}`);
-    reason = ` (replace ${asked.name}.pem: ${answer.why})`;
+    if (response.kind === 'invalid' && (await areSame(previous, requested.request)))
+      throw signingFailure(requested.name, `${file('pem')} is not a usable certificate: ${response.why}`);
+    reason = ` (replace ${requested.name}.pem: ${response.why})`;
   }
   if (!(await linuxFiles.exists(directory))) await linuxFiles.makeDirectory(directory, { mode: 0o755 });
-  await linuxFiles.writeAtomic(file('csr'), asked.request, { mode: 0o644 });
-  throw new UnsignedRequests([file('csr') + reason]);
+  await linuxFiles.writeAtomic(file('csr'), requested.request, { mode: 0o644 });
+  throw new UnsignedRequestsFailure([file('csr') + reason]);
 }
 
 /**
  * Returns the manually signed certificate in `file`, or the reason it was rejected. The file is not deleted after use,
  * so any rejection other than `invalid` may simply mean that the certificate was issued for an earlier CSR.
  */
-async function storedAnswer(
+async function storedResponse(
   file: string,
   authority: ExternalCa,
-  asked: ExternalSigningRequest,
+  requested: ExternalSigningRequest,
 ): Promise<string | CertificateRejection | { kind: 'outdated'; why: string }> {
   const leaf = findLeafForKey(
-    await linuxFiles.readHead(file, answerBytesMax),
-    (await readRequest(asked.request)).publicKeySha256,
+    await linuxFiles.readHead(file, signerResponseBytesMax),
+    (await readCertificateRequest(requested.request)).publicKeySha256,
   );
   if (typeof leaf !== 'string') return leaf;
   const found = readCertificate(leaf);
-  if (isDueForRenewal(found, asked.now)) return { kind: 'outdated', why: 'it is due for renewal' };
+  if (isDueForRenewal(found, requested.now)) return { kind: 'outdated', why: 'it is due for renewal' };
   // Some CAs always add the common name as a SAN, so allow that name even if the topology excludes it.
-  const unwanted = (asked.omittedHosts ?? []).filter(
-    (host) => host !== asked.subject.CN && hasHost(found, host),
+  const omitted = (requested.omittedHosts ?? []).filter(
+    (host) => host !== requested.subject.CN && certificateHasHost(found, host),
   );
-  if (unwanted.length > 0) return { kind: 'outdated', why: `it still includes ${unwanted.join(', ')}` };
-  return checkSignedCertificate(leaf, authority, asked) ?? leaf;
+  if (omitted.length > 0) return { kind: 'outdated', why: `it still includes ${omitted.join(', ')}` };
+  return checkSignedCertificate(leaf, authority, requested) ?? leaf;
 }
 
 /**
@@ -145,7 +145,9 @@ async function storedAnswer(
  * changed.
  */
 async function areSame(one: string, other: string): Promise<boolean> {
-  const requests = await Promise.all([one, other].map((text) => readRequest(text).catch(() => undefined)));
+  const requests = await Promise.all(
+    [one, other].map((text) => readCertificateRequest(text).catch(() => undefined)),
+  );
   return requests[0]?.contentSha256 === requests[1]?.contentSha256;
 }
 

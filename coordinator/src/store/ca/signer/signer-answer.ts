@@ -2,26 +2,26 @@
 import {
   type Certificate,
   certificateName,
+  chainToRoot,
   decodeCertificateFile,
-  type IssueInput,
+  type IssueCertificateInput,
   isIssuedBy,
   PkiError,
-  pathToRoot,
+  parseSanHost,
   readCertificate,
-  readHost,
   signatureProblem,
   verifyChain,
 } from '@etcd-agent/pki';
 import type { SigningAuthority } from '../signing-authority.js';
 
-const livesMsMin = 3 * 24 * 3_600_000;
+const lifetimeMsMin = 3 * 24 * 3_600_000;
 
 /**
  * The certificates of an external CA. `known` lists the signing CA, its issuers up to the root, and then any previous
  * CAs.
  */
 export type ExternalCa = Pick<SigningAuthority, 'known' | 'chain'>;
-export type Requested = Pick<IssueInput, 'subject' | 'hosts' | 'usages' | 'now'>;
+export type RequestedCertificate = Pick<IssueCertificateInput, 'subject' | 'hosts' | 'usages' | 'now'>;
 
 export interface CertificateRejection {
   readonly kind: 'otherKey' | 'otherCa' | 'unknownCa' | 'invalid';
@@ -29,9 +29,9 @@ export interface CertificateRejection {
 }
 
 /** Searches the signer's response for the certificate that matches the given public key. */
-export function findLeafForKey(answer: Uint8Array, publicKeySha256: string): string | CertificateRejection {
+export function findLeafForKey(response: Uint8Array, publicKeySha256: string): string | CertificateRejection {
   try {
-    const leaf = decodeCertificateFile(answer, "the signer's response").find(
+    const leaf = decodeCertificateFile(response, "the signer's response").find(
       (pem) => readCertificate(pem).publicKeySha256 === publicKeySha256,
     );
     return leaf ?? { kind: 'otherKey', why: 'it was issued for a different key' };
@@ -48,19 +48,19 @@ export function findLeafForKey(answer: Uint8Array, publicKeySha256: string): str
 export function checkSignedCertificate(
   leaf: string,
   { known, chain }: ExternalCa,
-  asked: Requested,
+  requested: RequestedCertificate,
 ): CertificateRejection | undefined {
-  const path = pathToRoot(known);
-  if (!isIssuedBy(leaf, path[0]!)) return issuerObjection(leaf, known);
+  const path = chainToRoot(known);
+  if (!isIssuedBy(leaf, path[0]!)) return issuerRejection(leaf, known);
   const chainFaults = (['server auth', 'client auth'] as const)
-    .filter((usage) => asked.usages.includes(usage))
-    .map((usage) => verifyChain({ leaf: leaf + chain, authority: path.at(-1)!, now: asked.now, usage }))
+    .filter((usage) => requested.usages.includes(usage))
+    .map((usage) => verifyChain({ leaf: leaf + chain, authority: path.at(-1)!, now: requested.now, usage }))
     .flatMap((verdict) => (verdict.ok ? [] : [verdict.message]));
-  const why = contentProblem(readCertificate(leaf), asked) ?? signatureProblem(leaf) ?? chainFaults[0];
+  const why = contentProblem(readCertificate(leaf), requested) ?? signatureProblem(leaf) ?? chainFaults[0];
   return why === undefined ? undefined : { kind: 'invalid', why };
 }
 
-function issuerObjection(leaf: string, known: string): CertificateRejection {
+function issuerRejection(leaf: string, known: string): CertificateRejection {
   const issuer = certificateName(leaf, 'issuer');
   const current = certificateName(known);
   const why = `it was issued by ${issuer === current ? 'another CA named ' : ''}${issuer}, not by the current signing CA ${current}`;
@@ -72,17 +72,20 @@ function issuerObjection(leaf: string, known: string): CertificateRejection {
       };
 }
 
-function contentProblem(found: Certificate, { subject, hosts, now }: Requested): string | undefined {
+function contentProblem(
+  found: Certificate,
+  { subject, hosts, now }: RequestedCertificate,
+): string | undefined {
   if (found.subject.CN !== subject.CN)
     return `its common name is ${JSON.stringify(found.subject.CN)}, not ${JSON.stringify(subject.CN)}`;
-  const missing = hosts.filter((host) => !hasHost(found, host));
+  const missing = hosts.filter((host) => !certificateHasHost(found, host));
   if (missing.length > 0) return `it is not valid for ${missing.join(', ')}`;
-  if (found.notAfter.getTime() - now.getTime() < livesMsMin)
+  if (found.notAfter.getTime() - now.getTime() < lifetimeMsMin)
     return `the certificate expires at ${found.notAfter.toISOString()}, too soon to allow three daily renewal attempts`;
   return undefined;
 }
 
-export function hasHost({ dns, ips }: Certificate, host: string): boolean {
-  const read = readHost(host);
+export function certificateHasHost({ dns, ips }: Certificate, host: string): boolean {
+  const read = parseSanHost(host);
   return [...dns, ...ips].includes(read.kind === 'bad' ? host : read.name);
 }

@@ -1,9 +1,9 @@
 /** Runs a user-provided signer program with a timeout and an output limit. */
 import { spawn } from 'node:child_process';
-import { runAgainToResume } from '../../../base/advice/retry.js';
+import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
 import { Failure } from '../../../base/failure.js';
 
-export const answerBytesMax = 64 * 1024;
+export const signerResponseBytesMax = 64 * 1024;
 /** How long to wait for output after the program has exited. */
 const leftMs = 1_000;
 
@@ -35,14 +35,15 @@ export function runSigner(
       reject(signingFailure(name, `${program} ${why}`));
     };
     const timer = setTimeout(() => fail(`timed out after ${msMax / 1_000} s`), msMax);
-    let answer = Buffer.alloc(0);
-    let said = '';
+    let response = Buffer.alloc(0);
+    let stderr = '';
     child.stdout.on('data', (bytes: Buffer) => {
-      answer = Buffer.concat([answer, bytes]);
-      if (answer.length > answerBytesMax) fail(`returned more than ${answerBytesMax} bytes`);
+      response = Buffer.concat([response, bytes]);
+      if (response.length > signerResponseBytesMax)
+        fail(`returned more than ${signerResponseBytesMax} bytes`);
     });
     child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      said = (said + text).slice(-2_000);
+      stderr = (stderr + text).slice(-2_000);
     });
     // Ignore write errors, because the program may exit without reading all of its input.
     child.stdin.on('error', () => {});
@@ -51,10 +52,10 @@ export function runSigner(
       if (isOver) return;
       if (code !== 0)
         return fail(
-          `${code === null ? 'was killed by a signal' : `exited with code ${code}`}: ${said.trim().split('\n').at(-1) ?? ''}`,
+          `${code === null ? 'was killed by a signal' : `exited with code ${code}`}: ${stderr.trim().split('\n').at(-1) ?? ''}`,
         );
       end();
-      resolve(answer);
+      resolve(response);
     };
     child.on('close', settle);
     // `close` never fires if a background child process holds the output pipes open. As a fallback, settle the promise
@@ -75,7 +76,7 @@ function killGroup(pid: number): void {
 export function signingFailure(
   name: string,
   why: string,
-  advice = { next: `fix the external signer, then ${runAgainToResume}` },
+  advice = { next: `fix the external signer, then ${rerunToResumeAdvice}` },
 ): Failure {
   return new Failure({
     exit: 'failed',

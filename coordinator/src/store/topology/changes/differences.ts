@@ -1,9 +1,9 @@
 /** Pure functions that compare two topologies setting by setting. */
-import { dotted, type Path } from '@etcd-agent/strict-yaml';
+import { formatYamlPath, type YamlPath } from '@etcd-agent/strict-yaml';
 import { parseDuration } from '../../../base/durations.js';
 import type { Topology } from '../read.js';
 
-export interface Difference {
+export interface TopologyDifference {
   /** The setting's path, such as `nodes[2].address`. */
   readonly path: string;
   readonly before: unknown;
@@ -14,7 +14,7 @@ export interface Difference {
  * Returns every changed setting. Defaults have been applied to both topologies, so removing a setting that had its
  * default value does not count as a change.
  */
-export function differences(before: Topology, after: Topology): Difference[] {
+export function diffTopologies(before: Topology, after: Topology): TopologyDifference[] {
   // Skip pkiSettings.defaultHosts, which is a copy of pki.defaultHosts and would be reported twice.
   return compare(before, after, [])
     .filter(({ path }) => !path.startsWith('pkiSettings.defaultHosts'))
@@ -30,15 +30,15 @@ export function differences(before: Topology, after: Topology): Difference[] {
 const durationPaths =
   /^(healing\.\w+|webhook\.delay|snapshots\.(every|maxAge)|pki\.((ca\.|leaf\.)?expiry|caExpiry))$/;
 
-function isSameDuration({ path, before, after }: Difference): boolean {
+function isSameDuration({ path, before, after }: TopologyDifference): boolean {
   const ms = durationPaths.test(path) ? parseDuration(String(before)) : undefined;
   return ms !== undefined && ms === parseDuration(String(after));
 }
 
-function compare(before: unknown, after: unknown, path: Path): Difference[] {
+function compare(before: unknown, after: unknown, path: YamlPath): TopologyDifference[] {
   if (Object.is(before, after)) return [];
   if (!isContainer(before) || !isContainer(after) || Array.isArray(before) !== Array.isArray(after))
-    return [{ path: dotted(path), before: before ?? null, after: after ?? null }];
+    return [{ path: formatYamlPath(path), before: before ?? null, after: after ?? null }];
   const keys = [...new Set([...Object.keys(before), ...Object.keys(after)])];
   return keys.flatMap((key) =>
     compare(before[key], after[key], [...path, Array.isArray(before) ? Number(key) : key]),
@@ -49,7 +49,7 @@ function isContainer(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null;
 }
 
-export function changeLine({ path, before, after }: Difference): string {
+export function formatDifference({ path, before, after }: TopologyDifference): string {
   return `${path}: ${shown(before)} -> ${shown(after)}`;
 }
 
@@ -63,7 +63,7 @@ function shown(value: unknown): string {
  * Lists the differences between two topologies. An added or removed node is reported at the path `nodes.NAME`, with
  * `before` or `after` set to null.
  */
-export function changesByName(before: Topology, after: Topology): Difference[] {
+export function diffTopologiesByNodeName(before: Topology, after: Topology): TopologyDifference[] {
   const named = (topology: Topology, name: string) => topology.nodes.find((node) => node.name === name);
   const common = before.nodes.filter(({ name }) => named(after, name) !== undefined);
   const sameNodes = (topology: Topology): Topology => ({
@@ -77,15 +77,15 @@ export function changesByName(before: Topology, after: Topology): Difference[] {
     ...before.nodes
       .filter(({ name }) => named(after, name) === undefined)
       .map((node) => ({ path: `nodes.${node.name}`, before: node, after: null })),
-    ...differences(sameNodes(before), sameNodes(after)),
+    ...diffTopologies(sameNodes(before), sameNodes(after)),
   ];
 }
 
-export function addedNodes(changes: readonly Difference[]): string[] {
+export function addedNodes(changes: readonly TopologyDifference[]): string[] {
   return changes.flatMap(({ path, before }) => (isNode(path) && before === null ? [nameIn(path)] : []));
 }
 
-export function droppedNodes(changes: readonly Difference[]): string[] {
+export function droppedNodes(changes: readonly TopologyDifference[]): string[] {
   return changes.flatMap(({ path, after }) => (isNode(path) && after === null ? [nameIn(path)] : []));
 }
 

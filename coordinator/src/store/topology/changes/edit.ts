@@ -1,18 +1,18 @@
 /** Edits topology YAML, preserving comments and all other content. This module has no side effects. */
 
 import { parseDuration } from '../../../base/durations.js';
-import type { Topology, TopologyReading } from '../read.js';
+import type { ParsedTopology, Topology } from '../read.js';
 import { topologyDocument } from '../schema/spellings.js';
 
 /** Copies the named nodes from the given topology into the YAML document in `text`. */
-export function withNodesOf({ nodes }: Topology, names: readonly string[], text: string): string {
+export function addNodesToYaml({ nodes }: Topology, names: readonly string[], text: string): string {
   const document = topologyDocument(text);
   for (const node of nodes)
     if (names.includes(node.name)) document.addIn(['nodes'], document.createNode(node));
   return document.toString({ lineWidth: 0 });
 }
 
-export function withoutNodesOf({ nodes }: Topology, names: readonly string[], text: string): string {
+export function removeNodesFromYaml({ nodes }: Topology, names: readonly string[], text: string): string {
   const document = topologyDocument(text);
   for (const [at, { name }] of [...nodes.entries()].reverse())
     if (names.includes(name)) document.deleteIn(['nodes', at]);
@@ -38,15 +38,18 @@ export function withQuota(
  * The retention reaches etcd.conf as text, so changing `60m` to `1h` would restart every member. Normalizing the value
  * in the parser instead would change the member specs of existing clusters.
  */
-export function keepRetention({ etcd: stored }: Topology, reading: TopologyReading): TopologyReading {
+export function preserveRetentionNotation(
+  { etcd: stored }: Topology,
+  reading: ParsedTopology,
+): ParsedTopology {
   const { topology, sources } = reading;
   const { autoCompactionRetention } = stored;
   const ms = retentionMs(stored);
-  const isRespelled =
+  const differsOnlyInNotation =
     autoCompactionRetention !== topology.etcd.autoCompactionRetention &&
     ms !== undefined &&
     ms === retentionMs(topology.etcd);
-  if (!isRespelled) return reading;
+  if (!differsOnlyInNotation) return reading;
   const document = topologyDocument(sources.get('cluster.yaml')!);
   document.setIn(['etcd', 'autoCompactionRetention'], autoCompactionRetention);
   return {

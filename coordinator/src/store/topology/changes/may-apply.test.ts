@@ -1,6 +1,6 @@
 /** Tests which topology changes are allowed before and after bootstrap. */
 import { expect, it } from 'vitest';
-import { changesMembers, isAddressChange, needsRestart, notApplicable } from './may-apply.js';
+import { changesMembers, isAddressChange, needsRestart, unsupportedChanges } from './may-apply.js';
 
 const change = (path: string) => ({ path, before: 'a', after: 'b' });
 const paths = (changes: readonly { path: string }[]) => changes.map(({ path }) => path);
@@ -21,12 +21,12 @@ const policies = ['healing.mode', 'snapshots', 'snapshots.every', 'etcd.install'
 
 it('before bootstrap, everything can change except the cluster name and PKI settings', () => {
   const all = [...members, ...addresses, ...authorities, ...lifetimes, ...policies].map(change);
-  expect(paths(notApplicable(all, 'made'))).toEqual([...authorities, ...lifetimes]);
+  expect(paths(unsupportedChanges(all, 'made'))).toEqual([...authorities, ...lifetimes]);
 });
 
 it('in a running cluster, changes are classified as needing a restart, changing an address, or not affecting the members', () => {
   const all = [...members, ...addresses, ...settings, ...authorities, ...lifetimes, ...policies].map(change);
-  expect(paths(notApplicable(all, 'running'))).toEqual([...members, ...authorities]);
+  expect(paths(unsupportedChanges(all, 'running'))).toEqual([...members, ...authorities]);
   expect(paths(all.filter(needsRestart))).toEqual(settings);
   expect(paths(all.filter(isAddressChange))).toEqual(addresses);
   expect(changesMembers(policies.map(change))).toBe(false);

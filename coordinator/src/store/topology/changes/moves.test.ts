@@ -3,10 +3,10 @@ import { expect, it } from 'vitest';
 import { nodeAddressesOf } from '../node-addresses.js';
 import { parseTopology } from '../read.js';
 import {
+  addressMovesOf,
   changesCertificates,
   moveAddressConflicts,
-  movesEtcd,
-  movesOf,
+  moveAffectsEtcd,
   withNodeAddress,
   withOldAndNewAddresses,
 } from './moves.js';
@@ -18,11 +18,11 @@ nodes:
 `;
 const read = (text: string) => parseTopology(text, 'cluster.yaml', () => '').topology;
 const addresses = (text: string) => nodeAddressesOf(read(text));
-const moved = (text: string) => movesOf(addresses(before), addresses(text));
+const moved = (text: string) => addressMovesOf(addresses(before), addresses(text));
 
 it("a new address changes etcd's URLs and certificates, a new DNS name only the certificates, and a new agent port neither", () => {
   const changes = (text: string) =>
-    moved(text).map((move) => [move.after.name, movesEtcd(move), changesCertificates(move)]);
+    moved(text).map((move) => [move.after.name, moveAffectsEtcd(move), changesCertificates(move)]);
   expect(changes(before.replace('10.0.0.1', '10.0.0.9'))).toEqual([['a', true, true]]);
   expect(changes(before.replace('b.example', 'db.example'))).toEqual([['b', false, true]]);
   expect(changes(`${before}agent: { port: 2500 }\n`)).toEqual([

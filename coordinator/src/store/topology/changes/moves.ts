@@ -5,12 +5,12 @@ import type { Topology } from '../read.js';
 import { topologyDocument } from '../schema/spellings.js';
 
 /** A node's addresses before and after the change. */
-export interface Move {
+export interface AddressMove {
   readonly before: NodeAddress;
   readonly after: NodeAddress;
 }
 
-export function movesOf(before: readonly NodeAddress[], after: readonly NodeAddress[]): Move[] {
+export function addressMovesOf(before: readonly NodeAddress[], after: readonly NodeAddress[]): AddressMove[] {
   return before.flatMap((from) => {
     const to = after.find(({ name }) => name === from.name);
     return to === undefined || isDeepStrictEqual(from, to) ? [] : [{ before: from, after: to }];
@@ -21,7 +21,7 @@ export function movesOf(before: readonly NodeAddress[], after: readonly NodeAddr
  * Returns true if etcd must restart, because its URLs or WAL directory change or because an earlier address
  * change is unfinished. Changing only DNS names requires a new certificate but no restart.
  */
-export function movesEtcd({ before, after }: Move): boolean {
+export function moveAffectsEtcd({ before, after }: AddressMove): boolean {
   if (before.formerClientURL !== undefined || before.walDir !== after.walDir) return true;
   const listens = (node: NodeAddress) => [
     node.clientURL,
@@ -33,20 +33,24 @@ export function movesEtcd({ before, after }: Move): boolean {
   return !isDeepStrictEqual(listens(before), listens(after));
 }
 
-export function changesCertificates({ before, after }: Move): boolean {
+export function changesCertificates({ before, after }: AddressMove): boolean {
   const names = ({ address, peerAddress, dns, ips }: NodeAddress) => [address, peerAddress, ...dns, ...ips];
   return !isDeepStrictEqual(names(before), names(after));
 }
 
 /** Returns a message for each node that would move to an address and port that another node still uses. */
-export function moveAddressConflicts(before: readonly NodeAddress[], moves: readonly Move[]): string[] {
-  const places = ({ address, agentPort, clientURL, peerURL }: NodeAddress) => [
+export function moveAddressConflicts(
+  before: readonly NodeAddress[],
+  moves: readonly AddressMove[],
+): string[] {
+  const addressesOf = ({ address, agentPort, clientURL, peerURL }: NodeAddress) => [
     `${address} ${agentPort}`,
     ...[clientURL, peerURL].map((url) => url.replace(/^https?:/, '')),
   ];
   return moves.flatMap(({ after }) => {
     const owner = before.find(
-      (node) => node.name !== after.name && places(node).some((place) => places(after).includes(place)),
+      (node) =>
+        node.name !== after.name && addressesOf(node).some((address) => addressesOf(after).includes(address)),
     );
     return owner === undefined
       ? []
@@ -58,7 +62,7 @@ export function moveAddressConflicts(before: readonly NodeAddress[], moves: read
  * Merges a node's old and new addresses and DNS names, because its certificate must cover all of them during the
  * change.
  */
-export function withOldAndNewAddresses({ before, after }: Move): NodeAddress {
+export function withOldAndNewAddresses({ before, after }: AddressMove): NodeAddress {
   const ips = [...after.ips, before.address, before.peerAddress, ...before.ips].filter(
     (each) => each !== after.address,
   );
@@ -69,7 +73,7 @@ export function withOldAndNewAddresses({ before, after }: Move): NodeAddress {
  * The topology keys that define a node's addresses and ports. Some of them take their defaults from the `agent` and
  * `etcd` sections.
  */
-const placeKeys = [
+const addressKeys = [
   'address',
   'peerAddress',
   'dns',
@@ -91,7 +95,7 @@ export function withNodeAddress(text: string, before: Topology, after: Topology,
   // If the new topology removes the cluster-wide `etcd.listenClient`, set this node's `listenClient` to its own
   // address. Otherwise, the node would inherit the old value, which is still in the YAML being edited.
   const listens = etcd.listenClient ?? (before.etcd.listenClient && [node.address]);
-  const place = {
+  const address = {
     listenClient: listens,
     agentPort: agent.port,
     clientPort: etcd.clientPort,
@@ -101,14 +105,14 @@ export function withNodeAddress(text: string, before: Topology, after: Topology,
     ...node,
   };
   // A node cannot unset the cluster-wide `etcd.walDir`, so replace that key with an override on each of the other nodes.
-  if (place.walDir === undefined && document.hasIn(['etcd', 'walDir'])) {
+  if (address.walDir === undefined && document.hasIn(['etcd', 'walDir'])) {
     for (const index of before.nodes.keys())
       if (!document.hasIn(['nodes', index, 'walDir']))
         document.setIn(['nodes', index, 'walDir'], before.etcd.walDir);
     document.deleteIn(['etcd', 'walDir']);
   }
-  for (const key of placeKeys)
-    if (place[key] === undefined) document.deleteIn(['nodes', at, key]);
-    else document.setIn(['nodes', at, key], place[key]);
+  for (const key of addressKeys)
+    if (address[key] === undefined) document.deleteIn(['nodes', at, key]);
+    else document.setIn(['nodes', at, key], address[key]);
   return document.toString({ lineWidth: 0 });
 }

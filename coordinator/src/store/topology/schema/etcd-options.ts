@@ -1,10 +1,10 @@
 /** The topology's `etcd.options`. Whatever the spelling, the result is keyed by environment variable, as in etcd.conf. */
 import {
   cipherSuitesOption,
+  envVariableOf,
   optionPattern,
+  reservedOptionReason,
   reservedVariables,
-  variableOf,
-  whyReserved,
 } from '@etcd-agent/etcd';
 import * as z from 'zod';
 
@@ -20,13 +20,13 @@ const value = z.union([text, z.number(), z.boolean(), z.array(text).min(1)], {
   error: 'must be a string, a number, a boolean or a list of strings',
 });
 
-export const optionsSchema = z
+export const etcdOptionsSchema = z
   .record(z.string(), value)
   .transform((written, context) => {
     const options: Record<string, string> = {};
     const spellings = new Map<string, string>();
     for (const [name, each] of Object.entries(written)) {
-      const variable = variableOf(name);
+      const variable = envVariableOf(name);
       const joined = Array.isArray(each) ? each.join(',') : String(each);
       const message = whyInvalid(name, joined, spellings.get(variable));
       if (message !== undefined) context.issues.push({ code: 'custom', path: [name], input: each, message });
@@ -45,7 +45,7 @@ function whyInvalid(name: string, value: string, earlierSpelling: string | undef
     return 'is not an etcd option name, such as max-txn-ops, --max-txn-ops or ETCD_MAX_TXN_OPS';
   if (earlierSpelling !== undefined) return `is the same option as ${earlierSpelling}: remove one of them`;
   if (value.length > valueCharsMax) return `is longer than ${valueCharsMax} characters`;
-  return whyReserved(variableOf(name), value);
+  return reservedOptionReason(envVariableOf(name), value);
 }
 
 /** Returns a pattern that matches every spelling of the reserved options. */

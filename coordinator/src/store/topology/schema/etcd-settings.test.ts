@@ -1,7 +1,7 @@
 import { type ConfTuning, parseEtcdVersion, renderEtcdConf } from '@etcd-agent/etcd';
-import { type Tuning, tuningSchema } from '@etcd-agent/protocol';
+import { type EtcdTuning, etcdTuningSchema } from '@etcd-agent/protocol';
 import { expect, expectTypeOf, it } from 'vitest';
-import { type etcdSettings, tuningOf } from './etcd-settings.js';
+import { type etcdSettings, etcdTuningOf } from './etcd-settings.js';
 import { topologySchema } from './schema.js';
 
 const settings = {
@@ -17,15 +17,17 @@ const settings = {
 } as const;
 
 it('the topology, the member spec and etcd.conf have the same settings', () => {
-  expectTypeOf<keyof typeof etcdSettings>().toEqualTypeOf<keyof Tuning>();
+  expectTypeOf<keyof typeof etcdSettings>().toEqualTypeOf<keyof EtcdTuning>();
   expectTypeOf<keyof typeof etcdSettings>().toEqualTypeOf<keyof ConfTuning>();
 });
 
 it('the settings keep their order in a member spec, so its stored hash stays valid', () => {
   const etcd = { ...Object.fromEntries(Object.entries(settings).reverse()), walDir: '/mnt/wal' };
-  const tuning = tuningOf(topologySchema.parse({ name: 'c', nodes: [{ name: 'a', address: 'a' }], etcd }));
+  const tuning = etcdTuningOf(
+    topologySchema.parse({ name: 'c', nodes: [{ name: 'a', address: 'a' }], etcd }),
+  );
   expect(JSON.stringify(tuning)).toBe(JSON.stringify(settings));
-  expect(JSON.stringify(tuningSchema.parse(tuning))).toBe(JSON.stringify(settings));
+  expect(JSON.stringify(etcdTuningSchema.parse(tuning))).toBe(JSON.stringify(settings));
 });
 
 it('the settings keep their order in etcd.conf, so an agent upgrade does not require a restart', () => {

@@ -3,10 +3,10 @@
  * a rolling restart. To add one, see "etcd settings" in docs/dev/operations.md.
  */
 import type { ConfTuning } from '@etcd-agent/etcd';
-import type { Tuning } from '@etcd-agent/protocol';
+import type { EtcdTuning } from '@etcd-agent/protocol';
 import * as z from 'zod';
-import { optionsSchema } from './etcd-options.js';
-import { milliseconds, retention, size } from './quantities.js';
+import { etcdOptionsSchema } from './etcd-options.js';
+import { millisecondsSchema, retentionSchema, sizeSchema } from './quantities.js';
 
 interface Setting<Value> {
   /** Parses the topology's value into the member spec's value. */
@@ -18,12 +18,12 @@ interface Setting<Value> {
 }
 
 /**
- * The compiler requires the same keys here, in the member spec (`Tuning`) and in etcd.conf (`ConfTuning`). Do not
+ * The compiler requires the same keys here, in the member spec (`EtcdTuning`) and in etcd.conf (`ConfTuning`). Do not
  * reorder the rows: their order affects the hash of the member specs, which the cluster record stores.
  */
 export const etcdSettings = {
   heartbeatInterval: {
-    schema: milliseconds({ min: 10, max: 10_000, example: '250ms' })
+    schema: millisecondsSchema({ min: 10, max: 10_000, example: '250ms' })
       .prefault('500ms')
       .describe(
         'Heartbeat interval. Should be at least the round-trip time between hosts. A plain number is in milliseconds.',
@@ -32,7 +32,7 @@ export const etcdSettings = {
     affectsClients: false,
   },
   electionTimeout: {
-    schema: milliseconds({ min: 50, max: 50_000, example: '2.5s' })
+    schema: millisecondsSchema({ min: 50, max: 50_000, example: '2.5s' })
       .prefault('2.5s')
       .describe(
         'Election timeout. Must be at least five heartbeat intervals. A plain number is in milliseconds.',
@@ -41,7 +41,7 @@ export const etcdSettings = {
     affectsClients: false,
   },
   quotaBackendBytes: {
-    schema: size({ min: 0, max: 16 * 1024 ** 3, example: '8GiB' })
+    schema: sizeSchema({ min: 0, max: 16 * 1024 ** 3, example: '8GiB' })
       .optional()
       .describe('Maximum database size. etcd defaults to 2GiB.'),
     template: ['# quotaBackendBytes: 8GiB          # etcd defaults to 2 GiB and recommends at most 8 GiB'],
@@ -60,7 +60,7 @@ export const etcdSettings = {
     affectsClients: true,
   },
   autoCompactionRetention: {
-    schema: retention
+    schema: retentionSchema
       .optional()
       .describe(
         'How much history etcd keeps, such as 8h or 7d. A plain number is in hours (periodic) or revisions. Defaults to all history. Kubernetes runs its own compaction.',
@@ -74,7 +74,7 @@ export const etcdSettings = {
     affectsClients: false,
   },
   maxRequestBytes: {
-    schema: size({ min: 1, example: '1.5MiB' }).optional().describe('Maximum client request size.'),
+    schema: sizeSchema({ min: 1, example: '1.5MiB' }).optional().describe('Maximum client request size.'),
     template: ['# maxRequestBytes: 1.5MiB'],
     affectsClients: true,
   },
@@ -91,7 +91,7 @@ export const etcdSettings = {
     affectsClients: true,
   },
   options: {
-    schema: optionsSchema.optional().describe('Additional etcd options, such as max-txn-ops: 256.'),
+    schema: etcdOptionsSchema.optional().describe('Additional etcd options, such as max-txn-ops: 256.'),
     template: [
       '# options:                         # additional etcd options, by flag or environment variable name',
       '#   max-txn-ops: 256',
@@ -99,7 +99,7 @@ export const etcdSettings = {
     ],
     affectsClients: true,
   },
-} satisfies { [Key in keyof Required<Tuning>]: Setting<Tuning[Key]> } satisfies Record<
+} satisfies { [Key in keyof Required<EtcdTuning>]: Setting<EtcdTuning[Key]> } satisfies Record<
   keyof ConfTuning,
   unknown
 >;
@@ -110,6 +110,6 @@ export const etcdSettingSchemas = Object.fromEntries(
 ) as { [Key in keyof typeof etcdSettings]: (typeof etcdSettings)[Key]['schema'] };
 
 /** Returns the shared settings of a topology or a member spec, in their original order. */
-export function tuningOf({ etcd }: { readonly etcd: Tuning }): Tuning {
-  return Object.fromEntries(Object.entries(etcd).filter(([key]) => key in etcdSettings)) as Tuning;
+export function etcdTuningOf({ etcd }: { readonly etcd: EtcdTuning }): EtcdTuning {
+  return Object.fromEntries(Object.entries(etcd).filter(([key]) => key in etcdSettings)) as EtcdTuning;
 }

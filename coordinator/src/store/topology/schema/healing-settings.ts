@@ -6,7 +6,7 @@ import { type HealingPolicy, healingPolicySchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { durationText, parseDuration } from '../../../base/durations.js';
 import { exactSizeText } from '../../../base/sizes.js';
-import { duration, size } from './quantities.js';
+import { durationSchema, sizeSchema } from './quantities.js';
 
 const policy = healingPolicySchema.shape;
 
@@ -38,7 +38,11 @@ type DurationKey = keyof typeof durations;
 function durationOf(key: DurationKey) {
   const [field, reason] = durations[key];
   const bounds = policy[field].unwrap();
-  return duration({ min: bounds.minValue ?? 0, max: bounds.maxValue!, example: '500ms, 10s, 15m, 24h or 7d' })
+  return durationSchema({
+    min: bounds.minValue ?? 0,
+    max: bounds.maxValue!,
+    example: '500ms, 10s, 15m, 24h or 7d',
+  })
     .default(durationText(policy[field].parse(undefined)))
     .describe(reason);
 }
@@ -64,11 +68,11 @@ export const healingSchema = z
     ),
     joinStall: durationOf('joinStall'),
     quarantine: durationOf('quarantine'),
-    quarantineBytesMax: size({ min: 0, example: '16GiB' })
+    quarantineBytesMax: sizeSchema({ min: 0, example: '16GiB' })
       .prefault(exactSizeText(policy.quarantineBytesMax.parse(undefined)))
       .describe('Maximum size of quarantined data per node, excluding the copies that are always kept.'),
     // These keys have no default here, because older agents reject their fields.
-    slowThreshold: duration({
+    slowThreshold: durationSchema({
       min: slowBounds.minValue ?? 0,
       max: slowBounds.maxValue!,
       example: '100ms or 1s',

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { Failure } from '../../../base/failure.js';
-import { threeNodes } from '../../../testing/topologies.js';
-import { differences } from '../changes/differences.js';
+import { threeNodeTopology } from '../../../testing/topologies.js';
+import { diffTopologies } from '../changes/differences.js';
 import { changesMembers } from '../changes/may-apply.js';
 import { parseTopology } from '../read.js';
 import { topologyTemplate } from '../template.js';
 
 const read = (text: string) => parseTopology(text, 'c.yaml', () => '').topology;
-const withSection = (section: string) => read(`${threeNodes}\nmaintenance: ${section}\n`);
+const withSection = (section: string) => read(`${threeNodeTopology}\nmaintenance: ${section}\n`);
 
 function problems(section: string): string {
   try {
@@ -20,7 +20,7 @@ function problems(section: string): string {
 }
 
 test('automatic maintenance is off without the maintenance section, and an empty section does not enable compaction', () => {
-  expect(read(threeNodes).maintenance).toBeUndefined();
+  expect(read(threeNodeTopology).maintenance).toBeUndefined();
   expect(withSection('{}').maintenance).toEqual({
     minReclaimableBytes: 100 * 1024 ** 2,
     minReclaimablePercent: 50,
@@ -35,10 +35,10 @@ test('the template enables maintenance, and its example window is valid', () => 
 });
 
 test('adding, changing or removing the maintenance section does not change the etcd members', () => {
-  const off = read(threeNodes);
+  const off = read(threeNodeTopology);
   const on = withSection('{}');
   const other = withSection('{ window: { from: 22:00, to: 04:00 } }');
-  for (const changes of [differences(off, on), differences(on, other), differences(other, off)]) {
+  for (const changes of [diffTopologies(off, on), diffTopologies(on, other), diffTopologies(other, off)]) {
     expect(changes).not.toEqual([]);
     expect(changesMembers(changes)).toBe(false);
   }

@@ -7,7 +7,7 @@ import {
 } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { exactSizeText } from '../../../base/sizes.js';
-import { size } from './quantities.js';
+import { sizeSchema } from './quantities.js';
 
 const policy = maintenancePolicySchema.shape;
 
@@ -57,7 +57,7 @@ const notRetention =
 
 export const maintenanceSchema = z
   .strictObject({
-    minReclaimableBytes: size({ min: policy.minReclaimableBytes.unwrap().minValue!, example: '100MiB' })
+    minReclaimableBytes: sizeSchema({ min: policy.minReclaimableBytes.unwrap().minValue!, example: '100MiB' })
       .prefault(exactSizeText(policy.minReclaimableBytes.parse(undefined)))
       .describe('A member is defragmented if this much space and minReclaimablePercent can be reclaimed.'),
     minReclaimablePercent: wholeNumber(

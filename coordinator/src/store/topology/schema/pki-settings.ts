@@ -3,18 +3,18 @@
  * has no side effects.
  */
 import {
-  type ConfigJson,
+  type CfsslConfigJson,
   type CsrJson,
   expiryMsMax,
   type KeyRequest,
+  type KeyUsage,
   PkiError,
   parseExpiry,
   type SigningProfile,
   type Subject,
   type SubjectName,
-  type Usage,
 } from '@etcd-agent/pki';
-import type { Path } from '@etcd-agent/strict-yaml';
+import type { YamlPath } from '@etcd-agent/strict-yaml';
 import { defaultHostKinds, type TopologyFile } from './schema.js';
 
 /** A user-provided CA from the topology. */
@@ -37,7 +37,7 @@ export type OwnCas = { readonly [name in 'etcd' | 'peer']?: OwnCa };
 export interface CfsslFiles {
   readonly caCsr?: CsrJson;
   readonly csr?: CsrJson;
-  readonly config?: ConfigJson;
+  readonly config?: CfsslConfigJson;
   readonly own?: OwnCas;
 }
 
@@ -48,7 +48,7 @@ export interface PkiSettings {
     readonly CN: string;
     readonly key: KeyRequest;
     readonly expiry: string;
-    readonly usages: readonly Usage[];
+    readonly usages: readonly KeyUsage[];
   };
   /** The standard host names to add to every server certificate. Defaults to all of `defaultHostKinds`. */
   readonly defaultHosts?: readonly (typeof defaultHostKinds)[number][];
@@ -72,16 +72,16 @@ const hourMs = 3_600_000;
  * The default CA lifetime, as a multiple of the leaf certificate lifetime. This lets leaf certificates be renewed once
  * without outliving the CA.
  */
-const caLives = 2;
+const caLifetimeFactor = 2;
 
-export interface PkiReading {
+export interface ParsedPkiSettings {
   readonly settings: PkiSettings;
-  readonly problems: readonly { path: Path; message: string }[];
+  readonly problems: readonly { path: YamlPath; message: string }[];
   warnings(topology: TopologyFile): string[];
 }
 
-export function pkiSettings(pki: TopologyFile['pki'], files: CfsslFiles): PkiReading {
-  const problems: { path: Path; message: string }[] = [];
+export function pkiSettings(pki: TopologyFile['pki'], files: CfsslFiles): ParsedPkiSettings {
+  const problems: { path: YamlPath; message: string }[] = [];
   const chosen = chooseProfile(files.config, pki.profile);
   if (chosen.kind === 'problem') problems.push(chosen);
   const profile = chosen.kind === 'profile' ? chosen.profile : undefined;
@@ -95,7 +95,9 @@ export function pkiSettings(pki: TopologyFile['pki'], files: CfsslFiles): PkiRea
     problems.push({ path: ['pki', 'expiry'], message: error.message });
   }
   const caExpiry =
-    pki.caExpiry ?? files.caCsr?.ca.expiry ?? `${Math.min(caLives * expiryMs, expiryMsMax) / hourMs}h`;
+    pki.caExpiry ??
+    files.caCsr?.ca.expiry ??
+    `${Math.min(caLifetimeFactor * expiryMs, expiryMsMax) / hourMs}h`;
   const notes = chosen.kind === 'profile' && chosen.note !== undefined ? [chosen.note] : [];
   if (expiryMs > 0 && parseExpiry(caExpiry) < expiryMs)
     notes.push(
@@ -127,7 +129,7 @@ export function pkiSettings(pki: TopologyFile['pki'], files: CfsslFiles): PkiRea
 function hostWarnings(topology: TopologyFile, { csr }: CfsslFiles): string[] {
   if (csr === undefined) return [];
   const kinds = topology.pki.defaultHosts ?? defaultHostKinds;
-  const ours = new Set(
+  const nodeHosts = new Set(
     topology.nodes.flatMap(({ name, address, peerAddress = address, dns = [], ips = [] }) => [
       address,
       peerAddress,
@@ -136,7 +138,7 @@ function hostWarnings(topology: TopologyFile, { csr }: CfsslFiles): string[] {
       ...kinds.map((kind) => (kind === 'nodeName' ? name : kind)),
     ]),
   );
-  const extra = csr.hosts.filter((host) => !ours.has(host));
+  const extra = csr.hosts.filter((host) => !nodeHosts.has(host));
   return extra.length === 0
     ? []
     : [
@@ -148,7 +150,7 @@ type ProfileChoice =
   /** There is no signing configuration. */
   | { readonly kind: 'none' }
   | { readonly kind: 'profile'; readonly profile: SigningProfile; readonly note?: string }
-  | { readonly kind: 'problem'; readonly path: Path; readonly message: string };
+  | { readonly kind: 'problem'; readonly path: YamlPath; readonly message: string };
 
 /**
  * The key usages that a signing profile must allow. `client auth` is included because etcd also uses its certificate as
@@ -160,7 +162,7 @@ const usagesNeeded = ['server auth', 'client auth'] as const;
  * Selects the signing profile from a cfssl configuration. The `default` profile is often incomplete: most
  * configurations set only the expiry there and put the key usages in a named profile for `cfssl gencert -profile`.
  */
-function chooseProfile(config: ConfigJson | undefined, name: string | undefined): ProfileChoice {
+function chooseProfile(config: CfsslConfigJson | undefined, name: string | undefined): ProfileChoice {
   if (config === undefined)
     return name === undefined ? { kind: 'none' } : problem('profile', 'requires pki.config to be set');
   const all = new Map([['default', config.default], ...config.profiles]);

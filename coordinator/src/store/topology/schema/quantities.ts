@@ -4,7 +4,7 @@
  */
 import * as z from 'zod';
 import { durationPattern, durationText, goDurationText, parseDuration } from '../../../base/durations.js';
-import { exactSizeText, parseSize, sizePattern, whyNotSize } from '../../../base/sizes.js';
+import { exactSizeText, invalidSizeReason, parseSize, sizePattern } from '../../../base/sizes.js';
 
 interface Limits {
   readonly min: number;
@@ -28,17 +28,17 @@ const notRetention = 'is not a duration such as 8h or 7d, or a number of revisio
 const notDuration = (example: string) => `is not a valid duration, such as ${example}`;
 
 /** A size with a unit or a number of bytes. Yields bytes. */
-export function size(limits: Limits) {
+export function sizeSchema(limits: Limits) {
   return quantity(limits, {
     pattern: sizePattern,
     parse: parseSize,
     format: exactSizeText,
-    whyInvalid: whyNotSize,
+    whyInvalid: invalidSizeReason,
   });
 }
 
 /** A duration with a unit or a number of milliseconds. Yields milliseconds. */
-export function milliseconds(limits: Limits) {
+export function millisecondsSchema(limits: Limits) {
   return quantity(limits, {
     pattern: numberOrDuration,
     parse: (text) => (quotedNumber.test(text) ? Number(text) : parseDuration(text)),
@@ -48,7 +48,7 @@ export function milliseconds(limits: Limits) {
 }
 
 /** A duration that requires a unit. Yields the text as written. */
-export function duration({ min, max = Number.MAX_SAFE_INTEGER, example }: Limits) {
+export function durationSchema({ min, max = Number.MAX_SAFE_INTEGER, example }: Limits) {
   const least = durationText(min);
   const most = durationText(max);
   // Unlike z.string(), z.custom() keeps its message for a value of another type, such as a number without a unit.
@@ -62,7 +62,7 @@ export function duration({ min, max = Number.MAX_SAFE_INTEGER, example }: Limits
 }
 
 /** etcd's compaction retention: a duration, or a number of hours or revisions. Yields text that etcd accepts. */
-export const retention = z
+export const retentionSchema = z
   .union([z.int().min(0), z.string().regex(new RegExp(`^\\d+$|${durationPattern.source}`), notRetention)], {
     error: notRetention,
   })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Failure } from '../../../base/failure.js';
-import { differences } from '../changes/differences.js';
-import { needsRestart, notApplicable } from '../changes/may-apply.js';
+import { diffTopologies } from '../changes/differences.js';
+import { needsRestart, unsupportedChanges } from '../changes/may-apply.js';
 import { parseTopology } from '../read.js';
 import { topologyTemplate } from '../template.js';
 
@@ -47,9 +47,9 @@ test('an S3 destination requires snapshots.every and a positive snapshots.s3.kee
 });
 
 test('apply accepts a new destination without restarting etcd', () => {
-  const changes = differences(parse({ every: '1h' }), parse({ every: '1h', s3: valid }));
+  const changes = diffTopologies(parse({ every: '1h' }), parse({ every: '1h', s3: valid }));
   expect(changes).toHaveLength(1);
-  expect([...notApplicable(changes, 'running'), ...changes.filter(needsRestart)]).toEqual([]);
+  expect([...unsupportedChanges(changes, 'running'), ...changes.filter(needsRestart)]).toEqual([]);
 });
 
 test('the example in the template is valid once it is uncommented', () => {

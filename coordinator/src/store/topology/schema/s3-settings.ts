@@ -1,13 +1,13 @@
 /** The topology's `snapshots.s3` section. Secrets belong in the files that it names, never in the section itself. */
-import { destinationSchema, recipientProblem } from '@etcd-agent/offsite/formats';
+import { ageRecipientProblem, s3DestinationSchema } from '@etcd-agent/offsite/formats';
 import { pathSchema, s3SettingsSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 
 const { shape } = s3SettingsSchema;
-const destination = destinationSchema.shape;
+const destination = s3DestinationSchema.shape;
 
 const recipient = z.string().superRefine((text, context) => {
-  const message = recipientProblem(text);
+  const message = ageRecipientProblem(text);
   if (message !== undefined) context.addIssue({ code: 'custom', message });
 });
 

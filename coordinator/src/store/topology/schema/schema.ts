@@ -8,7 +8,7 @@ import { goDurationText } from '../../../base/durations.js';
 import { etcdSettingSchemas } from './etcd-settings.js';
 import { healingSchema } from './healing-settings.js';
 import { maintenanceSchema } from './maintenance-settings.js';
-import { duration } from './quantities.js';
+import { durationSchema } from './quantities.js';
 import { snapshotsSchema } from './snapshot-settings.js';
 import { webhookSchema } from './webhook-settings.js';
 
@@ -86,10 +86,14 @@ const plaintextSchema = z
   .refine(({ listenClient, clientPort, advertise }) => listenClient || !(clientPort ?? advertise), {
     error: 'requires listenClient if clientPort or advertise is set',
   });
-export type Plaintext = z.infer<typeof plaintextSchema>;
+export type PlaintextSettings = z.infer<typeof plaintextSchema>;
 
 const hourMs = 3_600_000;
-const lifetime = duration({ min: 1_000, max: expiryMsMax - (expiryMsMax % hourMs), example: '365d or 8760h' })
+const lifetime = durationSchema({
+  min: 1_000,
+  max: expiryMsMax - (expiryMsMax % hourMs),
+  example: '365d or 8760h',
+})
   .transform(goDurationText)
   .optional();
 

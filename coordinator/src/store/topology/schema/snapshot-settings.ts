@@ -6,13 +6,13 @@ import { pathSchema, type S3Settings, type SnapshotPolicy, snapshotPolicySchema 
 import * as z from 'zod';
 import { durationText, parseDuration } from '../../../base/durations.js';
 import { exactSizeText } from '../../../base/sizes.js';
-import { duration, size } from './quantities.js';
+import { durationSchema, sizeSchema } from './quantities.js';
 import { s3Schema } from './s3-settings.js';
 
 const policy = snapshotPolicySchema.shape;
 
 function durationWithin(field: z.ZodNumber) {
-  return duration({ min: field.minValue!, max: field.maxValue!, example: '30m, 6h or 7d' });
+  return durationSchema({ min: field.minValue!, max: field.maxValue!, example: '30m, 6h or 7d' });
 }
 
 export const snapshotsSchema = z
@@ -31,7 +31,7 @@ export const snapshotsSchema = z
       .describe(
         "Snapshot directory on each node. By default, snapshots are stored in the agent's state directory.",
       ),
-    minFreeBytes: size({ min: 0, example: '1GiB' })
+    minFreeBytes: sizeSchema({ min: 0, example: '1GiB' })
       .prefault(exactSizeText(policy.minFreeBytes.parse(undefined)))
       .describe('Disk space that must remain free after allowing for a snapshot and its test restore.'),
     continuous: z

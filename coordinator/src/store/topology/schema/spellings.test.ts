@@ -4,8 +4,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import type { Failure } from '../../../base/failure.js';
-import { differences } from '../changes/differences.js';
-import { keepRetention } from '../changes/edit.js';
+import { diffTopologies } from '../changes/differences.js';
+import { preserveRetentionNotation } from '../changes/edit.js';
 import { parseTopology } from '../read.js';
 import { topologyTemplate } from '../template.js';
 import { topologyJsonSchema, topologySchema } from './schema.js';
@@ -139,10 +139,10 @@ it.each<[string, unknown, unknown, unknown]>([
   'for the setting %s stored as %j, the equivalent %j is not a change, but %j is',
   (path, stored, same, other) => {
     const before = read(fileWith(path, stored)).topology;
-    const edited = (value: unknown) => keepRetention(before, read(fileWith(path, value)));
-    expect(differences(before, edited(same).topology)).toEqual([]);
+    const edited = (value: unknown) => preserveRetentionNotation(before, read(fileWith(path, value)));
+    expect(diffTopologies(before, edited(same).topology)).toEqual([]);
     expect(read(parse(edited(same).sources.get('cluster.yaml')!)).topology.etcd).toEqual(before.etcd);
-    expect(differences(before, edited(other).topology)).not.toEqual([]);
+    expect(diffTopologies(before, edited(other).topology)).not.toEqual([]);
   },
 );
 

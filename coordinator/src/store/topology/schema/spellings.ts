@@ -2,16 +2,16 @@
  * The other spellings of topology values. Letter case, quotes, booleans and lists need no rule here, because
  * strict-yaml derives them from the schema.
  */
-import { readDocument, type Spellings } from '@etcd-agent/strict-yaml';
+import { type AlternativeSpellings, readYamlDocument } from '@etcd-agent/strict-yaml';
 import type { Document } from 'yaml';
 import { topologySchema } from './schema.js';
 
 /** Parses a valid topology for editing or printing. Keys and values have their standard spelling. */
 export function topologyDocument(text: string): Document {
-  return readDocument(text, topologySchema, topologySpellings);
+  return readYamlDocument(text, topologySchema, topologySpellings);
 }
 
-export const topologySpellings: Spellings = (text, key) => [
+export const topologySpellings: AlternativeSpellings = (text, key) => [
   weekday.test(text) ? text.slice(0, 3).toLowerCase() : text,
   timeOfDay(text),
   text.replace(/(?<=\d) ?([a-z]+)/gi, (whole, word: string) => unitOf(word) ?? whole),

@@ -3,7 +3,7 @@ import { proxyProblem } from '@etcd-agent/offsite/formats';
 import { pathSchema, type WebhookSettings, webhookSettingsSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { durationText, parseDuration } from '../../../base/durations.js';
-import { duration } from './quantities.js';
+import { durationSchema } from './quantities.js';
 
 const { delayMs } = webhookSettingsSchema.shape;
 
@@ -35,7 +35,7 @@ export const webhookSchema = z
       caFile: pathSchema.optional().describe('File with the CA certificates of the receiver, in PEM format.'),
       proxy: proxy.optional().describe('URL of an HTTP proxy.'),
       proxyAuthFile: pathSchema.optional().describe('File that contains USER:PASSWORD for the proxy.'),
-      delay: duration({ min: delayMs.minValue!, max: delayMs.maxValue!, example: '5m' })
+      delay: durationSchema({ min: delayMs.minValue!, max: delayMs.maxValue!, example: '5m' })
         .default('5m')
         .describe('How long a problem must last before it is reported. At most 1m applies to a lost quorum.'),
     },

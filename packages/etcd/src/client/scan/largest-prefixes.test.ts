@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { compareKeys, isInRange, type KeyRange } from '../../keys/key-range.js';
 import { EtcdError } from '../admin.js';
-import { largestPrefixes, prefixAnswerBytesMax } from './largest-prefixes.js';
+import { largestPrefixes, prefixResponseBytesMax } from './largest-prefixes.js';
 
 type Entry = readonly [key: string | Uint8Array, valueBytes: number];
 
@@ -24,7 +24,7 @@ function storeOf(entries: readonly Entry[], failsAtRequest = Number.POSITIVE_INF
       const found = within(range);
       const keys = found.slice(0, limit);
       const bytes = keys.reduce((sum, { value }) => sum + value.length, 0);
-      if (bytes > prefixAnswerBytesMax) throw new EtcdError('tooLarge', '', 'too large');
+      if (bytes > prefixResponseBytesMax) throw new EtcdError('tooLarge', '', 'too large');
       store.sentBytes += bytes;
       return { keys, count: found.length, revision: '1' };
     },

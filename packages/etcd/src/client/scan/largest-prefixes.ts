@@ -6,12 +6,12 @@
 
 import type { KeyClient, KeyMetadata, StoredKey } from '../../keys/key-client.js';
 import { applicationKeyRanges, type KeyRange, keyAfter, prefixRange } from '../../keys/key-range.js';
-import { keyText } from '../../keys/key-text.js';
+import { formatKey } from '../../keys/key-text.js';
 import { EtcdError } from '../admin.js';
 import { walkKeys } from './walk-keys.js';
 
 /** The response size limit for the client. It exceeds the largest `max-request-bytes` that etcd recommends (10 MiB). */
-export const prefixAnswerBytesMax = 12 * 1024 ** 2;
+export const prefixResponseBytesMax = 12 * 1024 ** 2;
 /** Pages are sized to hold about this much data. */
 const pageBytes = 1024 ** 2;
 /** etcd loads a whole page into memory, even if the client then rejects it because the values are unexpectedly large. */
@@ -65,7 +65,7 @@ export async function largestPrefixes(client: Client, shouldStop: () => boolean)
   }
   const prefixes = scan.largest(reportedMax).map(([name, usage]) => ({
     // A leading hyphen would be parsed as a command-line option.
-    prefix: keyText(Buffer.from(name, 'latin1')).replace(/^-/, '\\x2d'),
+    prefix: formatKey(Buffer.from(name, 'latin1')).replace(/^-/, '\\x2d'),
     ...usage,
   }));
   return { prefixes, complete };
@@ -95,7 +95,7 @@ class Scan {
       const usage = keys.map((each) => this.add(each)).at(-1)!;
       if (usage.keys < sample.keys && usage.bytes < sample.bytes) continue;
       const { key } = keys.at(-1)!;
-      const { end } = prefixRange(prefixOf(key));
+      const { end } = prefixRange(keyPrefixOf(key));
       const isLast = end === 'toLast' || (range.end !== 'toLast' && Buffer.compare(end, range.end) >= 0);
       const { count } = await this.clientInTime().count(
         { from: keyAfter(key), end: isLast ? range.end : end },
@@ -115,7 +115,7 @@ class Scan {
 
   private add({ key, value }: StoredKey): Usage {
     if (this.usage.size >= trackedMax) this.usage = new Map(this.largest(trackedMax / 2));
-    const name = Buffer.from(prefixOf(key)).toString('latin1');
+    const name = Buffer.from(keyPrefixOf(key)).toString('latin1');
     const usage = this.usage.get(name) ?? { keys: 0, bytes: 0, estimated: false };
     usage.keys += 1;
     usage.bytes += key.length + value.length;
@@ -133,7 +133,7 @@ class Scan {
  * Returns the key's first two directories, such as `/registry/pods/`. A key without directories is cut after its first
  * separator, as in `session:`, or else before its first digit.
  */
-export function prefixOf(key: Uint8Array): Uint8Array {
+export function keyPrefixOf(key: Uint8Array): Uint8Array {
   const head = key.subarray(0, prefixBytesMax);
   const first = head.indexOf(slash, 1);
   if (first !== -1) return head.subarray(0, Math.max(first, head.indexOf(slash, first + 1)) + 1);

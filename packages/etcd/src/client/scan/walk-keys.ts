@@ -41,16 +41,16 @@ export async function* walkKeys<Key extends KeyMetadata = KeyMetadata>({
   let most = Number.POSITIVE_INFINITY;
   for (;;) {
     const window = windowAt(from, range, stride);
-    const wanted = Math.max(1, Math.min(limit(), most));
-    const page = await smallerIfTooLarge(() => call((client) => client.page(window, wanted, revision)));
+    const pageLimit = Math.max(1, Math.min(limit(), most));
+    const page = await smallerIfTooLarge(() => call((client) => client.page(window, pageLimit, revision)));
     if (page === 'tooLarge') {
-      if (wanted === 1) throw new EtcdError('tooLarge', '', `a key is longer than ${pageBytesMax} bytes`);
-      most = Math.floor(wanted / 2);
+      if (pageLimit === 1) throw new EtcdError('tooLarge', '', `a key is longer than ${pageBytesMax} bytes`);
+      most = Math.floor(pageLimit / 2);
       continue;
     }
     most *= 2;
     if (page.keys.length > 0) yield page;
-    stride = nextStride(stride, page, wanted);
+    stride = nextStride(stride, page, pageLimit);
     if (page.count > page.keys.length) from = keyAfter(page.keys.at(-1)!.key);
     else if (window.end === range.end || window.end === 'toLast') return;
     else from = window.end;
@@ -81,11 +81,11 @@ const pagesMax = 8;
 const timesAtFirst = 4n;
 
 /**
- * Estimates the width of the next key range to request. `former` is the previous estimate, or undefined if the previous
+ * Estimates the width of the next key range to request. `previous` is the previous estimate, or undefined if the previous
  * request covered the entire range (the first request always does).
  */
 function nextStride(
-  former: Stride | undefined,
+  previous: Stride | undefined,
   page: { readonly keys: readonly { readonly key: Uint8Array }[]; readonly count: number },
   limit: number,
 ): Stride | undefined {
@@ -93,15 +93,15 @@ function nextStride(
   const first = keys[0]?.key;
   const last = keys.at(-1)?.key;
   const isFull = keys.length === limit || count > keys.length;
-  if (first !== undefined && last !== undefined && (isFull || former === undefined)) {
-    const wasTooWide = former !== undefined && count > pagesMax * limit;
-    return { first, last, times: wasTooWide && former.times <= timesAtFirst ? 1n : timesAtFirst };
+  if (first !== undefined && last !== undefined && (isFull || previous === undefined)) {
+    const wasTooWide = previous !== undefined && count > pagesMax * limit;
+    return { first, last, times: wasTooWide && previous.times <= timesAtFirst ? 1n : timesAtFirst };
   }
-  if (former === undefined || keys.length * 2 >= limit) return former;
+  if (previous === undefined || keys.length * 2 >= limit) return previous;
   // If the request returned no keys, the next key may be arbitrarily far away, so widen the range quickly by squaring
   // the multiplier.
-  const times = keys.length === 0 ? former.times * former.times * 4n : former.times * 2n;
-  return { ...former, times };
+  const times = keys.length === 0 ? previous.times * previous.times * 4n : previous.times * 2n;
+  return { ...previous, times };
 }
 
 /**
@@ -113,9 +113,9 @@ function windowAt(from: Uint8Array, { end }: Pick<KeyRange, 'end'>, stride: Stri
   // Convert the keys to integers so that they can be subtracted. Use only their common prefix and the next eight bytes.
   const length = commonLength(stride.first, stride.last) + 8;
   const width = numberOf(stride.last, length) - numberOf(stride.first, length);
-  const reach = numberOf(from, length) + (width > 0n ? width : 1n) * stride.times;
-  if (reach >= 1n << BigInt(8 * length)) return { from, end };
-  const guess = Buffer.from(reach.toString(16).padStart(2 * length, '0'), 'hex');
+  const upperBound = numberOf(from, length) + (width > 0n ? width : 1n) * stride.times;
+  if (upperBound >= 1n << BigInt(8 * length)) return { from, end };
+  const guess = Buffer.from(upperBound.toString(16).padStart(2 * length, '0'), 'hex');
   return { from, end: end !== 'toLast' && compareKeys(guess, end) >= 0 ? end : guess };
 }
 

@@ -4,7 +4,7 @@ import * as z from 'zod';
 /** How long a unit may take to start again after etcd. This exceeds systemd's default start timeout of 90 s. */
 export const dependentStartMsMax = 120_000;
 
-export const dependentViewSchema = z.strictObject({
+export const dependentUnitViewSchema = z.strictObject({
   name: z.string().max(256),
   state: z.enum(['running', 'changing', 'stopped', 'failed', 'masked']),
   /** Whether it stops even if the agent stops etcd without propagating the stop. */
@@ -12,4 +12,4 @@ export const dependentViewSchema = z.strictObject({
   /** The progress of starting it again after etcd's last stop. */
   restart: z.enum(['none', 'pending', 'failed']),
 });
-export type DependentView = z.infer<typeof dependentViewSchema>;
+export type DependentUnitView = z.infer<typeof dependentUnitViewSchema>;

@@ -4,7 +4,7 @@
  */
 import * as z from 'zod';
 import { sha256Schema } from '../scalars.js';
-import { etcdProgramSchema } from './preflight.js';
+import { etcdBinaryStateSchema } from './preflight.js';
 
 /** Maximum size of an etcd upload. An upstream archive is about 20 MB, and an uncompressed binary about 30 MB. */
 export const etcdFileBytesMax = 512 * 1024 * 1024;
@@ -21,16 +21,16 @@ const packageChoiceSchema = z.discriminatedUnion('kind', [
   }),
   z.strictObject({ kind: z.literal('unavailable'), why: z.string() }),
 ]);
-export type PackageChoice = z.infer<typeof packageChoiceSchema>;
+export type EtcdPackageChoice = z.infer<typeof packageChoiceSchema>;
 
 /** Identifies the uploaded release file that the current etcd was installed from. */
-export const installedFileSchema = z.strictObject({ version: z.string(), sha256: sha256Schema });
-export type InstalledFile = z.infer<typeof installedFileSchema>;
+export const installedReleaseFileSchema = z.strictObject({ version: z.string(), sha256: sha256Schema });
+export type InstalledReleaseFile = z.infer<typeof installedReleaseFileSchema>;
 
 const installationSchema = z.strictObject({
-  etcd: etcdProgramSchema,
+  etcd: etcdBinaryStateSchema,
   /** The uploaded file that etcd was installed from, or null if etcd was installed some other way. */
-  installed: installedFileSchema.nullable(),
+  installed: installedReleaseFileSchema.nullable(),
   /**
    * The directory where uploaded etcd releases are installed. Null if agent.yaml pins an etcd binary, because the agent
    * never replaces a pinned binary.
@@ -65,4 +65,4 @@ export const installResultSchema = z.strictObject({
 export type InstallResult = z.infer<typeof installResultSchema>;
 
 /** Selects an etcd binary: the SHA-256 of an installed file, or `package` for the distribution's etcd. */
-export const etcdChoiceSchema = z.union([sha256Schema, z.literal('package')]);
+export const etcdBinarySelectorSchema = z.union([sha256Schema, z.literal('package')]);

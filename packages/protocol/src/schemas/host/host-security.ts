@@ -3,16 +3,16 @@ import * as z from 'zod';
 import { pathSchema, portSchema } from '../scalars.js';
 
 const hostSchema = z.string().min(1).max(255);
-const doorSchema = z.enum(['agent', 'client', 'peer']);
+const listenerSchema = z.enum(['agent', 'client', 'peer']);
 
-export const securityQuerySchema = z.strictObject({
+export const hostSecurityQuerySchema = z.strictObject({
   dataDir: pathSchema,
   walDir: pathSchema.optional(),
   /** The node's ports, each with the addresses of the other nodes that connect to it. */
   listeners: z
     .array(
       z.strictObject({
-        door: doorSchema,
+        door: listenerSchema,
         host: hostSchema,
         port: portSchema,
         sources: z.array(hostSchema).max(64),
@@ -20,7 +20,7 @@ export const securityQuerySchema = z.strictObject({
     )
     .max(8),
 });
-export type SecurityQuery = z.infer<typeof securityQuerySchema>;
+export type HostSecurityQuery = z.infer<typeof hostSecurityQuerySchema>;
 
 /** The SELinux type of one file or directory that etcd needs. */
 const labelSchema = z.strictObject({
@@ -48,7 +48,7 @@ const selinuxSchema = z.strictObject({
 export type SelinuxFacts = z.infer<typeof selinuxSchema>;
 
 const firewallPortSchema = z.strictObject({
-  door: doorSchema,
+  door: listenerSchema,
   port: portSchema,
   zone: z.string(),
   /** `runtimeOnly`: the port is open now, but closes at the next reload or reboot. */
@@ -56,7 +56,7 @@ const firewallPortSchema = z.strictObject({
 });
 export type FirewallPort = z.infer<typeof firewallPortSchema>;
 
-export const securityFactsSchema = z.strictObject({
+export const hostSecurityFactsSchema = z.strictObject({
   selinux: selinuxSchema.optional(),
   /** `untrusted` lists the etcd binaries that are in neither a package nor a trust file. */
   fapolicyd: z.strictObject({ permissive: z.boolean(), untrusted: z.array(z.string()) }).optional(),
@@ -69,4 +69,4 @@ export const securityFactsSchema = z.strictObject({
     z.strictObject({ of: z.enum(['selinux', 'fapolicyd', 'firewalld', 'fips']), why: z.string() }),
   ),
 });
-export type SecurityFacts = z.infer<typeof securityFactsSchema>;
+export type HostSecurityFacts = z.infer<typeof hostSecurityFactsSchema>;

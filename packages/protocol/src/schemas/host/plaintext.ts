@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { portSchema } from '../scalars.js';
 
-export const connectionsMax = 2_000;
+export const plaintextConnectionsMax = 2_000;
 
 const socketAddress = z.strictObject({ address: z.string().max(100), port: portSchema });
 
@@ -17,8 +17,8 @@ export const plaintextConnectionsSchema = z.strictObject({
         isShared: z.boolean(),
       }),
     )
-    .max(connectionsMax),
+    .max(plaintextConnectionsMax),
   /** The local addresses of the agent's own connections. */
-  own: z.array(socketAddress).max(connectionsMax),
+  own: z.array(socketAddress).max(plaintextConnectionsMax),
 });
 export type PlaintextConnections = z.infer<typeof plaintextConnectionsSchema>;

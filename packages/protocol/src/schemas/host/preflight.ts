@@ -23,16 +23,16 @@ const portStateSchema = z.discriminatedUnion('kind', [
 export type PortState = z.infer<typeof portStateSchema>;
 
 /** The etcd binary that the agent would start. */
-export const etcdProgramSchema = z.discriminatedUnion('kind', [
+export const etcdBinaryStateSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('found'), path: z.string(), version: z.string() }),
   z.strictObject({ kind: z.literal('missing'), path: z.string() }),
   z.strictObject({ kind: z.literal('broken'), path: z.string(), why: z.string() }),
 ]);
-export type EtcdProgram = z.infer<typeof etcdProgramSchema>;
+export type EtcdBinaryState = z.infer<typeof etcdBinaryStateSchema>;
 
 export const preflightFactsSchema = z.strictObject({
   now: instantSchema,
-  etcd: etcdProgramSchema,
+  etcd: etcdBinaryStateSchema,
   service: z.strictObject({
     manager: z.enum(['systemd', 'process']),
     state: serviceStateSchema,
@@ -117,13 +117,15 @@ export const walFactsSchema = z.discriminatedUnion('kind', [
 ]);
 
 /** Temporary listeners include this nonce in their responses, so that a probe can confirm it reached the right listener. */
-export const probeNonce = z.string().regex(/^[0-9a-f]{32}$/, 'must be a nonce of 32 lower-case hex digits');
+export const probeNonceSchema = z
+  .string()
+  .regex(/^[0-9a-f]{32}$/, 'must be a nonce of 32 lower-case hex digits');
 
 export const preflightBeginSchema = z.strictObject({
   dataDir: pathSchema,
   client: endpointSchema,
   peer: endpointSchema,
-  nonce: probeNonce,
+  nonce: probeNonceSchema,
   /** Set if the topology enables scheduled snapshots. */
   snapshots: z.strictObject({ dir: pathSchema.optional() }).optional(),
 });
@@ -149,17 +151,17 @@ export const probeResultSchema = z.strictObject({
 });
 export type ProbeResult = z.infer<typeof probeResultSchema>;
 
-const nameLookupSchema = z.strictObject({
+const dnsLookupResultSchema = z.strictObject({
   name: z.string(),
   /** Sorted IP addresses. Empty if the lookup failed. */
   addresses: z.array(z.string()),
   /** Why the lookup failed. */
   error: z.string().optional(),
 });
-export type NameLookup = z.infer<typeof nameLookupSchema>;
+export type DnsLookupResult = z.infer<typeof dnsLookupResultSchema>;
 
 export const dnsReportSchema = z.strictObject({
-  lookups: z.array(nameLookupSchema),
+  lookups: z.array(dnsLookupResultSchema),
   /** The IP addresses of the host that performed the lookups. */
   local: z.array(z.string()),
 });

@@ -6,7 +6,7 @@
 import * as z from 'zod';
 import { nameSchema } from '../../enrolment/identity.js';
 import { hexIdSchema, instantSchema, uint64Schema } from '../scalars.js';
-import { positionSchema } from './healing.js';
+import { raftPositionSchema } from './healing.js';
 import { serviceStateSchema, specViewSchema } from './node-observation.js';
 
 /** Upper bound on cluster size, including learners and unstarted members. */
@@ -113,7 +113,7 @@ export const diskReportSchema = z.strictObject({
    * The highest raft position that this agent has seen for each member. A position is included only after a later
    * linearizable read shows that the member has written it to disk.
    */
-  remembered: z.array(positionSchema.extend({ memberId: hexIdSchema })).max(32),
+  remembered: z.array(raftPositionSchema.extend({ memberId: hexIdSchema })).max(32),
   /**
    * The last successful linearizable read on this member, or null if none was observed. `at` is the read's start time,
    * according to this node's clock. Every write acknowledged before that time is in the raft log at or below `index`.

@@ -82,8 +82,8 @@ const reachabilitySchema = z.strictObject({
 export type Reachability = z.infer<typeof reachabilitySchema>;
 
 /** A position in the raft log. */
-export const positionSchema = z.strictObject({ term: uint64Schema, index: uint64Schema });
-export type Position = z.infer<typeof positionSchema>;
+export const raftPositionSchema = z.strictObject({ term: uint64Schema, index: uint64Schema });
+export type RaftPositionView = z.infer<typeof raftPositionSchema>;
 
 /** The result of `peer.view`: an agent's view of itself and its peers. */
 export const peerViewSchema = z.strictObject({
@@ -116,7 +116,7 @@ export const peerViewSchema = z.strictObject({
    * The highest raft position that this agent has seen for each member. A position is included only after a later
    * linearizable read shows that the member has written it to disk.
    */
-  remembered: z.array(positionSchema.extend({ memberId: hexIdSchema })).max(32),
+  remembered: z.array(raftPositionSchema.extend({ memberId: hexIdSchema })).max(32),
 });
 export type PeerView = z.infer<typeof peerViewSchema>;
 
@@ -124,20 +124,20 @@ export type PeerView = z.infer<typeof peerViewSchema>;
  * The largest database for which members' hashes are compared automatically. At this size, computing the hash blocks
  * writes on a member for about a second.
  */
-export const comparedBytesMax = 1024 ** 3;
+export const hashCheckDbBytesMax = 1024 ** 3;
 
 /**
  * Extra startup time to allow per byte of database, because etcd reads the entire database before serving requests.
  * Assumes a disk throughput of 10 MB/s.
  */
-export const loadMsPerByte = 1 / 10_000;
+export const dbLoadMsPerByte = 1 / 10_000;
 
 /** The observed values that led the agent to a decision. */
 const evidenceSchema = z.record(z.string().max(40), z.union([z.string().max(500), z.number(), z.boolean()]));
-export type Evidence = z.infer<typeof evidenceSchema>;
+export type DecisionEvidence = z.infer<typeof evidenceSchema>;
 
 /** The reason why a healing rule cannot act yet, with the supporting evidence. */
-export const waitingSchema = z.strictObject({
+export const waitReasonSchema = z.strictObject({
   rule: z.string(),
   /**
    * A code for what is blocking a self-healing rule. Normally one of `waitCauses`, but newer agents may send other
@@ -147,7 +147,7 @@ export const waitingSchema = z.strictObject({
   reason: z.string(),
   evidence: evidenceSchema.optional(),
 });
-export type Waiting = z.infer<typeof waitingSchema>;
+export type WaitReason = z.infer<typeof waitReasonSchema>;
 
 /**
  * An event log entry. It records something that the agent decided, did or declined to do. `seq` increases by one per
@@ -166,12 +166,12 @@ export type AgentEvent = z.infer<typeof agentEventSchema>;
 /** Maximum number of events per response. This keeps responses well below the frame size limit. */
 export const eventsPageMax = 500;
 
-export const pauseSchema = z.strictObject({
+export const healingPauseSchema = z.strictObject({
   until: instantSchema,
   reason: z.string().min(1).max(500),
   by: z.string().min(1).max(200),
 });
-export type Pause = z.infer<typeof pauseSchema>;
+export type HealingPause = z.infer<typeof healingPauseSchema>;
 
 /** A repair in progress, as recorded in the agent's repair journal. */
 const repairViewSchema = z.strictObject({
@@ -186,14 +186,18 @@ const repairViewSchema = z.strictObject({
 export type RepairView = z.infer<typeof repairViewSchema>;
 
 /** The current result of one safety check. */
-export const guardViewSchema = z.strictObject({ guard: z.string(), ok: z.boolean(), reason: z.string() });
-export type GuardView = z.infer<typeof guardViewSchema>;
+export const guardResultViewSchema = z.strictObject({
+  guard: z.string(),
+  ok: z.boolean(),
+  reason: z.string(),
+});
+export type GuardResultView = z.infer<typeof guardResultViewSchema>;
 
 /** A node's self-healing status, as shown by `coordinator heal status` and `explain`. */
 export const healStatusSchema = z.strictObject({
   node: nameSchema,
   policy: healingPolicySchema.nullable(),
-  pause: pauseSchema.nullable(),
+  pause: healingPauseSchema.nullable(),
   repair: repairViewSchema.nullable(),
   /** Finished repairs, newest last. */
   history: z
@@ -211,7 +215,7 @@ export const healStatusSchema = z.strictObject({
   seen: z.array(z.strictObject({ what: z.string(), text: z.string() })).max(40),
   /** The next step that the agent plans to take, or null if there is nothing to do. */
   next: z.strictObject({ rule: z.string(), step: z.string(), why: z.string() }).nullable(),
-  waiting: z.array(waitingSchema).max(40),
+  waiting: z.array(waitReasonSchema).max(40),
   /**
    * Cumulative counters, such as `repairs_total{rule="rejoinDataGone"}`. They reset only if the agent's state is
    * recreated.

@@ -8,7 +8,7 @@ import { uint64Schema } from '../scalars.js';
 /** Null if the value is unknown. For example, an idle member does not sync. */
 const figure = z.number().min(0).nullable();
 
-const latencyFiguresSchema = z.object({
+const latencyMetricsSchema = z.object({
   /** The mean duration of a WAL sync. */
   syncMs: figure,
   /** The mean duration of a database commit. */
@@ -26,12 +26,12 @@ const latencyFiguresSchema = z.object({
   cpuPressure: figure,
   ioPressure: figure,
 });
-export type LatencyFigures = z.infer<typeof latencyFiguresSchema>;
+export type LatencyMeasurements = z.infer<typeof latencyMetricsSchema>;
 
 export const slowCauses = ['disk', 'cpu', 'network', 'load', 'unknown'] as const;
 export type SlowCause = (typeof slowCauses)[number];
 
-const slownessSchema = z.object({
+const slownessDiagnosisSchema = z.object({
   cause: z.enum(slowCauses),
   /** The evidence for people, such as `a WAL sync takes 302 ms`. It contains no keys, users or addresses. */
   figure: z.string().max(300),
@@ -39,19 +39,19 @@ const slownessSchema = z.object({
   latencyMs: z.number().min(0),
   forMs: z.int().min(0),
 });
-export type Slowness = z.infer<typeof slownessSchema>;
+export type SlownessDiagnosis = z.infer<typeof slownessDiagnosisSchema>;
 
 export const memberLatencySchema = z.object({
   isLeader: z.boolean(),
   /** The latest readings. */
-  figures: latencyFiguresSchema,
+  figures: latencyMetricsSchema,
   /**
    * The delay that this member adds by itself: its worst median over the last 30 s, comparable between members. Null
    * until the member has been observed for that long.
    */
   delayMs: figure,
   /** Null unless the member has been slow for 30 s. */
-  slow: slownessSchema.nullable(),
+  slow: slownessDiagnosisSchema.nullable(),
 });
 export type MemberLatency = z.infer<typeof memberLatencySchema>;
 
@@ -71,7 +71,7 @@ export function highDelayMs(node: string, latencies: readonly NodeLatency[]): nu
 }
 
 /** Orders the candidates for leadership by `highDelayMs`, so members with normal delays keep their order. */
-export function slowLast<T extends { readonly node: string }>(
+export function sortSlowMembersLast<T extends { readonly node: string }>(
   candidates: readonly T[],
   latencies: readonly NodeLatency[],
 ): T[] {
@@ -79,8 +79,8 @@ export function slowLast<T extends { readonly node: string }>(
 }
 
 /** An agent's intention to move leadership away from the leader of a raft term. */
-export const transferClaimSchema = z.object({ term: uint64Schema, agoMs: z.int().min(0) });
-export type TransferClaim = z.infer<typeof transferClaimSchema>;
+export const leaderTransferClaimSchema = z.object({ term: uint64Schema, agoMs: z.int().min(0) });
+export type LeaderTransferClaim = z.infer<typeof leaderTransferClaimSchema>;
 
 const causeTexts: Readonly<Record<SlowCause, string>> = {
   disk: 'disk',
@@ -91,6 +91,9 @@ const causeTexts: Readonly<Record<SlowCause, string>> = {
 };
 
 /** The verdict as every view words it: `etcd1 is slow (disk): a WAL sync takes 302 ms`. */
-export function slownessText(node: string, { cause, figure }: Pick<Slowness, 'cause' | 'figure'>): string {
+export function formatSlowness(
+  node: string,
+  { cause, figure }: Pick<SlownessDiagnosis, 'cause' | 'figure'>,
+): string {
   return `${node} is slow (${causeTexts[cause]}): ${figure}`;
 }

@@ -2,11 +2,11 @@
  * Decides whether a wait needs an operator. Metrics, the webhook and the status page share this definition. It ignores
  * duration: each consumer adds its own delay, because a rebooting host also counts as unreachable.
  */
-import type { Waiting } from './healing.js';
+import type { WaitReason } from './healing.js';
 import type { WaitCause, WaitRule } from './waits.js';
 
 /** Returns true if the agents cannot end this wait themselves. Unknown rules and causes from newer agents count as true. */
-export function needsPerson({ rule, cause }: Pick<Waiting, 'rule' | 'cause'>): boolean {
+export function needsOperator({ rule, cause }: Pick<WaitReason, 'rule' | 'cause'>): boolean {
   return cause === undefined ? byRule[rule as WaitRule] !== false : byCause[cause as WaitCause] !== false;
 }
 

@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import { nameSchema } from '../../enrolment/identity.js';
 import { hexIdSchema, instantSchema, sha256Schema } from '../scalars.js';
-import { waitingSchema } from './healing.js';
+import { waitReasonSchema } from './healing.js';
 
 /**
  * The state of the etcd service. If `kind` is `inactive`, `detail` holds systemd's `Result` property. Otherwise it is
@@ -52,7 +52,7 @@ export const dataDirSchema = z.discriminatedUnion('kind', [
 ]);
 export type DataDirView = z.infer<typeof dataDirSchema>;
 
-const etcdViewSchema = z.discriminatedUnion('kind', [
+const etcdStatusViewSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('notAsked'), why: z.string() }),
   z.strictObject({ kind: z.literal('unreachable'), why: z.string() }),
   z.strictObject({
@@ -68,7 +68,7 @@ const etcdViewSchema = z.discriminatedUnion('kind', [
     dbSize: z.number(),
   }),
 ]);
-export type EtcdView = z.infer<typeof etcdViewSchema>;
+export type EtcdStatusView = z.infer<typeof etcdStatusViewSchema>;
 
 export const specViewSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('none') }),
@@ -95,13 +95,13 @@ const certificateViewSchema = z.strictObject({
  * Whether the files in /etc/etcd match the agent's stored copies. The agent rewrites `damaged` files automatically.
  * `lost` means that the stored key or certificate is itself missing or mismatched; only a bootstrap can reissue it.
  */
-const filesViewSchema = z.discriminatedUnion('kind', [
+const configFilesViewSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('intact') }),
   z.strictObject({ kind: z.literal('damaged'), which: z.array(z.string()) }),
   z.strictObject({ kind: z.literal('lost'), why: z.string() }),
   z.strictObject({ kind: z.literal('unknown'), why: z.string() }),
 ]);
-export type FilesView = z.infer<typeof filesViewSchema>;
+export type ConfigFilesView = z.infer<typeof configFilesViewSchema>;
 
 /**
  * Changes to the settings, trusted CAs or binary that will not take effect until etcd restarts. Settings are listed by
@@ -134,16 +134,16 @@ export const nodeObservationSchema = z.strictObject({
   service: serviceStateSchema,
   dataDir: dataDirSchema,
   certificates: z.array(certificateViewSchema),
-  files: filesViewSchema,
+  files: configFilesViewSchema,
   /** The state of `etcd.conf`, including its current `initialClusterState`. */
   conf: z.discriminatedUnion('kind', [
     z.strictObject({ kind: z.literal('missing') }),
     z.strictObject({ kind: z.literal('present'), initialClusterState: z.string() }),
     z.strictObject({ kind: z.literal('unreadable'), why: z.string() }),
   ]),
-  etcd: etcdViewSchema,
+  etcd: etcdStatusViewSchema,
   pendingRestart: pendingRestartSchema.optional(),
   /** The self-healing rules that cannot act yet, and what is blocking each one. */
-  waiting: z.array(waitingSchema),
+  waiting: z.array(waitReasonSchema),
 });
 export type NodeObservation = z.infer<typeof nodeObservationSchema>;

@@ -39,7 +39,7 @@ export const etcdOptionsSchema = z
  * The etcd settings that all members share. Field names follow etcd's option names. Times are in milliseconds and sizes
  * in bytes.
  */
-export const tuningSchema = z.strictObject({
+export const etcdTuningSchema = z.strictObject({
   heartbeatInterval: z.int().min(10).max(10_000),
   electionTimeout: z.int().min(50).max(50_000),
   quotaBackendBytes: z.int().min(0).optional(),
@@ -55,7 +55,7 @@ export const tuningSchema = z.strictObject({
   clientCertificates: z.enum(['require', 'ignore']).optional(),
   options: etcdOptionsSchema.optional(),
 });
-export type Tuning = z.infer<typeof tuningSchema>;
+export type EtcdTuning = z.infer<typeof etcdTuningSchema>;
 
 /** One member's etcd settings. */
 export const etcdSettingsSchema = z.strictObject({
@@ -74,7 +74,7 @@ export const etcdSettingsSchema = z.strictObject({
   listenClientURLs: urls.refine((all) => all.some(isHttps), 'must include an https URL'),
   initialAdvertisePeerURLs: urls,
   advertiseClientURLs: urls,
-  ...tuningSchema.shape,
+  ...etcdTuningSchema.shape,
 });
 
 export const memberSpecSchema = z.strictObject({

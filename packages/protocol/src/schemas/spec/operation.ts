@@ -5,7 +5,7 @@
  */
 import * as z from 'zod';
 import { nameSchema } from '../../enrolment/identity.js';
-import { positionSchema } from '../member/healing.js';
+import { raftPositionSchema } from '../member/healing.js';
 import { dataDirSchema } from '../member/node-observation.js';
 import { hexIdSchema, sha256Schema } from '../scalars.js';
 
@@ -77,7 +77,7 @@ export const operationViewSchema = z.strictObject({
        * The last raft position in the quarantined WAL. Omitted if the WAL is unreadable or the agent does not support
        * snapshots of quarantined data.
        */
-      log: positionSchema.optional(),
+      log: raftPositionSchema.optional(),
     })
     .nullable(),
   /**

@@ -6,7 +6,7 @@ import { etcdSettingsSchema } from './member-spec.js';
 export const rehearsedSettingsSchema = etcdSettingsSchema.omit({ version: true });
 export type RehearsedSettings = z.infer<typeof rehearsedSettingsSchema>;
 
-export const hostCheckSchema = z.strictObject({
+export const hostCheckResultSchema = z.strictObject({
   /** An error message for each URL that etcd would be unable to listen on. */
   problems: z.array(z.string()),
   /** True if the peer URL is changing and its new address accepts connections, so that other nodes can probe it. */
@@ -14,7 +14,7 @@ export const hostCheckSchema = z.strictObject({
   /** The database size that counts toward etcd's quota. Null if there is no readable database. */
   databaseBytes: z.number().nullable(),
 });
-export type HostCheck = z.infer<typeof hostCheckSchema>;
+export type HostCheckResult = z.infer<typeof hostCheckResultSchema>;
 
 export const rehearsalResultSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('served') }),

@@ -47,7 +47,7 @@ export const uploadConfigSchema = z.strictObject({
 export type UploadConfig = z.infer<typeof uploadConfigSchema>;
 
 /** The canonical text of a configuration. Comparing its SHA-256 shows whether an agent is up to date. */
-export function uploadConfigText(config: UploadConfig): string {
+export function serializeUploadConfig(config: UploadConfig): string {
   return JSON.stringify(uploadConfigSchema.parse(config));
 }
 
@@ -61,11 +61,11 @@ export type UploadProblem = z.infer<typeof uploadProblemSchema>;
 const failedSchema = z.strictObject({ kind: z.literal('failed'), problem: uploadProblemSchema });
 
 /** The result of testing a destination. `writable` also reports which other requests the bucket allows. */
-export const destinationCheckSchema = z.discriminatedUnion('kind', [
+export const s3DestinationCheckSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('writable'), read: z.boolean(), list: z.boolean(), delete: z.boolean() }),
   failedSchema,
 ]);
-export type DestinationCheck = z.infer<typeof destinationCheckSchema>;
+export type S3DestinationCheck = z.infer<typeof s3DestinationCheckSchema>;
 
 export const uploadedSnapshotSchema = z.strictObject({
   /** The snapshot's name in the bucket, without `s3:`. */

@@ -34,12 +34,12 @@ export const snapshotPolicySchema = z.strictObject({
 export type SnapshotPolicy = z.infer<typeof snapshotPolicySchema>;
 
 /** Whether a wrong clock has dated a backup, or the clock is wrong now. Its age is then unknown. */
-export function isFromFuture(at: string, nowMs: number): boolean {
+export function isFutureTimestamp(at: string, nowMs: number): boolean {
   return Date.parse(at) > nowMs + 60_000;
 }
 
 /** The snapshot fields that determine retention. */
-export interface Prunable {
+export interface PrunableSnapshot {
   readonly at: string;
   readonly verified: object | null;
 }
@@ -48,23 +48,23 @@ export interface Prunable {
  * Returns the snapshots to delete, oldest first. The newest verified snapshot and any later ones are always kept, so a
  * snapshot is deleted only if a newer one is known to be restorable. One from the future is ignored.
  */
-export function snapshotsToPrune<T extends Prunable>(
+export function snapshotsToPrune<T extends PrunableSnapshot>(
   snapshots: readonly T[],
   { keep, maxAgeMs }: Pick<SnapshotPolicy, 'keep' | 'maxAgeMs'>,
   nowMs: number,
 ): T[] {
   const byAge = snapshots
-    .filter(({ at }) => !isFromFuture(at, nowMs))
+    .filter(({ at }) => !isFutureTimestamp(at, nowMs))
     .sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
   const newest = byAge.findIndex(({ verified }) => verified !== null);
   if (newest === -1) return [];
   let kept = 1;
-  const going = byAge.slice(newest + 1).filter(({ at, verified }) => {
+  const toPrune = byAge.slice(newest + 1).filter(({ at, verified }) => {
     const stays = verified !== null && kept < keep && nowMs - Date.parse(at) <= maxAgeMs;
     if (stays) kept += 1;
     return !stays;
   });
-  return going.reverse();
+  return toPrune.reverse();
 }
 
 /** Maximum snapshot size, well above etcd's recommended database limit of 8 GiB. */
@@ -96,7 +96,7 @@ export const snapshotNameSchema = z
   .regex(/^[A-Za-z0-9][A-Za-z0-9._-]*\.snapshot\.db$/, 'is not a valid snapshot name');
 
 /** Returns the cluster in a scheduled snapshot's name. Its directory may also have files of another cluster. */
-export function snapshotCluster(name: string): string {
+export function clusterFromSnapshotName(name: string): string {
   return name.replace(/-\d{8}T\d{6}Z-rev\d+\.snapshot\.db$/, '');
 }
 

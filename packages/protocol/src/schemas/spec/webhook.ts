@@ -34,24 +34,24 @@ export const webhookConfigSchema = z.strictObject({
 export type WebhookConfig = z.infer<typeof webhookConfigSchema>;
 
 /** The canonical text of a configuration. Comparing its SHA-256 shows whether an agent is up to date. */
-export function webhookConfigText(config: WebhookConfig): string {
+export function serializeWebhookConfig(config: WebhookConfig): string {
   return JSON.stringify(webhookConfigSchema.parse(config));
 }
 
 /** Why a message was not delivered. It never quotes the URL. Of the response, it quotes only a chat bot's reason. */
-const deliveryProblemSchema = z.strictObject({
+const webhookDeliveryProblemSchema = z.strictObject({
   /** A stable name for the class of error, such as `unreachable`. */
   kind: z.string().max(50),
   message: z.string().max(1_000),
   likelyCause: z.string().max(1_000),
 });
-export type DeliveryProblem = z.infer<typeof deliveryProblemSchema>;
+export type WebhookDeliveryProblem = z.infer<typeof webhookDeliveryProblemSchema>;
 
-export const deliveryResultSchema = z.discriminatedUnion('kind', [
+export const webhookDeliveryResultSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('delivered') }),
-  z.strictObject({ kind: z.literal('failed'), problem: deliveryProblemSchema }),
+  z.strictObject({ kind: z.literal('failed'), problem: webhookDeliveryProblemSchema }),
 ]);
-export type DeliveryResult = z.infer<typeof deliveryResultSchema>;
+export type WebhookDeliveryResult = z.infer<typeof webhookDeliveryResultSchema>;
 
 export const webhookStatusSchema = z.strictObject({
   /** Null if the agent has not received the URL. */
@@ -60,7 +60,7 @@ export const webhookStatusSchema = z.strictObject({
   firing: z.array(z.string().max(200)).max(64),
   queued: z.int().min(0),
   /** The error of the latest attempt, or null if it succeeded. `since` is the first of the consecutive failures. */
-  failure: z.strictObject({ since: instantSchema, problem: deliveryProblemSchema }).nullable(),
+  failure: z.strictObject({ since: instantSchema, problem: webhookDeliveryProblemSchema }).nullable(),
 });
 export type WebhookStatus = z.infer<typeof webhookStatusSchema>;
 

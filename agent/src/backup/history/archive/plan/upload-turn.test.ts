@@ -1,6 +1,6 @@
 import { historyLimits } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
-import { mergeUploaded, uploadDelayMs } from './upload-turn.js';
+import { mergeUploadedRanges, uploadDelayMs } from './upload-turn.js';
 
 const nodes = ['a', 'b', 'c', 'd', 'e'];
 const delays = (...active: string[]) => nodes.map((node) => uploadDelayMs(node, nodes.toReversed(), active));
@@ -18,8 +18,8 @@ test('a successor uploads without a delay until an earlier agent is active', () 
 const range = (after: number, last: number) => ({ after, last });
 
 test('confirmed ranges are joined if they touch or overlap, but not across a gap', () => {
-  expect(mergeUploaded([])).toEqual([]);
-  expect(mergeUploaded([range(10, 12), range(3, 7), range(0, 5), range(7, 9)])).toEqual([
+  expect(mergeUploadedRanges([])).toEqual([]);
+  expect(mergeUploadedRanges([range(10, 12), range(3, 7), range(0, 5), range(7, 9)])).toEqual([
     range(0, 9),
     range(10, 12),
   ]);
@@ -29,5 +29,5 @@ test('with too many gaps to report, only the oldest ones are dropped', () => {
   const ranges = Array.from({ length: historyLimits.uploadedRangesMax + 1 }, (_, at) =>
     range(2 * at, 2 * at + 1),
   );
-  expect(mergeUploaded(ranges)).toEqual([range(0, 3), ...ranges.slice(2)]);
+  expect(mergeUploadedRanges(ranges)).toEqual([range(0, 3), ...ranges.slice(2)]);
 });

@@ -18,7 +18,7 @@ export function uploadDelayMs(node: string, nodes: readonly string[], active: re
 }
 
 /** If there are too many gaps to track, the oldest ones count as uploaded. A restore still finds them in the listing. */
-export function mergeUploaded(ranges: readonly IndexRange[]): IndexRange[] {
+export function mergeUploadedRanges(ranges: readonly IndexRange[]): IndexRange[] {
   const merged = mergeRanges(ranges);
   const [oldest, ...newer] = merged.slice(-historyLimits.uploadedRangesMax);
   return oldest === undefined ? [] : [{ after: merged[0]!.after, last: oldest.last }, ...newer];

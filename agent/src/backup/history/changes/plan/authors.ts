@@ -3,19 +3,19 @@
  * attributed to the requests that could have caused it between the two nearest samples, if they all have the same user.
  */
 import {
+  decodeLatin1,
+  formatKey,
   type IndexRange,
-  keyText,
-  latin1,
   prefixRange,
   type RaftRequest,
   type RequestedWrite,
   type RevisionSample,
-  samplesAround,
+  revisionSamplesAround,
 } from '@etcd-agent/etcd';
-import { loadLimits } from '@etcd-agent/protocol';
-import type { Row } from './row.js';
+import { loadReportLimits } from '@etcd-agent/protocol';
+import type { ChangeRow } from './row.js';
 
-export interface AttributedRow extends Row {
+export interface AttributedChangeRow extends ChangeRow {
   readonly user: string | null;
   readonly isExpiry: boolean;
   /** If the request deleted a prefix, the number of its path segments. */
@@ -24,26 +24,26 @@ export interface AttributedRow extends Row {
 
 /** The raft entries between two samples, and the rows that they caused. */
 interface Interval extends IndexRange {
-  readonly rowsByKey: Map<string, Row[]>;
-  readonly deletes: Row[];
+  readonly rowsByKey: Map<string, ChangeRow[]>;
+  readonly deletes: ChangeRow[];
   hasRevocation: boolean;
 }
 
-type Cause = Pick<AttributedRow, 'user' | 'prefixDepth'>;
+type Cause = Pick<AttributedChangeRow, 'user' | 'prefixDepth'>;
 type KeyWrite = Extract<RequestedWrite, { key: Uint8Array }>;
 
-export function unattributed(row: Row): AttributedRow {
+export function unattributedRow(row: ChangeRow): AttributedChangeRow {
   return { ...row, user: null, isExpiry: false, prefixDepth: null };
 }
 
-export class Authors {
+export class ChangeAuthors {
   private readonly intervals: Interval[] = [];
   private readonly intervalsBySample = new Map<RevisionSample, Interval>();
-  private readonly causes = new Map<Row, Cause>();
+  private readonly causes = new Map<ChangeRow, Cause>();
 
   /** @param rows of one revision each */
   constructor(
-    rows: readonly Row[],
+    rows: readonly ChangeRow[],
     private readonly samples: readonly RevisionSample[],
   ) {
     for (const row of rows) {
@@ -61,7 +61,7 @@ export class Authors {
 
   /** A request may be added more than once. */
   add(index: number, request: RaftRequest): void {
-    const user = keyText(request.user.subarray(0, loadLimits.userBytesMax)) || null;
+    const user = formatKey(request.user.subarray(0, loadReportLimits.userBytesMax)) || null;
     for (const interval of this.intervals.filter(({ after, last }) => after < index && index <= last))
       for (const write of request.writes) {
         interval.hasRevocation ||= write.kind === 'leaseRevocations';
@@ -72,15 +72,15 @@ export class Authors {
       }
   }
 
-  attribute(row: Row): AttributedRow {
+  attribute(row: ChangeRow): AttributedChangeRow {
     const cause = this.causes.get(row);
     const isExpiry =
       cause === undefined && row.leased === row.keys && this.intervalOf(row)?.hasRevocation === true;
-    return { ...unattributed(row), ...cause, isExpiry };
+    return { ...unattributedRow(row), ...cause, isExpiry };
   }
 
-  private intervalOf({ revision }: Row): Interval | undefined {
-    const [before, after] = samplesAround(this.samples, revision) ?? [];
+  private intervalOf({ revision }: ChangeRow): Interval | undefined {
+    const [before, after] = revisionSamplesAround(this.samples, revision) ?? [];
     if (before === undefined || after === undefined) return undefined;
     if (!this.intervalsBySample.has(before)) {
       const indexes = { after: before.minIndex, last: after.maxIndex };
@@ -92,8 +92,8 @@ export class Authors {
   }
 }
 
-function possibleEffects({ kind, key, operand }: KeyWrite, { rowsByKey, deletes }: Interval): Row[] {
-  const from = latin1(key);
+function possibleEffects({ kind, key, operand }: KeyWrite, { rowsByKey, deletes }: Interval): ChangeRow[] {
+  const from = decodeLatin1(key);
   const sameKey = rowsByKey.get(from) ?? [];
   if (kind === 'deletes') return sameKey.filter(({ operation }) => operation === 'delete');
   if (kind === 'puts')
@@ -101,9 +101,9 @@ function possibleEffects({ kind, key, operand }: KeyWrite, { rowsByKey, deletes 
       ({ operation, value, valueBytes }) =>
         operation !== 'delete' &&
         operand.length === valueBytes &&
-        latin1(operand.subarray(0, value.length)) === value,
+        decodeLatin1(operand.subarray(0, value.length)) === value,
     );
-  const end = latin1(operand);
+  const end = decodeLatin1(operand);
   const covers = (each: string) => each >= from && (end === '\0' || each < end);
   const covered = deletes.filter((row) => covers(row.key) || covers(row.lastKey));
   // A request causes only one revision, and an expiry cannot explain the delete of a key without a lease.
@@ -114,8 +114,8 @@ function possibleEffects({ kind, key, operand }: KeyWrite, { rowsByKey, deletes 
 function prefixDepthOf({ kind, key, operand }: KeyWrite): number | null {
   if (kind !== 'rangeDeletes') return null;
   const { end } = prefixRange(key);
-  if (end === 'toLast' || latin1(end) !== latin1(operand)) return null;
-  return latin1(key).split('/').filter(Boolean).length;
+  if (end === 'toLast' || decodeLatin1(end) !== decodeLatin1(operand)) return null;
+  return decodeLatin1(key).split('/').filter(Boolean).length;
 }
 
 /** The narrower of two requests is the more likely cause, but that is too uncertain to name its user. */

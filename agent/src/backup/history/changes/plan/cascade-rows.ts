@@ -1,5 +1,5 @@
 /** Lists the deletion of a Kubernetes Namespace or CRD as one change. */
-import { keyText, kubernetes } from '@etcd-agent/etcd';
+import { formatKey, kubernetes } from '@etcd-agent/etcd';
 import type { KeyChange } from '@etcd-agent/protocol';
 
 type Change = Omit<KeyChange, 'at'>;
@@ -8,7 +8,7 @@ type Change = Omit<KeyChange, 'at'>;
 const listBytesMax = 400 * 1024;
 
 /** @param isDetailed whether to add the lists that a restore uses */
-export function describeCascade(cascade: kubernetes.Cascade, isDetailed: boolean): Change {
+export function describeCascadingDelete(cascade: kubernetes.DeletionCascade, isDetailed: boolean): Change {
   const { target, revision, lastRevision, objects, isComplete, preceding, previousRevision } = cascade;
   const bounded = (list: readonly string[] | undefined): string[] | undefined =>
     isDetailed && list && Buffer.byteLength(JSON.stringify(list)) <= listBytesMax ? [...list] : undefined;
@@ -16,7 +16,7 @@ export function describeCascade(cascade: kubernetes.Cascade, isDetailed: boolean
     revision,
     lastRevision,
     operation: 'delete',
-    key: keyText(Buffer.from(kubernetes.targetKey(target), 'latin1')),
+    key: formatKey(Buffer.from(kubernetes.cascadeTargetKey(target), 'latin1')),
     keys: objects,
     leased: 0,
     user: null,
@@ -33,7 +33,11 @@ export function describeCascade(cascade: kubernetes.Cascade, isDetailed: boolean
 }
 
 /** Merges both lists, newest first. If older rows were omitted, older cascades are too. */
-export function withCascades(rows: readonly Change[], cascades: readonly Change[], more: boolean): Change[] {
+export function withCascadingDeletes(
+  rows: readonly Change[],
+  cascades: readonly Change[],
+  more: boolean,
+): Change[] {
   const oldest = more ? (rows.at(-1)?.lastRevision ?? 0) : 0;
   return [...rows, ...cascades.filter(({ lastRevision }) => lastRevision >= oldest)].sort(
     (a, b) => b.lastRevision - a.lastRevision,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Authors } from './authors.js';
+import { ChangeAuthors } from './authors.js';
 import { ChangeList } from './change-list.js';
 
 /** Each change has its own revision, starting at 1, and follows the previous one after `stepMs`. */
@@ -18,7 +18,7 @@ function list(changes: readonly string[], { limit = 50, stepMs = 1_000 } = {}) {
       0,
     );
   });
-  const { rows, more } = collector.summarize(new Authors(collector.finish(), samples));
+  const { rows, more } = collector.summarize(new ChangeAuthors(collector.finish(), samples));
   return {
     more,
     rows: rows.map((row) => `${row.revision}-${row.lastRevision} ${row.operation} ${row.prefix} ${row.keys}`),
@@ -60,5 +60,7 @@ it('the batches of data delete are one entry, even if they have more keys than c
       0,
     );
   }
-  expect(collector.summarize(new Authors(collector.finish(), [])).rows).toMatchObject([{ keys: 120_000 }]);
+  expect(collector.summarize(new ChangeAuthors(collector.finish(), [])).rows).toMatchObject([
+    { keys: 120_000 },
+  ]);
 });

@@ -1,10 +1,10 @@
 /** Collects the newest changes up to a limit, and summarizes each mass delete in one row. */
-import { keyText, type RevisionSample, type StoredChange } from '@etcd-agent/etcd';
+import { formatKey, type RevisionSample, type StoredChange } from '@etcd-agent/etcd';
 import { historyLimits, type KeyChange } from '@etcd-agent/protocol';
-import { type AttributedRow, type Authors, unattributed } from './authors.js';
+import { type AttributedChangeRow, type ChangeAuthors, unattributedRow } from './authors.js';
 import { DeleteRun, type Transaction, trackedKeysMax } from './delete-run.js';
 import { joinMassDeletes } from './mass-deletes.js';
-import { joined, type Row, rowOf, shownKey } from './row.js';
+import { type ChangeRow, displayKey, mergeChangeRows, toChangeRow } from './row.js';
 
 /** Each delete request stays in memory until its user is known. Older ones are left for the next page. */
 const deleteRequestsMax = 200_000;
@@ -13,8 +13,8 @@ const deleteRequestsMax = 200_000;
 type RunKind = 'leased' | 'permanent';
 
 export class ChangeList {
-  private readonly puts: Row[] = [];
-  private readonly closedRuns: (readonly Row[])[] = [];
+  private readonly puts: ChangeRow[] = [];
+  private readonly closedRuns: (readonly ChangeRow[])[] = [];
   private readonly openRuns = new Map<RunKind, DeleteRun>();
   private transaction: Transaction | undefined;
   /** An estimate, because a run is split differently once its users are known. */
@@ -39,9 +39,9 @@ export class ChangeList {
       this.transaction = { revision: change.revision, puts: [], deletes: undefined, deletedKeys: [] };
     }
     const { puts, deletes, deletedKeys } = this.transaction;
-    const row = rowOf(change);
+    const row = toChangeRow(change);
     if (row.operation === 'delete') {
-      this.transaction.deletes = deletes === undefined ? { ...row, leased } : joined(deletes, row);
+      this.transaction.deletes = deletes === undefined ? { ...row, leased } : mergeChangeRows(deletes, row);
       if (deletedKeys.length < trackedKeysMax) deletedKeys.push(row.key);
     } else puts.push(row);
     return true;
@@ -54,15 +54,18 @@ export class ChangeList {
   }
 
   /** Returns the rows whose authors `summarize` needs. */
-  finish(): Row[] {
+  finish(): ChangeRow[] {
     this.finishTransaction();
     for (const kind of this.openRuns.keys()) this.closeRun(kind);
     return [...this.puts, ...this.closedRuns.flat()];
   }
 
   /** Returns the rows, newest first. */
-  summarize(authors: Authors): { readonly rows: readonly AttributedRow[]; readonly more: boolean } {
-    const attribute = (rows: readonly Row[]) => rows.map((row) => authors.attribute(row));
+  summarize(authors: ChangeAuthors): {
+    readonly rows: readonly AttributedChangeRow[];
+    readonly more: boolean;
+  } {
+    const attribute = (rows: readonly ChangeRow[]) => rows.map((row) => authors.attribute(row));
     const rows = [...this.closedRuns.map(attribute).flatMap(joinMassDeletes), ...attribute(this.puts)]
       .filter(({ lastRevision }) => lastRevision >= (this.newestOmitted ?? 0))
       .sort((a, b) => b.lastRevision - a.lastRevision);
@@ -104,27 +107,27 @@ export class ChangeList {
     const { rows } = this.openRuns.get(kind)!;
     this.openRuns.delete(kind);
     this.closedRuns.push(rows);
-    this.rowCount += joinMassDeletes(rows.map(unattributed)).length;
+    this.rowCount += joinMassDeletes(rows.map(unattributedRow)).length;
   }
 }
 
-export function describeRow(
-  row: AttributedRow,
+export function describeChangeRow(
+  row: AttributedChangeRow,
   searchedBytes: number,
   withValue: boolean,
 ): Omit<KeyChange, 'at'> {
   const { revision, lastRevision, operation, keys, leased, user, value } = row;
-  const key = Buffer.from(shownKey(row, searchedBytes), 'latin1');
+  const key = Buffer.from(displayKey(row, searchedBytes), 'latin1');
   const hasValue = withValue && operation !== 'delete';
   return {
     revision,
     lastRevision,
     operation: row.isExpiry ? 'expire' : operation,
-    key: keyText(key.subarray(0, historyLimits.keyBytesMax)),
+    key: formatKey(key.subarray(0, historyLimits.keyBytesMax)),
     keys,
     leased,
     user,
-    ...(hasValue && { value: keyText(Buffer.from(value, 'latin1')) }),
+    ...(hasValue && { value: formatKey(Buffer.from(value, 'latin1')) }),
     truncated: key.length > historyLimits.keyBytesMax || (hasValue && row.valueBytes > value.length),
   };
 }

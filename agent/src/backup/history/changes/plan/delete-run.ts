@@ -3,14 +3,14 @@
  * a run, the state before it therefore has the last value of each deleted key, and the state after it lacks exactly
  * those keys. The undo relies on this.
  */
-import { earlyMsMax, type RevisionSample, samplesAround } from '@etcd-agent/etcd';
-import type { Row } from './row.js';
+import { type RevisionSample, revisionSamplesAround, sampleAgeMsMax } from '@etcd-agent/etcd';
+import type { ChangeRow } from './row.js';
 
 /** The changes of one revision. */
 export interface Transaction {
   readonly revision: number;
-  readonly puts: Row[];
-  deletes: Row | undefined;
+  readonly puts: ChangeRow[];
+  deletes: ChangeRow | undefined;
   /** At most `trackedKeysMax`. */
   readonly deletedKeys: string[];
 }
@@ -23,7 +23,7 @@ const revisionsApartMax = 10;
 /** Grows backward in time. */
 export class DeleteRun {
   /** One row per revision, newest first. */
-  readonly rows: Row[] = [];
+  readonly rows: ChangeRow[] = [];
   private readonly deleted = new Set<string>();
   private readonly created = new Set<string>();
   /** The keys of deletes that are not part of this run, such as expiries. */
@@ -32,7 +32,7 @@ export class DeleteRun {
   constructor(private readonly samples: readonly RevisionSample[]) {}
 
   canExtendTo({ revision, puts, deletedKeys }: Transaction, isMember: boolean): boolean {
-    if (isApart(this.samples, revision, this.rows.at(-1)!.revision)) return false;
+    if (areRevisionsFarApart(this.samples, revision, this.rows.at(-1)!.revision)) return false;
     if (puts.some((put) => this.conflictsWith(put))) return false;
     if (!isMember || this.created.size === 0) return true;
     return deletedKeys.length < trackedKeysMax && !deletedKeys.some((key) => mayContain(this.created, key));
@@ -45,18 +45,22 @@ export class DeleteRun {
     for (const { operation, key } of puts) if (operation === 'create') track(this.created, key);
   }
 
-  private conflictsWith({ operation, key }: Row): boolean {
+  private conflictsWith({ operation, key }: ChangeRow): boolean {
     // An update may have attached the lease with which the key expired, and an undo must not restore that key.
     return mayContain(this.deleted, key) || (operation === 'update' && mayContain(this.deletedByOthers, key));
   }
 }
 
-export function isApart(samples: readonly RevisionSample[], older: number, newer: number): boolean {
-  const fromMs = samplesAround(samples, older)?.[0].atMs;
-  const untilMs = samplesAround(samples, newer)?.[0].atMs;
+export function areRevisionsFarApart(
+  samples: readonly RevisionSample[],
+  older: number,
+  newer: number,
+): boolean {
+  const fromMs = revisionSamplesAround(samples, older)?.[0].atMs;
+  const untilMs = revisionSamplesAround(samples, newer)?.[0].atMs;
   return fromMs === undefined || untilMs === undefined
     ? newer - older > revisionsApartMax
-    : untilMs - fromMs > earlyMsMax;
+    : untilMs - fromMs > sampleAgeMsMax;
 }
 
 function track(keys: Set<string>, key: string): void {

@@ -1,5 +1,5 @@
 /** Counts the deleted keys that had a lease. A delete does not record that; only the key's previous write does. */
-import { latin1, type StoredChange } from '@etcd-agent/etcd';
+import { decodeLatin1, type StoredChange } from '@etcd-agent/etcd';
 
 export class LeasedDeletes {
   private readonly leasedKeys = new Set<string>();
@@ -7,8 +7,8 @@ export class LeasedDeletes {
 
   /** Takes all stored changes, oldest first. */
   add({ revision, operation, key, hasLease }: StoredChange): void {
-    if (hasLease) this.leasedKeys.add(latin1(key));
-    else if (this.leasedKeys.delete(latin1(key)) && operation === 'delete')
+    if (hasLease) this.leasedKeys.add(decodeLatin1(key));
+    else if (this.leasedKeys.delete(decodeLatin1(key)) && operation === 'delete')
       this.counts.set(revision, this.at(revision) + 1);
   }
 

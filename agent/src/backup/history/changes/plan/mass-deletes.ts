@@ -1,7 +1,7 @@
 /** Decides which deletes of a run were one action. In doubt they stay separate, so that an undo restores too little. */
 import { historyLimits } from '@etcd-agent/protocol';
-import type { AttributedRow } from './authors.js';
-import { joined, type Row, shownKey } from './row.js';
+import type { AttributedChangeRow } from './authors.js';
+import { type ChangeRow, displayKey, mergeChangeRows } from './row.js';
 
 /** This many similar deletes count as one, as when Kubernetes deletes a namespace. */
 const massRequests = 5;
@@ -10,14 +10,14 @@ const batchKeys = 100;
 /** If one directory has this share of the deletes, the others are considered unrelated. */
 const mainDirectoryShare = 0.8;
 
-type Rows = readonly AttributedRow[];
+type Rows = readonly AttributedChangeRow[];
 
 /** @param run one row per revision, newest first */
-export function joinMassDeletes(run: Rows): AttributedRow[] {
+export function joinMassDeletes(run: Rows): AttributedChangeRow[] {
   return bySimilarRequests(run)
     .flatMap((group) => (isBatch(group[0]!) ? [group] : byDirectory(group)))
     .flatMap((group) => (isMassDelete(group) ? uninterruptedParts(group, run) : [group]))
-    .flatMap((group) => (isMassDelete(group) ? [group.reduce(joined)] : group));
+    .flatMap((group) => (isMassDelete(group) ? [group.reduce(mergeChangeRows)] : group));
 }
 
 function isMassDelete(group: Rows): boolean {
@@ -25,12 +25,12 @@ function isMassDelete(group: Rows): boolean {
   return group.length > 1 && group.slice(1).every((row) => isBatch(row) && row.keys >= batchKeys);
 }
 
-function isBatch({ keys, prefixDepth }: AttributedRow): boolean {
+function isBatch({ keys, prefixDepth }: AttributedChangeRow): boolean {
   return keys > 1 && prefixDepth === null;
 }
 
 function bySimilarRequests(run: Rows): Rows[] {
-  const groups = new Map<string, AttributedRow[]>();
+  const groups = new Map<string, AttributedChangeRow[]>();
   for (const row of run) {
     const kind = JSON.stringify([row.user, row.isExpiry, row.prefixDepth, isBatch(row)]);
     if (!groups.has(kind)) groups.set(kind, []);
@@ -55,9 +55,9 @@ function byDirectory(group: Rows): Rows[] {
 
 /** An undo selects a prefix and a range of revisions, so a row must not span another delete under its prefix. */
 function uninterruptedParts(group: Rows, run: Rows): Rows[] {
-  const prefix = shownKey(group.reduce(joined), 0).slice(0, historyLimits.keyBytesMax);
+  const prefix = displayKey(group.reduce(mergeChangeRows), 0).slice(0, historyLimits.keyBytesMax);
   const members = new Set(group);
-  const parts: AttributedRow[][] = [[]];
+  const parts: AttributedChangeRow[][] = [[]];
   for (const row of run) {
     if (members.has(row)) parts.at(-1)!.push(row);
     else if (mayHaveKeysUnder(row, prefix)) parts.push([]);
@@ -65,6 +65,6 @@ function uninterruptedParts(group: Rows, run: Rows): Rows[] {
   return parts;
 }
 
-function mayHaveKeysUnder(row: Row, prefix: string): boolean {
+function mayHaveKeysUnder(row: ChangeRow, prefix: string): boolean {
   return row.prefix.startsWith(prefix) || (row.keys > 1 && prefix.startsWith(row.prefix));
 }

@@ -1,9 +1,9 @@
 /** One line of `data log`: a put, or the deletes of one or more revisions. */
-import { latin1, type StoredChange } from '@etcd-agent/etcd';
+import { decodeLatin1, type StoredChange } from '@etcd-agent/etcd';
 import { historyLimits } from '@etcd-agent/protocol';
 
 /** Keys are latin1 strings here, which compare bytewise. `revision` and `key` are those of the oldest change. */
-export interface Row {
+export interface ChangeRow {
   readonly revision: number;
   readonly lastRevision: number;
   readonly operation: StoredChange['operation'];
@@ -18,8 +18,8 @@ export interface Row {
   readonly valueBytes: number;
 }
 
-export function rowOf({ revision, operation, value, ...change }: StoredChange): Row {
-  const key = latin1(change.key);
+export function toChangeRow({ revision, operation, value, ...change }: StoredChange): ChangeRow {
+  const key = decodeLatin1(change.key);
   return {
     revision,
     lastRevision: revision,
@@ -29,12 +29,12 @@ export function rowOf({ revision, operation, value, ...change }: StoredChange): 
     prefix: key,
     keys: 1,
     leased: 0,
-    value: latin1(value.subarray(0, historyLimits.valueBytesMax)),
+    value: decodeLatin1(value.subarray(0, historyLimits.valueBytesMax)),
     valueBytes: value.length,
   };
 }
 
-export function joined<T extends Row>(newer: T, older: Row): T {
+export function mergeChangeRows<T extends ChangeRow>(newer: T, older: ChangeRow): T {
   let length = 0;
   while (length < newer.prefix.length && newer.prefix[length] === older.prefix[length]) length += 1;
   return {
@@ -48,7 +48,7 @@ export function joined<T extends Row>(newer: T, older: Row): T {
 }
 
 /** Returns the key, or the directory of several keys. It is never shorter than the prefix that was searched. */
-export function shownKey({ prefix, keys }: Row, searchedBytes: number): string {
+export function displayKey({ prefix, keys }: ChangeRow, searchedBytes: number): string {
   const directoryBytes = prefix.lastIndexOf('/') + 1;
   return keys > 1 && directoryBytes > 1 ? prefix.slice(0, Math.max(searchedBytes, directoryBytes)) : prefix;
 }

@@ -1,8 +1,8 @@
 /** The findings of `adopt inspect`. IDs are part of the JSON output, so never rename one. */
 
-export const severities = ['critical', 'warning', 'info'] as const;
+export const findingSeverities = ['critical', 'warning', 'info'] as const;
 
-type Entry = readonly [severity: (typeof severities)[number], consequence: string, fix?: string];
+type Entry = readonly [severity: (typeof findingSeverities)[number], consequence: string, fix?: string];
 
 const catalog = {
   noQuorum: [
@@ -218,7 +218,7 @@ const catalog = {
   ],
 } as const satisfies Record<string, Entry>;
 
-export interface Finding {
+export interface InspectionFinding {
   readonly id: keyof typeof catalog;
   readonly severity: Entry[0];
   /** The member's name, or null if the finding is about the whole cluster. */
@@ -228,7 +228,11 @@ export interface Finding {
   readonly fix: string | null;
 }
 
-export function finding(id: Finding['id'], node: string | null, message: string): Finding {
+export function inspectionFinding(
+  id: InspectionFinding['id'],
+  node: string | null,
+  message: string,
+): InspectionFinding {
   const [severity, consequence, fix]: Entry = catalog[id];
   return { id, severity, node, message, consequence, fix: fix ?? null };
 }

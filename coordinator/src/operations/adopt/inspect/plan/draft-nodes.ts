@@ -1,6 +1,6 @@
 /** Derives the `nodes` list of a topology from the members of an existing cluster. */
 import { agentPortDefault, nameSchema } from '@etcd-agent/protocol';
-import { canSharePort } from '../../../../cluster/agents/plan/versions.js';
+import { supportsSharedClientPort } from '../../../../cluster/agents/plan/versions.js';
 import {
   canonicalAddress,
   isDnsName,
@@ -8,14 +8,14 @@ import {
   isLoopback,
   isWildcard,
 } from '../../../../store/topology/addresses.js';
-import { plaintextOf } from '../../../../store/topology/plaintext.js';
-import { leaves } from './judge-access.js';
-import { addressOf, isLocalOnly, type MatchedMember, settingOf } from './match-members.js';
+import { plaintextSettingsOf } from '../../../../store/topology/plaintext.js';
+import { leafCertificates } from './judge-access.js';
+import { etcdSettingValue, isLocalOnlyUrl, type MatchedMember, parseHostPort } from './match-members.js';
 
-export type Section = Record<string, unknown>;
+export type TopologySection = Record<string, unknown>;
 
 /** Returns one entry per member. Adds whatever the entries cannot express to `omitted`. */
-export function draftNodes(members: readonly MatchedMember[], omitted: string[]): Section[] {
+export function draftTopologyNodes(members: readonly MatchedMember[], omitted: string[]): TopologySection[] {
   const peerHosts = members.map(({ peerURLs }) => preferred(peerURLs)?.host);
   const addresses = members.map(({ clientURLs }, at) => {
     const host = preferred(clientURLs)?.host;
@@ -42,7 +42,7 @@ export function draftNodes(members: readonly MatchedMember[], omitted: string[])
 
     // A shared certificate lists every member. Keep only the names that do not belong to another node.
     const taken = [...addresses, ...peerHosts, ...members.map((each) => each.name), 'localhost', '127.0.0.1'];
-    const certificates = [...leaves(member, 'client'), ...leaves(member, 'peer')];
+    const certificates = [...leafCertificates(member, 'client'), ...leafCertificates(member, 'peer')];
     const extra = (names: readonly string[]) =>
       nonEmpty(names.filter((each) => !taken.includes(each) && !isWildcard(each)));
     const sharing = addresses.slice(0, at).filter((each) => each === address).length;
@@ -59,14 +59,14 @@ export function draftNodes(members: readonly MatchedMember[], omitted: string[])
       clientPort,
       peerPort: peer?.port,
       dataDir: etcd?.dataDir?.path ?? (isShared ? `/var/lib/etcd/${nodeName}.etcd` : undefined),
-      walDir: settingOf(etcd, 'ETCD_WAL_DIR') === undefined ? undefined : etcd?.wal?.path,
+      walDir: etcdSettingValue(etcd, 'ETCD_WAL_DIR') === undefined ? undefined : etcd?.wal?.path,
       plaintext,
     };
   });
 }
 
-function preferred(urls: readonly string[]): ReturnType<typeof addressOf> {
-  return addressOf(preferredURL(urls) ?? '');
+function preferred(urls: readonly string[]): ReturnType<typeof parseHostPort> {
+  return parseHostPort(preferredURL(urls) ?? '');
 }
 
 function nonEmpty(values: readonly string[]): string[] | undefined {
@@ -78,10 +78,10 @@ const secondPortOffset = 10;
 
 /** Returns one section per member, and the URLs that the section cannot express. */
 function draftPorts(members: readonly MatchedMember[], addresses: readonly (string | undefined)[]) {
-  const canShare = members.every(({ endpoint }) => canSharePort(endpoint?.version ?? undefined));
+  const canShare = members.every(({ endpoint }) => supportsSharedClientPort(endpoint?.version ?? undefined));
   const used = members.flatMap((member, at) =>
     [...member.clientURLs, ...member.peerURLs, ...(member.etcd?.listeners ?? []).map(({ url }) => url)].map(
-      (url) => `${addresses[at]} ${addressOf(url)?.port}`,
+      (url) => `${addresses[at]} ${parseHostPort(url)?.port}`,
     ),
   );
   return members.map((member, at) => {
@@ -104,9 +104,9 @@ function portsOf(
 ) {
   const observed = etcd?.listeners.filter(({ kind }) => kind === 'client').map(({ url }) => url) ?? [];
   const listening = observed.length > 0 ? observed : clientURLs;
-  const portOf = (urls: readonly string[]) => addressOf(preferredURL(urls) ?? '')?.port;
+  const portOf = (urls: readonly string[]) => parseHostPort(preferredURL(urls) ?? '')?.port;
   const onPort = (port: number | undefined) => (url: string) =>
-    port !== undefined && addressOf(url)?.port === port;
+    port !== undefined && parseHostPort(url)?.port === port;
 
   const httpPort = portOf(listening.filter(isHttp));
   const http = listening.filter(isHttp).filter(onPort(httpPort));
@@ -115,21 +115,21 @@ function portsOf(
   const clientPort = httpsPort ?? (httpPort === undefined ? undefined : httpsPortFor(httpPort));
   const advertised = clientURLs.filter((url) =>
     isHttp(url)
-      ? http.length > 0 && addressOf(url) !== undefined
-      : https.length > 0 && onPort(httpsPort)(url) && addressOf(url)?.host === address,
+      ? http.length > 0 && parseHostPort(url) !== undefined
+      : https.length > 0 && onPort(httpsPort)(url) && parseHostPort(url)?.host === address,
   );
   const peerURL = preferredURL(peerURLs) ?? '';
   const trimmed = (urls: readonly string[]) => urls.map((url) => url.trim().replace(/\/$/, ''));
   const urls = { listenClientURLs: trimmed(http), advertiseClientURLs: trimmed(advertised), peerURL };
   // A member without https gets it on the addresses that serve http, so that all of its clients can switch.
   const listenClient = (httpsPort === undefined ? http : https)
-    .map((url) => addressOf(url)!.host.replace(/^localhost$/, '127.0.0.1'))
+    .map((url) => parseHostPort(url)!.host.replace(/^localhost$/, '127.0.0.1'))
     .filter((host) => host !== address && !isDnsName(host));
   const kept = [...http, ...https];
   return {
     clientPort,
     listenClient,
-    plaintext: plaintextOf(urls, { address, clientPort: clientPort ?? 0 }),
+    plaintext: plaintextSettingsOf(urls, { address, clientPort: clientPort ?? 0 }),
     lost: new Set([
       ...clientURLs.filter((url) => !advertised.includes(url)),
       ...peerURLs.filter((url) => url !== peerURL),
@@ -140,8 +140,8 @@ function portsOf(
 
 /** Chooses the TCP URL that other hosts most likely use. */
 function preferredURL(urls: readonly string[]): string | undefined {
-  const rank = (url: string) => 2 * Number(isLocalOnly(url)) + Number(!isHttps(url));
-  return urls.toSorted((a, b) => rank(a) - rank(b)).find((url) => addressOf(url) !== undefined);
+  const rank = (url: string) => 2 * Number(isLocalOnlyUrl(url)) + Number(!isHttps(url));
+  return urls.toSorted((a, b) => rank(a) - rank(b)).find((url) => parseHostPort(url) !== undefined);
 }
 
 function isHttps(url: string): boolean {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { draftClientCertificates } from './draft-topology.js';
-import type { PortFacts } from './facts.js';
+import type { TlsPortFacts } from './facts.js';
 import type { MatchedMember } from './match-members.js';
 
-function member(probed: PortFacts['clientCertificate'] | undefined, settings?: Record<string, string>) {
+function member(probed: TlsPortFacts['clientCertificate'] | undefined, settings?: Record<string, string>) {
   return {
     clientPorts: probed === undefined ? [] : [{ clientCertificate: probed }],
     etcd: settings && {

@@ -3,19 +3,19 @@ import {
   cipherSuiteProblems,
   cipherSuitesOption,
   flagNameOf,
+  reservedOptionReason,
   tuningKeyOf,
-  whyReserved,
 } from '@etcd-agent/etcd';
 import { walDirConflicts } from '../../../../store/topology/check.js';
 import { topologySchema } from '../../../../store/topology/schema/schema.js';
-import { draftNodes, type Section } from './draft-nodes.js';
-import type { Facts } from './facts.js';
-import { leaves } from './judge-access.js';
-import { type MatchedMember, settingOf } from './match-members.js';
+import { draftTopologyNodes, type TopologySection } from './draft-nodes.js';
+import type { InspectionFacts } from './facts.js';
+import { leafCertificates } from './judge-access.js';
+import { etcdSettingValue, type MatchedMember } from './match-members.js';
 
 export interface TopologyDraft {
   /** The contents of the topology file. Undefined values are to be skipped. */
-  readonly document: Section;
+  readonly document: TopologySection;
   /** One line for each CA that the cluster uses. */
   readonly authorities: readonly string[];
   readonly omitted: readonly string[];
@@ -24,14 +24,14 @@ export interface TopologyDraft {
 type Members = readonly MatchedMember[];
 
 /** Options that follow from `nodes` and `pki`, or that matter only for the first start. */
-export const implied =
+export const impliedOptionPattern =
   /^ETCD_(NAME|(DATA|WAL)_DIR|CONFIG_FILE|UNSUPPORTED_ARCH|INITIAL_(CLUSTER|ADVERTISE).*|(LISTEN|ADVERTISE)_(CLIENT|PEER)_URLS|(PEER_)?((CERT|KEY|CA|TRUSTED_CA)_FILE|CLIENT_CERT_AUTH))$/;
 
-export function draftTopology(facts: Facts, members: Members, name: string): TopologyDraft {
+export function draftTopology(facts: InspectionFacts, members: Members, name: string): TopologyDraft {
   const omitted: string[] = [];
-  const nodes = draftNodes(members, omitted);
+  const nodes = draftTopologyNodes(members, omitted);
   const key = members
-    .flatMap((member) => leaves(member, 'client'))
+    .flatMap((member) => leafCertificates(member, 'client'))
     .find((leaf) => leaf.key.algo !== 'other')?.key;
   const etcd = draftSettings(members, key?.algo === 'ecdsa' ? 'ecdsa' : 'rsa', omitted);
   etcd.clientCertificates = draftClientCertificates(facts, members);
@@ -45,31 +45,31 @@ export function draftTopology(facts: Facts, members: Members, name: string): Top
     etcd[shared] = nodes[0]?.[shared];
     for (const node of nodes) node[shared] = undefined;
   }
-  const unseen = members
+  const uninspected = members
     .filter(({ etcd }) => !etcd?.isComplete || etcd.dataDir === null)
     .map(({ label }) => label);
-  if (unseen.length > 0)
-    omitted.push(`${unseen.join(', ')}: paths, timings and options, which only an agent can read`);
+  if (uninspected.length > 0)
+    omitted.push(`${uninspected.join(', ')}: paths, timings and options, which only an agent can read`);
   if (facts.authentication === 'enabled')
     omitted.push("users and roles, which are stored in etcd's database");
   return { document, authorities: authorities(members), omitted };
 }
 
-function draftSettings(members: Members, algo: 'rsa' | 'ecdsa', omitted: string[]): Section {
+function draftSettings(members: Members, algo: 'rsa' | 'ecdsa', omitted: string[]): TopologySection {
   const inspected = members.filter(({ etcd }) => etcd !== undefined);
   const source = inspected.find(({ etcd }) => etcd?.isComplete) ?? inspected[0];
   const quota = members
     .map(({ endpoint }) => endpoint?.quotaBytes)
     .find((bytes) => bytes && bytes !== 2 * 1024 ** 3);
   // A topology's default timings are slower than etcd's.
-  const etcd: Section = source?.etcd?.isComplete
+  const etcd: TopologySection = source?.etcd?.isComplete
     ? { heartbeatInterval: 100, electionTimeout: 1_000 }
     : { quotaBackendBytes: quota ?? undefined };
   const options: Record<string, string> = {};
   for (const name of new Set(inspected.flatMap((member) => member.etcd!.settings.map((each) => each.name)))) {
-    if (implied.test(name)) continue;
-    const values = new Set(inspected.map((member) => settingOf(member.etcd, name)));
-    const value = settingOf(source?.etcd, name);
+    if (impliedOptionPattern.test(name)) continue;
+    const values = new Set(inspected.map((member) => etcdSettingValue(member.etcd, name)));
+    const value = etcdSettingValue(source?.etcd, name);
     const key = tuningKeyOf(name);
     const problem = key === undefined ? whyNotOption(name, [...values], algo) : undefined;
     if (problem !== undefined) omitted.push(`${name}, which ${problem}`);
@@ -93,7 +93,7 @@ function whyNotOption(
   algo: 'rsa' | 'ecdsa',
 ): string | undefined {
   const [value] = values;
-  const reserved = whyReserved(name, value);
+  const reserved = reservedOptionReason(name, value);
   if (reserved !== undefined) return `is reserved because it ${reserved}`;
   if (values.length > 1) return 'differs between members';
   if (value === undefined) return 'has an empty or hidden value';
@@ -103,7 +103,7 @@ function whyNotOption(
 
 /** Removes each optional value that a problem refers to. */
 function dropInvalid(
-  document: Section,
+  document: TopologySection,
   problems: readonly { readonly path: readonly PropertyKey[]; readonly message: string }[],
   omitted: string[],
 ): void {
@@ -111,8 +111,8 @@ function dropInvalid(
     const isNested = path[0] === 'nodes' || path[1] === 'options';
     const at = path.slice(0, isNested ? 3 : 2).map(String);
     const key = at.pop()!;
-    const parent = at.reduce<Section | undefined>(
-      (section, name) => section?.[name] as Section | undefined,
+    const parent = at.reduce<TopologySection | undefined>(
+      (section, name) => section?.[name] as TopologySection | undefined,
       document,
     );
     if (at.length === 0 || key === 'address' || parent?.[key] === undefined) continue;
@@ -137,14 +137,14 @@ function authorities(members: Members): string[] {
     ];
   });
   const issuers = (['client', 'peer'] as const).flatMap((kind) =>
-    members.flatMap((member) => leaves(member, kind)).map(({ issuer }) => `${kind} CA: ${issuer}`),
+    members.flatMap((member) => leafCertificates(member, kind)).map(({ issuer }) => `${kind} CA: ${issuer}`),
   );
   return [...new Set(lines.length > 0 ? lines : issuers)];
 }
 
 /** Returns undefined for the default. If the members differ, the weakest one decides. */
 export function draftClientCertificates(
-  { authentication }: Pick<Facts, 'authentication'>,
+  { authentication }: Pick<InspectionFacts, 'authentication'>,
   members: readonly MatchedMember[],
 ): 'require' | 'ignore' | undefined {
   const modes = members.map(modeOf);
@@ -157,10 +157,12 @@ export function draftClientCertificates(
 function modeOf({ etcd, clientPorts }: MatchedMember): 'identify' | 'require' | 'ignore' | undefined {
   const probed = clientPorts.map(({ clientCertificate }) => clientCertificate);
   if (probed.includes('notRequired')) return 'ignore';
-  if (/^(1|t|true)$/i.test(settingOf(etcd, 'ETCD_CLIENT_CERT_AUTH') ?? '')) return 'identify';
+  if (/^(1|t|true)$/i.test(etcdSettingValue(etcd, 'ETCD_CLIENT_CERT_AUTH') ?? '')) return 'identify';
   // A handshake does not show whether the certificate is an identity. Only an agent can tell, from the settings.
   if (etcd?.isComplete !== true) return undefined;
   if (probed.includes('required')) return 'require';
-  if (!settingOf(etcd, 'ETCD_LISTEN_CLIENT_URLS')?.includes('https://')) return undefined;
-  return (settingOf(etcd, 'ETCD_TRUSTED_CA_FILE') ?? settingOf(etcd, 'ETCD_CA_FILE')) ? 'require' : 'ignore';
+  if (!etcdSettingValue(etcd, 'ETCD_LISTEN_CLIENT_URLS')?.includes('https://')) return undefined;
+  return (etcdSettingValue(etcd, 'ETCD_TRUSTED_CA_FILE') ?? etcdSettingValue(etcd, 'ETCD_CA_FILE'))
+    ? 'require'
+    : 'ignore';
 }

@@ -17,7 +17,7 @@ export interface CertificateFacts {
 }
 
 /** An https port, as seen by a client without credentials. */
-export interface PortFacts {
+export interface TlsPortFacts {
   readonly url: string;
   readonly certificate: CertificateFacts | null;
   readonly clientCertificate: 'required' | 'notRequired' | 'unknown';
@@ -43,7 +43,7 @@ export interface ClusterFacts {
   readonly clusterId: string;
   readonly members: readonly Member[];
   readonly endpoints: readonly EndpointFacts[];
-  readonly ports: readonly PortFacts[];
+  readonly ports: readonly TlsPortFacts[];
   readonly alarms: readonly Alarm[] | null;
   readonly authentication: 'enabled' | 'disabled' | 'unknown';
   /** Null unless authentication is enabled and the credentials have the root role. */
@@ -67,7 +67,7 @@ export interface HostFacts {
   readonly error: string | null;
 }
 
-export interface Facts extends ClusterFacts {
+export interface InspectionFacts extends ClusterFacts {
   /** Empty if no agents were asked. */
   readonly hosts: readonly HostFacts[];
 }

@@ -1,7 +1,7 @@
 /** Findings from the agents: how etcd is started and configured, and its files. */
-import { type Finding, finding } from './catalog.js';
-import type { EtcdFacts, Facts } from './facts.js';
-import { type MatchedMember, settingOf } from './match-members.js';
+import { type InspectionFinding, inspectionFinding } from './catalog.js';
+import type { EtcdFacts, InspectionFacts } from './facts.js';
+import { etcdSettingValue, type MatchedMember } from './match-members.js';
 
 /** Settings that must be the same on every member, with etcd's defaults. */
 const clusterWide = {
@@ -13,25 +13,29 @@ const clusterWide = {
   ETCD_MAX_TXN_OPS: '128',
 };
 
-export function* judgeHosts(
-  { hosts, clusterId }: Facts,
+export function* evaluateHosts(
+  { hosts, clusterId }: InspectionFacts,
   members: readonly MatchedMember[],
-): Generator<Finding> {
+): Generator<InspectionFinding> {
   if (hosts.length === 0) return;
   for (const { label, host, etcd, peerURLs } of members) {
     if (host === undefined)
-      yield finding('hostNotInspected', label, `the topology has no node at ${peerURLs.join(', ')}`);
-    if (etcd !== undefined) yield* judgeEtcd(label, etcd);
+      yield inspectionFinding(
+        'hostNotInspected',
+        label,
+        `the topology has no node at ${peerURLs.join(', ')}`,
+      );
+    if (etcd !== undefined) yield* evaluateEtcd(label, etcd);
   }
   for (const host of hosts) {
     const own = members.filter((member) => member.host === host);
     const node = own[0]?.label ?? host.node;
     const { etcds, error } = host;
-    if (error !== null) yield finding('hostNotInspected', node, error);
+    if (error !== null) yield inspectionFinding('hostNotInspected', node, error);
     else if (etcds.length === 0)
-      yield finding('etcdNotRunning', node, `no etcd is running on ${host.hostname}`);
+      yield inspectionFinding('etcdNotRunning', node, `no etcd is running on ${host.hostname}`);
     if (etcds.length > 1)
-      yield finding(
+      yield inspectionFinding(
         'severalEtcds',
         node,
         etcds
@@ -42,20 +46,20 @@ export function* judgeHosts(
     // A second etcd next to a member is reported above.
     for (const { pid, wal } of matched.length > 0 ? matched : etcds) {
       if (wal !== null && wal.clusterId !== clusterId)
-        yield finding(
+        yield inspectionFinding(
           'hostInOtherCluster',
           node,
           `the WAL in ${wal.path} belongs to cluster ${wal.clusterId}, not ${clusterId}`,
         );
       else if (matched.length === 0)
-        yield finding('notChecked', node, `the etcd with PID ${pid} matches no member`);
+        yield inspectionFinding('notChecked', node, `the etcd with PID ${pid} matches no member`);
     }
   }
   const complete = members.filter(({ etcd }) => etcd?.isComplete);
   for (const [name, fallback] of Object.entries(clusterWide)) {
-    const values = complete.map(({ etcd }) => settingOf(etcd, name) ?? fallback);
+    const values = complete.map(({ etcd }) => etcdSettingValue(etcd, name) ?? fallback);
     if (new Set(values).size > 1)
-      yield finding(
+      yield inspectionFinding(
         'settingsDiffer',
         null,
         `${name} is ${values.map((value, at) => `${value} on ${complete[at]!.label}`).join(', ')}`,
@@ -63,43 +67,60 @@ export function* judgeHosts(
   }
 }
 
-function* judgeEtcd(node: string, etcd: EtcdFacts): Generator<Finding> {
+function* evaluateEtcd(node: string, etcd: EtcdFacts): Generator<InspectionFinding> {
   const { launcher, user, dataDir, wal } = etcd;
   if (launcher.kind === 'staticPod' && launcher.isControlPlane)
-    yield finding('stackedControlPlane', node, `${launcher.manifest} runs etcd next to kube-apiserver`);
+    yield inspectionFinding(
+      'stackedControlPlane',
+      node,
+      `${launcher.manifest} runs etcd next to kube-apiserver`,
+    );
   if (launcher.kind === 'other')
-    yield finding('noServiceManager', node, `no systemd unit or static pod was found for PID ${etcd.pid}`);
+    yield inspectionFinding(
+      'noServiceManager',
+      node,
+      `no systemd unit or static pod was found for PID ${etcd.pid}`,
+    );
   if (user === 'root' && launcher.kind !== 'staticPod' && launcher.kind !== 'container')
-    yield finding('runsAsRoot', node, `${etcd.program} runs as root`);
-  if (!etcd.isComplete) yield finding('notChecked', node, "cannot read all of etcd's settings");
+    yield inspectionFinding('runsAsRoot', node, `${etcd.program} runs as root`);
+  if (!etcd.isComplete) yield inspectionFinding('notChecked', node, "cannot read all of etcd's settings");
   if (etcd.unreadable.length > 0)
-    yield finding('notChecked', node, `cannot read ${etcd.unreadable.join(', ')}`);
+    yield inspectionFinding('notChecked', node, `cannot read ${etcd.unreadable.join(', ')}`);
   for (const { path, isChanged } of etcd.files)
     if (isChanged)
-      yield finding('fileChanged', node, `${path} was modified after etcd started at ${etcd.startedAt}`);
+      yield inspectionFinding(
+        'fileChanged',
+        node,
+        `${path} was modified after etcd started at ${etcd.startedAt}`,
+      );
 
   const ignored = (keep: (each: EtcdFacts['ignored'][number]) => boolean) =>
     [...new Set(etcd.ignored.filter(keep).map(({ name }) => name))].join(', ');
   const overridden = ignored(({ why }) => why === 'overridden');
   if (overridden !== '')
-    yield finding(
+    yield inspectionFinding(
       'settingIgnored',
       node,
-      `${settingOf(etcd, 'ETCD_CONFIG_FILE') ?? 'the command line'} overrides ${overridden}`,
+      `${etcdSettingValue(etcd, 'ETCD_CONFIG_FILE') ?? 'the command line'} overrides ${overridden}`,
     );
   const unknown = ignored(({ why }) => why === 'unknown');
-  if (unknown !== '') yield finding('settingIgnored', node, `etcd does not recognize ${unknown}`);
+  if (unknown !== '') yield inspectionFinding('settingIgnored', node, `etcd does not recognize ${unknown}`);
   for (const name of ['ETCD_FORCE_NEW_CLUSTER', 'ETCD_UNSAFE_NO_FSYNC'])
-    if (/^(1|t|true)$/i.test(settingOf(etcd, name) ?? ''))
-      yield finding('settingUnsafe', node, `${name} is enabled`);
+    if (/^(1|t|true)$/i.test(etcdSettingValue(etcd, name) ?? ''))
+      yield inspectionFinding('settingUnsafe', node, `${name} is enabled`);
 
   for (const { path, kind, mode, isWorldReadable } of etcd.keys) {
-    if (kind === 'ca') yield finding('caKeyOnHost', node, `${path} is the private key of a trusted CA`);
-    if (isWorldReadable) yield finding('keyWorldReadable', node, `${path} has mode ${mode}`);
+    if (kind === 'ca')
+      yield inspectionFinding('caKeyOnHost', node, `${path} is the private key of a trusted CA`);
+    if (isWorldReadable) yield inspectionFinding('keyWorldReadable', node, `${path} has mode ${mode}`);
   }
   if (dataDir !== null && !dataDir.mode.endsWith('0'))
-    yield finding('dataDirMode', node, `${dataDir.path} has mode ${dataDir.mode}`);
+    yield inspectionFinding('dataDirMode', node, `${dataDir.path} has mode ${dataDir.mode}`);
   for (const each of [dataDir, wal])
     if (each !== null && each.owner !== user)
-      yield finding('dataDirOwner', node, `${each.path} is owned by ${each.owner}, but etcd runs as ${user}`);
+      yield inspectionFinding(
+        'dataDirOwner',
+        node,
+        `${each.path} is owned by ${each.owner}, but etcd runs as ${user}`,
+      );
 }

@@ -1,28 +1,29 @@
 /** Turns the facts about a cluster into findings and an exit status. */
-import type { ExitName } from '../../../../base/failure.js';
-import { type Finding, severities } from './catalog.js';
-import type { Facts } from './facts.js';
-import { judgeAccess } from './judge-access.js';
-import { hasQuorum, judgeCluster } from './judge-cluster.js';
-import { judgeHosts } from './judge-hosts.js';
+import type { ExitCodeName } from '../../../../base/failure.js';
+import { findingSeverities, type InspectionFinding } from './catalog.js';
+import type { InspectionFacts } from './facts.js';
+import { evaluateAccessSecurity } from './judge-access.js';
+import { evaluateCluster, hasQuorum } from './judge-cluster.js';
+import { evaluateHosts } from './judge-hosts.js';
 import { type MatchedMember, matchMembers } from './match-members.js';
 
-export interface Inspection {
+export interface AdoptionInspection {
   readonly members: readonly MatchedMember[];
   /** Sorted by severity, then by ID. */
-  readonly findings: readonly Finding[];
-  readonly exit: ExitName;
+  readonly findings: readonly InspectionFinding[];
+  readonly exit: ExitCodeName;
 }
 
-export function planInspection(facts: Facts): Inspection {
+export function planInspection(facts: InspectionFacts): AdoptionInspection {
   const members = matchMembers(facts);
   const findings = [
-    ...judgeCluster(facts, members),
-    ...judgeAccess(facts, members),
-    ...judgeHosts(facts, members),
+    ...evaluateCluster(facts, members),
+    ...evaluateAccessSecurity(facts, members),
+    ...evaluateHosts(facts, members),
   ].sort(
     (a, b) =>
-      severities.indexOf(a.severity) - severities.indexOf(b.severity) || a.id.localeCompare(b.id, 'en'),
+      findingSeverities.indexOf(a.severity) - findingSeverities.indexOf(b.severity) ||
+      a.id.localeCompare(b.id, 'en'),
   );
   const isCritical = findings.some(({ severity }) => severity === 'critical');
   return { members, findings, exit: hasQuorum(members) ? (isCritical ? 'degraded' : 'ok') : 'noQuorum' };

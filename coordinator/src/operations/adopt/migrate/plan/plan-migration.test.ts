@@ -1,16 +1,16 @@
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
 import {
-  requireAccess,
+  type MigrationSourceFacts,
+  type MigrationTargetFacts,
   requireMigratable,
-  type SourceFacts,
-  type TargetFacts,
-  v2Warnings,
+  requireNoAuthLockout,
+  v2KeyWarnings,
 } from './plan-migration.js';
 
 const version = (text: string) => parseEtcdVersion(text)!;
 const count = (keys: number) => ({ endpoint: `http://10.0.0.${keys}:2379`, keys });
-const source: SourceFacts = {
+const source: MigrationSourceFacts = {
   endpoint: 'http://10.0.0.5:2379',
   clusterId: 'abc',
   version: version('3.2.17'),
@@ -20,10 +20,10 @@ const source: SourceFacts = {
   counts: [count(5), count(5)],
   v2Keys: 0,
 };
-const target: TargetFacts = { name: 'prod', version: version('3.5.16'), quotaBytes: 2_000, keys: 0 };
+const target: MigrationTargetFacts = { name: 'prod', version: version('3.5.16'), quotaBytes: 2_000, keys: 0 };
 const refused = expect.objectContaining({ exitCode: 6 });
 
-it.each<[string, Partial<SourceFacts>, Partial<TargetFacts>]>([
+it.each<[string, Partial<MigrationSourceFacts>, Partial<MigrationTargetFacts>]>([
   ['a source with an alarm', { alarms: ['CORRUPT'] }, {}],
   ['a source whose members disagree', { counts: [count(5), count(6)] }, {}],
   ['an older target', { version: version('3.6.1') }, {}],
@@ -56,12 +56,12 @@ it.each([
   'migrating a cluster with authentication enabled is refused if %s',
   (_situation, roles, text, withoutCertificate) => {
     const check = (enabled: boolean) => () =>
-      requireAccess({ enabled, users: [{ name: 'root', roles }] }, version(text), withoutCertificate);
+      requireNoAuthLockout({ enabled, users: [{ name: 'root', roles }] }, version(text), withoutCertificate);
     expect(check(true)).toThrow(refused);
     expect(check(false)).not.toThrow();
   },
 );
 
 it('v2 keys and an unreadable v2 store cause a warning', () => {
-  expect(([0, 3, 'unknown'] as const).map((v2Keys) => v2Warnings({ v2Keys }).length)).toEqual([0, 1, 1]);
+  expect(([0, 3, 'unknown'] as const).map((v2Keys) => v2KeyWarnings({ v2Keys }).length)).toEqual([0, 1, 1]);
 });

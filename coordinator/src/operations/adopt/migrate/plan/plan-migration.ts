@@ -7,15 +7,15 @@ import {
   isOlderMinor,
   minorOf,
 } from '@etcd-agent/etcd';
-import { sizeText } from '@etcd-agent/protocol';
-import { coordinator, sameCommandEnsuring } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
-import { runAgain } from '../../../../base/advice/retry.js';
+import { formatBytes } from '@etcd-agent/protocol';
+import { coordinator, rerunCommandWithFlag } from '../../../../base/advice/coordinator.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { rerunAdvice } from '../../../../base/advice/retry.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
-import { divergenceText } from '../../../../cluster/auth/plan/authentication.js';
+import { authDivergenceWarning } from '../../../../cluster/auth/plan/authentication.js';
 
-export interface SourceFacts {
+export interface MigrationSourceFacts {
   readonly endpoint: string;
   readonly clusterId: string;
   readonly version: EtcdVersion;
@@ -27,14 +27,14 @@ export interface SourceFacts {
   readonly v2Keys: number | 'unknown';
 }
 
-export interface TargetFacts {
+export interface MigrationTargetFacts {
   readonly name: string;
   readonly version: EtcdVersion;
   readonly quotaBytes: number;
   readonly keys: number;
 }
 
-export type SourceChanges =
+export type MigrationSourceChanges =
   /** `expiredKeys` counts the keys that were deleted with their leases. */
   | { readonly kind: 'stopped'; readonly expiredKeys: number }
   | { readonly kind: 'writing'; readonly evidence: string };
@@ -44,8 +44,8 @@ export type CertificateReuse = 'accepted' | 'rejected' | 'none';
 
 /** Throws Failure with every reason that is known before the snapshot is taken. */
 export function requireMigratable(
-  source: SourceFacts,
-  target: TargetFacts,
+  source: MigrationSourceFacts,
+  target: MigrationTargetFacts,
   replace: boolean,
   isDryRun = false,
 ): void {
@@ -64,16 +64,16 @@ export function requireMigratable(
   if (isOlderMinor(target.version, version))
     problems.push({
       what: `the source runs etcd ${version.text}, but ${target.name} runs the older ${target.version.text}`,
-      ...refusals.snapshotTooNew({ theirs: minorOf(version), ours: minorOf(target.version) }),
+      ...refusalAdvice.snapshotTooNew({ theirs: minorOf(version), ours: minorOf(target.version) }),
     });
   if (bytes >= target.quotaBytes)
     problems.push({
-      what: `the source's database (${sizeText(bytes)}) exceeds the quota of ${target.name} (${sizeText(target.quotaBytes)})`,
-      ...refusals.snapshotOverQuota({ bytes }),
+      what: `the source's database (${formatBytes(bytes)}) exceeds the quota of ${target.name} (${formatBytes(target.quotaBytes)})`,
+      ...refusalAdvice.snapshotOverQuota({ bytes }),
     });
   if (target.keys > 0 && !replace)
     problems.push({
-      what: `${target.name} already has ${keyCount(target.keys)}; a migration replaces all keys and cannot merge them`,
+      what: `${target.name} already has ${keyCountText(target.keys)}; a migration replaces all keys and cannot merge them`,
       ...targetNotEmptyAdvice(isDryRun),
     });
   if (problems.length === 0) return;
@@ -85,14 +85,14 @@ export function requireMigratable(
   });
 }
 
-export function requireStopped(changes: SourceChanges): void {
+export function requireWritesStopped(changes: MigrationSourceChanges): void {
   if (changes.kind === 'stopped') return;
   const what = 'clients are still writing to the source';
   throw new Failure({
     exit: 'refused',
     what,
     where: [changes.evidence],
-    next: `stop every application that writes to the source, then ${runAgain}`,
+    next: `stop every application that writes to the source, then ${rerunAdvice}`,
   });
 }
 
@@ -100,7 +100,7 @@ export function requireStopped(changes: SourceChanges): void {
  * Throws Failure if the source's authentication settings would lock out the operator or the agents.
  * `withoutCertificate` lists the nodes whose agents have no etcd client certificate, and so no user name.
  */
-export function requireAccess(
+export function requireNoAuthLockout(
   { enabled, users }: AuthSettings,
   version: EtcdVersion,
   withoutCertificate: readonly string[],
@@ -115,24 +115,27 @@ export function requireAccess(
   if (withoutCertificate.length > 0)
     throw refuse(
       `the agents on ${withoutCertificate.join(', ')} have no client certificate`,
-      refusals.agentsNameless(),
+      refusalAdvice.agentsNameless(),
     );
   if (divergesWithAuth(version))
-    throw refuse(divergenceText(version), refusals.upgradeForAuth({ version: authFixedIn(version)! }));
+    throw refuse(
+      authDivergenceWarning(version),
+      refusalAdvice.upgradeForAuth({ version: authFixedIn(version)! }),
+    );
 }
 
-export function v2Warnings({ v2Keys }: Pick<SourceFacts, 'v2Keys'>): string[] {
+export function v2KeyWarnings({ v2Keys }: Pick<MigrationSourceFacts, 'v2Keys'>): string[] {
   if (v2Keys === 0) return [];
   const found =
     v2Keys === 'unknown'
       ? "the source's v2 store could not be read (check that the first endpoint is a client URL, not a peer URL)"
-      : `the source has ${keyCount(v2Keys)} in the v2 store`;
+      : `the source has ${keyCountText(v2Keys)} in the v2 store`;
   return [
     `${found}; v2 keys are not migrated, so applications that use the v2 API must switch to the v3 API`,
   ];
 }
 
-export function keyCount(keys: number): string {
+export function keyCountText(keys: number): string {
   return `${keys} ${keys === 1 ? 'key' : 'keys'}`;
 }
 
@@ -141,8 +144,8 @@ function targetNotEmptyAdvice(isDryRun = false): Remedy {
     next: [
       `to see these keys: ${coordinator()} data list`,
       isDryRun
-        ? `to test a migration that replaces them: ${sameCommandEnsuring('--replace', '--dry-run')}`
-        : `if no application uses them, move them aside and replace them: ${sameCommandEnsuring('--replace')}`,
+        ? `to test a migration that replaces them: ${rerunCommandWithFlag('--replace', '--dry-run')}`
+        : `if no application uses them, move them aside and replace them: ${rerunCommandWithFlag('--replace')}`,
     ].join('\n'),
   };
 }

@@ -1,13 +1,13 @@
 import {
   type Authority,
   createAuthority,
-  createRequest,
+  createCsr,
   crossCertify,
   generateKey,
-  issue,
+  issueCertificate,
+  type KeyUsage,
   readCertificate,
-  readRequest,
-  type Usage,
+  readCertificateRequest,
 } from '@etcd-agent/pki';
 import type { ExistingTls } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
@@ -29,16 +29,18 @@ async function leaf(
   ca: Authority,
   {
     hosts = ['10.0.0.1', '*.example.org'],
-    usages = ['server auth', 'client auth'] as Usage[],
+    usages = ['server auth', 'client auth'] as KeyUsage[],
     trusted = ca.certificate,
   } = {},
 ) {
   const subject = { CN: 'etcd', names: [] };
-  const { publicKey } = await readRequest(await createRequest({ key: await generateKey(key), subject }));
+  const { publicKey } = await readCertificateRequest(
+    await createCsr({ key: await generateKey(key), subject }),
+  );
   const input = { authority: ca, publicKey, subject, hosts, uris: [], expiry: '24h', now };
   return {
     path: '/etc/etcd/etcd.pem',
-    chain: await issue({ ...input, usages: ['signing', ...usages] }),
+    chain: await issueCertificate({ ...input, usages: ['signing', ...usages] }),
     trusted,
   };
 }

@@ -6,18 +6,18 @@ import {
   authorityProblems,
   type CertificateLifetime,
   certificateName,
+  chainToRoot,
   coversHost,
   isIssuedBy,
-  pathToRoot,
   readCertificate,
   serialsOf,
   splitCertificates,
   verifyChain,
 } from '@etcd-agent/pki';
-import { sameCommand } from '../../../../base/advice/coordinator.js';
+import { rerunCommand } from '../../../../base/advice/coordinator.js';
 import { Failure } from '../../../../base/failure.js';
 import type { AdoptedPki } from '../../../../store/ca/adopted.js';
-import { isReplaceable } from '../../../security/certificates/plan/kept-certificates.js';
+import { isCertificateReplaceable } from '../../../security/certificates/plan/kept-certificates.js';
 import type { AdoptedPkiFacts, AdoptedPkiPlan, NodeTls } from './pki-facts.js';
 
 const purposes = ['etcd', 'peer'] as const;
@@ -44,13 +44,13 @@ export function planAdoptedPki(facts: AdoptedPkiFacts): AdoptedPkiPlan {
       exit: 'refused',
       what: "the members' certificates cannot be kept",
       where,
-      next: `correct the files, restart the affected members one at a time, then: ${sameCommand()}`,
+      next: `correct the files, restart the affected members one at a time, then: ${rerunCommand()}`,
     });
 
   const { caKey, warnings } = chooseClientCa(facts, found.etcd.authorities);
   const roots = {
-    etcd: pathToRoot(caKey?.chain ?? signing.etcd).at(-1)!,
-    peer: pathToRoot(signing.peer).at(-1)!,
+    etcd: chainToRoot(caKey?.chain ?? signing.etcd).at(-1)!,
+    peer: chainToRoot(signing.peer).at(-1)!,
   };
   const previous = {
     etcd: found.etcd.authorities.filter((pem) => pem !== roots.etcd),
@@ -106,7 +106,7 @@ function chooseClientCa(
       const bundle = [ca, ...trusted, ...all].join('');
       const problem = authorityProblems(bundle, now).find(({ fatal }) => fatal);
       if (problem === undefined)
-        return { caKey: { node: nodeAddress.name, path, chain: pathToRoot(bundle).join('') }, warnings: [] };
+        return { caKey: { node: nodeAddress.name, path, chain: chainToRoot(bundle).join('') }, warnings: [] };
       warnings.add(`${path} is not used for signing, because ${problem.problem}`);
     }
   return { caKey: undefined, warnings: [...warnings] };
@@ -132,7 +132,7 @@ function nodeRecord(
     node: nodeAddress.name,
     ...(tls.etcd === null ? {} : { etcd: kept(tls.etcd.chain) }),
     ...(tls.peer === null ? {} : { peer: kept(tls.peer.chain) }),
-    needsCaKey: tls.etcd !== null && !isReplaceable(tls.etcd.chain, known),
+    needsCaKey: tls.etcd !== null && !isCertificateReplaceable(tls.etcd.chain, known),
     allHosts,
     hosts: allHosts.filter((host) => !listed.includes(host)),
   };

@@ -1,17 +1,17 @@
 /** Combines what runs on the hosts with the keys that only the operator can choose. */
-import { variableOf } from '@etcd-agent/etcd';
-import type { Section } from '../../inspect/plan/draft-nodes.js';
+import { envVariableOf } from '@etcd-agent/etcd';
+import type { TopologySection } from '../../inspect/plan/draft-nodes.js';
 import { draftTopology } from '../../inspect/plan/draft-topology.js';
-import type { Facts } from '../../inspect/plan/facts.js';
-import { settingOf } from '../../inspect/plan/match-members.js';
-import type { FoundMember } from './refuse-take.js';
+import type { InspectionFacts } from '../../inspect/plan/facts.js';
+import { etcdSettingValue } from '../../inspect/plan/match-members.js';
+import type { DiscoveredMember } from './refuse-take.js';
 
 /** The stored topology as the operator wrote it, without defaults. */
-export interface StoredDocument extends Section {
+export interface StoredTopologyDocument extends TopologySection {
   readonly name: string;
-  readonly nodes: readonly Section[];
-  readonly etcd?: Section;
-  readonly pki?: Section;
+  readonly nodes: readonly TopologySection[];
+  readonly etcd?: TopologySection;
+  readonly pki?: TopologySection;
 }
 
 /**
@@ -19,13 +19,13 @@ export interface StoredDocument extends Section {
  * @param walDisks for each node, the `walDir` that contains its WAL, or null if the WAL has no disk of its own
  */
 export function deriveTopology(
-  stored: StoredDocument,
-  facts: Facts,
-  members: readonly FoundMember[],
+  stored: StoredTopologyDocument,
+  facts: InspectionFacts,
+  members: readonly DiscoveredMember[],
   walDisks: ReadonlyMap<string, string | null>,
-): StoredDocument {
-  const draft = draftTopology(facts, members, stored.name).document as StoredDocument;
-  const nodes = stored.nodes.map((own): Section => {
+): StoredTopologyDocument {
+  const draft = draftTopology(facts, members, stored.name).document as StoredTopologyDocument;
+  const nodes = stored.nodes.map((own): TopologySection => {
     const found = draft.nodes[members.findIndex(({ node }) => node === own.name)]!;
     return {
       ...found,
@@ -38,11 +38,11 @@ export function deriveTopology(
   });
   const isWalDirShared = new Set(nodes.map(({ walDir }) => walDir)).size === 1;
   // The operator's value applies only to an option that is in use but that the draft omits, as when members differ.
-  const drafted = (draft.etcd?.options ?? {}) as Section;
+  const drafted = (draft.etcd?.options ?? {}) as TopologySection;
   const isOpen = (name: string) =>
-    members.some(({ etcd }) => settingOf(etcd, name) !== undefined) &&
-    !Object.keys(drafted).map(variableOf).includes(name);
-  const chosen = Object.entries(stored.etcd?.options ?? {}).filter(([name]) => isOpen(variableOf(name)));
+    members.some(({ etcd }) => etcdSettingValue(etcd, name) !== undefined) &&
+    !Object.keys(drafted).map(envVariableOf).includes(name);
+  const chosen = Object.entries(stored.etcd?.options ?? {}).filter(([name]) => isOpen(envVariableOf(name)));
   const options = { ...drafted, ...Object.fromEntries(chosen) };
   return {
     ...stored,

@@ -2,36 +2,39 @@ import type { TakeoverCheck } from '@etcd-agent/protocol';
 import { describe, expect, test } from 'vitest';
 import { Failure } from '../../../../base/failure.js';
 import { topologySchema } from '../../../../store/topology/schema/schema.js';
-import { factsOf, layouts } from '../../../../testing/inspected-layouts.js';
-import type { EtcdFacts, Facts } from '../../inspect/plan/facts.js';
-import { deriveTopology, type StoredDocument } from './derive-topology.js';
-import { planTake, type TakeRequest } from './plan-take.js';
-import { requireTakeable } from './refuse-take.js';
+import { inspectedLayouts, inspectionOfLayout } from '../../../../testing/inspected-layouts.js';
+import type { EtcdFacts, InspectionFacts } from '../../inspect/plan/facts.js';
+import { deriveTopology, type StoredTopologyDocument } from './derive-topology.js';
+import { planTakeover, type TakeoverRequest } from './plan-take.js';
+import { requireAdoptableMembers } from './refuse-take.js';
 
-const stored: StoredDocument = {
+const stored: StoredTopologyDocument = {
   name: 'prod',
   nodes: [0, 1, 2].map((at) => ({ name: `etcd${at}`, address: `10.0.0.${at + 1}` })),
 };
 
-interface Given extends Partial<TakeRequest> {
-  readonly own?: Partial<StoredDocument>;
+interface Given extends Partial<TakeoverRequest> {
+  readonly own?: Partial<StoredTopologyDocument>;
   readonly check?: Partial<TakeoverCheck>;
   readonly taken?: readonly string[];
 }
 
-function plan(facts: Facts, { own, check, taken = [], ...request }: Given = {}) {
-  const members = requireTakeable(facts, taken);
+function plan(facts: InspectionFacts, { own, check, taken = [], ...request }: Given = {}) {
+  const members = requireAdoptableMembers(facts, taken);
   const found = { problems: [], warnings: [], hasBinary: true, walDisk: null, ...check };
   const checks = new Map(members.map(({ node }) => [node, found]));
   const walDisks = new Map(members.map(({ node }) => [node, found.walDisk]));
   const document = deriveTopology({ ...stored, ...own }, facts, members, walDisks);
   const topology = topologySchema.parse(JSON.parse(JSON.stringify(document)));
   const observed = { topology, members, version: '3.5.16', taken, checks, v2Keys: facts.v2.keys };
-  return { topology, ...planTake({ node: undefined, drop: [], allowDowntime: false, ...request }, observed) };
+  return {
+    topology,
+    ...planTakeover({ node: undefined, drop: [], allowDowntime: false, ...request }, observed),
+  };
 }
 
 /** Returns the nodes that a refusal names. */
-function refused(facts: Facts, given?: Given): string[] {
+function refused(facts: InspectionFacts, given?: Given): string[] {
   try {
     plan(facts, given);
   } catch (error) {
@@ -42,12 +45,12 @@ function refused(facts: Facts, given?: Given): string[] {
   throw new Error('the cluster was not refused');
 }
 
-const base = factsOf(layouts.kubespray);
+const base = inspectionOfLayout(inspectedLayouts.kubespray);
 
 function withHost(
-  change: (host: Facts['hosts'][number]) => Partial<Facts['hosts'][number]>,
+  change: (host: InspectionFacts['hosts'][number]) => Partial<InspectionFacts['hosts'][number]>,
   facts = base,
-): Facts {
+): InspectionFacts {
   return { ...facts, hosts: facts.hosts.map((host, at) => (at === 1 ? { ...host, ...change(host) } : host)) };
 }
 
@@ -57,19 +60,22 @@ const withEtcd = (change: (etcd: EtcdFacts) => Partial<EtcdFacts>) =>
 const withSetting = (name: string, value: string) =>
   withEtcd(({ settings }) => ({ settings: [...settings, { name, value, source: 'flag' }] }));
 
-const withEndpoint = (change: object): Facts => ({
+const withEndpoint = (change: object): InspectionFacts => ({
   ...base,
   endpoints: base.endpoints.map((endpoint, at) => (at === 1 ? { ...endpoint, ...change } : endpoint)),
 });
 
 describe('the topology that adopt take derives from an existing cluster', () => {
-  test.each(Object.entries(layouts))('keeps the data directory of a %s installation', (_name, layout) => {
-    expect(plan(factsOf(layout))).toMatchObject({
-      nodes: ['etcd0', 'etcd1', 'etcd2'],
-      completes: true,
-      topology: { etcd: { dataDir: layout.dataDir } },
-    });
-  });
+  test.each(Object.entries(inspectedLayouts))(
+    'keeps the data directory of a %s installation',
+    (_name, layout) => {
+      expect(plan(inspectionOfLayout(layout))).toMatchObject({
+        nodes: ['etcd0', 'etcd1', 'etcd2'],
+        completes: true,
+        topology: { etcd: { dataDir: layout.dataDir } },
+      });
+    },
+  );
 
   test("keeps the operator's install, healing and PKI settings, but takes etcd's settings from the hosts", () => {
     const install = { from: 'package' };
@@ -100,7 +106,7 @@ describe('adoption checks', () => {
     files: [{ path: '/etc/etcd.env', role: 'environment', isChanged: true }],
   }));
 
-  test.each<[string, Facts]>([
+  test.each<[string, InspectionFacts]>([
     [
       'two etcds on a host',
       withHost(({ etcds }) => ({ etcds: [...etcds, { ...etcds[0]!, pid: 8, wal: null }] })),
@@ -136,7 +142,7 @@ describe('adoption checks', () => {
 
   test('mixed and unsupported etcd versions are refused', () => {
     expect(refused(withEndpoint({ version: '3.5.17' }))).toEqual(['cluster']);
-    expect(refused(factsOf({ ...layouts.runbook, version: '3.2.32' }))).toHaveLength(3);
+    expect(refused(inspectionOfLayout({ ...inspectedLayouts.runbook, version: '3.2.32' }))).toHaveLength(3);
   });
 
   test('an etcd option that cannot be carried over blocks the adoption unless --drop names it', () => {
@@ -158,7 +164,9 @@ describe('adoption checks', () => {
       ETCD_INITIAL_ELECTION_TICK_ADVANCE: 'false',
       ETCD_AUTH_TOKEN: 'jwt,pub-key=/a,priv-key=/b,sign-method=RS256',
     };
-    expect(plan(factsOf({ ...layouts.debian, settings })).topology.etcd.options).toEqual(settings);
+    expect(plan(inspectionOfLayout({ ...inspectedLayouts.debian, settings })).topology.etcd.options).toEqual(
+      settings,
+    );
   });
 
   test('a host without an etcd binary is refused unless the topology sets etcd.install', () => {

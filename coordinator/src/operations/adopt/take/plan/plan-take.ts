@@ -1,24 +1,24 @@
 /** Plans `adopt take`: which nodes to take, and whether their settings can be kept. */
 
-import { flagNameOf, tuningKeyOf, variableOf } from '@etcd-agent/etcd';
+import { envVariableOf, flagNameOf, tuningKeyOf } from '@etcd-agent/etcd';
 import type { RehearsedSettings, TakeoverCheck } from '@etcd-agent/protocol';
 import { etcdSettingsOf } from '../../../../cluster/specs/plan/tuning.js';
 import { isWildcard } from '../../../../store/topology/addresses.js';
 import { nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
-import { etcdSettings, tuningOf } from '../../../../store/topology/schema/etcd-settings.js';
+import { etcdSettings, etcdTuningOf } from '../../../../store/topology/schema/etcd-settings.js';
 import type { TopologyFile } from '../../../../store/topology/schema/schema.js';
-import { implied } from '../../inspect/plan/draft-topology.js';
-import { addressOf, authorityOf, settingOf } from '../../inspect/plan/match-members.js';
-import { withChosenSettings } from './previous-specs.js';
+import { impliedOptionPattern } from '../../inspect/plan/draft-topology.js';
+import { etcdSettingValue, parseHostPort, urlAuthority } from '../../inspect/plan/match-members.js';
+import { withoutGeneratedSettings } from './previous-specs.js';
 import {
-  type FoundMember,
-  type Problem,
+  type DiscoveredMember,
   refuseDowntime,
-  refuseProblems,
+  refuseTakeoverProblems,
   refuseUnknownOptions,
+  type TakeoverProblem,
 } from './refuse-take.js';
 
-export interface TakeRequest {
+export interface TakeoverRequest {
   /** Defaults to all nodes that are not taken yet. */
   readonly node: string | undefined;
   /** etcd options that may be lost or changed. */
@@ -26,10 +26,10 @@ export interface TakeRequest {
   readonly allowDowntime: boolean;
 }
 
-export interface TakeFacts {
+export interface TakeoverFacts {
   /** The derived topology. */
   readonly topology: TopologyFile;
-  readonly members: readonly FoundMember[];
+  readonly members: readonly DiscoveredMember[];
   readonly version: string;
   readonly v2Keys: number | null;
   readonly taken: readonly string[];
@@ -37,7 +37,7 @@ export interface TakeFacts {
   readonly checks: ReadonlyMap<string, TakeoverCheck>;
 }
 
-export interface TakePlan {
+export interface TakeoverPlan {
   readonly nodes: readonly string[];
   /** The nodes that first need etcd from `etcd.install`. */
   readonly installs: readonly string[];
@@ -47,20 +47,20 @@ export interface TakePlan {
 }
 
 /** Checks every remaining node, even if the request names only one. */
-export function planTake(
-  request: TakeRequest,
-  { topology, members, version, taken, checks, v2Keys }: TakeFacts,
-): TakePlan {
+export function planTakeover(
+  request: TakeoverRequest,
+  { topology, members, version, taken, checks, v2Keys }: TakeoverFacts,
+): TakeoverPlan {
   refuseUnknownOptions(request.drop, members);
   const remaining = nodeAddressesOf(topology).filter(({ name }) => !taken.includes(name));
   const nodes = remaining.map(({ name }) => name).filter((name) => (request.node ?? name) === name);
-  const problems: Problem[] = [];
+  const problems: TakeoverProblem[] = [];
   const warnings = new Map<string, string[]>();
   for (const address of remaining) {
     const node = address.name;
     const check = checks.get(node)!;
-    const member = withChosenSettings(members.find((each) => each.node === node)!, check.previous);
-    const losses = lostSettings(member, etcdSettingsOf(tuningOf(topology), address), request.drop);
+    const member = withoutGeneratedSettings(members.find((each) => each.node === node)!, check.previous);
+    const losses = lostSettings(member, etcdSettingsOf(etcdTuningOf(topology), address), request.drop);
     problems.push(...check.problems.map((problem) => ({ node, ...problem })), ...losses.problems);
     if (member.etcd.dataDir?.path !== address.dataDir)
       problems.push({
@@ -79,7 +79,7 @@ export function planTake(
     for (const text of nodes.includes(node) ? [...check.warnings, ...dropped] : [])
       warnings.set(text, [...(warnings.get(text) ?? []), node]);
   }
-  refuseProblems(problems);
+  refuseTakeoverProblems(problems);
   if (nodes.length > 0) refuseDowntime(members.length, request.allowDowntime);
   return {
     nodes,
@@ -106,7 +106,7 @@ const neutral: Readonly<Record<string, RegExp>> = {
 };
 
 interface Losses {
-  readonly problems: readonly Problem[];
+  readonly problems: readonly TakeoverProblem[];
   /** The options and advertised URLs that change without a refusal. */
   readonly dropped: readonly string[];
 }
@@ -115,23 +115,29 @@ interface Losses {
  * Compares the settings and URLs of a running member with those that the agent would give it.
  * @param accepted the options that the operator has agreed to lose or change, as flags or variables
  */
-function lostSettings(member: FoundMember, next: RehearsedSettings, accepted: readonly string[]): Losses {
+function lostSettings(
+  member: DiscoveredMember,
+  next: RehearsedSettings,
+  accepted: readonly string[],
+): Losses {
   const { node, etcd, clientURLs, peerURLs } = member;
-  const isAccepted = (name: string) => accepted.map(variableOf).includes(name);
-  const compacts = (settingOf(etcd, 'ETCD_AUTO_COMPACTION_RETENTION') ?? '0') !== '0';
+  const isAccepted = (name: string) => accepted.map(envVariableOf).includes(name);
+  const compacts = (etcdSettingValue(etcd, 'ETCD_AUTO_COMPACTION_RETENTION') ?? '0') !== '0';
   const changed = etcd.settings
     .filter(({ name }) => compacts || name !== 'ETCD_AUTO_COMPACTION_MODE')
-    .filter(({ name, value }) => value !== '' && !implied.test(name) && !isKept(name, value, next));
+    .filter(
+      ({ name, value }) => value !== '' && !impliedOptionPattern.test(name) && !isKept(name, value, next),
+    );
   const noticeable = changed.filter(
     ({ name, value }) => affectsClients(name) && !neutral[name]?.test(value ?? '') && !isAccepted(name),
   );
-  const problems: Problem[] = noticeable.map(({ name, value }) => ({
+  const problems: TakeoverProblem[] = noticeable.map(({ name, value }) => ({
     node,
     why: `${flagNameOf(name)}${value === null ? '' : `=${value}`} cannot be kept, because it is reserved, invalid or differs between members`,
     fix: `Change ${flagNameOf(name)} on the members first, or accept the change with --drop ${flagNameOf(name)}.`,
   }));
   const listeners = etcd.listeners.filter(({ kind }) => kind === 'client').map(({ url }) => url);
-  const separate = settingOf(etcd, 'ETCD_LISTEN_CLIENT_HTTP_URLS') ?? '';
+  const separate = etcdSettingValue(etcd, 'ETCD_LISTEN_CLIENT_HTTP_URLS') ?? '';
   for (const url of listeners.filter((each) => !next.listenClientURLs.some((by) => covers(by, each))))
     if (!isAccepted('ETCD_LISTEN_CLIENT_URLS') && !separate.includes(url))
       problems.push({
@@ -170,11 +176,12 @@ function isKept(name: string, value: string | null, next: RehearsedSettings): bo
 }
 
 function covers(listener: string, url: string): boolean {
-  const own = addressOf(listener);
-  const wanted = addressOf(url.replace('//localhost:', '//127.0.0.1:'));
-  if (own === undefined || wanted === undefined || listener.split(':')[0] !== url.split(':')[0]) return false;
+  const own = parseHostPort(listener);
+  const required = parseHostPort(url.replace('//localhost:', '//127.0.0.1:'));
+  if (own === undefined || required === undefined || listener.split(':')[0] !== url.split(':')[0])
+    return false;
   return (
-    authorityOf(listener) === authorityOf(url) ||
-    (own.port === wanted.port && (own.host === wanted.host || isWildcard(own.host)))
+    urlAuthority(listener) === urlAuthority(url) ||
+    (own.port === required.port && (own.host === required.host || isWildcard(own.host)))
   );
 }

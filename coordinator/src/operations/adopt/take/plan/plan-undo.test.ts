@@ -1,8 +1,8 @@
 import type { AdoptionStatus } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
 import type { ClusterRecord } from '../../../../store/state/records.js';
-import { planUndo, type UndoFacts } from './plan-undo.js';
-import { takenNodes } from './taken-nodes.js';
+import { type AdoptionUndoFacts, planAdoptionUndo } from './plan-undo.js';
+import { adoptedNodes } from './taken-nodes.js';
 
 const nodes = ['n0', 'n1', 'n2'];
 const all = { node: undefined, allowDowntime: false };
@@ -13,7 +13,7 @@ const status = (stage: AdoptionStatus['stage'], undoProblem: string | null = nul
   undoProblem,
 });
 
-function facts(healthy = nodes, serving = healthy): UndoFacts {
+function facts(healthy = nodes, serving = healthy): AdoptionUndoFacts {
   const members = nodes.map((node) => ({
     ...{ node, endpoint: node, memberId: node, answers: true, why: '' },
     healthy: healthy.includes(node),
@@ -23,7 +23,7 @@ function facts(healthy = nodes, serving = healthy): UndoFacts {
 }
 
 test('adopt undo first returns a member that is down to its original setup, then the others one at a time', () => {
-  expect(planUndo(all, facts(['n0', 'n1']))).toEqual({
+  expect(planAdoptionUndo(all, facts(['n0', 'n1']))).toEqual({
     unchecked: ['n2'],
     rolling: ['n0', 'n1'],
     completes: true,
@@ -31,20 +31,22 @@ test('adopt undo first returns a member that is down to its original setup, then
 });
 
 test('adopt undo does not stop a healthy member while another is down, unless --allow-downtime is given', () => {
-  expect(() => planUndo({ ...all, node: 'n1' }, facts(['n0', 'n1']))).toThrow(refusal);
-  expect(planUndo({ node: 'n1', allowDowntime: true }, facts(['n0', 'n1'])).unchecked).toEqual(['n1']);
+  expect(() => planAdoptionUndo({ ...all, node: 'n1' }, facts(['n0', 'n1']))).toThrow(refusal);
+  expect(planAdoptionUndo({ node: 'n1', allowDowntime: true }, facts(['n0', 'n1'])).unchecked).toEqual([
+    'n1',
+  ]);
 });
 
 test('with wrong credentials, adopt undo is refused instead of treating the running members as down', () => {
-  expect(() => planUndo(all, facts([], nodes))).toThrow(refusal);
+  expect(() => planAdoptionUndo(all, facts([], nodes))).toThrow(refusal);
 });
 
 test('a refused adopt undo suggests --allow-downtime if a member is down, but not if the credentials are wrong', () => {
   const advising = (next: unknown) => expect.objectContaining({ parts: expect.objectContaining({ next }) });
-  expect(() => planUndo(all, facts([], nodes))).toThrow(
+  expect(() => planAdoptionUndo(all, facts([], nodes))).toThrow(
     advising(expect.not.stringContaining('--allow-downtime')),
   );
-  expect(() => planUndo({ ...all, node: 'n1' }, facts(['n0', 'n1']))).toThrow(
+  expect(() => planAdoptionUndo({ ...all, node: 'n1' }, facts(['n0', 'n1']))).toThrow(
     advising(expect.stringContaining('--allow-downtime')),
   );
 });
@@ -54,15 +56,18 @@ test('a node under repair blocks adopt undo for the whole cluster, but not for a
     ...facts(),
     statuses: new Map([['n2', status('taken', 'its member is being repaired')]]),
   };
-  expect(() => planUndo(all, repairing)).toThrow(refusal);
-  expect(planUndo({ ...all, node: 'n1' }, repairing)).toMatchObject({ rolling: ['n1'], completes: false });
+  expect(() => planAdoptionUndo(all, repairing)).toThrow(refusal);
+  expect(planAdoptionUndo({ ...all, node: 'n1' }, repairing)).toMatchObject({
+    rolling: ['n1'],
+    completes: false,
+  });
 });
 
 test('adopt undo trusts the agents over the stored list of adopted nodes, and is refused once adopt finish has run on any node', () => {
   const record = (stage: string) =>
     ({ members: nodes.map((name) => ({ name })), adoption: { stage, taken: nodes } }) as ClusterRecord;
   expect(
-    takenNodes(
+    adoptedNodes(
       record('taking'),
       new Map([
         ['n0', status('taken')],
@@ -70,5 +75,5 @@ test('adopt undo trusts the agents over the stored list of adopted nodes, and is
       ]),
     ),
   ).toEqual(['n0', 'n2']);
-  expect(() => takenNodes(record('taken'), new Map([['n0', status('finished')]]))).toThrow(refusal);
+  expect(() => adoptedNodes(record('taken'), new Map([['n0', status('finished')]]))).toThrow(refusal);
 });

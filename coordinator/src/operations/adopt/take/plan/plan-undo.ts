@@ -1,28 +1,28 @@
 /** Plans `adopt undo`. */
-import { coordinator, sameCommand } from '../../../../base/advice/coordinator.js';
-import { runAgain } from '../../../../base/advice/retry.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
+import { rerunAdvice } from '../../../../base/advice/retry.js';
 import { Failure } from '../../../../base/failure.js';
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';
-import { blockers, withoutNodes } from '../../../rolling/plan/next-member.js';
+import { disruptionBlockers, withoutNodes } from '../../../rolling/plan/next-member.js';
 import { refuseDowntime } from './refuse-take.js';
-import type { Statuses } from './taken-nodes.js';
+import type { AdoptionStatuses } from './taken-nodes.js';
 
-export interface UndoRequest {
+export interface AdoptionUndoRequest {
   /** Defaults to all taken nodes. */
   readonly node: string | undefined;
   readonly allowDowntime: boolean;
 }
 
-export interface UndoFacts {
+export interface AdoptionUndoFacts {
   readonly taken: readonly string[];
-  readonly statuses: Statuses;
+  readonly statuses: AdoptionStatuses;
   /** The members as seen with the operator's credentials. */
   readonly state: ClusterState;
   /** The nodes whose members serve requests with the coordinator's own credentials. */
   readonly serving: readonly string[];
 }
 
-export interface UndoPlan {
+export interface AdoptionUndoPlan {
   /** Restored first, without health checks: these members are down, or the operator has accepted an outage. */
   readonly unchecked: readonly string[];
   readonly rolling: readonly string[];
@@ -30,10 +30,10 @@ export interface UndoPlan {
   readonly completes: boolean;
 }
 
-export function planUndo(
-  { node, allowDowntime }: UndoRequest,
-  { taken, statuses, state, serving }: UndoFacts,
-): UndoPlan {
+export function planAdoptionUndo(
+  { node, allowDowntime }: AdoptionUndoRequest,
+  { taken, statuses, state, serving }: AdoptionUndoFacts,
+): AdoptionUndoPlan {
   const nodes = taken.filter((each) => (node ?? each) === each);
   const where = nodes.flatMap((each) => {
     const problem = statuses.get(each)?.undoProblem ?? null;
@@ -44,7 +44,7 @@ export function planUndo(
       exit: 'refused',
       what: 'the previous configuration cannot be restored',
       where,
-      next: `fix that or wait until the member is repaired, then ${runAgain}\nor keep the agents: ${coordinator()} adopt finish`,
+      next: `fix that or wait until the member is repaired, then ${rerunAdvice}\nor keep the agents: ${coordinator()} adopt finish`,
     });
   // Wrong credentials must not make a running member count as down.
   const down = nodes.filter(
@@ -56,7 +56,7 @@ export function planUndo(
   if (running.length === 0) return { unchecked: down, rolling: [], completes };
   refuseDowntime(state.members.length, allowDowntime);
   const stopped = state.members.filter(({ node: each }) => down.includes(each));
-  const reasons = blockers(
+  const reasons = disruptionBlockers(
     withoutNodes(
       state,
       stopped.map((each) => each.node),
@@ -75,7 +75,7 @@ export function planUndo(
           next: 'pass the same --cacert, --cert, --key and --user as for adopt take',
         }
       : {
-          next: `check the connection options and the members, then ${runAgain}\nor accept an outage: ${sameCommand('--allow-downtime')}`,
+          next: `check the connection options and the members, then ${rerunAdvice}\nor accept an outage: ${rerunCommand('--allow-downtime')}`,
         }),
   });
 }

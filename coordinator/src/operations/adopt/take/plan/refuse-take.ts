@@ -1,21 +1,21 @@
 /** Decides whether an existing cluster can be taken over. All problems are reported together. */
-import { checkVersionSupport, knownOptions, parseEtcdVersion, variableOf } from '@etcd-agent/etcd';
-import { sameCommand } from '../../../../base/advice/coordinator.js';
-import { runAgain } from '../../../../base/advice/retry.js';
+import { checkVersionSupport, envVariableOf, knownOptions, parseEtcdVersion } from '@etcd-agent/etcd';
+import { rerunCommand } from '../../../../base/advice/coordinator.js';
+import { rerunAdvice } from '../../../../base/advice/retry.js';
 import { Failure } from '../../../../base/failure.js';
-import type { Finding } from '../../inspect/plan/catalog.js';
-import type { Facts } from '../../inspect/plan/facts.js';
+import type { InspectionFinding } from '../../inspect/plan/catalog.js';
+import type { InspectionFacts } from '../../inspect/plan/facts.js';
 import type { MatchedMember } from '../../inspect/plan/match-members.js';
 import { planInspection } from '../../inspect/plan/plan-inspection.js';
 
-export interface Problem {
+export interface TakeoverProblem {
   readonly node: string | null;
   readonly why: string;
   readonly fix: string;
 }
 
 /** A member whose host and etcd process were found. */
-export interface FoundMember extends MatchedMember {
+export interface DiscoveredMember extends MatchedMember {
   readonly node: string;
   readonly host: NonNullable<MatchedMember['host']>;
   readonly etcd: NonNullable<MatchedMember['etcd']>;
@@ -23,7 +23,7 @@ export interface FoundMember extends MatchedMember {
 }
 
 /** The findings of `adopt inspect` that prevent a takeover. */
-const blocking: readonly Finding['id'][] = [
+const blocking: readonly InspectionFinding['id'][] = [
   'noQuorum',
   'memberUnhealthy',
   'memberUnstarted',
@@ -44,7 +44,10 @@ const blocking: readonly Finding['id'][] = [
  * Matches each member to a node. Throws Failure unless every member is healthy and every node runs exactly one of them.
  * `taken` lists the nodes that the agents already manage, whose files are not checked.
  */
-export function requireTakeable(facts: Facts, taken: readonly string[]): FoundMember[] {
+export function requireAdoptableMembers(
+  facts: InspectionFacts,
+  taken: readonly string[],
+): DiscoveredMember[] {
   const { members, findings } = planInspection(facts);
   const nodeOf = (label: string | null) => members.find((each) => each.label === label)?.host?.node ?? label;
   const problems = findings
@@ -56,8 +59,8 @@ export function requireTakeable(facts: Facts, taken: readonly string[]): FoundMe
       why: id === 'stackedControlPlane' ? `${message}. ${consequence}` : message,
       fix: fix!,
     }));
-  refuseProblems([...problems, ...members.flatMap(memberProblems)]);
-  refuseProblems([
+  refuseTakeoverProblems([...problems, ...members.flatMap(memberProblems)]);
+  refuseTakeoverProblems([
     ...members
       .filter(({ etcd }) => etcd === undefined)
       .map(({ label, id }) => ({
@@ -69,14 +72,14 @@ export function requireTakeable(facts: Facts, taken: readonly string[]): FoundMe
       .filter((host) => !members.some((member) => member.host === host))
       .map(({ node }) => ({ node, why: 'this node is not a member of the cluster', ...fixes.topology })),
   ]);
-  return members.map((member) => ({ ...member, node: member.host!.node }) as FoundMember);
+  return members.map((member) => ({ ...member, node: member.host!.node }) as DiscoveredMember);
 }
 
 const fixes = { topology: { fix: 'List exactly the hosts of the members in the topology.' } };
 
-function memberProblems({ label, host, etcd, endpoint }: MatchedMember): Problem[] {
+function memberProblems({ label, host, etcd, endpoint }: MatchedMember): TakeoverProblem[] {
   const node = host?.node ?? label;
-  const problems: Problem[] = [];
+  const problems: TakeoverProblem[] = [];
   const version = parseEtcdVersion(endpoint?.version ?? '');
   if (endpoint?.isHealthy && endpoint.status === null)
     problems.push({
@@ -105,20 +108,20 @@ function memberProblems({ label, host, etcd, endpoint }: MatchedMember): Problem
   return problems;
 }
 
-export function refuseProblems(problems: readonly Problem[]): void {
+export function refuseTakeoverProblems(problems: readonly TakeoverProblem[]): void {
   if (problems.length === 0) return;
   throw new Failure({
     exit: 'refused',
     what: 'this cluster cannot be adopted as it is',
     where: problems.map(({ node, why }) => (node === null ? why : `${node}: ${why}`)),
-    next: [...new Set(problems.map(({ fix }) => fix)), `then ${runAgain}`].join('\n'),
+    next: [...new Set(problems.map(({ fix }) => fix)), `then ${rerunAdvice}`].join('\n'),
   });
 }
 
 /** An etcd option that no member sets is accepted, because the members that set it may already be taken. */
-export function refuseUnknownOptions(drop: readonly string[], members: readonly FoundMember[]): void {
+export function refuseUnknownOptions(drop: readonly string[], members: readonly DiscoveredMember[]): void {
   const used = members.flatMap(({ etcd }) => etcd.settings.map(({ name }) => name));
-  const unknown = drop.filter((name) => ![...knownOptions, ...used].includes(variableOf(name)));
+  const unknown = drop.filter((name) => ![...knownOptions, ...used].includes(envVariableOf(name)));
   if (unknown.length === 0) return;
   throw new Failure({
     exit: 'usage',
@@ -133,6 +136,6 @@ export function refuseDowntime(members: number, allowDowntime: boolean): void {
   throw new Failure({
     exit: 'refused',
     what: `a cluster of ${members} member${members === 1 ? '' : 's'} is unavailable while a member restarts`,
-    next: `to accept a short outage: ${sameCommand('--allow-downtime')}`,
+    next: `to accept a short outage: ${rerunCommand('--allow-downtime')}`,
   });
 }

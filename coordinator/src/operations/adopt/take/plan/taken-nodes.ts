@@ -1,13 +1,13 @@
 /** Determines which nodes are taken. The agents' journals decide, because an agent undoes a failed takeover by itself. */
 import type { AdoptionStatus } from '@etcd-agent/protocol';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 
-export type Statuses = ReadonlyMap<string, AdoptionStatus>;
+export type AdoptionStatuses = ReadonlyMap<string, AdoptionStatus>;
 
 /** For a node whose agent did not answer, the cluster record decides. */
-export function takenNodes(record: ClusterRecord | undefined, statuses: Statuses): string[] {
+export function adoptedNodes(record: ClusterRecord | undefined, statuses: AdoptionStatuses): string[] {
   const adoption = record?.adoption;
   if (record === undefined || adoption === undefined) return [];
   const nodes = record.members.map(({ name }) => name);
@@ -18,7 +18,7 @@ export function takenNodes(record: ClusterRecord | undefined, statuses: Statuses
     throw new Failure({
       exit: 'refused',
       what: `the adoption is already finished on ${finished.join(', ')}`,
-      ...refusals.finishAdoption(),
+      ...refusalAdvice.finishAdoption(),
     });
   return nodes.filter((node) => {
     const stage = statuses.get(node)?.stage;
@@ -27,13 +27,13 @@ export function takenNodes(record: ClusterRecord | undefined, statuses: Statuses
 }
 
 /** Throws Failure if an agent is still switching, or cannot restore the previous configuration. */
-export function refuseUnsettled(statuses: Statuses): void {
+export function refuseUnfinishedTakeover(statuses: AdoptionStatuses): void {
   const unsettled = [...statuses].filter(([, { stage }]) => stage === 'switching' || stage === 'undoing');
   if (unsettled.length === 0) return;
   throw new Failure({
     exit: 'refused',
     what: 'an agent has not finished restoring the previous etcd configuration',
     where: unsettled.map(([node, { undoProblem }]) => `${node}: ${undoProblem ?? 'in progress'}`),
-    ...refusals.agentFails({ node: unsettled[0]![0] }),
+    ...refusalAdvice.agentFails({ node: unsettled[0]![0] }),
   });
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { latenessOf } from './lateness.js';
+import { recoveryPointLateness } from './lateness.js';
 
 /** The revision is also the true time of the upload, in seconds. */
 function upload(revision: number, behindMs = 0) {
@@ -7,20 +7,20 @@ function upload(revision: number, behindMs = 0) {
 }
 
 test('a state that reached the bucket before the requested time is not late, whatever the clock said', () => {
-  expect(latenessOf([upload(100, 40_000)], 105_000, 105_000)).toBeUndefined();
+  expect(recoveryPointLateness([upload(100, 40_000)], 105_000, 105_000)).toBeUndefined();
 });
 
 test('with a correct clock, an earlier sample in a later segment is not late', () => {
-  expect(latenessOf([upload(100), upload(106)], 102_000, 103_500)).toBeUndefined();
+  expect(recoveryPointLateness([upload(100), upload(106)], 102_000, 103_500)).toBeUndefined();
 });
 
 test("a clock that is behind is reported even if the previous uploader's clock was correct", () => {
   const uploads = [upload(100), upload(120, 40_000), upload(146, 40_000)];
-  expect(latenessOf(uploads, 104_000, 105_000)).toEqual({ lateMsMax: 40_000, safeRevision: 100 });
+  expect(recoveryPointLateness(uploads, 104_000, 105_000)).toEqual({ lateMsMax: 40_000, safeRevision: 100 });
 });
 
 test('no revision is called safe if even the snapshot may be too late', () => {
-  expect(latenessOf([upload(120, 40_000)], 105_000, 105_000)).toEqual({
+  expect(recoveryPointLateness([upload(120, 40_000)], 105_000, 105_000)).toEqual({
     lateMsMax: 16_000,
     safeRevision: undefined,
   });

@@ -4,13 +4,13 @@
  */
 
 /** A snapshot or segment, dated `atMs` by its host and `uploadedMs` by the bucket. */
-export interface Upload {
+export interface UploadTiming {
   readonly revision: number;
   readonly atMs: number;
   readonly uploadedMs: number;
 }
 
-export interface Lateness {
+export interface RecoveryPointLateness {
   readonly lateMsMax: number;
   /** The newest revision that the bucket had received by the requested time. */
   readonly safeRevision: number | undefined;
@@ -24,12 +24,12 @@ const roundingMs = 1_000;
  * @param uploads the base and its segments, up to the one that has the last replayed entry
  * @param resolvedMs a time at which the state existed, by the host's clock
  */
-export function latenessOf(
-  uploads: readonly Upload[],
+export function recoveryPointLateness(
+  uploads: readonly UploadTiming[],
   resolvedMs: number,
   requestedMs: number,
-): Lateness | undefined {
-  const receivedMs = ({ uploadedMs }: Upload) => uploadedMs + roundingMs;
+): RecoveryPointLateness | undefined {
+  const receivedMs = ({ uploadedMs }: UploadTiming) => uploadedMs + roundingMs;
   const last = uploads.at(-1)!;
   const lateMsMax = receivedMs(last) - Math.max(0, last.atMs - resolvedMs) - requestedMs;
   if (lateMsMax <= 0) return undefined;

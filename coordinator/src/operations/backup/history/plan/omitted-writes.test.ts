@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { omittedWrites } from './omitted-writes.js';
-import type { LocatedRange } from './windows.js';
+import type { ArchiveRange } from './windows.js';
 
-function range(from: number, until: number, afterGap: number | null = null): LocatedRange {
+function range(from: number, until: number, afterGap: number | null = null): ArchiveRange {
   const base = { where: 'etcd0', history: 'history', name: `rev${from}`, sha256: '' };
   return { ...base, from: { revision: from, at: 'start' }, until: { revision: until, at: 'stop' }, afterGap };
 }

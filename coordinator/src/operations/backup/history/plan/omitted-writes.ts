@@ -1,5 +1,5 @@
 /** Counts the archived writes that a restore without `--until` leaves out. */
-import type { LocatedRange } from './windows.js';
+import type { ArchiveRange } from './windows.js';
 
 export interface OmittedWrites {
   readonly revisions: number;
@@ -14,7 +14,7 @@ export interface OmittedWrites {
  * Returns undefined if nothing after the snapshot can be recovered.
  * @param ranges those of the snapshot's history
  */
-export function omittedWrites(revision: number, ranges: readonly LocatedRange[]): OmittedWrites | undefined {
+export function omittedWrites(revision: number, ranges: readonly ArchiveRange[]): OmittedWrites | undefined {
   const [best] = ranges.toSorted(
     (a, b) => b.until.revision - a.until.revision || b.from.revision - a.from.revision,
   );

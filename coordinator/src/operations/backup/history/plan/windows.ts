@@ -1,10 +1,10 @@
 /** Joins the recoverable ranges into windows, and selects the snapshots from which a target can be reached. */
-import type { Recoverable, ReplayTarget } from '@etcd-agent/protocol';
+import type { RecoverableRange, ReplayTarget } from '@etcd-agent/protocol';
 
 /** `where` is a node name or `s3`. */
-export type LocatedRange = Recoverable & { readonly where: string };
+export type ArchiveRange = RecoverableRange & { readonly where: string };
 
-export interface RecoveryWindow extends Pick<LocatedRange, 'where' | 'history' | 'from' | 'until'> {
+export interface RecoveryWindow extends Pick<ArchiveRange, 'where' | 'history' | 'from' | 'until'> {
   /** The argument that selects the window's first snapshot. */
   readonly snapshot: string;
   /** False if a restore has abandoned this history. */
@@ -12,15 +12,15 @@ export interface RecoveryWindow extends Pick<LocatedRange, 'where' | 'history' |
 }
 
 /** A resolved `--until`. `at` is the requested time in UTC, if a time was requested. */
-export interface Point {
+export interface RecoveryTarget {
   readonly target: ReplayTarget;
   readonly at?: string;
   /** The time at which the revision was last known to be current, up to `at`. */
   readonly resolvedMs?: number | undefined;
 }
 
-export function windowsOf(
-  ranges: readonly LocatedRange[],
+export function recoveryWindowsOf(
+  ranges: readonly ArchiveRange[],
   currentHistory: string | undefined,
 ): RecoveryWindow[] {
   const windows: RecoveryWindow[] = [];
@@ -45,7 +45,10 @@ export function windowsOf(
 }
 
 /** A later snapshot with the same revision could have newer users or leases. */
-export function startsBy({ from }: Pick<Recoverable, 'from'>, { target, at = from.at }: Point): boolean {
+export function rangeStartsByTarget(
+  { from }: Pick<RecoverableRange, 'from'>,
+  { target, at = from.at }: RecoveryTarget,
+): boolean {
   return (
     target === 'end' ||
     from.revision < target.revision ||
@@ -54,18 +57,21 @@ export function startsBy({ from }: Pick<Recoverable, 'from'>, { target, at = fro
 }
 
 /** `end` never stops at a gap, because the operator would not know that newer writes exist. */
-export function reaches(range: Recoverable, point: Point): boolean {
+export function rangeReachesTarget(range: RecoverableRange, point: RecoveryTarget): boolean {
   const { target } = point;
   return (
-    startsBy(range, point) &&
+    rangeStartsByTarget(range, point) &&
     (target === 'end' ? range.afterGap === null : range.until.revision >= target.revision)
   );
 }
 
 /** Returns the best range of each host, in the order in which to try them. */
-export function rangesToTry<T extends LocatedRange>(ranges: readonly T[], point: Point): T[] {
+export function candidateReplayRanges<T extends ArchiveRange>(
+  ranges: readonly T[],
+  point: RecoveryTarget,
+): T[] {
   return ranges
-    .filter((range) => reaches(range, point))
+    .filter((range) => rangeReachesTarget(range, point))
     .sort(
       (a, b) =>
         (point.target === 'end' && b.until.revision - a.until.revision) || b.from.revision - a.from.revision,
@@ -74,6 +80,6 @@ export function rangesToTry<T extends LocatedRange>(ranges: readonly T[], point:
 }
 
 /** The newest revision that any of these archives is known to have seen. */
-export function newestRevision(ranges: readonly Recoverable[]): number {
+export function newestRevision(ranges: readonly RecoverableRange[]): number {
   return Math.max(...ranges.map(({ until, afterGap }) => afterGap ?? until.revision));
 }

@@ -1,10 +1,15 @@
 import { expect, test } from 'vitest';
-import { fetchedName, fetchedToPrune, partialFiles, partialName } from './fetched-files.js';
+import {
+  fetchedFileName,
+  fetchedFilesToPrune,
+  partialDownloadFiles,
+  partialDownloadName,
+} from './fetched-files.js';
 
-const ours = 'aaaaaaaa-0000-4000-8000-000000000000';
-const theirs = 'bbbbbbbb-0000-4000-8000-000000000000';
+const ownId = 'aaaaaaaa-0000-4000-8000-000000000000';
+const otherId = 'bbbbbbbb-0000-4000-8000-000000000000';
 const saved = (day: number) => `prod-2026010${day}T000000Z-rev${10 - day}.snapshot.db`;
-const fetched = (day: number, id = ours) => fetchedName({ name: saved(day) }, id);
+const fetched = (day: number, id = ownId) => fetchedFileName({ name: saved(day) }, id);
 
 test.each([
   [1, [1, 2, 3]],
@@ -15,17 +20,17 @@ test.each([
   'with five daily downloads, --keep %i deletes those of days %j, but never the one just verified or a newer one',
   (keep, days) => {
     const names = [3, 5, 1, 4, 2].map((day) => fetched(day));
-    expect(fetchedToPrune(names, ours, fetched(4), keep)).toEqual(days.map((day) => fetched(day)));
+    expect(fetchedFilesToPrune(names, ownId, fetched(4), keep)).toEqual(days.map((day) => fetched(day)));
   },
 );
 
 test('pruning downloaded snapshots keeps manual snapshots, renamed copies and files of another cluster with the same name', () => {
-  const others = [saved(1), fetched(1, theirs), `keep-${fetched(1)}`, `${fetched(1)}.damaged-1`, 'notes'];
-  expect(fetchedToPrune([...others, fetched(4)], ours, fetched(4), 1)).toEqual([]);
+  const others = [saved(1), fetched(1, otherId), `keep-${fetched(1)}`, `${fetched(1)}.damaged-1`, 'notes'];
+  expect(fetchedFilesToPrune([...others, fetched(4)], ownId, fetched(4), 1)).toEqual([]);
 });
 
 test("only this cluster's partial downloads are removed", () => {
-  const partial = partialName(fetched(2), 'a1');
-  const names = [fetched(1), partial, partialName(fetched(2, theirs), 'a1'), `.${saved(2)}.part`];
-  expect(partialFiles(names, ours)).toEqual([partial]);
+  const partial = partialDownloadName(fetched(2), 'a1');
+  const names = [fetched(1), partial, partialDownloadName(fetched(2, otherId), 'a1'), `.${saved(2)}.part`];
+  expect(partialDownloadFiles(names, ownId)).toEqual([partial]);
 });

@@ -5,34 +5,34 @@
  */
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 
-const tagOf = (bootstrapId: string) => `.fetched-${bootstrapId.slice(0, 8)}.snapshot.db`;
+const tagOf = (incarnationId: string) => `.fetched-${incarnationId.slice(0, 8)}.snapshot.db`;
 
-export function fetchedName({ name }: Pick<StoredSnapshot, 'name'>, bootstrapId: string): string {
-  return name.replace(/\.snapshot\.db$/, tagOf(bootstrapId));
+export function fetchedFileName({ name }: Pick<StoredSnapshot, 'name'>, incarnationId: string): string {
+  return name.replace(/\.snapshot\.db$/, tagOf(incarnationId));
 }
 
 /** Each run writes to its own partial file, because runs on one or several hosts can overlap. */
-export function partialName(fetched: string, runId: string): string {
+export function partialDownloadName(fetched: string, runId: string): string {
   return `${fetched}.${runId}.part`;
 }
 
 /** Returns the partial files of this cluster's running and interrupted downloads. */
-export function partialFiles(names: readonly string[], bootstrapId: string): string[] {
-  return names.filter((name) => name.includes(`${tagOf(bootstrapId)}.`) && name.endsWith('.part'));
+export function partialDownloadFiles(names: readonly string[], incarnationId: string): string[] {
+  return names.filter((name) => name.includes(`${tagOf(incarnationId)}.`) && name.endsWith('.part'));
 }
 
 /**
  * Returns this cluster's files to delete, oldest first, so that `verified` and `keep - 1` older files remain. Files
  * that are not older than `verified` are always kept.
  */
-export function fetchedToPrune(
+export function fetchedFilesToPrune(
   names: readonly string[],
-  bootstrapId: string,
+  incarnationId: string,
   verified: string,
   keep: number,
 ): string[] {
   const older = names
-    .filter((name) => name.endsWith(tagOf(bootstrapId)))
+    .filter((name) => name.endsWith(tagOf(incarnationId)))
     .filter((name) => name.replace(suffix, '') === verified.replace(suffix, ''))
     .filter((name) => timeOf(name) < timeOf(verified))
     .sort();

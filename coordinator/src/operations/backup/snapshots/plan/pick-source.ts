@@ -1,7 +1,7 @@
 /** Selects the member to take a snapshot from. Avoids the leader, because reading the whole database is expensive. */
 import type { EndpointView } from '../../../../cluster/members/probe-members.js';
 
-export interface Source {
+export interface SnapshotSourceMember {
   readonly name: string;
   readonly endpoint: string;
   /** `out of touch` means that the member cannot serve linearizable reads, but the operator chose it anyway. */
@@ -12,7 +12,7 @@ export interface Source {
 }
 
 /** Display names for the roles. The role values themselves appear in JSON output and must not change. */
-export const sourceRoleLabels: Readonly<Record<Source['role'], string>> = {
+export const sourceRoleLabels: Readonly<Record<SnapshotSourceMember['role'], string>> = {
   follower: 'follower',
   leader: 'leader',
   alone: 'only member',
@@ -23,13 +23,15 @@ export const sourceRoleLabels: Readonly<Record<Source['role'], string>> = {
  * Maximum follower lag, in raft entries. A follower that is further behind is still catching up and is missing
  * acknowledged writes.
  */
-const behindMax = 1_000;
+const lagMax = 1_000;
 
 /**
  * Picks the follower with the least lag, using response time to break ties. Falls back to the leader. Skips members
  * that fail a linearizable read, because they may be partitioned. Returns undefined if no member is eligible.
  */
-export function pickSource(endpoints: readonly EndpointView[]): Source | undefined {
+export function pickSnapshotSourceMember(
+  endpoints: readonly EndpointView[],
+): SnapshotSourceMember | undefined {
   const healthy = endpoints.flatMap(({ name, endpoint, health, status }) =>
     health.kind === 'healthy' && status !== undefined && !status.isLearner
       ? [{ name, endpoint, status, tookMs: health.tookMs }]
@@ -44,7 +46,7 @@ export function pickSource(endpoints: readonly EndpointView[]): Source | undefin
     role: roleOf(status, endpoints.length),
     behind: Math.max(0, newest - appliedBy(status)),
   }));
-  const followers = sources.filter(({ role, behind }) => role === 'follower' && behind <= behindMax);
+  const followers = sources.filter(({ role, behind }) => role === 'follower' && behind <= lagMax);
   // Sort by lag, ignoring differences of fewer than ten entries, which are just timing noise.
   followers.sort((a, b) => Math.trunc((a.behind - b.behind) / 10) || a.tookMs - b.tookMs);
   const best = followers[0] ?? sources.find(({ role }) => role !== 'follower');
@@ -55,7 +57,7 @@ export function pickSource(endpoints: readonly EndpointView[]): Source | undefin
 
 type Status = NonNullable<EndpointView['status']>;
 
-function roleOf({ leader, memberId }: Status, members: number): Source['role'] {
+function roleOf({ leader, memberId }: Status, members: number): SnapshotSourceMember['role'] {
   if (members === 1) return 'alone';
   return leader === memberId ? 'leader' : 'follower';
 }

@@ -1,22 +1,25 @@
 /** Lists the snapshots that the agents store. Needs neither etcd nor quorum. */
 
-import { type StoredSnapshot, snapshotCluster } from '@etcd-agent/protocol';
+import { clusterFromSnapshotName, type StoredSnapshot } from '@etcd-agent/protocol';
 import { coordinator } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
 import {
-  askAgents,
-  exitForResponses,
+  exitCodeForResponses,
   type FailedAgent,
   ignoreRemovedNodeFailures,
+  queryAgents,
   withAgents,
 } from '../../../../cluster/agents/ask-agents.js';
-import { nodeFailure } from '../../../../cluster/link/dial-error.js';
+import { toNodeFailure } from '../../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../../cluster/link/dial-node.js';
-import { readLostCluster } from '../../../../cluster/record/finished-record.js';
+import { readLostClusterRecord } from '../../../../cluster/record/finished-record.js';
 import { type Cluster, readClusterRecord } from '../../../../cluster/record/open-cluster.js';
-import { isRestored, missedRestore } from '../../../../cluster/status/backups/scheduled-snapshots.js';
-import { newestFirst } from './newest-first.js';
+import {
+  agentMissedRestore,
+  wasClusterRestored,
+} from '../../../../cluster/status/backups/scheduled-snapshots.js';
+import { mergeSnapshotsNewestFirst } from './newest-first.js';
 
 export interface AgentSnapshot extends StoredSnapshot {
   readonly link: NodeLink;
@@ -29,7 +32,7 @@ export interface AgentSnapshots {
   readonly snapshots: readonly AgentSnapshot[];
   /** The agents that could not be queried, excluding those on removed nodes. */
   readonly silent: readonly FailedAgent[];
-  readonly anyAnswered: boolean;
+  readonly anyResponded: boolean;
 }
 
 /** Passes the agents' snapshots to `use`, and closes the connections afterward. */
@@ -38,10 +41,13 @@ export async function withAgentSnapshots<T>(
   use: (found: AgentSnapshots) => Promise<T>,
 ): Promise<T> {
   const record = (await readClusterRecord(cluster.state)) ?? { unwanted: [] };
-  return withAgents(cluster, cluster.nodeAddresses, async (reached) => {
-    const { answered, silent } = await askAgents(ignoreRemovedNodeFailures(reached, record), snapshotsOn);
-    const snapshots = newestFirst(answered.map(({ value }) => value));
-    return use({ snapshots, silent, anyAnswered: answered.length > 0 });
+  return withAgents(cluster, cluster.nodeAddresses, async (connections) => {
+    const { answered, silent } = await queryAgents(
+      ignoreRemovedNodeFailures(connections, record),
+      snapshotsOn,
+    );
+    const snapshots = mergeSnapshotsNewestFirst(answered.map(({ value }) => value));
+    return use({ snapshots, silent, anyResponded: answered.length > 0 });
   });
 }
 
@@ -52,31 +58,34 @@ async function snapshotsOn(link: NodeLink): Promise<AgentSnapshot[]> {
 }
 
 /** Whether an agent's newest scheduled snapshot was taken before the last finished restore, undo or recovery. */
-export async function newestPredatesRestore({ state }: Cluster, { link }: AgentSnapshot): Promise<boolean> {
+export async function newestSnapshotPredatesRestore(
+  { state }: Cluster,
+  { link }: AgentSnapshot,
+): Promise<boolean> {
   const record = await readClusterRecord(state);
-  if (record === undefined || !isRestored(record) || record.underWay !== undefined) return false;
-  if ((await readLostCluster(state)) !== undefined) return false;
+  if (record === undefined || !wasClusterRestored(record) || record.underWay !== undefined) return false;
+  if ((await readLostClusterRecord(state)) !== undefined) return false;
   // The agent reports an age only for a snapshot of the current data.
   const view = await link.call('peer.view', {}).catch((error: unknown) => {
-    throw nodeFailure(link.nodeAddress, error);
+    throw toNodeFailure(link.nodeAddress, error);
   });
-  return view.snapshotAgeMs === null || missedRestore(view, record);
+  return view.snapshotAgeMs === null || agentMissedRestore(view, record);
 }
 
 /** Returns this cluster's verified scheduled snapshots, newest first. Throws Failure if there are none. */
-export function requireScheduled(
+export function requireScheduledSnapshots(
   { topology }: Cluster,
-  { snapshots, silent, anyAnswered }: AgentSnapshots,
+  { snapshots, silent, anyResponded }: AgentSnapshots,
 ): readonly AgentSnapshot[] {
   const scheduled = snapshots.filter(
     ({ name, origin, verified }) =>
-      origin === 'scheduled' && verified !== null && snapshotCluster(name) === topology.name,
+      origin === 'scheduled' && verified !== null && clusterFromSnapshotName(name) === topology.name,
   );
   if (scheduled.length > 0) return scheduled;
   const where = silent.map(({ failure }) => failure.parts.what);
-  if (!anyAnswered)
+  if (!anyResponded)
     throw new Failure({
-      exit: exitForResponses({ answered: [], silent }) === 'identity' ? 'identity' : 'unreachable',
+      exit: exitCodeForResponses({ answered: [], silent }) === 'identity' ? 'identity' : 'unreachable',
       what: 'no agent could be queried for its snapshots',
       where,
       next: `${coordinator()} status`,
@@ -85,6 +94,8 @@ export function requireScheduled(
     exit: 'failed',
     what: `no ${silent.length === 0 ? '' : 'reachable '}agent has a verified scheduled snapshot`,
     where,
-    ...(topology.snapshots === undefined ? refusals.snapshotsNotScheduled() : refusals.snapshotsOverdue()),
+    ...(topology.snapshots === undefined
+      ? refusalAdvice.snapshotsNotScheduled()
+      : refusalAdvice.snapshotsOverdue()),
   });
 }

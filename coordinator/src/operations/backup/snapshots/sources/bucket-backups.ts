@@ -2,9 +2,9 @@
 import { parseSegmentName, segmentNamePrefix } from '@etcd-agent/etcd';
 import type { Bucket, RemoteSnapshot, SnapshotDescription, StoredObject } from '@etcd-agent/offsite';
 import { isOffsiteError, logPrefix } from '@etcd-agent/offsite/formats';
-import { historyOf } from '@etcd-agent/protocol';
-import type { Backup } from './plan/choose-history.js';
-import { readFailure } from './read-failure.js';
+import { historyIdOf } from '@etcd-agent/protocol';
+import type { BackupObject } from './plan/choose-history.js';
+import { backupReadFailure } from './read-failure.js';
 
 export type DescribedSnapshot = RemoteSnapshot & SnapshotDescription & { readonly history: string };
 
@@ -18,15 +18,15 @@ export async function describeSnapshot(
 ): Promise<DescribedSnapshot | undefined> {
   const { name, complete } = snapshot;
   if (!complete) return undefined;
-  const { readDescription } = await import('@etcd-agent/offsite');
-  const description = await readDescription(bucket, cluster, name).catch((error: unknown) => {
+  const { readSnapshotDescription } = await import('@etcd-agent/offsite');
+  const description = await readSnapshotDescription(bucket, cluster, name).catch((error: unknown) => {
     if (isOffsiteError(error) && ['notFound', 'damagedObject', 'archived'].includes(error.kind))
       return undefined;
-    throw readFailure(error, `cannot read the description of s3:${name}`);
+    throw backupReadFailure(error, `cannot read the description of s3:${name}`);
   });
   if (description === undefined) return undefined;
-  const { incarnationId: bootstrapId = '', clusterId = '' } = description;
-  return { ...snapshot, ...description, history: historyOf({ bootstrapId, clusterId }) };
+  const { incarnationId = '', clusterId = '' } = description;
+  return { ...snapshot, ...description, history: historyIdOf({ bootstrapId: incarnationId, clusterId }) };
 }
 
 /** Keeps the order, and omits the snapshots without a usable description. */
@@ -48,12 +48,14 @@ export async function listBackups(
   bucket: Bucket,
   cluster: string,
   snapshots: readonly DescribedSnapshot[],
-): Promise<Backup[]> {
-  const backups = snapshots.flatMap(({ incarnationId, revision, takenAt, modifiedAt, name }): Backup[] => {
-    if (incarnationId === undefined) return [];
-    const uploadedMs = Date.parse(modifiedAt);
-    return [{ incarnationId, revision, atMs: Date.parse(takenAt), uploadedMs, snapshot: name }];
-  });
+): Promise<BackupObject[]> {
+  const backups = snapshots.flatMap(
+    ({ incarnationId, revision, takenAt, modifiedAt, name }): BackupObject[] => {
+      if (incarnationId === undefined) return [];
+      const uploadedMs = Date.parse(modifiedAt);
+      return [{ incarnationId, revision, atMs: Date.parse(takenAt), uploadedMs, snapshot: name }];
+    },
+  );
   const prefix = logPrefix(bucket.destination, cluster);
   try {
     for await (const history of historyFolders(bucket, prefix)) {
@@ -65,7 +67,7 @@ export async function listBackups(
     // Credentials for a cluster without an archive need no access to the log.
     const hasArchive = snapshots[0]?.logIndex !== undefined;
     if (hasArchive || !isOffsiteError(error) || error.kind !== 'accessDenied')
-      throw readFailure(error, 'cannot list the archived log');
+      throw backupReadFailure(error, 'cannot list the archived log');
   }
   return backups;
 }
@@ -90,7 +92,7 @@ async function segmentsAfter(
   prefix: string,
   history: string,
   index: number,
-): Promise<Backup[]> {
+): Promise<BackupObject[]> {
   const folder = `${prefix}${history}/`;
   const incarnationId = history.slice(0, history.lastIndexOf('-'));
   const objects = await bucket.list(folder, { startAfter: `${folder}${segmentNamePrefix(index)}` });

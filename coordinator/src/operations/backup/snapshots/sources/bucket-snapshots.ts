@@ -1,32 +1,35 @@
 /** Lists the snapshots in the bucket. Needs neither the agents nor a private key. */
 import type { Bucket, BucketOptions, RemoteSnapshot, SnapshotDescription } from '@etcd-agent/offsite';
-import { type Destination, describeDestination, isOffsiteError } from '@etcd-agent/offsite/formats';
+import { describeDestination, isOffsiteError, type S3Destination } from '@etcd-agent/offsite/formats';
 import type { S3Settings } from '@etcd-agent/protocol';
 import { coordinator } from '../../../../base/advice/coordinator.js';
 import { Failure } from '../../../../base/failure.js';
-import { readLostCluster } from '../../../../cluster/record/finished-record.js';
+import { readLostClusterRecord } from '../../../../cluster/record/finished-record.js';
 import { type Cluster, readClusterRecord } from '../../../../cluster/record/open-cluster.js';
-import { readCredentials, readDestination } from '../../../../cluster/secrets/s3-access.js';
+import { readS3Credentials, readS3Destination } from '../../../../cluster/secrets/s3-access.js';
 import { type ClusterIdentity, isFromOtherCluster } from './plan/remote-snapshot.js';
-import { readCredentialsNeededAdvice, readFailure } from './read-failure.js';
+import { backupReadFailure, readCredentialsNeededAdvice } from './read-failure.js';
 
 export interface BucketRequest {
   readonly credentialsFile?: string | undefined;
   /** The destination in the recovery file. */
-  readonly recorded?: Destination | undefined;
+  readonly recorded?: S3Destination | undefined;
   readonly limits: BucketOptions;
 }
 
 export interface BucketSnapshots {
   /** Newest first. */
   readonly snapshots: readonly RemoteSnapshot[];
-  readonly destination: Destination;
+  readonly destination: S3Destination;
   /** Returns a client with the credentials that could list the bucket. */
   open(options: BucketOptions): Bucket;
 }
 
 /** Throws Failure if the bucket cannot be listed. */
-export async function listBucket({ topology }: Cluster, request: BucketRequest): Promise<BucketSnapshots> {
+export async function listBucketSnapshots(
+  { topology }: Cluster,
+  request: BucketRequest,
+): Promise<BucketSnapshots> {
   const settings = topology.snapshots?.s3;
   const destination = await destinationOf(settings, request.recorded);
   const { Bucket, listSnapshots } = await import('@etcd-agent/offsite');
@@ -35,7 +38,7 @@ export async function listBucket({ topology }: Cluster, request: BucketRequest):
     ? [request.credentialsFile]
     : [settings?.credentialsFile, settings?.stateCredentialsFile].filter((file) => file !== undefined);
   for (const [index, file] of files.entries()) {
-    const credentials = await readCredentials(file).catch((error: unknown) => {
+    const credentials = await readS3Credentials(file).catch((error: unknown) => {
       if (!(error instanceof Failure)) throw error;
       throw new Failure({ ...error.parts, ...readCredentialsNeededAdvice() }, { cause: error });
     });
@@ -44,7 +47,7 @@ export async function listBucket({ topology }: Cluster, request: BucketRequest):
       return { snapshots: await listSnapshots(open(request.limits), topology.name), destination, open };
     } catch (error) {
       if (isOffsiteError(error) && error.kind === 'accessDenied' && index < files.length - 1) continue;
-      throw readFailure(error, `cannot list the snapshots with the credentials in ${file}`);
+      throw backupReadFailure(error, `cannot list the snapshots with the credentials in ${file}`);
     }
   }
   throw new Failure({
@@ -57,8 +60,8 @@ export async function listBucket({ topology }: Cluster, request: BucketRequest):
 /** The topology takes precedence, because the recovery file is not updated when the destination changes. */
 async function destinationOf(
   settings: S3Settings | undefined,
-  recorded: Destination | undefined,
-): Promise<Destination> {
+  recorded: S3Destination | undefined,
+): Promise<S3Destination> {
   if (settings === undefined) {
     if (recorded !== undefined) return recorded;
     throw new Failure({
@@ -67,15 +70,15 @@ async function destinationOf(
       next: `${coordinator()} snapshot list`,
     });
   }
-  return readDestination(settings).catch(async (error: unknown) => {
+  return readS3Destination(settings).catch(async (error: unknown) => {
     // The CA file may have been lost with the previous coordinator host.
     if (recorded?.ca === undefined || recorded.endpoint !== settings.endpoint) throw error;
-    return { ...(await readDestination({ ...settings, caFile: undefined })), ca: recorded.ca };
+    return { ...(await readS3Destination({ ...settings, caFile: undefined })), ca: recorded.ca };
   });
 }
 
 export async function clusterIdentity({ state, topology }: Cluster): Promise<ClusterIdentity> {
-  const record = (await readClusterRecord(state)) ?? (await readLostCluster(state));
+  const record = (await readClusterRecord(state)) ?? (await readLostClusterRecord(state));
   const incarnations = record === undefined ? [] : [record, ...record.previous];
   return { name: topology.name, incarnationIds: incarnations.map(({ bootstrapId }) => bootstrapId) };
 }
@@ -96,7 +99,7 @@ export type BucketOverview =
   | { readonly kind: 'failed'; readonly failure: Failure };
 
 /** Each description costs a request, so only those of the newest snapshots are read. */
-export const describedMax = 20;
+export const describedSnapshotsMax = 20;
 /** The other snapshots are printed only after the bucket has answered or timed out. */
 const limits = { connectMs: 8_000, idleMs: 8_000, requestMs: 30_000, attempts: 1 };
 
@@ -106,23 +109,27 @@ export async function bucketOverview(
   credentialsFile: string | undefined,
 ): Promise<BucketOverview> {
   try {
-    const { snapshots, destination, open } = await listBucket(cluster, { credentialsFile, limits });
-    const { readDescription } = await import('@etcd-agent/offsite');
+    const { snapshots, destination, open } = await listBucketSnapshots(cluster, { credentialsFile, limits });
+    const { readSnapshotDescription } = await import('@etcd-agent/offsite');
     const bucket = open(limits);
-    const ours = await clusterIdentity(cluster);
-    const described = snapshots.slice(0, describedMax).map(async (snapshot): Promise<ListedSnapshot> => {
-      const description = await readDescription(bucket, ours.name, snapshot.name).catch((error: unknown) => {
-        if (isOffsiteError(error)) return null;
-        throw error;
+    const identity = await clusterIdentity(cluster);
+    const described = snapshots
+      .slice(0, describedSnapshotsMax)
+      .map(async (snapshot): Promise<ListedSnapshot> => {
+        const description = await readSnapshotDescription(bucket, identity.name, snapshot.name).catch(
+          (error: unknown) => {
+            if (isOffsiteError(error)) return null;
+            throw error;
+          },
+        );
+        if (description === null) return { ...snapshot, description };
+        return { ...snapshot, description, ofThisCluster: !isFromOtherCluster(description, identity) };
       });
-      if (description === null) return { ...snapshot, description };
-      return { ...snapshot, description, ofThisCluster: !isFromOtherCluster(description, ours) };
-    });
     return {
       kind: 'listed',
       bucket,
       destination: describeDestination(destination),
-      snapshots: [...(await Promise.all(described)), ...snapshots.slice(describedMax)],
+      snapshots: [...(await Promise.all(described)), ...snapshots.slice(describedSnapshotsMax)],
     };
   } catch (error) {
     if (error instanceof Failure) return { kind: 'failed', failure: error };

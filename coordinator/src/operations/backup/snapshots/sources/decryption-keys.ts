@@ -2,21 +2,21 @@
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import {
-  type Destination,
   isOffsiteError,
   lastRecoveryText,
-  parseIdentities,
+  parseAgeIdentities,
   parseRecoveryFile,
+  type S3Destination,
 } from '@etcd-agent/offsite/formats';
-import { runAgain } from '../../../../base/advice/retry.js';
+import { rerunAdvice } from '../../../../base/advice/retry.js';
 import { Failure } from '../../../../base/failure.js';
 import { readPipeOnce } from '../../../../cluster/secrets/read-once.js';
-import { otherRecoveryFileAdvice, readFailure } from './read-failure.js';
+import { backupReadFailure, otherRecoveryFileAdvice } from './read-failure.js';
 
 export interface DecryptionKeys {
   readonly identities: readonly string[];
   /** The destination that a recovery file records. A plain identity file has none. */
-  readonly destination: Destination | undefined;
+  readonly destination: S3Destination | undefined;
 }
 
 /** Bounds the read if the option names a snapshot by mistake. */
@@ -32,7 +32,7 @@ export async function readDecryptionKeys(
       exit: 'usage',
       what: `${snapshot} is encrypted, but no key was specified`,
       cause: 'the state directory does not contain the private key',
-      next: `${runAgain} with --recovery-file FILE, where FILE is the recovery file or an age identity file`,
+      next: `${rerunAdvice} with --recovery-file FILE, where FILE is the recovery file or an age identity file`,
     });
   const bytes = await readPipeOnce(file, () => buffer(createReadStream(file, { end: fileBytesMax }))).catch(
     (error: NodeJS.ErrnoException) => {
@@ -48,13 +48,13 @@ export async function readDecryptionKeys(
   );
   const text = new TextDecoder().decode(bytes);
   try {
-    return { identities: parseIdentities(text, file), destination: destinationIn(text, file) };
+    return { identities: parseAgeIdentities(text, file), destination: destinationIn(text, file) };
   } catch (error) {
-    throw readFailure(error, `cannot decrypt ${snapshot}`);
+    throw backupReadFailure(error, `cannot decrypt ${snapshot}`);
   }
 }
 
-function destinationIn(text: string, file: string): Destination | undefined {
+function destinationIn(text: string, file: string): S3Destination | undefined {
   try {
     return parseRecoveryFile(lastRecoveryText(text), file).destination;
   } catch (error) {

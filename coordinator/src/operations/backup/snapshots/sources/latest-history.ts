@@ -1,13 +1,13 @@
 /** Finds the history that `s3:latest` refers to, or explains why the operator must choose one. */
 import type { Bucket, RemoteSnapshot } from '@etcd-agent/offsite';
-import { historyOf } from '@etcd-agent/protocol';
+import { historyIdOf } from '@etcd-agent/protocol';
 import { coordinator } from '../../../../base/advice/coordinator.js';
 import { Failure } from '../../../../base/failure.js';
 import { localTimeText } from '../../../../base/moments.js';
-import { readLostCluster } from '../../../../cluster/record/finished-record.js';
+import { readLostClusterRecord } from '../../../../cluster/record/finished-record.js';
 import { type Cluster, readClusterRecord } from '../../../../cluster/record/open-cluster.js';
 import { describeSnapshots, listBackups } from './bucket-backups.js';
-import { type Backup, type BucketHistory, chooseHistory } from './plan/choose-history.js';
+import { type BackupObject, type BucketHistory, chooseBackupHistory } from './plan/choose-history.js';
 
 export interface LatestHistory {
   /** Undefined if the cluster was never bootstrapped. */
@@ -18,11 +18,11 @@ export interface LatestHistory {
   readonly warning?: string;
 }
 
-export interface ChoiceAdvice {
+export interface HistoryChoiceAdvice {
   /** Returns the command that uses the given `s3:NAME`. */
   commandFor(snapshot: string): string;
   /** Whether a snapshot is too new for the command. */
-  isPast?(snapshot: Backup): boolean;
+  isPast?(snapshot: BackupObject): boolean;
 }
 
 /**
@@ -33,19 +33,19 @@ export async function latestHistory(
   { state, topology }: Cluster,
   bucket: Bucket,
   snapshots: readonly RemoteSnapshot[],
-  advice: ChoiceAdvice,
+  advice: HistoryChoiceAdvice,
 ): Promise<LatestHistory> {
-  const lost = await readLostCluster(state);
+  const lost = await readLostClusterRecord(state);
   const record = lost ?? (await readClusterRecord(state));
   if (record === undefined) return { history: undefined, snapshots };
   const described = await describeSnapshots(bucket, topology.name, snapshots);
   const backups = await listBackups(bucket, topology.name, described);
   const lineage = { ...record, recordedMs: Date.parse(record.recordedAt) };
-  const choice = chooseHistory(backups, lineage, lost !== undefined);
+  const choice = chooseBackupHistory(backups, lineage, lost !== undefined);
   if (choice.kind === 'ambiguous') throw ambiguousFailure(choice.candidates, advice);
   const chosen = choice.kind === 'recorded' ? choice.incarnationId : choice.history.incarnationId;
   const newest = described.find(({ incarnationId }) => incarnationId === chosen);
-  if (newest === undefined) return { history: historyOf(record), snapshots };
+  if (newest === undefined) return { history: historyIdOf(record), snapshots };
   const others = new Set(
     described.filter(({ incarnationId = chosen }) => incarnationId !== chosen).map(({ name }) => name),
   );
@@ -64,7 +64,7 @@ const statusTexts = {
   unknown: 'is unknown to the coordinator state',
 } as const;
 
-function ambiguousFailure(candidates: readonly BucketHistory[], advice: ChoiceAdvice): Failure {
+function ambiguousFailure(candidates: readonly BucketHistory[], advice: HistoryChoiceAdvice): Failure {
   const commands = candidates.flatMap((history) => {
     const base = history.snapshots.find((each) => !advice.isPast?.(each)) ?? history.snapshots.at(-1);
     return base ? [`${advice.commandFor(`s3:${base.snapshot}`)}   # uses ${nameOf(history)}`] : [];

@@ -1,15 +1,15 @@
 /** Finds the snapshot that s3:NAME or s3:latest refers to, and checks its description before the download. */
 import type { RemoteSnapshot, SnapshotDescription } from '@etcd-agent/offsite';
-import { describeDestination, snapshotKeys } from '@etcd-agent/offsite/formats';
-import { sizeText } from '@etcd-agent/protocol';
-import { coordinator, sameCommandWith } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { describeDestination, snapshotObjectKeys } from '@etcd-agent/offsite/formats';
+import { formatBytes } from '@etcd-agent/protocol';
+import { coordinator, rerunCommandWithArgument } from '../../../../base/advice/coordinator.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../../base/context.js';
 import { ageText } from '../../../../base/durations.js';
 import { Failure } from '../../../../base/failure.js';
-import { readLostCluster } from '../../../../cluster/record/finished-record.js';
+import { readLostClusterRecord } from '../../../../cluster/record/finished-record.js';
 import { type Cluster, readClusterRecord } from '../../../../cluster/record/open-cluster.js';
-import { clusterIdentity, listBucket } from './bucket-snapshots.js';
+import { clusterIdentity, listBucketSnapshots } from './bucket-snapshots.js';
 import { type DecryptionKeys, readDecryptionKeys } from './decryption-keys.js';
 import { latestHistory } from './latest-history.js';
 import type { LocatedSnapshot } from './located-snapshot.js';
@@ -17,19 +17,19 @@ import {
   isFromOtherCluster,
   predatesRestore,
   predatesRestoreText,
-  selectRemote,
+  selectRemoteSnapshot,
 } from './plan/remote-snapshot.js';
 import { bucketScheme, type SnapshotRequest } from './plan/snapshot-argument.js';
-import { readFailure } from './read-failure.js';
+import { backupReadFailure } from './read-failure.js';
 
 /** An operator is waiting, so a bucket that hangs is reported after half a minute. */
 const limits = { idleMs: 15_000, attempts: 2 };
 
-export async function locateInBucket(
+export async function locateSnapshotInBucket(
   { progress, terminal }: CommandContext,
   cluster: Cluster,
   { argument, recoveryFile, credentialsFile }: SnapshotRequest,
-  wanted: string,
+  snapshotName: string,
   /** The recovery file may be a pipe, which can be read only once. */
   keys?: DecryptionKeys,
   /** Replaces the advice to use the previous snapshot. */
@@ -37,23 +37,25 @@ export async function locateInBucket(
 ): Promise<LocatedSnapshot> {
   const { identities, destination: recorded } = keys ?? (await readDecryptionKeys(recoveryFile, argument));
   const { snapshots, destination, open } = await progress.phase('List the snapshots in the bucket', () =>
-    listBucket(cluster, { credentialsFile, recorded, limits }),
+    listBucketSnapshots(cluster, { credentialsFile, recorded, limits }),
   );
-  const ours = await clusterIdentity(cluster);
-  const commandFor = (other: string) => sameCommandWith(argument, other);
+  const identity = await clusterIdentity(cluster);
+  const commandFor = (other: string) => rerunCommandWithArgument(argument, other);
   const latest =
-    wanted === 'latest' ? await latestHistory(cluster, open(limits), snapshots, { commandFor }) : undefined;
+    snapshotName === 'latest'
+      ? await latestHistory(cluster, open(limits), snapshots, { commandFor })
+      : undefined;
   if (latest?.warning !== undefined) terminal.show(`warning: ${latest.warning}`);
-  const selection = selectRemote(latest?.snapshots ?? snapshots, wanted);
+  const selection = selectRemoteSnapshot(latest?.snapshots ?? snapshots, snapshotName);
   if (selection === undefined)
     throw new Failure({
-      exit: wanted === 'latest' ? 'failed' : 'usage',
-      what: `${describeDestination(destination)} has no ${wanted === 'latest' ? 'complete snapshot' : `snapshot ${wanted}`} of ${ours.name}`,
+      exit: snapshotName === 'latest' ? 'failed' : 'usage',
+      what: `${describeDestination(destination)} has no ${snapshotName === 'latest' ? 'complete snapshot' : `snapshot ${snapshotName}`} of ${identity.name}`,
       next: `${coordinator()} snapshot list`,
     });
   const { snapshot, previous, skipped } = selection;
   const name = nameOf(snapshot);
-  if (wanted === 'latest') {
+  if (snapshotName === 'latest') {
     const ageMs = Math.max(0, Date.now() - Date.parse(snapshot.takenAt));
     terminal.show(
       `${argument} is ${name}, taken ${isPostdated(snapshot) ? `at ${snapshot.takenAt}` : `${ageText(ageMs)} ago`}`,
@@ -66,8 +68,8 @@ export async function locateInBucket(
   const otherSnapshot =
     ifDamaged ??
     (previous === undefined
-      ? refusals.snapshotDamaged()
-      : { next: `${sameCommandWith(argument, nameOf(previous))}   # uses the previous snapshot` });
+      ? refusalAdvice.snapshotDamaged()
+      : { next: `${rerunCommandWithArgument(argument, nameOf(previous))}   # uses the previous snapshot` });
   const unusable = (why: string, cause: string) =>
     new Failure({ exit: 'failed', what: `${name} ${why}`, cause, ...otherSnapshot });
   const altered = 'the object or its description was damaged or replaced after the upload';
@@ -76,10 +78,10 @@ export async function locateInBucket(
       `has no ${snapshot.encryptedBytes === 0 ? 'data' : 'description'}`,
       'the upload is still running, or an upload or deletion was interrupted',
     );
-  const { decrypt, readDescription } = await import('@etcd-agent/offsite');
-  const description = await readDescription(open(limits), ours.name, snapshot.name).catch(
+  const { decrypt, readSnapshotDescription } = await import('@etcd-agent/offsite');
+  const description = await readSnapshotDescription(open(limits), identity.name, snapshot.name).catch(
     (error: unknown) => {
-      throw readFailure(error, `cannot read the description of ${name}`, { otherSnapshot });
+      throw backupReadFailure(error, `cannot read the description of ${name}`, { otherSnapshot });
     },
   );
   const { sizeBytes, sha256, encryptedBytes, recipients } = description;
@@ -88,35 +90,36 @@ export async function locateInBucket(
       `has ${snapshot.encryptedBytes} bytes, but its description says ${encryptedBytes}`,
       altered,
     );
-  const isUnknown = latest?.warning === undefined && isFromOtherCluster(description, ours);
-  const doubt = doubtAbout(snapshot, description, isUnknown);
-  if (doubt !== undefined && wanted === 'latest')
+  const isUnknown = latest?.warning === undefined && isFromOtherCluster(description, identity);
+  const suspicion = suspectReason(snapshot, description, isUnknown);
+  if (suspicion !== undefined && snapshotName === 'latest')
     throw new Failure({
       exit: 'refused',
-      what: `${name} ${doubt}`,
-      next: [otherSnapshot.next, `${sameCommandWith(argument, name)}   # uses this snapshot anyway`].join(
-        '\n',
-      ),
+      what: `${name} ${suspicion}`,
+      next: [
+        otherSnapshot.next,
+        `${rerunCommandWithArgument(argument, name)}   # uses this snapshot anyway`,
+      ].join('\n'),
     });
-  if (doubt !== undefined) terminal.show(`warning: ${name} ${doubt}`);
+  if (suspicion !== undefined) terminal.show(`warning: ${name} ${suspicion}`);
   // The cluster record of a rebuild has no data yet, so the lost cluster's snapshots are the current ones.
-  const record = (await readLostCluster(cluster.state)) ?? (await readClusterRecord(cluster.state));
-  if (wanted === 'latest' && predatesRestore(description.incarnationId, record))
+  const record = (await readLostClusterRecord(cluster.state)) ?? (await readClusterRecord(cluster.state));
+  if (snapshotName === 'latest' && predatesRestore(description.incarnationId, record))
     throw new Failure({
       exit: 'refused',
       what: `${name} ${predatesRestoreText}`,
-      ...refusals.latestPredatesRestore({ command: sameCommandWith(argument, name) }),
+      ...refusalAdvice.latestPredatesRestore({ command: rerunCommandWithArgument(argument, name) }),
     });
   return {
     ...{ name, bytes: sizeBytes, sha256 },
     listing: { snapshots, destination, open },
-    title: `Download and decrypt ${sizeText(sizeBytes)}`,
+    title: `Download and decrypt ${formatBytes(sizeBytes)}`,
     async *read(signal) {
       try {
-        const { data } = snapshotKeys(destination, ours.name, snapshot.name);
+        const { data } = snapshotObjectKeys(destination, identity.name, snapshot.name);
         yield* decrypt(open({ signal }).download(data), identities, 'the object');
       } catch (error) {
-        throw readFailure(error, `cannot read ${name}`, { otherSnapshot, recipients });
+        throw backupReadFailure(error, `cannot read ${name}`, { otherSnapshot, recipients });
       }
     },
     mismatch: () => unusable('does not match the size and checksum in its description', altered),
@@ -128,7 +131,7 @@ function nameOf({ name }: RemoteSnapshot): string {
 }
 
 /** Returns the reason why the snapshot is used only if the operator names it. */
-function doubtAbout(
+function suspectReason(
   snapshot: RemoteSnapshot,
   description: SnapshotDescription,
   isUnknown: boolean,

@@ -1,11 +1,11 @@
 /** A snapshot that a command argument refers to, and its download to a temporary file. */
 import { createHash } from 'node:crypto';
 import { createUnnamedFile, linuxFiles } from '@etcd-agent/platform';
-import { sizeText } from '@etcd-agent/protocol';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { formatBytes } from '@etcd-agent/protocol';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../../base/context.js';
 import { Failure } from '../../../../base/failure.js';
-import { byPercent } from '../../../../base/progress.js';
+import { throttleByPercent } from '../../../../base/progress.js';
 import type { BucketSnapshots } from './bucket-snapshots.js';
 
 /** A snapshot that must be downloaded or decrypted before it can be read. */
@@ -31,7 +31,7 @@ const percentStep = 10;
  * Copies the plaintext to an unnamed file in the state directory and passes its path to `use`. No copy outlives the
  * process, however it exits.
  */
-export async function withPlaintext<T>(
+export async function withPlaintextSnapshot<T>(
   { stateDir, progress, cancellation }: CommandContext,
   snapshot: LocatedSnapshot,
   use: (path: string) => Promise<T>,
@@ -41,8 +41,8 @@ export async function withPlaintext<T>(
   if (freeBytes <= bytes)
     throw new Failure({
       exit: 'failed',
-      what: `${name} needs ${sizeText(bytes)}, but only ${sizeText(freeBytes)} is free in ${stateDir}`,
-      ...refusals.ownDiskFull({ path: stateDir }),
+      what: `${name} needs ${formatBytes(bytes)}, but only ${formatBytes(freeBytes)} is free in ${stateDir}`,
+      ...refusalAdvice.localDiskFull({ path: stateDir }),
     });
   const file = await createUnnamedFile(stateDir);
   try {
@@ -63,7 +63,10 @@ export async function withPlaintext<T>(
 }
 
 /** Reads and verifies the plaintext without storing it. */
-export function checkReadable({ progress }: CommandContext, snapshot: LocatedSnapshot): Promise<void> {
+export function checkSnapshotReadable(
+  { progress }: CommandContext,
+  snapshot: LocatedSnapshot,
+): Promise<void> {
   return progress.phase(snapshot.title, ({ note }) =>
     copy(snapshot, async () => {}, note, new AbortController().signal),
   );
@@ -76,7 +79,7 @@ async function copy(
   signal: AbortSignal,
 ): Promise<void> {
   const { bytes, sha256 } = snapshot;
-  const report = byPercent(percentStep, (percent) => note(`${percent}%`));
+  const report = throttleByPercent(percentStep, (percent) => note(`${percent}%`));
   const hash = createHash('sha256');
   let copied = 0;
   for await (const chunk of snapshot.read(signal)) {

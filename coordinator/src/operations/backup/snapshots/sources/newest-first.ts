@@ -1,4 +1,4 @@
-import { isFromFuture, type StoredSnapshot } from '@etcd-agent/protocol';
+import { isFutureTimestamp, type StoredSnapshot } from '@etcd-agent/protocol';
 
 type Aged = Pick<StoredSnapshot, 'at' | 'origin'> & { readonly ageMs: number };
 
@@ -6,12 +6,14 @@ type Aged = Pick<StoredSnapshot, 'at' | 'origin'> & { readonly ageMs: number };
  * Merges the agents' lists, each of which is in creation order. Whatever its date says, a snapshot never ranks ahead of its
  * successor, and one from the future ranks last.
  */
-export function newestFirst<Snapshot extends Aged>(lists: readonly (readonly Snapshot[])[]): Snapshot[] {
+export function mergeSnapshotsNewestFirst<Snapshot extends Aged>(
+  lists: readonly (readonly Snapshot[])[],
+): Snapshot[] {
   const ranked = lists.flatMap((list) => {
     let successorMs = Number.NEGATIVE_INFINITY;
     return list.toReversed().map((snapshot) => {
       const { at, origin, ageMs } = snapshot;
-      if (isFromFuture(at, Date.parse(at) + ageMs)) return { snapshot, ageMs: Number.MAX_VALUE };
+      if (isFutureTimestamp(at, Date.parse(at) + ageMs)) return { snapshot, ageMs: Number.MAX_VALUE };
       if (origin === 'received') return { snapshot, ageMs };
       successorMs = Math.max(successorMs, ageMs);
       return { snapshot, ageMs: successorMs };

@@ -1,7 +1,7 @@
 /** Explains why a snapshot cannot be read from the bucket or decrypted. */
 import { isOffsiteError } from '@etcd-agent/offsite/formats';
-import { refusals } from '../../../../base/advice/refusals.js';
-import { runAgain } from '../../../../base/advice/retry.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { rerunAdvice } from '../../../../base/advice/retry.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
 import { offsiteFailure } from '../../../../cluster/secrets/s3-access.js';
@@ -14,14 +14,14 @@ interface ReadContext {
 }
 
 /** Converts an error of the S3 client or the decryption to a Failure. Other errors are returned unchanged. */
-export function readFailure(error: unknown, what: string, context: ReadContext = {}): unknown {
+export function backupReadFailure(error: unknown, what: string, context: ReadContext = {}): unknown {
   if (!isOffsiteError(error)) return error;
   const { parts } = offsiteFailure(error, what) as Failure;
   const failure = (more: Partial<Failure['parts']>) => new Failure({ ...parts, ...more }, { cause: error });
   switch (error.kind) {
     case 'damagedObject':
     case 'notFound':
-      return failure({ exit: 'failed', ...(context.otherSnapshot ?? refusals.snapshotDamaged()) });
+      return failure({ exit: 'failed', ...(context.otherSnapshot ?? refusalAdvice.snapshotDamaged()) });
     case 'wrongKey':
       return failure({
         exit: 'failed',
@@ -34,24 +34,24 @@ export function readFailure(error: unknown, what: string, context: ReadContext =
     case 'accessDenied':
       return failure(readCredentialsNeededAdvice());
     case 'archived':
-      return failure({ next: `once the object is restored from the archive, ${runAgain}` });
+      return failure({ next: `once the object is restored from the archive, ${rerunAdvice}` });
     case 'wrongAddressing':
       return failure({
-        next: `apply that setting, or add "# addressing: virtual" to the recovery file if the topology has no snapshots.s3; then ${runAgain}`,
+        next: `apply that setting, or add "# addressing: virtual" to the recovery file if the topology has no snapshots.s3; then ${rerunAdvice}`,
       });
     default:
-      return failure({ next: `once the bucket is available, ${runAgain}` });
+      return failure({ next: `once the bucket is available, ${rerunAdvice}` });
   }
 }
 
 export function otherRecoveryFileAdvice(): Remedy {
   return {
-    next: `${runAgain} with another --recovery-file; age-keygen -y FILE prints the public key of a file`,
+    next: `${rerunAdvice} with another --recovery-file; age-keygen -y FILE prints the public key of a file`,
   };
 }
 
 export function readCredentialsNeededAdvice(): Remedy {
   return {
-    next: `${runAgain} with --credentials-file FILE, for credentials that allow s3:ListBucket and s3:GetObject`,
+    next: `${rerunAdvice} with --credentials-file FILE, for credentials that allow s3:ListBucket and s3:GetObject`,
   };
 }

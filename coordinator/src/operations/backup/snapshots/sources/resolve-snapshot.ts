@@ -2,20 +2,20 @@
 
 import { resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { sizeText } from '@etcd-agent/protocol';
-import { pinArgument } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { formatBytes } from '@etcd-agent/protocol';
+import { pinRerunArgument } from '../../../../base/advice/coordinator.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../../base/context.js';
 import { Failure } from '../../../../base/failure.js';
 import { localDisk } from '../../../../base/local-disk.js';
 import type { Cluster } from '../../../../cluster/record/open-cluster.js';
 import { withAgentSnapshots } from './agent-snapshots.js';
 import { readDecryptionKeys } from './decryption-keys.js';
-import { locateInBucket } from './locate-in-bucket.js';
-import { locateOnAgent } from './locate-on-agent.js';
-import { type LocatedSnapshot, withPlaintext } from './located-snapshot.js';
+import { locateSnapshotInBucket } from './locate-in-bucket.js';
+import { locateSnapshotOnAgent } from './locate-on-agent.js';
+import { type LocatedSnapshot, withPlaintextSnapshot } from './located-snapshot.js';
 import { parseSnapshotArgument, type SnapshotRequest } from './plan/snapshot-argument.js';
-import { readFailure } from './read-failure.js';
+import { backupReadFailure } from './read-failure.js';
 
 interface SnapshotArgument {
   /** An argument that always selects this snapshot, unlike `latest` or a relative path. */
@@ -40,19 +40,19 @@ export async function withSnapshotArgument<T>(
 ): Promise<T> {
   const { argument } = request;
   const useLocated = (located: LocatedSnapshot) => {
-    pinArgument(argument, located.name);
+    pinRerunArgument(argument, located.name);
     const { name, sha256, listing } = located;
-    return use({ name, sha256, listing, withFile: (read) => withPlaintext(context, located, read) });
+    return use({ name, sha256, listing, withFile: (read) => withPlaintextSnapshot(context, located, read) });
   };
   const nodes = cluster.nodeAddresses.map(({ name }) => name);
   const exists = (await localDisk.files.stat(argument)).kind !== 'missing';
   const parsed = exists ? ({ kind: 'file' } as const) : parseSnapshotArgument(argument, nodes);
   if (parsed.kind === 'agent')
     return withAgentSnapshots(cluster, async (found) =>
-      useLocated(await locateOnAgent(context.terminal, cluster, found, parsed)),
+      useLocated(await locateSnapshotOnAgent(context.terminal, cluster, found, parsed)),
     );
   if (parsed.kind === 'bucket')
-    return useLocated(await locateInBucket(context, cluster, request, parsed.name));
+    return useLocated(await locateSnapshotInBucket(context, cluster, request, parsed.name));
   const path = resolve(argument);
   const encrypted = await locateEncryptedFile(path, request.recoveryFile);
   if (encrypted !== undefined) return useLocated(encrypted);
@@ -75,19 +75,19 @@ async function locateEncryptedFile(
   const { decrypt } = await import('@etcd-agent/offsite');
   return {
     ...{ name: path, bytes: status.size, sha256: undefined },
-    title: `Decrypt ${sizeText(status.size)}`,
+    title: `Decrypt ${formatBytes(status.size)}`,
     async *read() {
       try {
         yield* decrypt(localDisk.createReadStream(path), identities, 'the file');
       } catch (error) {
-        throw readFailure(error, `cannot decrypt ${path}`);
+        throw backupReadFailure(error, `cannot decrypt ${path}`);
       }
     },
     mismatch: () =>
       new Failure({
         exit: 'failed',
         what: `${path} changed while it was read`,
-        ...refusals.snapshotDamaged(),
+        ...refusalAdvice.snapshotDamaged(),
       }),
   };
 }

@@ -5,9 +5,9 @@ import type { ClusterRecord } from '../../../../store/state/records.js';
 import { topologyFromSpecs } from '../../../../store/topology/from-specs.js';
 import { nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
 import { parseTopology } from '../../../../store/topology/read.js';
-import { recordOf } from '../../../../testing/situations.js';
-import { threeNodes } from '../../../../testing/topologies.js';
-import { openAdoption, recordFromSpecs } from './record-from-specs.js';
+import { clusterRecordOf } from '../../../../testing/situations.js';
+import { threeNodeTopology } from '../../../../testing/topologies.js';
+import { adoptionInProgress, clusterRecordFromSpecs } from './record-from-specs.js';
 
 const parse = (text: string) => parseTopology(text, 'c.yaml', () => '').topology;
 
@@ -17,7 +17,7 @@ function specsOf(text: string, fields: Partial<ClusterRecord>) {
   const pins = { certificateSha256: 'a'.repeat(64), publicKeySha256: 'b'.repeat(64) };
   const certificates = new Map(nodeAddresses.map(({ name }) => [name, pins]));
   return memberSpecs(
-    { topology, nodeAddresses, certificates, record: { ...recordOf(nodeAddresses, true), ...fields } },
+    { topology, nodeAddresses, certificates, record: { ...clusterRecordOf(nodeAddresses, true), ...fields } },
     9,
   );
 }
@@ -27,7 +27,7 @@ function refreshed(stale: string, current: string, fields: Partial<ClusterRecord
   const specs = specsOf(current, fields);
   const newest = specs[0]!;
   const text = topologyFromSpecs(stale, parse(stale), newest, specs);
-  const record = recordFromSpecs({
+  const record = clusterRecordFromSpecs({
     stored: undefined,
     topology: parse(text),
     newest,
@@ -41,34 +41,34 @@ function refreshed(stale: string, current: string, fields: Partial<ClusterRecord
 }
 
 test.each([
-  ['shared ports', `${threeNodes}etcd: { clientPort: 3379, peerPort: 3380 }\nagent: { port: 3400 }`],
+  ['shared ports', `${threeNodeTopology}etcd: { clientPort: 3379, peerPort: 3380 }\nagent: { port: 3400 }`],
   [
     'http on a second port',
-    `${threeNodes}etcd: { clientPort: 2389, plaintext: { listenClient: [address, 127.0.0.1], clientPort: 2379, advertise: [http], peers: true } }`,
+    `${threeNodeTopology}etcd: { clientPort: 2389, plaintext: { listenClient: [address, 127.0.0.1], clientPort: 2379, advertise: [http], peers: true } }`,
   ],
   [
     'http on all interfaces',
-    `${threeNodes}etcd: { plaintext: { listenClient: [0.0.0.0], advertise: [http] } }`,
+    `${threeNodeTopology}etcd: { plaintext: { listenClient: [0.0.0.0], advertise: [http] } }`,
   ],
-  ['a WAL directory', threeNodes.replace('10.0.0.11', '10.0.0.11, walDir: /mnt/wal')],
-  ['one node', threeNodes.replace('10.0.0.11', '10.0.1.11, peerPort: 3380, dataDir: /srv/etcd')],
-  ['IPv6 addresses', threeNodes.replace(/10\.0\.0\.(\d+)/g, '"fd00::$1"')],
-  ['listeners', `${threeNodes}etcd: { listenClient: [127.0.0.1, "::1"] }`],
-  ['a wildcard listener', `${threeNodes}etcd: { listenClient: [0.0.0.0] }`],
-  ['settings', `${threeNodes}etcd: { electionTimeout: 5000, options: { ETCD_MAX_TXN_OPS: 256 } }`],
-  ['policies', `${threeNodes}healing: { mode: watch, hang: 90s }\nsnapshots: { every: 6h }`],
-  ['the node list', threeNodes.replace(/.*n1.*\n/, '')],
+  ['a WAL directory', threeNodeTopology.replace('10.0.0.11', '10.0.0.11, walDir: /mnt/wal')],
+  ['one node', threeNodeTopology.replace('10.0.0.11', '10.0.1.11, peerPort: 3380, dataDir: /srv/etcd')],
+  ['IPv6 addresses', threeNodeTopology.replace(/10\.0\.0\.(\d+)/g, '"fd00::$1"')],
+  ['listeners', `${threeNodeTopology}etcd: { listenClient: [127.0.0.1, "::1"] }`],
+  ['a wildcard listener', `${threeNodeTopology}etcd: { listenClient: [0.0.0.0] }`],
+  ['settings', `${threeNodeTopology}etcd: { electionTimeout: 5000, options: { ETCD_MAX_TXN_OPS: 256 } }`],
+  ['policies', `${threeNodeTopology}healing: { mode: watch, hang: 90s }\nsnapshots: { every: 6h }`],
+  ['the node list', threeNodeTopology.replace(/.*n1.*\n/, '')],
 ])('refreshing a stale topology from the agents picks up a change to %s, and its reversal', (_, other) => {
-  expect(refreshed(`# kept\n${threeNodes}`, other).text).toMatch(/^# kept.*n0\.example/s);
-  expect(refreshed(other, threeNodes).record.rollout).toBeUndefined();
+  expect(refreshed(`# kept\n${threeNodeTopology}`, other).text).toMatch(/^# kept.*n0\.example/s);
+  expect(refreshed(other, threeNodeTopology).record.rollout).toBeUndefined();
   expect(refreshed(other, other).text).toBe(other);
 });
 
 test('a refresh records the settings of an unfinished apply as in progress, not in the topology, even if most nodes have them', () => {
   const settings = { heartbeatInterval: 500, electionTimeout: 5_000 };
   const rollout = ['n0', 'n1'].map((node) => ({ node, settings }));
-  expect(refreshed(threeNodes, threeNodes, { rollout })).toMatchObject({
-    text: threeNodes,
+  expect(refreshed(threeNodeTopology, threeNodeTopology, { rollout })).toMatchObject({
+    text: threeNodeTopology,
     record: { rollout },
   });
 });
@@ -85,17 +85,17 @@ const spec = (mode: string, ...names: string[]) =>
   }) as MemberSpec;
 
 test('refreshing a stale state directory picks up the adoption progress made from another copy of it', () => {
-  expect(openAdoption(stored, spec('watch', 'n0', 'n1'), ['taken', 'taken', 'none'])).toMatchObject({
+  expect(adoptionInProgress(stored, spec('watch', 'n0', 'n1'), ['taken', 'taken', 'none'])).toMatchObject({
     stage: 'taking',
     taken: ['n0', 'n1'],
   });
   const all = spec('heal', 'n0', 'n1', 'n2');
-  expect(openAdoption(stored, all, ['taken', 'taken', 'taken'])?.stage).toBe('taken');
-  expect(openAdoption(stored, all, ['finished', 'finished', 'taken'])).toBeUndefined();
+  expect(adoptionInProgress(stored, all, ['taken', 'taken', 'taken'])?.stage).toBe('taken');
+  expect(adoptionInProgress(stored, all, ['finished', 'finished', 'taken'])).toBeUndefined();
 });
 
 test('refreshing a state directory is refused if it predates an adoption that is still unfinished', () => {
-  expect(() => openAdoption(undefined, spec('watch', 'n0'), ['taken', 'none'])).toThrow(
+  expect(() => adoptionInProgress(undefined, spec('watch', 'n0'), ['taken', 'none'])).toThrow(
     expect.objectContaining({ parts: expect.objectContaining({ exit: 'refused' }) }),
   );
 });

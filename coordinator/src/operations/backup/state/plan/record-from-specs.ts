@@ -9,9 +9,9 @@ import type { Topology } from '../../../../store/topology/read.js';
  * A placeholder for the digest of the member specs. It never matches a real digest, so the next cluster change sends
  * new specs to the agents and `state refresh` does not consider the cluster record up to date.
  */
-export const unknownDigest = '0'.repeat(64);
+export const unknownSpecDigest = '0'.repeat(64);
 
-export interface SpecFacts {
+export interface MemberSpecFacts {
   readonly stored: ClusterRecord | undefined;
   /** The refreshed topology. */
   readonly topology: Topology;
@@ -29,7 +29,7 @@ export interface SpecFacts {
   readonly now: string;
 }
 
-export function recordFromSpecs(facts: SpecFacts): ClusterRecord {
+export function clusterRecordFromSpecs(facts: MemberSpecFacts): ClusterRecord {
   const { stored, topology, newest, specs, unidentified, hasData, now } = facts;
   const { bootstrapId, token, clusterId, previous = [] } = newest.cluster;
   // Ignore the stored cluster record if it predates the latest restore.
@@ -54,7 +54,7 @@ export function recordFromSpecs(facts: SpecFacts): ClusterRecord {
     ...{ bootstrapId, token, clusterId, previous, members, replaces },
     etcdVersion: newest.etcd.version,
     generation: newest.generation,
-    specsSha256: unknownDigest,
+    specsSha256: unknownSpecDigest,
     unwanted: newest.unwanted,
     moving: moving.length === 0 ? undefined : moving,
     rollout: rollout.length === 0 ? undefined : rollout,
@@ -70,7 +70,7 @@ export function recordFromSpecs(facts: SpecFacts): ClusterRecord {
 }
 
 /** Returns the record's new `adoption` field. Throws Failure if the state directory predates the adoption. */
-export function openAdoption(
+export function adoptionInProgress(
   stored: ClusterRecord | undefined,
   newest: MemberSpec,
   stages: readonly (AdoptionStatus['stage'] | undefined)[],

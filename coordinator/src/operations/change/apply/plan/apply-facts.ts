@@ -1,14 +1,14 @@
 /** Input and output types of the `apply` planner. */
 import type { Cluster } from '../../../../cluster/record/open-cluster.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
-import type { Difference } from '../../../../store/topology/changes/differences.js';
-import type { Move } from '../../../../store/topology/changes/moves.js';
+import type { TopologyDifference } from '../../../../store/topology/changes/differences.js';
+import type { AddressMove } from '../../../../store/topology/changes/moves.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 import type { Topology } from '../../../../store/topology/read.js';
 import type { RestartFacts } from '../../../rolling/plan/check-restarts.js';
 import type { Canary } from '../../../rolling/restart-members.js';
-import type { Hardening } from './plan-hardening.js';
-import type { PlaintextUser } from './plan-plaintext.js';
+import type { PkiHardeningPlan } from './plan-hardening.js';
+import type { PlaintextClient } from './plan-plaintext.js';
 
 export interface ApplyRequest {
   readonly file: string;
@@ -32,14 +32,14 @@ export interface ApplyFacts {
   readonly record: ClusterRecord | undefined;
   readonly target: Topology;
   /** State of the running cluster, read from the agents at their new addresses. Undefined until bootstrap completes. */
-  readonly live: LiveFacts | undefined;
+  readonly live: LiveClusterFacts | undefined;
   /** `outdated` lists the agents whose S3 credentials or recipients differ from the coordinator's files. */
   readonly uploads?: { readonly outdated: readonly string[] } | undefined;
   /** The same for the webhook configuration. */
   readonly webhook?: { readonly outdated: readonly string[] } | undefined;
 }
 
-export interface LiveFacts extends RestartFacts {
+export interface LiveClusterFacts extends RestartFacts {
   /** Nodes that were never enrolled. */
   readonly absent: readonly string[];
   /** Members whose agents have lost their member spec. */
@@ -47,20 +47,20 @@ export interface LiveFacts extends RestartFacts {
   /** Nodes whose agents never received the settings that an interrupted rollout recorded for them. */
   readonly undelivered?: readonly string[];
   /** The applications connected to http listeners that the target topology closes. */
-  readonly plaintextUsers?: readonly PlaintextUser[];
+  readonly plaintextUsers?: readonly PlaintextClient[];
 }
 
 export type ApplyPlan = {
-  readonly changes: readonly Difference[];
+  readonly changes: readonly TopologyDifference[];
 } /** Save the topology without sending it to the agents. `bootstrap` sends it later. */ & (
   | { readonly kind: 'store' }
   /** The cluster must be rebuilt, because peer URLs are changing and there is no quorum to update the member list. */
   | { readonly kind: 'readdress' }
-  | LivePlan
+  | LiveApplyPlan
 );
 
 /** The plan for changing a running cluster. Its fields are listed in execution order. */
-export interface LivePlan {
+export interface LiveApplyPlan {
   readonly kind: 'live';
   /**
    * Failed members that must be removed first. While they still count as voters, restarting any other member could
@@ -68,9 +68,9 @@ export interface LivePlan {
    */
   readonly removeFirst: readonly string[];
   /** Nodes that need certificates for new names or addresses. */
-  readonly certify: readonly Move[];
+  readonly certify: readonly AddressMove[];
   /** Set if `pki.adopted` settings are removed. */
-  readonly hardening?: Hardening | undefined;
+  readonly hardening?: PkiHardeningPlan | undefined;
   /** Members that need a restart to pick up the target configuration. */
   readonly waiting: readonly string[];
   /** The members to restart in this run (a subset of `waiting`). */

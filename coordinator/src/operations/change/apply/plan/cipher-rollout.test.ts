@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseTopology } from '../../../../store/topology/read.js';
-import { tuningOf } from '../../../../store/topology/schema/etcd-settings.js';
-import { refuseDisjointSuites } from './cipher-rollout.js';
+import { etcdTuningOf } from '../../../../store/topology/schema/etcd-settings.js';
+import { refuseDisjointCipherSuites } from './cipher-rollout.js';
 
 const a = 'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256';
 const b = 'TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384';
@@ -21,19 +21,19 @@ const refused = expect.objectContaining({ parts: expect.objectContaining({ exit:
 
 it('refuses a switch to cipher suites that share none with the current ones, but accepts adding first and removing later', () => {
   const change = (from: string[], to: string[]) => () =>
-    refuseDisjointSuites(topology(...from), topology(...to), {}, new Map());
+    refuseDisjointCipherSuites(topology(...from), topology(...to), {}, new Map());
   expect(change([a], [b])).toThrow(refused);
   for (const step of [change([], [a]), change([a], [a, b]), change([a, b], [b]), change([b], [])])
     expect(step).not.toThrow();
 });
 
 it('refuses to remove the old cipher suite if the members have not restarted since the new one was added', () => {
-  expect(() => refuseDisjointSuites(topology(a, b), topology(b), {}, pending)).toThrow(refused);
-  expect(() => refuseDisjointSuites(topology(a, b), topology(), {}, pending)).not.toThrow();
+  expect(() => refuseDisjointCipherSuites(topology(a, b), topology(b), {}, pending)).toThrow(refused);
+  expect(() => refuseDisjointCipherSuites(topology(a, b), topology(), {}, pending)).not.toThrow();
 });
 
 it('after an interrupted apply, refuses cipher suites that an already changed member lacks, but allows the stored ones', () => {
-  const record = { rollout: [{ node: 'n1', settings: tuningOf(topology(b)) }] } as never;
-  expect(() => refuseDisjointSuites(topology(a, b), topology(a), record, new Map())).toThrow(refused);
-  expect(() => refuseDisjointSuites(topology(a, b), topology(a, b), record, pending)).not.toThrow();
+  const record = { rollout: [{ node: 'n1', settings: etcdTuningOf(topology(b)) }] } as never;
+  expect(() => refuseDisjointCipherSuites(topology(a, b), topology(a), record, new Map())).toThrow(refused);
+  expect(() => refuseDisjointCipherSuites(topology(a, b), topology(a, b), record, pending)).not.toThrow();
 });

@@ -1,16 +1,16 @@
 import type { Member, MemberId } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
-import { coordinator, sameCommand } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
 import type { MemberState } from '../../../../cluster/members/plan/member-states.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import { nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
 import type { Topology } from '../../../../store/topology/read.js';
 import { parseTopology } from '../../../../store/topology/read.js';
-import { tuningOf } from '../../../../store/topology/schema/etcd-settings.js';
-import { recordOf } from '../../../../testing/situations.js';
-import type { AgentFacts } from '../../../rolling/plan/check-restarts.js';
+import { etcdTuningOf } from '../../../../store/topology/schema/etcd-settings.js';
+import { clusterRecordOf } from '../../../../testing/situations.js';
+import type { AgentRestartFacts } from '../../../rolling/plan/check-restarts.js';
 import type { ApplyRequest } from './apply-facts.js';
 import { planApply } from './plan-apply.js';
 
@@ -32,7 +32,7 @@ interface Situation extends Partial<ApplyRequest> {
   readonly unlisted?: string;
   readonly level?: number;
   readonly member?: Partial<MemberState>;
-  readonly agent?: Partial<AgentFacts>;
+  readonly agent?: Partial<AgentRestartFacts>;
   readonly record?: Partial<ClusterRecord>;
 }
 
@@ -103,7 +103,7 @@ function plan(
       { file: 'c.yaml', remove: [], noRestart: false, canary: undefined, restartsPending: true, ...request },
       {
         cluster: { topology, nodeAddresses },
-        record: { ...recordOf(nodeAddresses, true), ...record },
+        record: { ...clusterRecordOf(nodeAddresses, true), ...record },
         target,
         live,
       },
@@ -189,7 +189,7 @@ it('no member is removed if a later removal in the plan would be refused', () =>
 });
 
 it('a plan that needs newer agents is refused', () => {
-  const refusal = { exit: 'refused', what: expect.stringMatching(/ n0\b/), ...refusals.agentsTooOld() };
+  const refusal = { exit: 'refused', what: expect.stringMatching(/ n0\b/), ...refusalAdvice.agentsTooOld() };
   expect(plan(three, topologyOf(1), { remove: ['n1', 'n2'], level: 2 })).toMatchObject(refusal);
   expect(plan(three, topologyOf(3, 'clientPort: 2479'), { level: 1 })).toMatchObject(refusal);
 });
@@ -200,12 +200,12 @@ it('the address of a member that is down can be changed for a voter, but not for
   expect(plan(three, moved, { down: ['n2'], learner: 'n2' })).toMatchObject({
     exit: 'refused',
     cause: 'many etcd versions turn a learner into a voter when its peer URL is updated',
-    next: `${coordinator()} member remove n2; ${sameCommand()}; ${coordinator()} member replace n2`,
+    next: `${coordinator()} member remove n2; ${rerunCommand()}; ${coordinator()} member replace n2`,
   });
 });
 
 it('reapplying the previous file restarts only the members that an unfinished apply has changed', () => {
-  const rollout = [{ node: 'n1', settings: tuningOf(topologyOf(3, 'snapshotCount: 5000')) }];
+  const rollout = [{ node: 'n1', settings: etcdTuningOf(topologyOf(3, 'snapshotCount: 5000')) }];
   expect(plan(three, three, { record: { rollout }, down: all })).toMatchObject({
     restarts: ['n1'],
     repairs: ['n1'],

@@ -1,32 +1,41 @@
 /** Validates an edited topology and plans how to apply it. Throws Failure if any part of the change cannot be applied. */
-import { checkCompaction, effectiveQuota, parseEtcdVersion } from '@etcd-agent/etcd';
-import { timeText } from '@etcd-agent/protocol';
-import { refusals } from '../../../../base/advice/refusals.js';
-import { applyCommand } from '../../../../base/advice/route.js';
-import { shellWord } from '../../../../base/advice/shell-word.js';
+import { checkCompactionSettings, effectiveQuota, parseEtcdVersion } from '@etcd-agent/etcd';
+import { formatDuration } from '@etcd-agent/protocol';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { suggestedApplyCommand } from '../../../../base/advice/route.js';
+import { shellQuote } from '../../../../base/advice/shell-word.js';
 import { Failure } from '../../../../base/failure.js';
 import {
-  requireAgents,
-  requirePolicyAgents,
-  requireReplayable,
+  requireAgentFeatureLevel,
+  requireAgentPolicySupport,
+  requireLogReplaySupport,
 } from '../../../../cluster/agents/plan/require-agents.js';
-import { hasNoSpace } from '../../../../cluster/members/plan/member-states.js';
-import { sameTuning, tuningOfNode } from '../../../../cluster/specs/plan/tuning.js';
+import { hasNoSpaceAlarm } from '../../../../cluster/members/plan/member-states.js';
+import { isSameEtcdTuning, nodeEtcdTuning } from '../../../../cluster/specs/plan/tuning.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
-import { addedNodes, changesByName, differences } from '../../../../store/topology/changes/differences.js';
+import {
+  addedNodes,
+  diffTopologies,
+  diffTopologiesByNodeName,
+} from '../../../../store/topology/changes/differences.js';
 import { changesMembers } from '../../../../store/topology/changes/may-apply.js';
 import { type NodeAddress, nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
-import { tuningOf } from '../../../../store/topology/schema/etcd-settings.js';
-import { checkRestarts } from '../../../rolling/plan/check-restarts.js';
+import { etcdTuningOf } from '../../../../store/topology/schema/etcd-settings.js';
+import { checkRestartSafety } from '../../../rolling/plan/check-restarts.js';
 import { withoutDownNodes, withoutNodes as withoutMembers } from '../../../rolling/plan/next-member.js';
-import { refuseQuota } from '../../../rolling/plan/quota-rules.js';
-import type { ApplyFacts, ApplyPlan, ApplyRequest, LiveFacts } from './apply-facts.js';
-import { refuseDisjointSuites } from './cipher-rollout.js';
-import { hardeningSteps, planHardening, refuseAddedSettings, refuseHardeningWith } from './plan-hardening.js';
-import { planMoves } from './plan-moves.js';
-import { checkPlaintext } from './plan-plaintext.js';
+import { refuseInsufficientQuota } from '../../../rolling/plan/quota-rules.js';
+import type { ApplyFacts, ApplyPlan, ApplyRequest, LiveClusterFacts } from './apply-facts.js';
+import { refuseDisjointCipherSuites } from './cipher-rollout.js';
+import {
+  describeHardeningSteps,
+  planPkiHardening,
+  refuseAddedPkiSettings,
+  refuseHardeningWithMemberChange,
+} from './plan-hardening.js';
+import { planAddressChanges } from './plan-moves.js';
+import { checkPlaintextListeners } from './plan-plaintext.js';
 import { planRemovals } from './plan-removals.js';
-import { refuseChanges, settingsFirstAdvice } from './refuse-changes.js';
+import { applySettingsFirstAdvice, refuseDisallowedChanges } from './refuse-changes.js';
 
 export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const { cluster, record, target, live } = facts;
@@ -35,27 +44,27 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
     throw unknownNode('--canary', canary.node, cluster.nodeAddresses);
   // Validate the compaction settings here rather than in the parser, so that a stored topology with invalid settings
   // can still be loaded.
-  const where = checkCompaction(target.etcd);
+  const where = checkCompactionSettings(target.etcd);
   if (where.length > 0)
     throw new Failure({
       exit: 'usage',
       what: `${file} is invalid`,
       where,
-      ...refusals.topologyWrong({ file }),
+      ...refusalAdvice.topologyWrong({ file }),
     });
-  refuseAddedSettings(cluster.topology, target, file);
+  refuseAddedPkiSettings(cluster.topology, target, file);
   if (live === undefined || record === undefined) {
-    const changes = differences(cluster.topology, target);
-    refuseChanges(changes, record, { file, leaving: [] });
+    const changes = diffTopologies(cluster.topology, target);
+    refuseDisallowedChanges(changes, record, { file, leaving: [] });
     return { kind: 'store', changes };
   }
-  const changes = changesByName(cluster.topology, target);
+  const changes = diffTopologiesByNodeName(cluster.topology, target);
   refuseUnknownNames(request, facts, record);
-  refuseChanges(changes, record, { file, leaving: [...request.remove, ...(record.leaving ?? [])] });
-  requirePolicyAgents(live.levels, target);
-  if (target.webhook !== undefined) requireAgents(live.levels, 7, 'the webhook section');
+  refuseDisallowedChanges(changes, record, { file, leaving: [...request.remove, ...(record.leaving ?? [])] });
+  requireAgentPolicySupport(live.levels, target);
+  if (target.webhook !== undefined) requireAgentFeatureLevel(live.levels, 7, 'the webhook section');
   if (target.snapshots?.continuous && !cluster.topology.snapshots?.continuous)
-    requireReplayable([parseEtcdVersion(record.etcdVersion)]);
+    requireLogReplaySupport([parseEtcdVersion(record.etcdVersion)]);
   const inTarget = (node: string) => target.nodes.some(({ name }) => name === node);
   const reconfigured = (live.lostSpec ?? []).filter(inTarget);
   // The checks below would refuse too, but with advice that leads back to this command.
@@ -63,19 +72,24 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
     throw new Failure({
       exit: 'refused',
       what: `the members cannot be changed while ${reconfigured.join(', ')} has no configuration`,
-      next: `revert your changes to ${file} and run ${applyCommand(shellWord(file))}, which sends the configuration again; then repeat the changes`,
+      next: `revert your changes to ${file} and run ${suggestedApplyCommand(shellQuote(file))}, which sends the configuration again; then repeat the changes`,
     });
-  const moves = planMoves(request, facts, record, live);
-  checkPlaintext(cluster.nodeAddresses, nodeAddressesOf(target), live, request.disconnectClients === true);
+  const moves = planAddressChanges(request, facts, record, live);
+  checkPlaintextListeners(
+    cluster.nodeAddresses,
+    nodeAddressesOf(target),
+    live,
+    request.disconnectClients === true,
+  );
   const added = addedNodes(changes);
   if (added.length > 0 && moves.moving.length > 0)
     throw new Failure({
       exit: 'refused',
       what: `${file} adds nodes, but the address change for ${moves.moving.join(', ')} is unfinished; members cannot restart while others are joining`,
-      ...settingsFirstAdvice({ file }),
+      ...applySettingsFirstAdvice({ file }),
     });
   if (moves.needsRebuild) {
-    refuseHardeningWith(cluster.topology, target, file);
+    refuseHardeningWithMemberChange(cluster.topology, target, file);
     return { kind: 'readdress', changes };
   }
 
@@ -84,7 +98,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const removals = planRemovals(dropped, record, live, isJoining);
   const staying = live.state.members.map(({ node }) => node).filter(inTarget);
   const changesNodes = isJoining || dropped.length > 0;
-  const hardening = planHardening(cluster.topology, target, { file, changesNodes, nodes: staying }, live);
+  const hardening = planPkiHardening(cluster.topology, target, { file, changesNodes, nodes: staying }, live);
   const quotaBytes = effectiveQuota(target.etcd);
   const setsQuota = request.setsQuota === true;
   const bypassed = bypassedNodes(live, setsQuota && quotaBytes >= effectiveQuota(cluster.topology.etcd));
@@ -96,7 +110,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
       (setsQuota && runsOtherQuota(node)) ||
       Boolean(hardening?.drops.length) ||
       moves.moving.includes(node) ||
-      !sameTuning(tuningOfNode(cluster.topology, record, node), tuningOf(target)),
+      !isSameEtcdTuning(nodeEtcdTuning(cluster.topology, record, node), etcdTuningOf(target)),
   );
   const waiting = present.filter((node) => differing.includes(node) || isUnfinished(node, record, live));
   const mayRestart =
@@ -110,14 +124,15 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
 
   const what = 'the members cannot be reconfigured now';
   if (differing.length > 0 && target.etcd.options !== undefined)
-    requireAgents(live.levels, 2, 'etcd.options');
-  if (differing.length > 0 && !isRescue) refuseDisjointSuites(cluster.topology, target, record, live.agents);
-  refuseQuota(
+    requireAgentFeatureLevel(live.levels, 2, 'etcd.options');
+  if (differing.length > 0 && !isRescue)
+    refuseDisjointCipherSuites(cluster.topology, target, record, live.agents);
+  refuseInsufficientQuota(
     live.state.members.filter(({ node }) => differing.includes(node)),
     quotaBytes,
     what,
   );
-  const repairs = checkRestarts(
+  const repairs = checkRestartSafety(
     {
       ...live,
       state: withoutDownNodes(withoutMembers(live.state, removals.removeFirst), bypassed),
@@ -152,7 +167,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
 }
 
 /** Returns a human-readable description of each step in the plan. */
-export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] {
+export function describeApplySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] {
   if (plan.kind !== 'live') return plan.kind === 'store' ? ['store the topology'] : [];
   const {
     removeFirst,
@@ -169,12 +184,12 @@ export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] 
   return [
     ...removeFirst.map(remove),
     ...certify.map(({ after }) => `issue new certificates for ${after.name}`),
-    ...hardeningSteps(plan.hardening),
+    ...describeHardeningSteps(plan.hardening),
     ...(restarts.length === 0
       ? []
       : [`restart ${restarts.join(', ')}${restarts.length > 1 ? ', one at a time' : ''}`]),
     ...(canary !== undefined && restarts.includes(canary.node)
-      ? [`restart ${canary.node} first and watch the cluster for ${timeText(canary.soakMs)}`]
+      ? [`restart ${canary.node} first and watch the cluster for ${formatDuration(canary.soakMs)}`]
       : []),
     ...removeLast.map(remove),
     ...rebuilt.map(({ name, peerURL }) => `set the peer URL of reinstalled node ${name} to ${peerURL}`),
@@ -194,7 +209,7 @@ export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] 
 function isUnfinished(
   name: string,
   { rollout = [] }: ClusterRecord,
-  { agents, undelivered = [] }: LiveFacts,
+  { agents, undelivered = [] }: LiveClusterFacts,
 ): boolean {
   const { pending, isRolledBack = false, isDown = false } = agents.get(name) ?? {};
   if (isRolledBack || undelivered.includes(name)) return true;
@@ -233,8 +248,8 @@ function unknownNode(option: string, node: string, known: readonly NodeAddress[]
  * Returns the members that are down or have no reachable agent, if the others may restart without them. That is the
  * case during a NOSPACE alarm: a restart may interrupt reads for a few seconds, but refusing would keep writes stopped.
  */
-function bypassedNodes({ state, agents, levels }: LiveFacts, raisesQuota: boolean): string[] {
+function bypassedNodes({ state, agents, levels }: LiveClusterFacts, raisesQuota: boolean): string[] {
   // Older agents refuse such a restart.
-  if (!raisesQuota || !hasNoSpace(state) || [...levels.values()].some((level) => level < 8)) return [];
+  if (!raisesQuota || !hasNoSpaceAlarm(state) || [...levels.values()].some((level) => level < 8)) return [];
   return state.members.filter(({ node, healthy }) => !healthy || !agents.has(node)).map(({ node }) => node);
 }

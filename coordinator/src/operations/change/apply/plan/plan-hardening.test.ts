@@ -1,18 +1,21 @@
 import { describe, expect, it, test } from 'vitest';
 import { Failure } from '../../../../base/failure.js';
 import type { Topology } from '../../../../store/topology/read.js';
-import type { LiveFacts } from './apply-facts.js';
-import { clientCertificateWarnings, planHardening, refuseAddedSettings } from './plan-hardening.js';
+import type { LiveClusterFacts } from './apply-facts.js';
+import { clientCertificateWarnings, planPkiHardening, refuseAddedPkiSettings } from './plan-hardening.js';
 
 type Adopted = Topology['pki']['adopted'];
 const all = { keepCertificates: true, trustClientCa: true, trustPeerCa: true };
 const nodes = ['a', 'b', 'c'];
 
 function plan(before: Adopted, after: Adopted, { changesNodes = false, silent = [] as unknown[] } = {}) {
-  const live = { silent: silent as LiveFacts['silent'], levels: new Map(nodes.map((node) => [node, 5])) };
+  const live = {
+    silent: silent as LiveClusterFacts['silent'],
+    levels: new Map(nodes.map((node) => [node, 5])),
+  };
   const request = { file: 'cluster.yaml', changesNodes, nodes };
-  refuseAddedSettings({ pki: { adopted: before } }, { pki: { adopted: after } }, request.file);
-  return planHardening({ pki: { adopted: before } }, { pki: { adopted: after } }, request, live);
+  refuseAddedPkiSettings({ pki: { adopted: before } }, { pki: { adopted: after } }, request.file);
+  return planPkiHardening({ pki: { adopted: before } }, { pki: { adopted: after } }, request, live);
 }
 
 const refused = expect.objectContaining({ exitCode: 6 });

@@ -1,14 +1,14 @@
 /** Plans the removal of `pki.adopted` settings, and warns about stricter client certificate checks. */
 
-import { refusals } from '../../../../base/advice/refusals.js';
-import { applyCommand } from '../../../../base/advice/route.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { suggestedApplyCommand } from '../../../../base/advice/route.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireAgents } from '../../../../cluster/agents/plan/require-agents.js';
+import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
 import type { Topology } from '../../../../store/topology/read.js';
 import type { TopologyFile } from '../../../../store/topology/schema/schema.js';
 import type { RestartFacts } from '../../../rolling/plan/check-restarts.js';
 
-export interface Hardening {
+export interface PkiHardeningPlan {
   /** The nodes that get new certificates or new CA bundles. */
   readonly nodes: readonly string[];
   readonly replacesCertificates: boolean;
@@ -29,25 +29,25 @@ interface HardeningRequest {
 }
 
 /** Returns undefined if no setting is removed. Throws Failure if the change is impossible. */
-export function planHardening(
+export function planPkiHardening(
   stored: Pki,
   target: Pki,
   { file, changesNodes, nodes }: HardeningRequest,
   live: Pick<RestartFacts, 'silent' | 'levels'>,
-): Hardening | undefined {
+): PkiHardeningPlan | undefined {
   const removed = onlyIn(stored, target);
   if (removed.length === 0) return undefined;
   if (target.pki.adopted?.keepCertificates)
     throw new Failure({
       exit: 'refused',
       what: `${file} removes pki.adopted.${removed[0]}, but the nodes keep certificates from that CA`,
-      ...refusals.removeSetting({ setting: 'pki.adopted.keepCertificates' }),
+      ...refusalAdvice.removeSetting({ setting: 'pki.adopted.keepCertificates' }),
     });
-  if (changesNodes) refuseHardeningWith(stored, target, file);
+  if (changesNodes) refuseHardeningWithMemberChange(stored, target, file);
   // A node that keeps its certificate or its CAs could no longer talk to the others.
-  const silent = live.silent.find(({ nodeAddress: { name } }) => nodes.includes(name));
-  if (silent !== undefined) throw silent.failure;
-  requireAgents(live.levels, 5, 'pki.adopted');
+  const unreachable = live.silent.find(({ nodeAddress: { name } }) => nodes.includes(name));
+  if (unreachable !== undefined) throw unreachable.failure;
+  requireAgentFeatureLevel(live.levels, 5, 'pki.adopted');
   return {
     nodes,
     replacesCertificates: removed.includes('keepCertificates'),
@@ -58,7 +58,7 @@ export function planHardening(
   };
 }
 
-export function hardeningSteps(hardening: Hardening | undefined): string[] {
+export function describeHardeningSteps(hardening: PkiHardeningPlan | undefined): string[] {
   if (hardening === undefined) return [];
   const { nodes, replacesCertificates, drops } = hardening;
   return [
@@ -67,24 +67,24 @@ export function hardeningSteps(hardening: Hardening | undefined): string[] {
   ];
 }
 
-export function refuseAddedSettings(stored: Pki, target: Pki, file: string): void {
+export function refuseAddedPkiSettings(stored: Pki, target: Pki, file: string): void {
   const [added] = onlyIn(target, stored);
   if (added !== undefined)
     throw new Failure({
       exit: 'refused',
       what: `${file} sets pki.adopted.${added}, which only adopt take can set`,
       cause: 'the cluster was not adopted, or this hardening step is already complete',
-      ...refusals.removeSetting({ setting: `pki.adopted.${added}` }),
+      ...refusalAdvice.removeSetting({ setting: `pki.adopted.${added}` }),
     });
 }
 
 /** Call this if the run also changes the cluster's membership. */
-export function refuseHardeningWith(stored: Pki, target: Pki, file: string): void {
+export function refuseHardeningWithMemberChange(stored: Pki, target: Pki, file: string): void {
   if (onlyIn(stored, target).length > 0)
     throw new Failure({
       exit: 'refused',
       what: `${file} changes pki.adopted while nodes are added, removed or readdressed`,
-      next: `apply the pki.adopted change separately: ${applyCommand()}`,
+      next: `apply the pki.adopted change separately: ${suggestedApplyCommand()}`,
     });
 }
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
 import { parseTopology } from '../../../../store/topology/read.js';
-import { checkPlaintext, plaintextUsers } from './plan-plaintext.js';
+import { checkPlaintextListeners, plaintextClients } from './plan-plaintext.js';
 
 const nodesOf = (etcd: string) =>
   nodeAddressesOf(
@@ -20,7 +20,7 @@ const connection = (local: string, address: string, port: number, isShared = fal
 it('when apply closes http listeners, it reports only the clients that are connected to those listeners', () => {
   const incoming = [connection('10.0.0.1', '10.0.0.9', 1), connection('127.0.0.1', '127.0.0.1', 2)];
   const users = (etcd: string) =>
-    plaintextUsers([[{ node: 'a', incoming, own: [] }]], nodesOf(etcd)).map(({ address }) => address);
+    plaintextClients([[{ node: 'a', incoming, own: [] }]], nodesOf(etcd)).map(({ address }) => address);
   expect(users('')).toEqual(['10.0.0.9', '127.0.0.1']);
   expect(users('plaintext: { listenClient: [127.0.0.1] }')).toEqual(['10.0.0.9']);
   expect(users('plaintext: { listenClient: [0.0.0.0] }')).toEqual([]);
@@ -33,7 +33,7 @@ it("if http and https share a port, the client list omits agents and brief conne
     [{ node: 'a', incoming: [agent!, brief!, application!], own: [] }, other],
     [{ node: 'a', incoming: [agent!, application!], own: [] }, other],
   ];
-  expect(plaintextUsers(samples, nodesOf(''))).toMatchObject([{ address: '10.0.0.2', connections: 1 }]);
+  expect(plaintextClients(samples, nodesOf(''))).toMatchObject([{ address: '10.0.0.2', connections: 1 }]);
 });
 
 it.each([
@@ -47,7 +47,7 @@ it.each([
   (level, version, isAccepted) => {
     const live = { levels: new Map([['a', level]]), state: { members: [{ version }] } as never };
     const check = () =>
-      checkPlaintext(nodesOf(''), nodesOf('plaintext: { listenClient: [address] }'), live, false);
+      checkPlaintextListeners(nodesOf(''), nodesOf('plaintext: { listenClient: [address] }'), live, false);
     if (isAccepted) check();
     else
       expect(check).toThrow(expect.objectContaining({ parts: expect.objectContaining({ exit: 'refused' }) }));
@@ -58,10 +58,10 @@ it('closing an advertised http port requires --disconnect-clients, even if no ap
   const live = { levels: new Map([['a', 5]]), state: { members: [{ version: '3.5.30' }] } as never };
   const advertised = nodesOf('plaintext: { listenClient: [address], advertise: [http] }');
   const listening = nodesOf('plaintext: { listenClient: [address] }');
-  expect(() => checkPlaintext(advertised, nodesOf(''), live, false)).toThrow(
+  expect(() => checkPlaintextListeners(advertised, nodesOf(''), live, false)).toThrow(
     expect.objectContaining({ parts: expect.objectContaining({ exit: 'refused' }) }),
   );
-  expect(() => checkPlaintext(advertised, nodesOf(''), live, true)).not.toThrow();
-  expect(() => checkPlaintext(advertised, listening, live, false)).not.toThrow();
-  expect(() => checkPlaintext(listening, nodesOf(''), live, false)).not.toThrow();
+  expect(() => checkPlaintextListeners(advertised, nodesOf(''), live, true)).not.toThrow();
+  expect(() => checkPlaintextListeners(advertised, listening, live, false)).not.toThrow();
+  expect(() => checkPlaintextListeners(listening, nodesOf(''), live, false)).not.toThrow();
 });

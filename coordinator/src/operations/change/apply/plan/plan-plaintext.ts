@@ -1,16 +1,16 @@
 /** Validates and describes changes to the members' http URLs. */
 import type { PlaintextConnections } from '@etcd-agent/protocol';
-import { sameCommand } from '../../../../base/advice/coordinator.js';
+import { rerunCommand } from '../../../../base/advice/coordinator.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireAgents } from '../../../../cluster/agents/plan/require-agents.js';
+import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
 import { refuseSharedPort } from '../../../../cluster/agents/plan/versions.js';
-import { hostIn, isHttp, isLoopback, isWildcard, portIn } from '../../../../store/topology/addresses.js';
-import { movesEtcd, movesOf } from '../../../../store/topology/changes/moves.js';
+import { isHttp, isLoopback, isWildcard, urlHost, urlPort } from '../../../../store/topology/addresses.js';
+import { addressMovesOf, moveAffectsEtcd } from '../../../../store/topology/changes/moves.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 import { usesPlaintext } from '../../../../store/topology/plaintext.js';
 import type { RestartFacts } from '../../../rolling/plan/check-restarts.js';
 
-export interface PlaintextUser {
+export interface PlaintextClient {
   readonly node: string;
   /** The address and port that the application is connected to. */
   readonly listener: string;
@@ -26,7 +26,7 @@ type Sample = readonly (PlaintextConnections & { readonly node: string })[];
  * Whether a node that stays in the cluster may lose an http listener. After an interrupted change, the running member
  * can have listeners that the stored topology no longer lists.
  */
-export function closesPlaintext(before: NodeAddress, targets: readonly NodeAddress[]): boolean {
+export function closesPlaintextListener(before: NodeAddress, targets: readonly NodeAddress[]): boolean {
   const after = targets.find(({ name }) => name === before.name);
   if (after === undefined) return false;
   const { plaintextURLs = [], formerClientURL } = before;
@@ -37,20 +37,23 @@ export function closesPlaintext(before: NodeAddress, targets: readonly NodeAddre
  * Groups the connections that no http listener in `targets` would accept. Agents also connect to a port that serves
  * both schemes, so a connection to such a port counts only if it is in every sample and no agent reports it as its own.
  */
-export function plaintextUsers(samples: readonly Sample[], targets: readonly NodeAddress[]): PlaintextUser[] {
+export function plaintextClients(
+  samples: readonly Sample[],
+  targets: readonly NodeAddress[],
+): PlaintextClient[] {
   const text = ({ address, port }: PlaintextConnections['own'][number]) =>
     `${address.includes(':') ? `[${address}]` : address}:${port}`;
   const ofAgents = new Set(samples.flat().flatMap(({ own }) => own.map(text)));
   const remotes = samples.map(
     (sample) => new Set(sample.flatMap(({ incoming }) => incoming.map(({ remote }) => text(remote)))),
   );
-  const users = new Map<string, PlaintextUser>();
+  const users = new Map<string, PlaintextClient>();
   for (const { node, incoming } of samples[0] ?? []) {
     const target = targets.find(({ name }) => name === node);
     if (target === undefined) continue;
     for (const { local, remote, isShared } of incoming) {
       const stays = target.plaintextURLs?.some(
-        (url) => portIn(url) === local.port && (isWildcard(hostIn(url)) || hostIn(url) === local.address),
+        (url) => urlPort(url) === local.port && (isWildcard(urlHost(url)) || urlHost(url) === local.address),
       );
       const source = text(remote);
       if (stays || (isShared && (ofAgents.has(source) || !remotes.every((each) => each.has(source)))))
@@ -64,16 +67,16 @@ export function plaintextUsers(samples: readonly Sample[], targets: readonly Nod
 }
 
 /** Throws Failure if the agents or etcd cannot serve the new URLs, or if applications would be disconnected. */
-export function checkPlaintext(
+export function checkPlaintextListeners(
   before: readonly NodeAddress[],
   targets: readonly NodeAddress[],
-  live: Pick<RestartFacts, 'levels' | 'state'> & { readonly plaintextUsers?: readonly PlaintextUser[] },
+  live: Pick<RestartFacts, 'levels' | 'state'> & { readonly plaintextUsers?: readonly PlaintextClient[] },
   disconnectClients: boolean,
 ): void {
   const unchanged = (node: NodeAddress) =>
-    before.some((each) => each.name === node.name && !movesOf([each], [node]).some(movesEtcd));
+    before.some((each) => each.name === node.name && !addressMovesOf([each], [node]).some(moveAffectsEtcd));
   const changed = targets.filter((node) => !unchanged(node));
-  if (changed.some(usesPlaintext)) requireAgents(live.levels, 5, 'etcd.plaintext');
+  if (changed.some(usesPlaintext)) requireAgentFeatureLevel(live.levels, 5, 'etcd.plaintext');
   refuseSharedPort(
     changed,
     live.state.members.flatMap(({ version }) => version ?? []),
@@ -83,9 +86,9 @@ export function checkPlaintext(
     throw new Failure({
       exit: 'refused',
       what: 'applications are connected to an http port that this change closes',
-      where: users.map(userText),
+      where: users.map(clientText),
       next: [
-        `switch these applications to https (see docs/guides/harden.md), then: ${sameCommand()}`,
+        `switch these applications to https (see docs/guides/harden.md), then: ${rerunCommand()}`,
         'to close the port anyway, add --disconnect-clients',
       ].join('\n'),
     });
@@ -112,17 +115,19 @@ function advertisesHttp(node: NodeAddress): boolean {
 }
 
 /** Returns the warnings to show with the plan. */
-export function plaintextNotes(
+export function plaintextListenerWarnings(
   before: readonly NodeAddress[],
   targets: readonly NodeAddress[],
-  users: readonly PlaintextUser[],
+  users: readonly PlaintextClient[],
 ): string[] {
-  const moves = movesOf(before, targets);
+  const moves = addressMovesOf(before, targets);
   const urls = (node?: NodeAddress) => [...(node?.plaintextURLs ?? []), node?.peerURL ?? ''].filter(isHttp);
   const opened = targets.flatMap((after) =>
     urls(after).filter((url) => !urls(before.find(({ name }) => name === after.name)).includes(url)),
   );
-  const closes = moves.some((move) => closesPlaintext(move.before, targets) && move.before.plaintextURLs);
+  const closes = moves.some(
+    (move) => closesPlaintextListener(move.before, targets) && move.before.plaintextURLs,
+  );
   return [
     ...(opened.length === 0
       ? []
@@ -134,7 +139,7 @@ export function plaintextNotes(
           'warning: clients that discover members, such as Patroni, will switch to https and need certificates',
         ]
       : []),
-    ...users.map((user) => `warning: ${userText(user)}`),
+    ...users.map((user) => `warning: ${clientText(user)}`),
     ...(closes && users.length === 0
       ? [
           'no application is connected to the http ports that will be closed',
@@ -144,7 +149,7 @@ export function plaintextNotes(
   ];
 }
 
-function userText({ node, listener, address, connections, isShared }: PlaintextUser): string {
+function clientText({ node, listener, address, connections, isShared }: PlaintextClient): string {
   const count = `${connections} ${connections === 1 ? 'connection' : 'connections'}`;
   const source = isLoopback(address) ? `a local client (${address})` : address;
   const scheme = isShared ? '; this port also serves https, so they may already use TLS' : '';

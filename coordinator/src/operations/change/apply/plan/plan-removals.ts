@@ -1,21 +1,21 @@
 /** Determines the order in which to remove members, and checks in advance that each removal preserves quorum. */
 import { quorum } from '@etcd-agent/etcd';
 import { coordinator } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireAgents } from '../../../../cluster/agents/plan/require-agents.js';
+import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
 import { findMemberEntry } from '../../../../cluster/members/plan/member-states.js';
-import { refuseApparentLoss } from '../../../../cluster/members/plan/tls-failure.js';
+import { refuseApparentQuorumLoss } from '../../../../cluster/members/plan/tls-failure.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
-import type { LiveFacts, LivePlan } from './apply-facts.js';
+import type { LiveApplyPlan, LiveClusterFacts } from './apply-facts.js';
 
 export function planRemovals(
   dropped: readonly NodeAddress[],
   { unwanted }: ClusterRecord,
-  { state, agents, levels, silent }: LiveFacts,
+  { state, agents, levels, silent }: LiveClusterFacts,
   isJoining: boolean,
-): Pick<LivePlan, 'removeFirst' | 'removeLast' | 'leaving'> {
+): Pick<LiveApplyPlan, 'removeFirst' | 'removeLast' | 'leaving'> {
   // If a removal was interrupted, the node may be marked as removed in the cluster record but still be in etcd's member
   // list.
   const members = dropped.filter(
@@ -34,7 +34,7 @@ export function planRemovals(
     .filter((member) => !member.healthy)
     .map(({ node, why }) => `${node} is not healthy: ${why}`);
   if (healthy.length === 0) {
-    refuseApparentLoss(state.members);
+    refuseApparentQuorumLoss(state.members);
     throw new Failure({
       exit: 'noQuorum',
       what: 'no member can be removed without a quorum',
@@ -56,9 +56,9 @@ export function planRemovals(
         exit: 'refused',
         what: `removing ${node.name} needs ${needed} other healthy voters, but only ${available} would be available`,
         where: unhealthy,
-        ...refusals.onlyWhenHealthy(),
+        ...refusalAdvice.onlyWhenHealthy(),
       });
-    if (voters.length === 2) requireAgents(levels, 3, 'shrinking to one member');
+    if (voters.length === 2) requireAgentFeatureLevel(levels, 3, 'shrinking to one member');
     voters = others;
   }
   const remaining = healthy.filter(({ node }) => !now.some(({ name }) => name === node));

@@ -1,30 +1,30 @@
 /** Rejects topology changes that `apply` does not support, and suggests an alternative for each. */
 
 import { effectiveQuota } from '@etcd-agent/etcd';
-import { sizeText } from '@etcd-agent/protocol';
-import { coordinator, sameCommand } from '../../../../base/advice/coordinator.js';
-import { editTopology, refusals } from '../../../../base/advice/refusals.js';
-import { shellWord } from '../../../../base/advice/shell-word.js';
+import { formatBytes } from '@etcd-agent/protocol';
+import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
+import { editTopologyAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
+import { shellQuote } from '../../../../base/advice/shell-word.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import {
   addedNodes,
-  changeLine,
-  type Difference,
   droppedNodes,
+  formatDifference,
+  type TopologyDifference,
 } from '../../../../store/topology/changes/differences.js';
 import {
   isAddressChange,
   isOwnCaChange,
   needsRestart,
-  notApplicable,
+  unsupportedChanges,
 } from '../../../../store/topology/changes/may-apply.js';
 import { inspectedClusterId } from '../../../../store/topology/inspected-cluster.js';
-import type { Topology, TopologyReading } from '../../../../store/topology/read.js';
+import type { ParsedTopology, Topology } from '../../../../store/topology/read.js';
 
 /** Throws Failure if a change is not allowed. */
-export function refuseChanges(
-  changes: readonly Difference[],
+export function refuseDisallowedChanges(
+  changes: readonly TopologyDifference[],
   record: ClusterRecord | undefined,
   { file, leaving }: { readonly file: string; readonly leaving: readonly string[] },
 ): void {
@@ -32,31 +32,31 @@ export function refuseChanges(
     throw new Failure({
       exit: 'refused',
       what: 'cannot change the topology while a bootstrap reset is in progress',
-      ...refusals.resetUnderWay(),
+      ...refusalAdvice.resetInProgress(),
     });
   const stage = record?.completedAt === undefined ? 'made' : 'running';
-  const stillWanted = droppedNodes(changes).filter(
+  const stillMembers = droppedNodes(changes).filter(
     (name) => record?.unwanted.includes(name) !== true && !leaving.includes(name),
   );
-  if (stage === 'running' && stillWanted.length > 0)
+  if (stage === 'running' && stillMembers.length > 0)
     throw new Failure({
       exit: 'refused',
-      what: `${stillWanted.join(', ')} ${stillWanted.length === 1 ? 'is still a member but is' : 'are still members but are'} missing from ${file}`,
-      ...nodeStillMemberAdvice({ nodes: stillWanted }),
+      what: `${stillMembers.join(', ')} ${stillMembers.length === 1 ? 'is still a member but is' : 'are still members but are'} missing from ${file}`,
+      ...nodeStillMemberAdvice({ nodes: stillMembers }),
     });
   const restarts = changes.filter((change) => needsRestart(change) || isAddressChange(change));
   if (stage === 'running' && addedNodes(changes).length > 0 && restarts.length > 0)
     throw new Failure({
       exit: 'refused',
       what: `${file} adds nodes and changes others; members cannot restart while others are joining`,
-      where: restarts.map(changeLine),
-      ...settingsFirstAdvice({ file }),
+      where: restarts.map(formatDifference),
+      ...applySettingsFirstAdvice({ file }),
     });
-  const others = notApplicable(changes, stage).filter(
+  const others = unsupportedChanges(changes, stage).filter(
     (change) => record !== undefined || !isOwnCaChange(change),
   );
   if (others.length === 0) return;
-  const where = others.map(changeLine);
+  const where = others.map(formatDifference);
   throw new Failure(
     stage === 'made'
       ? {
@@ -64,7 +64,7 @@ export function refuseChanges(
           what: `${file} changes settings that are immutable once the CAs have been created`,
           where,
           cause: 'init already created CAs and certificates from the previous name and pki settings',
-          next: `revert those settings in ${file}; or create a new state directory: coordinator --state NEWDIR init -f ${shellWord(file)}`,
+          next: `revert those settings in ${file}; or create a new state directory: coordinator --state NEWDIR init -f ${shellQuote(file)}`,
         }
       : {
           exit: 'refused',
@@ -76,15 +76,17 @@ export function refuseChanges(
   );
 }
 
-export function settingsFirstAdvice({ file }: { readonly file: string }): Remedy {
-  return { next: `${coordinator()} apply -f ${shellWord(file)} without the new nodes, then again with them` };
+export function applySettingsFirstAdvice({ file }: { readonly file: string }): Remedy {
+  return {
+    next: `${coordinator()} apply -f ${shellQuote(file)} without the new nodes, then again with them`,
+  };
 }
 
 function nodeStillMemberAdvice({ nodes }: { readonly nodes: readonly string[] }): Remedy {
   return {
     cause:
       'members must be removed explicitly by name, so that an outdated file cannot remove them by accident',
-    next: sameCommand('--remove', ...nodes),
+    next: rerunCommand('--remove', ...nodes),
   };
 }
 
@@ -93,7 +95,7 @@ function nodeStillMemberAdvice({ nodes }: { readonly nodes: readonly string[] })
  * would remove them all, which replaces certificates and can lock out every application.
  */
 export function refuseInspectedTopology(
-  reading: Pick<TopologyReading, 'sources'>,
+  reading: Pick<ParsedTopology, 'sources'>,
   record: Pick<ClusterRecord, 'clusterId'> | undefined,
   file: string,
 ): void {
@@ -116,8 +118,8 @@ export function refuseTinyQuota(stored: Topology['etcd'], target: Topology['etcd
   if (bytes < Math.min(quotaBytesMin, effectiveQuota(stored)))
     throw new Failure({
       exit: 'refused',
-      what: `etcd.quotaBackendBytes is ${sizeText(bytes)}; the minimum quota is ${sizeText(quotaBytesMin)}`,
+      what: `etcd.quotaBackendBytes is ${formatBytes(bytes)}; the minimum quota is ${formatBytes(quotaBytesMin)}`,
       cause: 'etcd would raise a NOSPACE alarm and reject every write',
-      next: editTopology('raise etcd.quotaBackendBytes to a size such as 8GiB'),
+      next: editTopologyAdvice('raise etcd.quotaBackendBytes to a size such as 8GiB'),
     });
 }

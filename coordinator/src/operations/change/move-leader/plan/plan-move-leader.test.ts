@@ -1,7 +1,7 @@
 import { clusterId, type Member, type MemberStatus, memberId } from '@etcd-agent/etcd';
 import type { MemberLatency, NodeLatency } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
-import { type LocalView, planMoveLeader } from './plan-move-leader.js';
+import { type MemberLeadershipView, planMoveLeader } from './plan-move-leader.js';
 
 const nodes = ['a', 'b', 'c'];
 const listed = nodes.map((node) => ({ id: memberId(node), role: 'voter' }) as Member);
@@ -10,7 +10,7 @@ const listed = nodes.map((node) => ({ id: memberId(node), role: 'voter' }) as Me
 function cluster(
   changes: Record<string, Partial<MemberStatus> | 'silent'> = {},
   isCorrupt = false,
-): LocalView[] {
+): MemberLeadershipView[] {
   return nodes.map((node) => {
     const change = changes[node];
     if (change === 'silent') return { kind: 'silent', node, endpoint: node, why: 'no response' };
@@ -43,7 +43,7 @@ it('ignores an isolated member that still claims to be the leader', () => {
 });
 
 it('without a node, chooses a follower that has caught up and is not slow, or else the least slow one', () => {
-  const choice = (views: LocalView[], ...latencies: NodeLatency[]) =>
+  const choice = (views: MemberLeadershipView[], ...latencies: NodeLatency[]) =>
     planMoveLeader(undefined, views, latencies).to.node;
   expect(choice(cluster())).toBe('b');
   expect(choice(cluster({ b: { raftAppliedIndex: '1' } }))).toBe('c');
@@ -80,7 +80,7 @@ it('refuses a target whose reads time out, unless reads are slow on every member
   expect(planMoveLeader('b', reads(2_000, failed, 4_000), []).to.node).toBe('b');
 });
 
-it.each<[string, string, LocalView[]]>([
+it.each<[string, string, MemberLeadershipView[]]>([
   ['a learner', 'b', cluster({ b: { isLearner: true } })],
   ['a member that is down', 'b', cluster({ b: 'silent' })],
   ['an isolated member', 'b', cluster({ b: { leader: 'none' } })],

@@ -1,13 +1,13 @@
 /** Decides whether leadership can be transferred, and to which node. */
 
-import { lagging, type Member, type MemberId, type MemberStatus, quorum } from '@etcd-agent/etcd';
-import { highDelayMs, type NodeLatency, slowLast, slownessText } from '@etcd-agent/protocol';
+import { laggingMembers, type Member, type MemberId, type MemberStatus, quorum } from '@etcd-agent/etcd';
+import { formatSlowness, highDelayMs, type NodeLatency, sortSlowMembersLast } from '@etcd-agent/protocol';
 import { coordinator } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 
 /** A member's state. Only `readMs` depends on the leader. */
-export type LocalView = { readonly node: string; readonly endpoint: string } & (
+export type MemberLeadershipView = { readonly node: string; readonly endpoint: string } & (
   | { readonly kind: 'silent'; readonly why: string }
   | {
       readonly kind: 'answers';
@@ -18,7 +18,7 @@ export type LocalView = { readonly node: string; readonly endpoint: string } & (
       readonly readMs: number;
     }
 );
-type Answer = Extract<LocalView, { kind: 'answers' }>;
+type RespondingView = Extract<MemberLeadershipView, { kind: 'answers' }>;
 
 /** The gap between these limits keeps a slow leader, which delays all reads, from disqualifying one follower. */
 const readLimits = { promptMs: 1_000, stalledMs: 3_000 };
@@ -26,18 +26,18 @@ const readLimits = { promptMs: 1_000, stalledMs: 3_000 };
 const slowerFactor = 3;
 
 /** If `from` and `to` are the same node, there is nothing to do. */
-export interface LeaderMove {
+export interface MoveLeaderPlan {
   readonly from: { readonly node: string; readonly endpoint: string };
   readonly to: { readonly node: string; readonly memberId: MemberId };
   readonly warnings: readonly string[];
 }
 
 /** Returns the voters that report the same leader and term, if they are a quorum. Otherwise, the list is empty. */
-export function agreeingVoters(views: readonly LocalView[]): Answer[] {
-  const answers = views.filter((view) => view.kind === 'answers');
-  for (const { status, listed } of answers.filter((each) => each.status.leader !== 'none')) {
+export function agreeingVoters(views: readonly MemberLeadershipView[]): RespondingView[] {
+  const responding = views.filter((view) => view.kind === 'answers');
+  for (const { status, listed } of responding.filter((each) => each.status.leader !== 'none')) {
     const voters = listed.filter(({ role }) => role === 'voter').map(({ id }) => id);
-    const agreeing = answers.filter(
+    const agreeing = responding.filter(
       ({ status: { memberId, leader, raftTerm } }) =>
         voters.includes(memberId) && leader === status.leader && raftTerm === status.raftTerm,
     );
@@ -54,30 +54,30 @@ export function agreeingVoters(views: readonly LocalView[]): Answer[] {
  */
 export function planMoveLeader(
   node: string | undefined,
-  views: readonly LocalView[],
+  views: readonly MemberLeadershipView[],
   latencies: readonly NodeLatency[],
-): LeaderMove {
+): MoveLeaderPlan {
   const subject = node === undefined ? 'cannot transfer leadership' : `${node} cannot become the leader`;
-  const refusal = (why: string, advice: Remedy = refusals.onlyWhenHealthy()) =>
+  const refusal = (why: string, advice: Remedy = refusalAdvice.onlyWhenHealthy()) =>
     new Failure({ exit: 'refused', what: `${subject}: ${why}`, ...advice });
-  const seeStatus = { next: `${coordinator()} status` };
+  const statusAdvice = { next: `${coordinator()} status` };
   const agreeing = agreeingVoters(views);
   const leaderId = agreeing[0]?.status.leader;
   // The leader drops all proposals while it waits for the target to catch up.
-  const lagOf = (view: Answer) => lagging([applied(view)], agreeing.map(applied))[0];
+  const lagOf = (view: RespondingView) => laggingMembers([applied(view)], agreeing.map(applied))[0];
   const followers = agreeing.filter((view) => view.status.memberId !== leaderId && lagOf(view) === undefined);
   const serving = agreeing.find(({ readMs }) => readMs <= readLimits.promptMs);
-  const isStalled = ({ readMs }: Answer) => serving !== undefined && readMs > readLimits.stalledMs;
-  const ranked = slowLast(followers, latencies);
+  const isStalled = ({ readMs }: RespondingView) => serving !== undefined && readMs > readLimits.stalledMs;
+  const ranked = sortSlowMembersLast(followers, latencies);
   const to =
     node === undefined
       ? (ranked.find((view) => !isStalled(view)) ?? ranked[0])
       : views.find((view) => view.node === node);
   if (to === undefined)
     throw node === undefined
-      ? refusal('no other voter has caught up with the leader', seeStatus)
-      : refusal('it was removed from the cluster', seeStatus);
-  const unhealthy = refusals.memberUnhealthy({ node: to.node });
+      ? refusal('no other voter has caught up with the leader', statusAdvice)
+      : refusal('it was removed from the cluster', statusAdvice);
+  const unhealthy = refusalAdvice.memberUnhealthy({ node: to.node });
   if (to.kind === 'silent') throw refusal(`it is not healthy (${to.why})`, unhealthy);
   if (to.status.isLearner) throw refusal('it is still joining as a learner');
   const from = agreeing.find(({ status }) => status.memberId === leaderId);
@@ -85,7 +85,7 @@ export function planMoveLeader(
   if (!agreeing.includes(to)) throw refusal(`it does not follow the current leader, ${from.node}`, unhealthy);
   const move = { from, to: { node: to.node, memberId: to.status.memberId } };
   if (from === to) return { ...move, warnings: [] };
-  if (agreeing.some(({ isCorrupt }) => isCorrupt)) throw refusal('a CORRUPT alarm is active', seeStatus);
+  if (agreeing.some(({ isCorrupt }) => isCorrupt)) throw refusal('a CORRUPT alarm is active', statusAdvice);
   const lag = lagOf(to);
   if (lag !== undefined) throw refusal(lag);
   if (isStalled(to))
@@ -96,13 +96,13 @@ export function planMoveLeader(
 function slowTargetWarnings(from: string, to: string, latencies: readonly NodeLatency[]): string[] {
   const latencyOf = (node: string) => latencies.find((each) => each.node === node)?.latency;
   const slow = latencyOf(to)?.slow;
-  if (slow) return [`warning: ${slownessText(to, slow)}`];
+  if (slow) return [`warning: ${formatSlowness(to, slow)}`];
   const delayMs = highDelayMs(to, latencies);
   return delayMs > slowerFactor * (latencyOf(from)?.delayMs ?? 0)
     ? [`warning: ${to} adds a delay of ${Math.round(delayMs)} ms, so writes may be slower than with ${from}`]
     : [];
 }
 
-function applied({ node, status }: Answer) {
+function applied({ node, status }: RespondingView) {
   return { node, appliedIndex: status.raftAppliedIndex };
 }

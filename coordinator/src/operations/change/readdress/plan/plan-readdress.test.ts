@@ -2,10 +2,14 @@ import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 import type { ObservedNode } from '../../../recovery/lost-quorum/plan/inputs.js';
-import { node, silentNode, situation } from '../../../recovery/lost-quorum/testing/reports.js';
+import {
+  reachableNode,
+  recoveryInputs,
+  unreachableNode,
+} from '../../../recovery/lost-quorum/testing/reports.js';
 import { planReaddress, type ReaddressFacts } from './plan-readdress.js';
 
-const stopped = (at: number) => node(at, 3, { etcd: 'stopped' });
+const stopped = (at: number) => reachableNode(at, 3, { etcd: 'stopped' });
 const intact = [0, 1, 2].map(stopped);
 
 /** etcd0 and etcd1 get new addresses. */
@@ -15,7 +19,7 @@ function facts(nodes: readonly ObservedNode[], freeBytes = 2 ** 40): ReaddressFa
   return {
     changes: [{ path: 'nodes[0].address', before: '10.0.0.10', after: '10.0.1.10' }],
     moves: [0, 1].map((at) => ({ before: address(at, 0), after: address(at, 1) })),
-    disks: situation(nodes),
+    disks: recoveryInputs(nodes),
     installed: new Map(),
     restore: {
       nodes: nodes.map((each) =>
@@ -45,7 +49,7 @@ function facts(nodes: readonly ObservedNode[], freeBytes = 2 ** 40): ReaddressFa
 }
 
 it('when the cluster is rebuilt at new addresses, a node without data is included but is not used as the data source', () => {
-  expect(planReaddress(facts([node(0, 3, 'wiped'), stopped(1), stopped(2)]))).toMatchObject({
+  expect(planReaddress(facts([reachableNode(0, 3, 'wiped'), stopped(1), stopped(2)]))).toMatchObject({
     nodes: ['etcd0', 'etcd1', 'etcd2'],
     sources: ['etcd1', 'etcd2'],
     quorum: 2,
@@ -53,13 +57,16 @@ it('when the cluster is rebuilt at new addresses, a node without data is include
 });
 
 it('when the cluster is rebuilt at new addresses, an unreachable node whose address is unchanged is left out', () => {
-  expect(planReaddress(facts([stopped(0), stopped(1), silentNode(2)])).nodes).toEqual(['etcd0', 'etcd1']);
+  expect(planReaddress(facts([stopped(0), stopped(1), unreachableNode(2)])).nodes).toEqual([
+    'etcd0',
+    'etcd1',
+  ]);
 });
 
 it.each<[string, ReaddressFacts]>([
-  ['cannot reach etcd0', facts([silentNode(0), stopped(1), stopped(2)])],
-  ['has a quorum', facts([node(0, 3, { healthy: true }), stopped(1), stopped(2)])],
-  ['too few voters', facts([node(0, 3, 'wiped'), stopped(1), silentNode(2)])],
+  ['cannot reach etcd0', facts([unreachableNode(0), stopped(1), stopped(2)])],
+  ['has a quorum', facts([reachableNode(0, 3, { healthy: true }), stopped(1), stopped(2)])],
+  ['too few voters', facts([reachableNode(0, 3, 'wiped'), stopped(1), unreachableNode(2)])],
   ['cannot be restarted', facts(intact, 1_000)],
   ['other settings', { ...facts(intact), changes: [{ path: 'etcd.snapshotCount', before: 1, after: 2 }] }],
   [

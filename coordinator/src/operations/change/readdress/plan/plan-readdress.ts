@@ -10,20 +10,20 @@
  * - The restore's own preconditions hold.
  */
 import { type EtcdVersion, minorOf, quorum } from '@etcd-agent/etcd';
-import { coordinator, sameCommand } from '../../../../base/advice/coordinator.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
-import { refuseApparentLoss } from '../../../../cluster/members/plan/tls-failure.js';
-import { changeLine, type Difference } from '../../../../store/topology/changes/differences.js';
+import { refuseApparentQuorumLoss } from '../../../../cluster/members/plan/tls-failure.js';
+import { formatDifference, type TopologyDifference } from '../../../../store/topology/changes/differences.js';
 import { isAddressChange } from '../../../../store/topology/changes/may-apply.js';
-import type { Move } from '../../../../store/topology/changes/moves.js';
+import type { AddressMove } from '../../../../store/topology/changes/moves.js';
 import type { RestoreFacts } from '../../../recovery/from-snapshot/plan/plan-restore.js';
 import { requireRestorable } from '../../../recovery/from-snapshot/plan/plan-restore.js';
 import type { RecoveryInputs } from '../../../recovery/lost-quorum/plan/inputs.js';
-import { planRecover } from '../../../recovery/lost-quorum/plan/plan-recover.js';
+import { planQuorumRecovery } from '../../../recovery/lost-quorum/plan/plan-recover.js';
 
 export interface ReaddressFacts {
-  readonly changes: readonly Difference[];
-  readonly moves: readonly Move[];
+  readonly changes: readonly TopologyDifference[];
+  readonly moves: readonly AddressMove[];
   readonly disks: RecoveryInputs;
   readonly restore: RestoreFacts;
   readonly installed: ReadonlyMap<string, EtcdVersion>;
@@ -44,28 +44,28 @@ const databaseCopies = 2;
 export function planReaddress({ changes, moves, disks, restore, installed }: ReaddressFacts): ReaddressPlan {
   const others = changes
     .filter((change) => !isAddressChange(change) || change.path.endsWith('.walDir'))
-    .map(changeLine);
+    .map(formatDifference);
   if (others.length > 0)
     throw refusal(
       'without a quorum, addresses cannot be changed at the same time as other settings',
       others,
-      { next: `revert these edits for now and apply them separately later; then: ${sameCommand()}` },
+      { next: `revert these edits for now and apply them separately later; then: ${rerunCommand()}` },
     );
-  const silent = disks.nodes.filter((node) => node.kind === 'silent');
-  const lost = silent.filter(({ name }) => moves.some(({ after }) => after.name === name));
+  const unreachable = disks.nodes.filter((node) => node.kind === 'silent');
+  const lost = unreachable.filter(({ name }) => moves.some(({ after }) => after.name === name));
   if (lost.length > 0)
     throw new Failure({
       exit: 'unreachable',
       what: `cannot reach ${lost.map(({ name }) => name).join(', ')} at the new address`,
       where: lost.map(({ why }) => why),
       cause: 'the address is mistyped, agent.yaml still has the old listen address, or the host is down',
-      next: `correct the address, or keep the old one for a host that stays down; then: ${sameCommand()}`,
+      next: `correct the address, or keep the old one for a host that stays down; then: ${rerunCommand()}`,
     });
-  refuseApparentLoss(
+  refuseApparentQuorumLoss(
     disks.contacts ?? [],
     moves.map(({ after }) => after.name),
   );
-  const found = planRecover(disks);
+  const found = planQuorumRecovery(disks);
   if (found.kind === 'quorum')
     throw refusal(
       'refusing to stop all members: the cluster has a quorum',
@@ -75,7 +75,7 @@ export function planReaddress({ changes, moves, disks, restore, installed }: Rea
   if (found.kind !== 'start')
     throw refusal(
       'too few voters have intact data to form a majority, so acknowledged writes could be lost',
-      silent.map(({ why }) => why),
+      unreachable.map(({ why }) => why),
       {
         next: `bring the missing hosts back online; or restore the old address of a host that still has data and run: ${coordinator()} recover --dry-run`,
       },
@@ -95,7 +95,7 @@ export function planReaddress({ changes, moves, disks, restore, installed }: Rea
       },
     }) => (data.kind === 'wal' && data.database.kind === 'read' ? data.database.bytes : 0),
   );
-  const without = silent.map(({ name }) => name);
+  const without = unreachable.map(({ name }) => name);
   const snapshot = { ...restore.snapshot, bytes: databaseCopies * Math.max(...sizes) };
   const { nodes } = requireRestorable(
     { ...restore, without, snapshot, leaveOut: undefined },

@@ -3,12 +3,12 @@ import { effectiveQuota } from '@etcd-agent/etcd';
 import { coordinator } from '../../../../base/advice/coordinator.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireAgents } from '../../../../cluster/agents/plan/require-agents.js';
-import type { Reached } from '../../../../cluster/link/connect.js';
-import type { Maintenance } from '../../../../cluster/record/open-maintenance.js';
-import { isPending } from '../../../../cluster/specs/plan/pending.js';
+import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
+import type { AgentConnections } from '../../../../cluster/link/connect.js';
+import type { MaintenanceContext } from '../../../../cluster/record/open-maintenance.js';
+import { isRestartPending } from '../../../../cluster/specs/plan/pending.js';
 import type { RestartFacts } from '../../../rolling/plan/check-restarts.js';
-import { checkRestarts } from '../../../rolling/plan/check-restarts.js';
+import { checkRestartSafety } from '../../../rolling/plan/check-restarts.js';
 import type { Canary } from '../../../rolling/restart-members.js';
 
 export interface RestartRequest {
@@ -22,9 +22,9 @@ export interface RestartRequest {
   readonly yes: boolean;
 }
 
-export interface RestartObserved extends RestartFacts {
-  readonly maintenance: Maintenance;
-  readonly reached: Reached;
+export interface RestartObservation extends RestartFacts {
+  readonly maintenance: MaintenanceContext;
+  readonly connections: AgentConnections;
   /** The addresses of the coordinator's host. */
   readonly ownAddresses: readonly string[];
 }
@@ -36,7 +36,7 @@ export interface RestartPlan {
   readonly repairs: readonly string[];
 }
 
-export function planRestart(request: RestartRequest, observed: RestartObserved): RestartPlan {
+export function planRestart(request: RestartRequest, observed: RestartObservation): RestartPlan {
   const {
     maintenance: { cluster, nodeAddresses },
     agents,
@@ -57,11 +57,11 @@ export function planRestart(request: RestartRequest, observed: RestartObserved):
   const waits = (node: string) => {
     const { pending, runs } = agents.get(node)!;
     // If the agent cannot report pending changes, assume that a running member needs a restart.
-    return pending === undefined ? runs : isPending(pending);
+    return pending === undefined ? runs : isRestartPending(pending);
   };
   const nodes = request.pending ? named.filter(waits) : named;
   if (request.reboot) {
-    requireAgents(levels, 2, 'a reboot');
+    requireAgentFeatureLevel(levels, 2, 'a reboot');
     const own = nodeAddresses
       .filter(({ name, address }) => nodes.includes(name) && ownAddresses.includes(address))
       .map(({ name }) => name);
@@ -75,7 +75,7 @@ export function planRestart(request: RestartRequest, observed: RestartObserved):
   const changed = nodes.filter(
     (node) => agents.get(node)!.isRolledBack || (agents.get(node)!.pending !== undefined && waits(node)),
   );
-  const repairs = checkRestarts(observed, {
+  const repairs = checkRestartSafety(observed, {
     nodes,
     changed: request.reboot ? [] : changed,
     quotaBytes: effectiveQuota(cluster.topology.etcd),

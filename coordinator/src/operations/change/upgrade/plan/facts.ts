@@ -3,9 +3,9 @@ import { compareVersions, type EtcdVersion, isAtLeast } from '@etcd-agent/etcd';
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';
 
 export interface UpgradeFacts {
-  readonly target: Target;
+  readonly target: UpgradeTarget;
   readonly state: ClusterState;
-  readonly members: readonly MemberFacts[];
+  readonly members: readonly MemberUpgradeFacts[];
   readonly agentLevels: ReadonlyMap<string, number>;
   /** `etcd.options` from the topology. */
   readonly options: Readonly<Record<string, string>>;
@@ -25,13 +25,13 @@ export interface UpgradeFacts {
   readonly snapshotExists: boolean;
 }
 
-export interface Target {
+export interface UpgradeTarget {
   readonly version: EtcdVersion;
   /** The SHA-256 of the etcd archive or binary. Undefined if etcd was installed by the package manager. */
   readonly sha256: string | undefined;
 }
 
-export interface MemberFacts {
+export interface MemberUpgradeFacts {
   readonly node: string;
   /** The etcd version that the member is running, or the installed version if the member is down. */
   readonly running: EtcdVersion;
@@ -50,21 +50,21 @@ export interface MemberFacts {
 }
 
 export type StoredMembers =
-  | { readonly kind: 'read'; readonly rows: readonly MemberRow[] }
+  | { readonly kind: 'read'; readonly rows: readonly StoredMember[] }
   | { readonly kind: 'unknown'; readonly why: string };
 
-export interface MemberRow {
+export interface StoredMember {
   readonly id: string;
   readonly role: 'voter' | 'learner';
   readonly peerURLs: readonly string[];
 }
 
-export function remainingMembers({ members, target }: UpgradeFacts): MemberFacts[] {
+export function membersToUpgrade({ members, target }: UpgradeFacts): MemberUpgradeFacts[] {
   return members.filter(({ running }) => compareVersions(running, target.version) !== 0);
 }
 
 /** Whether `from` < `boundary` <= `to`. */
-export function crosses(
+export function crossesVersion(
   from: EtcdVersion,
   to: EtcdVersion,
   boundary: `${number}.${number}.${number}`,

@@ -10,17 +10,23 @@ import {
   isAtLeast,
   isOlderMinor,
   minorOf,
-  replayObjection,
+  minVersionsForUpgrade,
+  replayBlocker,
   skipsMinor,
-  upgradeFloors,
 } from '@etcd-agent/etcd';
-import { sizeText } from '@etcd-agent/protocol';
-import { coordinator, sameCommand, withoutDryRun } from '../../../../base/advice/coordinator.js';
-import { editTopology, refusals } from '../../../../base/advice/refusals.js';
+import { formatBytes } from '@etcd-agent/protocol';
+import { coordinator, rerunCommand, rerunCommandWithoutDryRun } from '../../../../base/advice/coordinator.js';
+import { editTopologyAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
-import { oldestOf } from '../../../../cluster/agents/plan/versions.js';
-import { divergenceText } from '../../../../cluster/auth/plan/authentication.js';
-import { crosses, type MemberFacts, type MemberRow, remainingMembers, type UpgradeFacts } from './facts.js';
+import { oldestVersion } from '../../../../cluster/agents/plan/versions.js';
+import { authDivergenceWarning } from '../../../../cluster/auth/plan/authentication.js';
+import {
+  crossesVersion,
+  type MemberUpgradeFacts,
+  membersToUpgrade,
+  type StoredMember,
+  type UpgradeFacts,
+} from './facts.js';
 
 interface Blocker {
   readonly why: string;
@@ -29,7 +35,7 @@ interface Blocker {
 }
 
 /** For each minor version, the oldest release that safely handles all data written by the previous minor version. */
-const firstSafe: typeof upgradeFloors = { '3.6': '3.6.4', '3.7': '3.7.4' };
+const firstSafe: typeof minVersionsForUpgrade = { '3.6': '3.6.4', '3.7': '3.7.4' };
 
 /**
  * Required free disk space as a multiple of the database size: one copy for a snapshot and one for the rewritten
@@ -38,16 +44,16 @@ const firstSafe: typeof upgradeFloors = { '3.6': '3.6.4', '3.7': '3.7.4' };
 const freeFactor = 2;
 
 /** Checks all upgrade preconditions. If any checks fail, throws a single Failure that lists them. */
-export function checkGates(facts: UpgradeFacts): void {
+export function checkUpgradePreconditions(facts: UpgradeFacts): void {
   const { version } = facts.target;
-  const judgement = checkVersionSupport(version);
+  const support = checkVersionSupport(version);
   const blockers: Blocker[] =
-    judgement.kind === 'refuse'
-      ? [judgement]
+    support.kind === 'refuse'
+      ? [support]
       : [
           ...authGate(facts),
           ...archiveGate(facts),
-          ...remainingMembers(facts).flatMap((member) =>
+          ...membersToUpgrade(facts).flatMap((member) =>
             [pathGate, floorGate, diskGate, memberListGate, v2Gate]
               .flatMap((gate) => gate(member, facts) ?? [])
               .map((blocker) => ({ ...blocker, why: `${member.node}: ${blocker.why}` })),
@@ -68,38 +74,50 @@ export function checkGates(facts: UpgradeFacts): void {
  */
 function authGate({ members, target, authEnabled }: UpgradeFacts): Blocker[] {
   const { version } = target;
-  const hasBegun = members.some(({ running }) => compareVersions(running, version) === 0);
-  if (authEnabled !== false && !hasBegun && divergesWithAuth(version))
-    return [{ why: divergenceText(version), ...refusals.upgradeForAuth({ version: authFixedIn(version)! }) }];
-  if (authEnabled === false || !members.every(({ running }) => crosses(running, target.version, '3.5.0')))
+  const hasStarted = members.some(({ running }) => compareVersions(running, version) === 0);
+  if (authEnabled !== false && !hasStarted && divergesWithAuth(version))
+    return [
+      {
+        why: authDivergenceWarning(version),
+        ...refusalAdvice.upgradeForAuth({ version: authFixedIn(version)! }),
+      },
+    ];
+  if (
+    authEnabled === false ||
+    !members.every(({ running }) => crossesVersion(running, target.version, '3.5.0'))
+  )
     return [];
   const why = 'etcd does not support a rolling upgrade from 3.4 to 3.5 with authentication enabled';
   return [
     {
       why,
-      next: [`${coordinator()} auth disable`, withoutDryRun(), `${coordinator()} auth enable`].join('\n'),
+      next: [
+        `${coordinator()} auth disable`,
+        rerunCommandWithoutDryRun(),
+        `${coordinator()} auth enable`,
+      ].join('\n'),
     },
   ];
 }
 
 /** Blocks an upgrade that would stop the log archive, unless it has already started. */
 function archiveGate(facts: UpgradeFacts): Blocker[] {
-  const reason = replayObjection(facts.target.version);
-  const hasStarted = remainingMembers(facts).length < facts.members.length;
+  const reason = replayBlocker(facts.target.version);
+  const hasStarted = membersToUpgrade(facts).length < facts.members.length;
   if (!facts.archivesLog || reason === undefined || hasStarted) return [];
   return [
     {
       why: `the log archive would stop: ${reason}`,
-      next: `upgrade to an etcd-agent release that supports this etcd, or ${editTopology('remove snapshots.continuous')}`,
+      next: `upgrade to an etcd-agent release that supports this etcd, or ${editTopologyAdvice('remove snapshots.continuous')}`,
     },
   ];
 }
 
 function pathGate(
-  { running: from }: MemberFacts,
+  { running: from }: MemberUpgradeFacts,
   { members, target: { version: to } }: UpgradeFacts,
 ): Blocker | undefined {
-  const oldest = oldestOf(members.map(({ running }) => running))!;
+  const oldest = oldestVersion(members.map(({ running }) => running))!;
   if (skipsMinor(oldest, to))
     return {
       why: `cannot skip a minor version: upgrade from etcd ${oldest.text} to ${oldest.major}.${oldest.minor + 1} first`,
@@ -112,52 +130,52 @@ function pathGate(
 }
 
 function floorGate(
-  { running: from }: MemberFacts,
+  { running: from }: MemberUpgradeFacts,
   { members, target: { version: to } }: UpgradeFacts,
 ): Blocker | undefined {
-  const isBack = compareVersions(to, from) < 0;
+  const isDowngrade = compareVersions(to, from) < 0;
   // An unfinished upgrade can always be rolled back to a version that some members are still running.
-  if (isBack && members.some(({ running }) => compareVersions(running, to) === 0)) return undefined;
-  const fromFloor = upgradeFloors[minorOf(from)];
+  if (isDowngrade && members.some(({ running }) => compareVersions(running, to) === 0)) return undefined;
+  const fromFloor = minVersionsForUpgrade[minorOf(from)];
   if (isOlderMinor(from, to) && fromFloor !== undefined && !isAtLeast(from, fromFloor))
     return {
       why: `etcd ${from.text} is too old: upgrade to ${fromFloor} or a later ${minorOf(from)} release first`,
     };
-  const floor = (isOlderMinor(to, from) ? upgradeFloors : firstSafe)[minorOf(to)];
-  const isNewerPatch = !isBack && !isOlderMinor(from, to);
+  const floor = (isOlderMinor(to, from) ? minVersionsForUpgrade : firstSafe)[minorOf(to)];
+  const isNewerPatch = !isDowngrade && !isOlderMinor(from, to);
   if (isNewerPatch || floor === undefined || isAtLeast(to, floor)) return undefined;
   return {
     why: `etcd ${to.text} may fail to start with the existing data or lose some of it: use ${floor} or later`,
   };
 }
 
-function diskGate({ freeBytes, fileBytes }: MemberFacts): Blocker | undefined {
+function diskGate({ freeBytes, fileBytes }: MemberUpgradeFacts): Blocker | undefined {
   const needed = freeFactor * fileBytes;
   if (freeBytes >= needed) return undefined;
   return {
-    why: `not enough disk space: ${sizeText(freeBytes)} free, ${sizeText(needed)} required (twice the database size)`,
+    why: `not enough disk space: ${formatBytes(freeBytes)} free, ${formatBytes(needed)} required (twice the database size)`,
   };
 }
 
 function memberListGate(
-  { node, running, storedMembers }: MemberFacts,
+  { node, running, storedMembers }: MemberUpgradeFacts,
   { state, target }: UpgradeFacts,
 ): Blocker | undefined {
-  if (!crosses(running, target.version, '3.6.0')) return undefined;
+  if (!crossesVersion(running, target.version, '3.6.0')) return undefined;
   if (storedMembers.kind === 'unknown')
     return {
       why: `cannot read the member list in the node's etcd database: ${storedMembers.why}`,
-      ...refusals.memberUnhealthy({ node }),
+      ...refusalAdvice.memberUnhealthy({ node }),
     };
   if (fingerprint(storedMembers.rows) === fingerprint(state.listed)) return undefined;
   return {
     why: "the member list in the node's etcd database is wrong, and etcd 3.6 relies on that list at startup",
     // Suggest a fix only if the running etcd release can correct the stored member list. For older releases,
     // `floorGate` tells the operator to install a newer patch release first.
-    ...(isAtLeast(running, upgradeFloors['3.5']!)
+    ...(isAtLeast(running, minVersionsForUpgrade['3.5']!)
       ? {
           next: [
-            `wait a minute for the agents to correct the stored member list, then: ${sameCommand()}`,
+            `wait a minute for the agents to correct the stored member list, then: ${rerunCommand()}`,
             `if the stored member list is still wrong and etcd 3.5 is installed: ${coordinator()} restart`,
           ].join('\n'),
         }
@@ -165,7 +183,7 @@ function memberListGate(
   };
 }
 
-function fingerprint(rows: readonly MemberRow[]): string {
+function fingerprint(rows: readonly StoredMember[]): string {
   return rows
     .map(({ id, role, peerURLs }) => `${id} ${role} ${[...peerURLs].sort()}`)
     .sort()
@@ -173,13 +191,13 @@ function fingerprint(rows: readonly MemberRow[]): string {
 }
 
 function v2Gate(
-  { running: from, v2Keys, v2Requests }: MemberFacts,
+  { running: from, v2Keys, v2Requests }: MemberUpgradeFacts,
   { target: { version: to } }: UpgradeFacts,
 ): Blocker | undefined {
   // The v2 key count is unreliable while the raft log contains v2 requests. For an upgrade to 3.6, check the count only
   // after those requests have been cleared from the log.
-  const reaches36 = crosses(from, to, '3.6.0') && v2Requests === 0;
-  if (v2Keys === 0 || !(reaches36 || crosses(from, to, '3.4.0'))) return undefined;
+  const reaches36 = crossesVersion(from, to, '3.6.0') && v2Requests === 0;
+  if (v2Keys === 0 || !(reaches36 || crossesVersion(from, to, '3.4.0'))) return undefined;
   if (v2Keys === null) return { why: 'cannot count the keys in the etcd v2 API' };
   const keys = `${v2Keys} ${v2Keys === 1 ? 'key' : 'keys'} in the etcd v2 API`;
   return {

@@ -1,9 +1,9 @@
 import { memberId, parseEtcdVersion } from '@etcd-agent/etcd';
 import { describe, expect, it } from 'vitest';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
-import type { MemberFacts, UpgradeFacts } from './facts.js';
-import { describeStep, planUpgrade } from './plan-upgrade.js';
+import type { MemberUpgradeFacts, UpgradeFacts } from './facts.js';
+import { describeUpgradeStep, planUpgrade } from './plan-upgrade.js';
 
 const GiB = 1024 ** 3;
 const listed = [0, 1, 2].map((at) => ({
@@ -17,8 +17,8 @@ const listed = [0, 1, 2].map((at) => ({
 const previousAgents = new Map([['n0', 2]]);
 
 /** `from` is one version for all three members, or one for each; a trailing `!` marks a member that is down. */
-function cluster(from: string, to: string, change: Partial<MemberFacts> = {}): UpgradeFacts {
-  const members = listed.map(({ name }, at): MemberFacts => {
+function cluster(from: string, to: string, change: Partial<MemberUpgradeFacts> = {}): UpgradeFacts {
+  const members = listed.map(({ name }, at): MemberUpgradeFacts => {
     const text = from.split(' ')[at] ?? from;
     return {
       node: name,
@@ -98,9 +98,9 @@ it('an upgrade that would stop the log archive is refused, unless it has started
   expect(refusal(cluster('3.7.5', '3.8.0'))).toMatch(/^accepted/);
 });
 
-const stored = (rows: object[]) => ({ storedMembers: { kind: 'read', rows } }) as Partial<MemberFacts>;
+const stored = (rows: object[]) => ({ storedMembers: { kind: 'read', rows } }) as Partial<MemberUpgradeFacts>;
 
-it.each<[string, string, string, Partial<MemberFacts>?]>([
+it.each<[string, string, string, Partial<MemberUpgradeFacts>?]>([
   ['3.4.23', '3.6.17', 'to 3.5 first'],
   ['3.5.36 3.4.23 3.5.36', '3.6.17', 'to 3.5 first'],
   ['3.5.36', '3.4.23', 'cannot downgrade from etcd 3.5.36 to 3.4'],
@@ -147,7 +147,7 @@ it.each([
   ['3.5.36', '3.6.17', false],
 ])('upgrading etcd from %s to %s is marked irreversible: %s', (from, to, marked) => {
   const facts = cluster(from, to);
-  const steps = planUpgrade(facts, undefined).steps.map((step) => describeStep(step, facts.target));
+  const steps = planUpgrade(facts, undefined).steps.map((step) => describeUpgradeStep(step, facts.target));
   expect(steps.join().includes('IRREVERSIBLE')).toBe(marked);
 });
 
@@ -170,7 +170,7 @@ it('an upgrade is refused for an option that the new etcd has renamed only if an
       parts: expect.objectContaining({
         exit: 'refused',
         what: expect.stringMatching(/ n0\b/),
-        ...refusals.agentsTooOld(),
+        ...refusalAdvice.agentsTooOld(),
       }),
     }),
   );
@@ -199,7 +199,7 @@ describe('upgrading etcd from 3.4 to 3.5', () => {
     });
     expect(() => kinds({ ...facts, agentLevels: previousAgents })).toThrow(
       expect.objectContaining({
-        parts: expect.objectContaining({ exit: 'refused', ...refusals.agentsTooOld() }),
+        parts: expect.objectContaining({ exit: 'refused', ...refusalAdvice.agentsTooOld() }),
       }),
     );
   });

@@ -8,18 +8,24 @@ import {
   isAtLeast,
   isOlderMinor,
   minorOf,
-  optionsFor,
+  optionsForVersion,
   parseEtcdVersion,
 } from '@etcd-agent/etcd';
-import { timeText } from '@etcd-agent/protocol';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { formatDuration } from '@etcd-agent/protocol';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireAgents } from '../../../../cluster/agents/plan/require-agents.js';
-import { refuseApparentLoss } from '../../../../cluster/members/plan/tls-failure.js';
-import { blockers } from '../../../rolling/plan/next-member.js';
-import { refuseQuota } from '../../../rolling/plan/quota-rules.js';
-import { crosses, type MemberFacts, remainingMembers, type Target, type UpgradeFacts } from './facts.js';
-import { checkGates } from './gates.js';
+import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
+import { refuseApparentQuorumLoss } from '../../../../cluster/members/plan/tls-failure.js';
+import { disruptionBlockers } from '../../../rolling/plan/next-member.js';
+import { refuseInsufficientQuota } from '../../../rolling/plan/quota-rules.js';
+import {
+  crossesVersion,
+  type MemberUpgradeFacts,
+  membersToUpgrade,
+  type UpgradeFacts,
+  type UpgradeTarget,
+} from './facts.js';
+import { checkUpgradePreconditions } from './gates.js';
 
 interface Canary {
   readonly node: string;
@@ -39,7 +45,7 @@ export type UpgradeStep =
 
 export interface UpgradePlan {
   /** The members that are not at the target version yet. */
-  readonly members: readonly MemberFacts[];
+  readonly members: readonly MemberUpgradeFacts[];
   readonly steps: readonly UpgradeStep[];
   readonly warnings: readonly string[];
 }
@@ -52,22 +58,26 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
       exit: 'usage',
       what: `--canary ${canary.node} is not a member; the members are ${facts.members.map(({ node }) => node).join(', ')}`,
     });
-  const members = remainingMembers(facts);
+  const members = membersToUpgrade(facts);
   const down = strandedMembers(facts, members);
   if (down.length === 0) requireHealthy(facts);
   if (members.length === 0) return { members, steps: leftovers(facts), warnings: [] };
 
-  checkGates(facts);
-  refuseQuota(state.members, facts.quotaBytes, 'the members cannot be restarted');
+  checkUpgradePreconditions(facts);
+  refuseInsufficientQuota(state.members, facts.quotaBytes, 'the members cannot be restarted');
   const hasQuorum = state.members.some(({ healthy }) => healthy);
   if (!hasQuorum) {
-    refuseApparentLoss(state.members);
-    requireAgents(agentLevels, 3, 'an upgrade without a quorum');
+    refuseApparentQuorumLoss(state.members);
+    requireAgentFeatureLevel(agentLevels, 3, 'an upgrade without a quorum');
   }
-  const accepted = optionsFor(options, target.version);
+  const accepted = optionsForVersion(options, target.version);
   const renamed = Object.keys(options).filter((name) => !(name in accepted));
   if (renamed.length > 0)
-    requireAgents(agentLevels, 3, `renaming ${renamed.join(', ')} for etcd ${minorOf(target.version)}`);
+    requireAgentFeatureLevel(
+      agentLevels,
+      3,
+      `renaming ${renamed.join(', ')} for etcd ${minorOf(target.version)}`,
+    );
 
   const isResumed = members.length < facts.members.length;
   const up = members.map(({ node }) => node).filter((node) => !down.includes(node));
@@ -91,7 +101,7 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
   return { members, steps: [...steps, { kind: 'record' }], warnings: warningsOf(members, target, hasQuorum) };
 }
 
-export function describeStep(step: UpgradeStep, { version }: Target): string {
+export function describeUpgradeStep(step: UpgradeStep, { version }: UpgradeTarget): string {
   const minor = minorOf(version);
   switch (step.kind) {
     case 'enableDowngrade':
@@ -112,7 +122,7 @@ export function describeStep(step: UpgradeStep, { version }: Target): string {
         kind === 'start' ? ' (currently down)' : ', one at a time, the leader last',
         canary === undefined
           ? ''
-          : `; watch the canary ${canary.node} for ${timeText(canary.soakMs)} before continuing`,
+          : `; watch the canary ${canary.node} for ${formatDuration(canary.soakMs)} before continuing`,
         irreversible
           ? `; IRREVERSIBLE: upgrading the last member raises the cluster version to ${minor}, after which rolling back requires a restore`
           : '',
@@ -128,29 +138,32 @@ export function describeStep(step: UpgradeStep, { version }: Target): string {
  */
 function strandedMembers(
   { members, state, target }: UpgradeFacts,
-  remaining: readonly MemberFacts[],
+  remaining: readonly MemberUpgradeFacts[],
 ): string[] {
   const done = members.filter((member) => !remaining.includes(member));
   // Allow a rollback only if a member is still running the older version, which proves that the cluster version has not
   // been raised.
-  const canGoBack = state.members.some(
+  const canRollBack = state.members.some(
     ({ node, answers }) => answers && done.some((each) => each.node === node),
   );
   if (done.length === 0 || state.alarms.length > 0) return [];
   return remaining
     .filter((member) => member.isDown && !hasV2Requests(member, target))
-    .filter(({ running }) => canGoBack || !isOlderMinor(target.version, running))
+    .filter(({ running }) => canRollBack || !isOlderMinor(target.version, running))
     .map(({ node }) => node);
 }
 
 function requireHealthy({ state }: UpgradeFacts): void {
-  const where = [...blockers(state), ...state.alarms.map(({ type }) => `the ${type} alarm is active`)];
+  const where = [
+    ...disruptionBlockers(state),
+    ...state.alarms.map(({ type }) => `the ${type} alarm is active`),
+  ];
   if (where.length > 0)
     throw new Failure({
       exit: 'refused',
       what: 'an upgrade requires a healthy cluster',
       where,
-      ...refusals.onlyWhenHealthy(),
+      ...refusalAdvice.onlyWhenHealthy(),
     });
 }
 
@@ -172,14 +185,18 @@ function leftovers({
 }
 
 /** Whether the member's raft log may contain v2 requests, which would prevent etcd 3.6 from starting. */
-function hasV2Requests({ running, v2Requests }: MemberFacts, { version }: Target): boolean {
-  return crosses(running, version, '3.6.0') && v2Requests !== 0;
+function hasV2Requests({ running, v2Requests }: MemberUpgradeFacts, { version }: UpgradeTarget): boolean {
+  return crossesVersion(running, version, '3.6.0') && v2Requests !== 0;
 }
 
-function warningsOf(members: readonly MemberFacts[], { version }: Target, hasQuorum: boolean): string[] {
-  const judgement = checkVersionSupport(version);
-  const warnings = judgement.kind === 'warn' ? [judgement.why] : [];
-  const from34 = members.filter(({ running }) => crosses(running, version, '3.5.0'));
+function warningsOf(
+  members: readonly MemberUpgradeFacts[],
+  { version }: UpgradeTarget,
+  hasQuorum: boolean,
+): string[] {
+  const support = checkVersionSupport(version);
+  const warnings = support.kind === 'warn' ? [support.why] : [];
+  const from34 = members.filter(({ running }) => crossesVersion(running, version, '3.5.0'));
   if (from34.some(({ running }) => !isAtLeast(running, '3.4.31')))
     warnings.push(
       'do not run "etcdctl auth status" until every member runs 3.5: it makes members older than 3.4.31 crash until they are upgraded',

@@ -1,7 +1,7 @@
 /** Causes and next steps that several files of this folder share. */
 
-import { adviceOn, stepsOf } from '../../../../base/advice/advice.js';
-import { applyCommand } from '../../../../base/advice/route.js';
+import { adviceForSituation, adviceStepTexts } from '../../../../base/advice/advice.js';
+import { suggestedApplyCommand } from '../../../../base/advice/route.js';
 import type { AdviceContext } from '../../../../base/advice/row.js';
 import type { Remedy } from '../../../../base/failure.js';
 
@@ -14,27 +14,29 @@ export type ExcludeNodeOption = '--without' | undefined;
 export function loginUserMissingAdvice(): Remedy {
   return {
     cause: 'with etcd.clientCertificates set, the agents and the coordinator could not log in to that data',
-    next: `remove etcd.clientCertificates from the topology and run ${applyCommand()}; then repeat this command, and set the key again`,
+    next: `remove etcd.clientCertificates from the topology and run ${suggestedApplyCommand()}; then repeat this command, and set the key again`,
   };
 }
 
-export function orWithout(
+export function excludeNodeHint(
   { node, leaveOut }: { readonly node: string; readonly leaveOut: ExcludeNodeOption },
   remark = '',
 ): string {
   return leaveOut === undefined ? '' : `; or continue without it${remark}: ${leaveOut} ${node}`;
 }
 
-export function nodeSilentAdvice({
+export function nodeUnreachableAdvice({
   node,
-  leaveOut,
+  exclude,
 }: {
   readonly node: string;
-  readonly leaveOut: ExcludeNodeOption;
+  readonly exclude: ExcludeNodeOption;
 }): Remedy {
-  return { next: `bring ${node} back${orWithout({ node, leaveOut }, ' and let it rejoin later')}` };
+  return {
+    next: `bring ${node} back${excludeNodeHint({ node, leaveOut: exclude }, ' and let it rejoin later')}`,
+  };
 }
 
 export function otherFileSystemAdvice({ node }: AdviceContext): Remedy {
-  return { next: stepsOf(adviceOn('otherDisk', { node })).join('\n') };
+  return { next: adviceStepTexts(adviceForSituation('otherDisk', { node })).join('\n') };
 }

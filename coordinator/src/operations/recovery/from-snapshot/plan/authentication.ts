@@ -1,7 +1,11 @@
 /** Checks how a restore will change the authentication settings. */
 import { type AuthSettings, divergesWithAuth, type EtcdVersion } from '@etcd-agent/etcd';
 import { Failure } from '../../../../base/failure.js';
-import { authChanges, divergenceText, type KnownAuth } from '../../../../cluster/auth/plan/authentication.js';
+import {
+  authChanges,
+  authDivergenceWarning,
+  type KnownAuthSettings,
+} from '../../../../cluster/auth/plan/authentication.js';
 import { loginUserMissingAdvice } from './advice.js';
 
 /** Throws Failure if the agents and the coordinator, who log in as `user`, would be locked out of the restored data. */
@@ -20,7 +24,7 @@ export function requireLoginUser({ enabled, users }: AuthSettings, user: string 
  * undefined if neither the cluster nor the state directory can provide the current settings.
  */
 export function authWarnings(
-  before: KnownAuth | undefined,
+  before: KnownAuthSettings | undefined,
   snapshot: AuthSettings,
   etcd: EtcdVersion,
 ): string[] {
@@ -34,6 +38,6 @@ export function authWarnings(
   if (enabled) changes.push('users, passwords and permissions revert to those in the snapshot');
   return [
     ...changes.map((change) => `after the restore, ${change}`),
-    ...(enabled && divergesWithAuth(etcd) ? [divergenceText(etcd)] : []),
+    ...(enabled && divergesWithAuth(etcd) ? [authDivergenceWarning(etcd)] : []),
   ];
 }

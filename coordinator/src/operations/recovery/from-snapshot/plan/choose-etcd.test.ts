@@ -1,6 +1,6 @@
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
-import { chooseEtcd } from './choose-etcd.js';
+import { chooseRestoreEtcd } from './choose-etcd.js';
 
 const binary = (text: string) => ({ program: `file of ${text}`, version: parseEtcdVersion(text)! });
 
@@ -16,7 +16,7 @@ it.each([
   'with etcd %j installed and %s named in the topology, a restore uses etcd %s',
   (versions, named, expected, switches) => {
     const installed = versions.map((text, at) => ({ node: `n${at}`, ...binary(text) }));
-    const { version, change } = chooseEtcd(installed, binary(named), binary('3.3.25').version);
+    const { version, change } = chooseRestoreEtcd(installed, binary(named), binary('3.3.25').version);
     expect(version.text).toBe(expected);
     expect(change?.from.nodes.map(({ program }) => program)).toEqual(
       switches ? installed.map(({ program }) => program) : undefined,

@@ -1,7 +1,7 @@
 /** Decides which etcd version a restored cluster runs. */
 import { checkVersionSupport, compareVersions, type EtcdVersion, isOlderMinor } from '@etcd-agent/etcd';
-import { oldestOf } from '../../../../cluster/agents/plan/versions.js';
-import type { EtcdPrograms } from '../../../../store/state/records.js';
+import { oldestVersion } from '../../../../cluster/agents/plan/versions.js';
+import type { EtcdBinaries } from '../../../../store/state/records.js';
 
 export interface EtcdBinary {
   /** The SHA-256 of the etcd archive or binary, or `package` if etcd was installed from a package. */
@@ -9,23 +9,23 @@ export interface EtcdBinary {
   readonly version: EtcdVersion;
 }
 
-export interface RestoreEtcd {
+export interface RestoreEtcdChoice {
   /** The oldest etcd version that any member will run after the restore. */
   readonly version: EtcdVersion;
   /** The etcd version change to make during the restore. Omitted if the nodes keep their installed version. */
-  readonly change?: { readonly program: string; readonly from: EtcdPrograms; readonly to: EtcdPrograms };
+  readonly change?: { readonly program: string; readonly from: EtcdBinaries; readonly to: EtcdBinaries };
 }
 
 /**
  * Chooses the etcd version for a restore. The installed version is kept unless the topology specifies an older,
  * supported minor version. Any other version change must go through `upgrade`.
  */
-export function chooseEtcd(
+export function chooseRestoreEtcd(
   installed: readonly (EtcdBinary & { readonly node: string })[],
   named: EtcdBinary | undefined,
   recorded: EtcdVersion,
-): RestoreEtcd {
-  const oldest = oldestOf(installed.map(({ version }) => version)) ?? recorded;
+): RestoreEtcdChoice {
+  const oldest = oldestVersion(installed.map(({ version }) => version)) ?? recorded;
   if (named === undefined || compareVersions(named.version, oldest) > 0) return { version: oldest };
   const { program, version } = named;
   const isReturn = installed.some((each) => isOlderMinor(version, each.version));

@@ -1,8 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { type NodeFacts, planRestore, type RestoreFacts } from './plan-restore.js';
+import { planRestore, type RestoreFacts, type RestoreNodeFacts } from './plan-restore.js';
 
 const GiB = 1024 ** 3;
-const linked = (name: string, change: Partial<Extract<NodeFacts, { kind: 'linked' }>> = {}): NodeFacts => ({
+const linked = (
+  name: string,
+  change: Partial<Extract<RestoreNodeFacts, { kind: 'linked' }>> = {},
+): RestoreNodeFacts => ({
   name,
   kind: 'linked',
   generation: 3,
@@ -25,7 +28,7 @@ const facts = (change: Partial<RestoreFacts> = {}): RestoreFacts => ({
   canBump: true,
   ...change,
 });
-const replaced = (node: NodeFacts, change: Partial<RestoreFacts> = {}) =>
+const replaced = (node: RestoreNodeFacts, change: Partial<RestoreFacts> = {}) =>
   facts({ nodes: [linked('etcd0'), linked('etcd1'), node], ...change });
 
 function restores(of: RestoreFacts) {
@@ -56,7 +59,7 @@ describe('a restore', () => {
 
   it('suggests the recover command instead if a majority still has data but too few members respond', () => {
     const down = linked('etcd1', { revision: undefined });
-    const warns = (...nodes: NodeFacts[]) => restores(facts({ nodes })).warnings.join();
+    const warns = (...nodes: RestoreNodeFacts[]) => restores(facts({ nodes })).warnings.join();
     const wiped = linked('etcd2', { revision: undefined, data: { kind: 'none' } });
     expect(warns(linked('etcd0'), down, wiped)).toMatch(/^etcd1: .*data still exists.*recover --dry-run/);
     expect(warns(linked('etcd0', { revision: undefined, data: { kind: 'none' } }), down, wiped)).toBe('');
@@ -64,9 +67,9 @@ describe('a restore', () => {
   });
 
   it('requires --without for an unreachable node, which rejoins later', () => {
-    const silent: NodeFacts = { name: 'etcd2', kind: 'silent', why: 'no route to etcd2' };
-    expect(refuses(replaced(silent))).toMatch(/^no route to etcd2 -> .*--without etcd2/);
-    const plan = restores(replaced(silent, { without: ['etcd2'] }));
+    const unreachable: RestoreNodeFacts = { name: 'etcd2', kind: 'silent', why: 'no route to etcd2' };
+    expect(refuses(replaced(unreachable))).toMatch(/^no route to etcd2 -> .*--without etcd2/);
+    const plan = restores(replaced(unreachable, { without: ['etcd2'] }));
     expect(plan.nodes).toEqual(['etcd0', 'etcd1']);
     expect(plan.steps.at(-1)).toBe('etcd2 rejoins once it is back online and you run restore --resume');
     expect(plan.warnings.join()).toMatch(/2-member cluster cannot tolerate/);
@@ -84,7 +87,7 @@ describe('a restore', () => {
     expect(restores(facts({ unwanted: ['etcd1'] })).nodes).toEqual(['etcd0', 'etcd2']);
   });
 
-  it.each<[string, NodeFacts, RegExp]>([
+  it.each<[string, RestoreNodeFacts, RegExp]>([
     [
       'foreign data',
       linked('etcd2', { data: { kind: 'foreign', why: 'it holds photos' } }),
@@ -137,8 +140,8 @@ describe('a restore', () => {
     const billion = 1_000_000_000;
     const now = String(billion + 670);
     const revisions = { highest: now, raises: [{ from: '100', to: String(billion + 100) }] };
-    const again = restores(replaced(linked('etcd2', { revision: now }), { revisions }));
-    expect(again.losses.at(-1)).toBe(`etcd2 is at revision ${now}: the 570 newest revisions will be lost`);
-    expect(100 + again.bumpRevision).toBeGreaterThan(Number(now));
+    const repeated = restores(replaced(linked('etcd2', { revision: now }), { revisions }));
+    expect(repeated.losses.at(-1)).toBe(`etcd2 is at revision ${now}: the 570 newest revisions will be lost`);
+    expect(100 + repeated.bumpRevision).toBeGreaterThan(Number(now));
   });
 });

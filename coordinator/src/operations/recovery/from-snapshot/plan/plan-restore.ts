@@ -3,17 +3,22 @@
  * before the confirmation prompt.
  */
 import { quorum } from '@etcd-agent/etcd';
-import { sizeText } from '@etcd-agent/protocol';
+import { formatBytes } from '@etcd-agent/protocol';
 import { coordinator } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
 import type { ExcludeNodeOption } from './advice.js';
-import { nodeSilentAdvice, orWithout, otherFileSystemAdvice } from './advice.js';
-import { changesSince, type Revisions, requiredRevisionBump, watchingClients } from './revisions.js';
+import { excludeNodeHint, nodeUnreachableAdvice, otherFileSystemAdvice } from './advice.js';
+import {
+  countChangesSinceSnapshot,
+  type RevisionHistory,
+  requiredRevisionBump,
+  watchingClientsText,
+} from './revisions.js';
 
 /** A node's state before a restore. If the node is unreachable, `why` is an error message that names the node. */
-export type NodeFacts = { readonly name: string } & (
+export type RestoreNodeFacts = { readonly name: string } & (
   | { readonly kind: 'silent'; readonly why: string; readonly isSlow?: boolean }
   | {
       readonly kind: 'linked';
@@ -31,7 +36,7 @@ export type NodeFacts = { readonly name: string } & (
 );
 
 export interface RestoreFacts {
-  readonly nodes: readonly NodeFacts[];
+  readonly nodes: readonly RestoreNodeFacts[];
   /** Nodes that the operator excluded from the restore. */
   readonly without: readonly string[];
   /** The command-line option for excluding nodes. */
@@ -52,7 +57,7 @@ export interface RestoreFacts {
    * reached.
    */
   readonly bumpRevision: number | undefined;
-  readonly revisions: Revisions;
+  readonly revisions: RevisionHistory;
   /** Whether the cluster's etcd version supports bumping the revision during a restore. */
   readonly canBump: boolean;
   /** Whether the restore follows `rebuild`. The hosts then have no data to lose or to roll back to. */
@@ -63,13 +68,13 @@ export interface RestoreFacts {
   readonly quotaBytes?: number;
 }
 
-export interface Refusal {
+export interface RestoreRefusal {
   readonly what: string;
   readonly next: string;
 }
 
 /** Merges refusals into one message and removes duplicate advice. */
-export function combineRefusals(reasons: readonly Refusal[]) {
+export function combineRefusals(reasons: readonly RestoreRefusal[]) {
   return {
     where: reasons.map(({ what }) => what),
     next: [...new Set(reasons.map(({ next }) => next))].join('\n'),
@@ -104,25 +109,25 @@ const garbageCollectorWarning =
 export function planRestore(
   facts: RestoreFacts,
 ):
-  | { readonly kind: 'refuse'; readonly refusals: readonly Refusal[] }
+  | { readonly kind: 'refuse'; readonly refusals: readonly RestoreRefusal[] }
   | ({ readonly kind: 'restore' } & RestorePlan) {
   const left = [...facts.without, ...facts.unwanted];
-  const wanted = facts.nodes.filter(({ name }) => !left.includes(name));
-  const reasons = [...wanted.flatMap((node) => refusalsOf(node, facts)), ...refusalsOfAll(wanted, facts)];
+  const desired = facts.nodes.filter(({ name }) => !left.includes(name));
+  const reasons = [...desired.flatMap((node) => refusalsOf(node, facts)), ...refusalsOfAll(desired, facts)];
   const overQuota = quotaProblems(facts);
   // Enforce the quota only if all members are up. The quota cannot be raised while a member is down, so enforcing it
   // could make a damaged cluster impossible to restore.
   if (
-    wanted.every((node) => node.kind === 'linked' && node.revision !== undefined) &&
+    desired.every((node) => node.kind === 'linked' && node.revision !== undefined) &&
     facts.without.length === 0
   )
     reasons.push(...overQuota);
   if (reasons.length > 0) return { kind: 'refuse', refusals: reasons };
-  const nodes = wanted.map(({ name }) => name);
+  const nodes = desired.map(({ name }) => name);
   const { highest } = facts.revisions;
   const revision = facts.snapshot.content?.revision ?? highest;
   const bumpRevision = facts.bumpRevision ?? (facts.canBump ? requiredRevisionBump(highest, revision) : 0);
-  const goesBack = BigInt(revision) + BigInt(bumpRevision) <= BigInt(highest);
+  const revisionDecreases = BigInt(revision) + BigInt(bumpRevision) <= BigInt(highest);
   // Omit the computed revision bump from the step description. The bump grows with every write, and the plan must not
   // change while it awaits confirmation.
   const raised =
@@ -131,10 +136,10 @@ export function planRestore(
     kind: 'restore',
     nodes,
     bumpRevision,
-    goesBack,
+    goesBack: revisionDecreases,
     losses: lossesOf(facts),
     warnings: [
-      ...(goesBack ? [goesBackWarning(facts, revision, bumpRevision)] : []),
+      ...(revisionDecreases ? [revisionDecreaseWarning(facts, revision, bumpRevision)] : []),
       ...(facts.snapshot.isKubernetes ? [garbageCollectorWarning] : []),
       ...warningsOf(facts, nodes),
       ...overQuota.map(({ what, next }) => `${what}; after the restore, run: ${next}`),
@@ -156,56 +161,58 @@ export function planRestore(
   };
 }
 
-function quotaProblems({ snapshot: { bytes }, quotaBytes = Infinity }: RestoreFacts): Refusal[] {
+function quotaProblems({ snapshot: { bytes }, quotaBytes = Infinity }: RestoreFacts): RestoreRefusal[] {
   if (bytes < quotaBytes) return [];
-  const what = `the snapshot (${sizeText(bytes)}) exceeds the quota of ${sizeText(quotaBytes)}, so the cluster would reject writes`;
-  return [{ what, ...refusals.snapshotOverQuota({ bytes }) }];
+  const what = `the snapshot (${formatBytes(bytes)}) exceeds the quota of ${formatBytes(quotaBytes)}, so the cluster would reject writes`;
+  return [{ what, ...refusalAdvice.snapshotOverQuota({ bytes }) }];
 }
 
-function refusalsOf(node: NodeFacts, { snapshot, leaveOut }: RestoreFacts): Refusal[] {
+function refusalsOf(node: RestoreNodeFacts, { snapshot, leaveOut }: RestoreFacts): RestoreRefusal[] {
   const { name } = node;
-  const inTheWay = { node: name, leaveOut };
+  const blockingNode = { node: name, exclude: leaveOut };
   if (node.kind === 'silent')
     return [
       {
         what: node.why,
-        next: node.isSlow ? refusals.agentSlow(inTheWay).next : nodeSilentAdvice(inTheWay).next,
+        next: node.isSlow
+          ? refusalAdvice.agentSlow(blockingNode).next
+          : nodeUnreachableAdvice(blockingNode).next,
       },
     ];
-  const reasons: Refusal[] = [];
+  const reasons: RestoreRefusal[] = [];
   if (node.generation === 0)
     reasons.push({
       what: `${name} was enrolled but never configured`,
-      next: `${coordinator()} bootstrap${orWithout({ node: inTheWay.node, leaveOut: inTheWay.leaveOut })}`,
+      next: `${coordinator()} bootstrap${excludeNodeHint({ node: blockingNode.node, leaveOut: blockingNode.exclude })}`,
     });
   if (node.data.kind === 'foreign' || node.data.kind === 'unknown')
     reasons.push({
       what: `${name} ${node.dataDir}: ${node.data.why}`,
-      ...dataOfAnotherAdvice({ ...inTheWay, dataDir: node.dataDir }),
+      ...foreignDataAdvice({ ...blockingNode, dataDir: node.dataDir }),
     });
   if (node.fileSystem === 'other')
     reasons.push({
       what: `${name}: ${node.dataDir} is on a different file system than before; check for an unmounted volume`,
-      ...otherFileSystemAdvice(inTheWay),
+      ...otherFileSystemAdvice(blockingNode),
     });
   if (node.freeBytes < snapshot.bytes + reserveBytes)
     reasons.push({
-      what: `${name} has ${sizeText(node.freeBytes)} free on the file system that contains ${node.dataDir}, but the restore needs ${sizeText(snapshot.bytes + reserveBytes)} in addition to the existing data`,
-      next: `free up disk space on ${inTheWay.node}; a restore keeps the existing data on disk alongside the restored copy`,
+      what: `${name} has ${formatBytes(node.freeBytes)} free on the file system that contains ${node.dataDir}, but the restore needs ${formatBytes(snapshot.bytes + reserveBytes)} in addition to the existing data`,
+      next: `free up disk space on ${blockingNode.node}; a restore keeps the existing data on disk alongside the restored copy`,
     });
   return reasons;
 }
 
-function refusalsOfAll(wanted: readonly NodeFacts[], facts: RestoreFacts): Refusal[] {
+function refusalsOfAll(desired: readonly RestoreNodeFacts[], facts: RestoreFacts): RestoreRefusal[] {
   const { without, leaveOut, unwanted, nodes, snapshot, allowNoChecksum, bumpRevision, canBump } = facts;
-  const reasons: Refusal[] = [];
+  const reasons: RestoreRefusal[] = [];
   const unknown = without.filter((name) => !nodes.some((node) => node.name === name));
   if (unknown.length > 0)
     reasons.push({
       what: `there is no node ${unknown.join(', ')} in this cluster`,
       next: `specify one of ${nodes.map(({ name }) => name).join(', ')}`,
     });
-  if (wanted.length === 0)
+  if (desired.length === 0)
     reasons.push({
       what: 'all nodes are excluded from the restore',
       next: `exclude fewer nodes with ${leaveOut}${unwanted.length > 0 ? `; removed by an operator: ${unwanted.join(', ')}` : ''}`,
@@ -230,29 +237,31 @@ function refusalsOfAll(wanted: readonly NodeFacts[], facts: RestoreFacts): Refus
 function lossesOf({ nodes, snapshot, revisions, isOnNewHosts }: RestoreFacts): string[] {
   const { content } = snapshot;
   if (content === undefined) return [];
-  const told = nodes.flatMap((node) =>
+  const reported = nodes.flatMap((node) =>
     node.kind === 'linked' && node.revision !== undefined
       ? [{ name: node.name, revision: BigInt(node.revision) }]
       : [],
   );
   const lines = [`the snapshot has ${content.keys} keys at revision ${content.revision}`];
-  for (const { name, revision } of told) {
-    const behind = changesSince(String(revision), content.revision, revisions);
+  for (const { name, revision } of reported) {
+    const behind = countChangesSinceSnapshot(String(revision), content.revision, revisions);
     lines.push(
       behind > 0n
         ? `${name} is at revision ${revision}: the ${behind === 1n ? 'newest revision' : `${behind} newest revisions`} will be lost`
         : `${name} is at revision ${revision}: it has no changes newer than the snapshot`,
     );
   }
-  const silent = nodes.filter(({ name }) => !told.some((each) => each.name === name)).map(({ name }) => name);
-  if (silent.length > 0 && !isOnNewHosts)
+  const unreachable = nodes
+    .filter(({ name }) => !reported.some((each) => each.name === name))
+    .map(({ name }) => name);
+  if (unreachable.length > 0 && !isOnNewHosts)
     lines.push(
-      `etcd is not responding on ${silent.join(', ')}: any changes there that are newer than the snapshot will be lost`,
+      `etcd is not responding on ${unreachable.join(', ')}: any changes there that are newer than the snapshot will be lost`,
     );
   return lines;
 }
 
-function goesBackWarning(
+function revisionDecreaseWarning(
   { canBump, revisions: { highest }, snapshot }: RestoreFacts,
   revision: string,
   bumpRevision: number,
@@ -264,17 +273,17 @@ function goesBackWarning(
   const why = canBump
     ? 'omit --bump-revision to avoid this'
     : 'raising the revision requires etcd 3.4.27+, 3.5.10+ or 3.6+';
-  const whose = snapshot.isKubernetes ? 'the snapshot appears to contain Kubernetes data; ' : '';
-  return `the revision ${to} (${why}): ${whose}stop ${watchingClients} before the restore, and restart them afterward`;
+  const kubernetesNote = snapshot.isKubernetes ? 'the snapshot appears to contain Kubernetes data; ' : '';
+  return `the revision ${to} (${why}): ${kubernetesNote}stop ${watchingClientsText} before the restore, and restart them afterward`;
 }
 
-function warningsOf({ nodes, without, unwanted }: RestoreFacts, taking: readonly string[]): string[] {
+function warningsOf({ nodes, without, unwanted }: RestoreFacts, participants: readonly string[]): string[] {
   const warnings: string[] = [];
-  const wanted = nodes.filter(({ name }) => !unwanted.includes(name));
-  const members = wanted.length;
-  const down = wanted.filter(isDownWithData).map(({ name }) => name);
-  const answering = wanted.filter((node) => node.kind === 'linked' && node.revision !== undefined).length;
-  if (members > 0 && answering < quorum(members) && answering + down.length >= quorum(members))
+  const desired = nodes.filter(({ name }) => !unwanted.includes(name));
+  const members = desired.length;
+  const down = desired.filter(isDownWithData).map(({ name }) => name);
+  const responding = desired.filter((node) => node.kind === 'linked' && node.revision !== undefined).length;
+  if (members > 0 && responding < quorum(members) && responding + down.length >= quorum(members))
     warnings.push(
       `${down.join(', ')}: etcd is not responding, but its data still exists; starting etcd may restore quorum without data loss; check with ${coordinator()} recover --dry-run`,
     );
@@ -282,21 +291,23 @@ function warningsOf({ nodes, without, unwanted }: RestoreFacts, taking: readonly
     warnings.push(
       `${without.join(', ')} form a majority: if they can reach each other, they may keep acknowledging writes until they are notified of the restore; those writes will be lost when they rejoin`,
     );
-  if (taking.length < 3)
+  if (participants.length < 3)
     warnings.push(
-      `a ${taking.length}-member cluster cannot tolerate a member failure until the other nodes rejoin`,
+      `a ${participants.length}-member cluster cannot tolerate a member failure until the other nodes rejoin`,
     );
   return warnings;
 }
 
-function isDownWithData(node: NodeFacts): boolean {
+function isDownWithData(node: RestoreNodeFacts): boolean {
   return node.kind === 'linked' && node.revision === undefined && node.data.kind === 'ours';
 }
 
-function dataOfAnotherAdvice({
+function foreignDataAdvice({
   node,
   dataDir,
-  leaveOut,
-}: { readonly node: string; readonly leaveOut: ExcludeNodeOption } & { dataDir: string }): Remedy {
-  return { next: `${refusals.foreignData({ node, dataDir }).next}${orWithout({ node, leaveOut })}` };
+  exclude,
+}: { readonly node: string; readonly exclude: ExcludeNodeOption } & { dataDir: string }): Remedy {
+  return {
+    next: `${refusalAdvice.foreignData({ node, dataDir }).next}${excludeNodeHint({ node, leaveOut: exclude })}`,
+  };
 }

@@ -2,15 +2,15 @@
  * Plans how to undo a restore. A quorum of nodes must still have their pre-restore data. Nodes with an unfinished
  * repair do not count toward that quorum.
  */
-import { comparePositions, quorum, type RaftPosition } from '@etcd-agent/etcd';
+import { compareRaftPositions, quorum, type RaftPosition } from '@etcd-agent/etcd';
 import { coordinator } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
-import { nodeSilentAdvice, otherFileSystemAdvice } from './advice.js';
-import { combineRefusals, type Refusal } from './plan-restore.js';
+import { nodeUnreachableAdvice, otherFileSystemAdvice } from './advice.js';
+import { combineRefusals, type RestoreRefusal } from './plan-restore.js';
 
 /** A node's state before a restore is undone. For an unreachable node, the `why` message includes the node name. */
-export type UndoNode = { readonly name: string } & (
+export type RestoreUndoNode = { readonly name: string } & (
   | { readonly kind: 'silent'; readonly why: string; readonly isSlow?: boolean }
   | {
       readonly kind: 'linked';
@@ -34,8 +34,8 @@ export type UndoNode = { readonly name: string } & (
     }
 );
 
-export interface UndoFacts {
-  readonly nodes: readonly UndoNode[];
+export interface RestoreUndoFacts {
+  readonly nodes: readonly RestoreUndoNode[];
   readonly without: readonly string[];
   readonly former: {
     readonly clusterId: string;
@@ -59,8 +59,8 @@ export interface UndoFacts {
   readonly editsData?: boolean;
 }
 
-export type UndoPlan =
-  | { readonly kind: 'refuse'; readonly refusals: readonly Refusal[] }
+export type RestoreUndoDecision =
+  | { readonly kind: 'refuse'; readonly refusals: readonly RestoreRefusal[] }
   | {
       readonly kind: 'undo';
       /** The participating nodes. `dataNodes` is the subset that has data from the previous cluster. */
@@ -81,27 +81,27 @@ export type UndoPlan =
       readonly steps: readonly string[];
     };
 
-export type Undo = Extract<UndoPlan, { kind: 'undo' }>;
+export type RestoreUndoPlan = Extract<RestoreUndoDecision, { kind: 'undo' }>;
 
-export const undoRefused = 'cannot undo the restore';
+export const undoRefusedMessage = 'cannot undo the restore';
 
-export function requireUndoable(facts: UndoFacts): Undo {
-  const plan = planUndo(facts);
+export function requireUndoable(facts: RestoreUndoFacts): RestoreUndoPlan {
+  const plan = planRestoreUndo(facts);
   if (plan.kind === 'undo') return plan;
-  throw new Failure({ exit: 'refused', what: undoRefused, ...combineRefusals(plan.refusals) });
+  throw new Failure({ exit: 'refused', what: undoRefusedMessage, ...combineRefusals(plan.refusals) });
 }
 
-export function planUndo(facts: UndoFacts): UndoPlan {
+export function planRestoreUndo(facts: RestoreUndoFacts): RestoreUndoDecision {
   const { nodes, without, former } = facts;
-  const wanted = nodes.filter(({ name }) => !without.includes(name) && !former.unwanted.includes(name));
-  const reasons: Refusal[] = wanted.flatMap((node) => {
+  const desired = nodes.filter(({ name }) => !without.includes(name) && !former.unwanted.includes(name));
+  const reasons: RestoreRefusal[] = desired.flatMap((node) => {
     if (node.kind === 'silent')
       return [
         {
           what: node.why,
-          next: (node.isSlow ? refusals.agentSlow : nodeSilentAdvice)({
+          next: (node.isSlow ? refusalAdvice.agentSlow : nodeUnreachableAdvice)({
             node: node.name,
-            leaveOut: '--without',
+            exclude: '--without',
           }).next,
         },
       ];
@@ -114,7 +114,7 @@ export function planUndo(facts: UndoFacts): UndoPlan {
         ]
       : [];
   });
-  const dataNodes = wanted.filter(
+  const dataNodes = desired.filter(
     (node) => node.kind === 'linked' && [node.quarantined, node.data].includes(former.clusterId),
   );
   const members = former.members.filter((name) => !former.unwanted.includes(name));
@@ -127,9 +127,9 @@ export function planUndo(facts: UndoFacts): UndoPlan {
       next: `the other nodes no longer have the previous data, so restore a snapshot instead (${coordinator()} snapshot list; ${coordinator()} restore FILE)`,
     });
   if (reasons.length > 0) return { kind: 'refuse', refusals: reasons };
-  const names = wanted.map(({ name }) => name);
-  const bearing = dataNodes.map(({ name }) => name);
-  const served = hasServed(wanted, facts);
+  const names = desired.map(({ name }) => name);
+  const dataNodeNames = dataNodes.map(({ name }) => name);
+  const served = hasServed(desired, facts);
   const rebuilds =
     facts.moved === true || (served && !facts.begun && (facts.canBump || facts.editsData === true));
   const source = rebuilds && facts.switchesTo === undefined ? furthest(dataNodes, needed) : undefined;
@@ -144,25 +144,28 @@ export function planUndo(facts: UndoFacts): UndoPlan {
   return {
     kind: 'undo',
     nodes: names,
-    dataNodes: bearing,
+    dataNodes: dataNodeNames,
     source,
     goesBack: served && (source === undefined || !facts.canBump),
-    losses: wanted.flatMap((node) =>
+    losses: desired.flatMap((node) =>
       node.kind === 'linked' && node.revision !== undefined && node.data !== former.clusterId
         ? [
             `${node.name} is at revision ${node.revision} of the restored cluster: data written since the restore will be moved aside`,
           ]
         : [],
     ),
-    steps: source === undefined ? stepsBack(names, bearing, facts) : stepsAnew(names, source, facts),
+    steps:
+      source === undefined
+        ? stepsFromQuarantine(names, dataNodeNames, facts)
+        : stepsFromSnapshot(names, source, facts),
   };
 }
 
 /** Whether clients might have used the restored cluster, which they can do once every node has the restored data. */
-function hasServed(wanted: readonly UndoNode[], { unfinished, former }: UndoFacts): boolean {
+function hasServed(desired: readonly RestoreUndoNode[], { unfinished, former }: RestoreUndoFacts): boolean {
   return (
     !unfinished ||
-    wanted.every((node) => node.kind === 'linked' && node.data !== null && node.data !== former.clusterId)
+    desired.every((node) => node.kind === 'linked' && node.data !== null && node.data !== former.clusterId)
   );
 }
 
@@ -170,17 +173,21 @@ function hasServed(wanted: readonly UndoNode[], { unfinished, former }: UndoFact
  * Returns the node with the most up-to-date raft log. Returns undefined if fewer than a majority of the logs are
  * readable, because even the newest readable log could then be missing acknowledged writes.
  */
-function furthest(dataNodes: readonly UndoNode[], needed: number): string | undefined {
+function furthest(dataNodes: readonly RestoreUndoNode[], needed: number): string | undefined {
   const logs = dataNodes.flatMap((node) =>
     node.kind === 'linked' && !node.repairing && node.log !== undefined
       ? [{ name: node.name, log: node.log }]
       : [],
   );
   if (logs.length < needed) return undefined;
-  return logs.reduce((a, b) => (comparePositions(b.log, a.log) > 0 ? b : a)).name;
+  return logs.reduce((a, b) => (compareRaftPositions(b.log, a.log) > 0 ? b : a)).name;
 }
 
-function stepsAnew(names: readonly string[], source: string, { canBump }: UndoFacts): string[] {
+function stepsFromSnapshot(
+  names: readonly string[],
+  source: string,
+  { canBump }: RestoreUndoFacts,
+): string[] {
   return [
     `take a snapshot of the data that ${source} had before the restore, and test it on ${names.join(', ')}`,
     `pause every agent; stop etcd on ${names.join(', ')} and move the restored data aside`,
@@ -189,22 +196,22 @@ function stepsAnew(names: readonly string[], source: string, { canBump }: UndoFa
   ];
 }
 
-function stepsBack(
+function stepsFromQuarantine(
   names: readonly string[],
-  bearing: readonly string[],
-  { unfinished, switchesTo }: UndoFacts,
+  dataNodeNames: readonly string[],
+  { unfinished, switchesTo }: RestoreUndoFacts,
 ): string[] {
   return [
     `pause every agent, suspending automatic starts and repairs on ${names.join(', ')}`,
     unfinished
-      ? `stop etcd and move aside any data from the unfinished restore; put the previous data back on ${bearing.join(', ')}`
-      : `stop etcd and move the restored data aside; put the previous data back on ${bearing.join(', ')}`,
+      ? `stop etcd and move aside any data from the unfinished restore; put the previous data back on ${dataNodeNames.join(', ')}`
+      : `stop etcd and move the restored data aside; put the previous data back on ${dataNodeNames.join(', ')}`,
     ...(switchesTo === undefined ? [] : [`switch back to etcd ${switchesTo}`]),
-    `start etcd on ${bearing.join(', ')} and test a write through each member`,
-    ...(names.length === bearing.length
+    `start etcd on ${dataNodeNames.join(', ')} and test a write through each member`,
+    ...(names.length === dataNodeNames.length
       ? []
       : [
-          `${names.filter((name) => !bearing.includes(name)).join(', ')} will rejoin automatically (no previous data to put back)`,
+          `${names.filter((name) => !dataNodeNames.includes(name)).join(', ')} will rejoin automatically (no previous data to put back)`,
         ]),
   ];
 }

@@ -3,7 +3,7 @@ import { coordinator } from '../../../../base/advice/coordinator.js';
 import { Failure } from '../../../../base/failure.js';
 
 /** The choices that a restore stores in its audit record. Earlier releases stored only `alias`. */
-export interface StartedWith {
+export interface OriginalRestoreOptions {
   /** The argument as typed, if it is `latest`, `s3:latest` or `--until`. */
   readonly alias?: string | undefined;
   /** `alias` with an absolute time, as suggested commands repeat it. */
@@ -13,7 +13,11 @@ export interface StartedWith {
 }
 
 /** An operator who interrupts `--exact` after reading its warning must not get it by repeating the command without it. */
-export function requireSameExact(started: StartedWith, exact: boolean, canUndo: boolean): void {
+export function requireSameExactFlag(
+  started: OriginalRestoreOptions,
+  exact: boolean,
+  canUndo: boolean,
+): void {
   if ((started.exact ?? exact) === exact) return;
   throw new Failure({
     exit: 'refused',
@@ -25,6 +29,6 @@ export function requireSameExact(started: StartedWith, exact: boolean, canUndo: 
   });
 }
 
-export function isSamePoint(started: StartedWith, alias: string): boolean {
+export function isSameRecoveryPoint(started: OriginalRestoreOptions, alias: string): boolean {
   return alias === started.alias || alias === started.pinnedAlias;
 }

@@ -6,20 +6,20 @@
 import { bumpRevisionMax } from '@etcd-agent/protocol';
 
 /** The revisions before and after a restore's revision bump. */
-interface Raise {
+interface RevisionBump {
   readonly from: string;
   readonly to: string;
 }
 
 /** The revision history of a restored cluster. Revisions are decimal strings. */
-export interface Revisions {
+export interface RevisionHistory {
   /** The highest revision that any member has ever reached, across all restores. */
   readonly highest: string;
   /**
    * The most recent revision bumps, oldest first. Used to exclude bumps when counting the changes made since a snapshot
    * was taken.
    */
-  readonly raises: readonly Raise[];
+  readonly raises: readonly RevisionBump[];
   /** Whether the last restore reused revision numbers that clients had already seen. */
   readonly repeated?: boolean;
   /**
@@ -33,32 +33,33 @@ export interface Revisions {
  * The default amount that a restore adds to the revision, as recommended by the etcd docs. The margin also covers any
  * writes that arrive before the members are stopped.
  */
-const raiseBy = 1_000_000_000n;
-const raisesMax = 50;
+const bumpSize = 1_000_000_000n;
+const bumpsMax = 50;
 
 /**
- * Combines the recorded revision history with the members' current revisions (`seen`). If no history was recorded,
- * assumes that each earlier restore applied the default bump. `formerClusters` is the number of earlier restores.
+ * Combines the recorded revision history with the members' current revisions (`observed`). If no history was recorded,
+ * assumes that each earlier restore applied the default bump. `previousClusters` is the number of earlier restores.
  */
-export function revisionsNow(
-  seen: readonly string[],
-  remembered: Revisions | undefined,
-  formerClusters: number,
-): Revisions {
+export function currentRevisionHistory(
+  observed: readonly string[],
+  remembered: RevisionHistory | undefined,
+  previousClusters: number,
+): RevisionHistory {
   let highest = BigInt(remembered?.highest ?? '0');
   // Include the revision at which the cluster started after the last restore. Clients have seen that revision, even if
   // no member is available to report it.
-  const began = remembered?.raises.slice(-1).map(({ to }) => to) ?? [];
-  for (const revision of [...seen, ...began].map(BigInt)) if (revision > highest) highest = revision;
+  const startRevisions = remembered?.raises.slice(-1).map(({ to }) => to) ?? [];
+  for (const revision of [...observed, ...startRevisions].map(BigInt))
+    if (revision > highest) highest = revision;
   if (remembered !== undefined) return { highest: String(highest), raises: remembered.raises };
-  const raised = raiseBy * BigInt(formerClusters);
-  return { highest: String(highest + raised), raises: [], unnoted: formerClusters > 0 };
+  const raised = bumpSize * BigInt(previousClusters);
+  return { highest: String(highest + raised), raises: [], unnoted: previousClusters > 0 };
 }
 
 /** Returns the bump to add to `revision` so that no client sees the same revision twice. */
 export function requiredRevisionBump(highest: string, revision: string): number {
   const gap = BigInt(highest) - BigInt(revision);
-  const raise = (gap > 0n ? gap : 0n) + raiseBy;
+  const raise = (gap > 0n ? gap : 0n) + bumpSize;
   return Number(raise > BigInt(bumpRevisionMax) ? BigInt(bumpRevisionMax) : raise);
 }
 
@@ -66,36 +67,44 @@ export function requiredRevisionBump(highest: string, revision: string): number 
  * Counts the changes between the snapshot's revision (`file`) and the current revision (`now`), excluding revision
  * bumps from restores.
  */
-export function changesSince(now: string, file: string, { raises, unnoted }: Revisions): bigint {
-  const wanted = BigInt(file);
+export function countChangesSinceSnapshot(
+  now: string,
+  file: string,
+  { raises, unnoted }: RevisionHistory,
+): bigint {
+  const snapshotRevision = BigInt(file);
   let at = BigInt(now);
-  if (unnoted === true) return at > wanted ? (at - wanted) % raiseBy : 0n;
+  if (unnoted === true) return at > snapshotRevision ? (at - snapshotRevision) % bumpSize : 0n;
   let changes = 0n;
   for (const { from, to } of [...raises].reverse()) {
-    if (wanted >= BigInt(to) || at < BigInt(to)) continue;
+    if (snapshotRevision >= BigInt(to) || at < BigInt(to)) continue;
     changes += at - BigInt(to);
     at = BigInt(from);
   }
-  return changes + (at > wanted ? at - wanted : 0n);
+  return changes + (at > snapshotRevision ? at - snapshotRevision : 0n);
 }
 
 /**
  * Returns the revision history to record after a restore. `from` is the snapshot's revision, and `bump` is the amount
  * added to it.
  */
-export function revisionsAfter({ highest, raises }: Revisions, from: string, bump: number): Revisions {
-  const began = BigInt(from) + BigInt(bump);
-  const repeated = began <= BigInt(highest);
+export function revisionHistoryAfterRestore(
+  { highest, raises }: RevisionHistory,
+  from: string,
+  bump: number,
+): RevisionHistory {
+  const startRevisions = BigInt(from) + BigInt(bump);
+  const repeated = startRevisions <= BigInt(highest);
   // If the restore reuses revision numbers, discard the revision bumps recorded after the snapshot was taken, because
   // they no longer apply.
   const known = repeated ? raises.filter(({ to }) => BigInt(to) <= BigInt(from)) : raises;
-  const next = bump === 0 ? known : [...known, { from, to: String(began) }];
-  return { highest, raises: next.slice(-raisesMax), repeated };
+  const next = bump === 0 ? known : [...known, { from, to: String(startRevisions) }];
+  return { highest, raises: next.slice(-bumpsMax), repeated };
 }
 
 /** The clients that must be stopped before a restore moves the etcd revision backward. */
-export const watchingClients =
+export const watchingClientsText =
   'Kubernetes API servers, Patroni, and any other clients that watch or cache keys';
 
 /** Warning shown before the confirmation prompt if the revision will move backward. */
-export const stopWatchersFirst = `The revision will move backward. First stop ${watchingClients}.\n`;
+export const stopWatchersWarning = `The revision will move backward. First stop ${watchingClientsText}.\n`;

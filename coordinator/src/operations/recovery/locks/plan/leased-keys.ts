@@ -1,10 +1,10 @@
 /** Compares leased keys before and after a restore. Applications use them as locks, and a restore revives their leases. */
-import { keyText, kubernetes, ownKeyPrefix } from '@etcd-agent/etcd';
+import { agentKeyPrefix, formatKey, kubernetes } from '@etcd-agent/etcd';
 
 /** Maps keys, as latin1 strings, to digests of their values. Values are never shown, because they may be secret. */
-export type Digests = ReadonlyMap<string, string>;
+export type ValueDigests = ReadonlyMap<string, string>;
 
-export type LeasedKeys =
+export type LeasedKeyComparison =
   | {
       readonly kind: 'compared';
       readonly changed: readonly string[];
@@ -15,7 +15,7 @@ export type LeasedKeys =
   | { readonly kind: 'unknown'; readonly reason: string; readonly keys: readonly string[] };
 
 /** Both maps must cover every key that has a lease on either side. */
-export function compareLeasedKeys(current: Digests, restored: Digests): LeasedKeys {
+export function compareLeasedKeys(current: ValueDigests, restored: ValueDigests): LeasedKeyComparison {
   const differing = [...restored.keys()].filter((key) => current.get(key) !== restored.get(key));
   return {
     kind: 'compared',
@@ -25,15 +25,15 @@ export function compareLeasedKeys(current: Digests, restored: Digests): LeasedKe
   };
 }
 
-export function uncomparedKeys(reason: string, known: Digests): LeasedKeys {
+export function unknownLeasedKeyComparison(reason: string, known: ValueDigests): LeasedKeyComparison {
   return { kind: 'unknown', reason, keys: printable([...known.keys()]) };
 }
 
 /** Kubernetes events have leases only to expire, and would bury every lock. Our own locks are not reported. */
-export function canBeLock(key: string): boolean {
-  return !key.startsWith(ownKeyPrefix) && !kubernetes.isEvent(key);
+export function canBeLockKey(key: string): boolean {
+  return !key.startsWith(agentKeyPrefix) && !kubernetes.isEventKey(key);
 }
 
 function printable(keys: string[]): string[] {
-  return keys.sort().map((key) => keyText(Buffer.from(key, 'latin1')));
+  return keys.sort().map((key) => formatKey(Buffer.from(key, 'latin1')));
 }

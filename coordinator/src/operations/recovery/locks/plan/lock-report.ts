@@ -1,10 +1,10 @@
 /** Describes the effect of a restore on locks, for its plan and its result. */
-import { type Note, nextStep } from '../../../../base/advice/next-step.js';
-import type { LeasedKeys } from './leased-keys.js';
-import { type PatroniCluster, patronictl } from './patroni.js';
+import { nextStep, type OutputNote } from '../../../../base/advice/next-step.js';
+import type { LeasedKeyComparison } from './leased-keys.js';
+import { type PatroniCluster, patronictlCommand } from './patroni.js';
 
 export interface LockReport {
-  readonly leasedKeys: LeasedKeys;
+  readonly leasedKeys: LeasedKeyComparison;
   readonly patroni: readonly PatroniCluster[];
 }
 
@@ -15,24 +15,24 @@ export const noLockChanges: LockReport = {
 
 const shownKeysMax = 10;
 
-export function lockLines({ leasedKeys, patroni }: LockReport): string[] {
+export function formatLockReport({ leasedKeys, patroni }: LockReport): string[] {
   return [...leasedKeyLines(leasedKeys), ...patroni.flatMap(patroniLines)];
 }
 
-export function pausedPrefixes({ patroni }: LockReport): string[] {
+export function pausedPatroniPrefixes({ patroni }: LockReport): string[] {
   return patroni.filter(({ mode }) => mode === 'pause').map(({ prefix }) => prefix);
 }
 
-export function resumeNotes(prefixes: readonly string[]): Note[] {
+export function patroniResumeNotes(prefixes: readonly string[]): OutputNote[] {
   return prefixes.flatMap((prefix) => [
     `Patroni cluster ${prefix} is paused: it neither fails over nor elects a primary until you resume it`,
     nextStep(
-      `${patronictl('list', prefix)}   # on a database host; wait until the last primary is listed as running\n${patronictl('resume', prefix)}`,
+      `${patronictlCommand('list', prefix)}   # on a database host; wait until the last primary is listed as running\n${patronictlCommand('resume', prefix)}`,
     ),
   ]);
 }
 
-function leasedKeyLines(keys: LeasedKeys): string[] {
+function leasedKeyLines(keys: LeasedKeyComparison): string[] {
   if (keys.kind === 'unknown')
     return [
       `warning: cannot compare the leased keys, so a lock may change its holder: ${keys.reason}`,
@@ -61,7 +61,7 @@ function patroniLines(cluster: PatroniCluster): string[] {
   const { prefix, currentLeader, restoredLeader, mode, deletedKeys } = cluster;
   const title = `Patroni cluster ${prefix} (leader now: ${currentLeader ?? 'unknown'}; in the restored data: ${restoredLeader ?? 'none'})`;
   const without = deletedKeys.length === 0 ? '' : `, without these keys: ${deletedKeys.join(', ')}`;
-  const pause = patronictl('pause --wait', prefix);
+  const pause = patronictlCommand('pause --wait', prefix);
   switch (mode) {
     case 'pause':
       return [

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { patronictl, patroniPrefix, planPatroni } from './patroni.js';
+import { patronictlCommand, patroniPrefix, planPatroniRestore } from './patroni.js';
 
 const prefix = '/service/db/';
 const keys = (values: Record<string, string>) =>
@@ -7,7 +7,7 @@ const keys = (values: Record<string, string>) =>
 
 function plan(restored: Record<string, string>, current = {}, exact = false) {
   const facts = { prefixes: [prefix], restored: keys(restored), current: keys(current), exact };
-  const { clusters, edits } = planPatroni(facts);
+  const { clusters, edits } = planPatroniRestore(facts);
   const text = edits.map((edit) =>
     `${edit.key}=${edit.kind === 'put' ? edit.value : ''}`.slice(prefix.length),
   );
@@ -60,5 +60,5 @@ it.each([
   ['/service/citus/2/', 'patronictl resume --group 2 citus'],
   ['/service/a;b/', "patronictl resume 'a;b'"],
 ])('the cluster at %s is resumed with %s', (at, command) => {
-  expect(patronictl('resume', at)).toBe(command);
+  expect(patronictlCommand('resume', at)).toBe(command);
 });

@@ -3,8 +3,8 @@
  * current one is rewound, which loses committed rows. In a paused Patroni cluster without a leader key, no server changes
  * its role, and only a running primary takes the key. Keys and values are latin1 strings here.
  */
-import { type KeyEdit, keyText } from '@etcd-agent/etcd';
-import { shellWord } from '../../../../base/advice/shell-word.js';
+import { formatKey, type KeyEdit } from '@etcd-agent/etcd';
+import { shellQuote } from '../../../../base/advice/shell-word.js';
 
 /** Each of these names servers that may become the primary. The leader recreates the ones that it needs. */
 const electionKeys = ['leader', 'sync', 'failover', 'failsafe'];
@@ -29,13 +29,13 @@ export interface PatroniFacts {
 }
 
 /** Whether {@link patroniPrefix} can recognize this key even though it has no lease. */
-export function isInitializeKey(key: string): boolean {
+export function isPatroniInitializeKey(key: string): boolean {
   return key.endsWith('/initialize');
 }
 
 /** Recognizes a Patroni cluster in any namespace by PostgreSQL's system identifier, or by a member's registration. */
 export function patroniPrefix(key: string, value: string): string | undefined {
-  if (isInitializeKey(key) && /^\d{18,20}$/.test(value)) return key.slice(0, -'initialize'.length);
+  if (isPatroniInitializeKey(key) && /^\d{18,20}$/.test(value)) return key.slice(0, -'initialize'.length);
   const prefix = /^(.*\/)members\/[^/]+$/s.exec(key)?.[1];
   if (prefix === undefined) return undefined;
   const member = parseObject(value);
@@ -46,7 +46,7 @@ export function patroniKeys(prefix: string): string[] {
   return ['config', ...electionKeys].map((name) => prefix + name);
 }
 
-export function planPatroni({ prefixes, current, restored, exact }: PatroniFacts): {
+export function planPatroniRestore({ prefixes, current, restored, exact }: PatroniFacts): {
   readonly clusters: PatroniCluster[];
   readonly edits: KeyEdit[];
 } {
@@ -62,7 +62,7 @@ export function planPatroni({ prefixes, current, restored, exact }: PatroniFacts
     if (!exact && config !== undefined)
       edits.push({ kind: 'put', key: bytesOf(configKey), value: bytesOf(config) });
     clusters.push({
-      prefix: keyText(bytesOf(prefix)),
+      prefix: formatKey(bytesOf(prefix)),
       currentLeader: leaderIn(current, prefix),
       restoredLeader: leaderIn(restored, prefix),
       mode,
@@ -73,10 +73,10 @@ export function planPatroni({ prefixes, current, restored, exact }: PatroniFacts
 }
 
 /** Returns a patronictl command for the cluster at `prefix`. With Citus, the prefix ends with a group number. */
-export function patronictl(command: string, prefix: string): string {
+export function patronictlCommand(command: string, prefix: string): string {
   const parts = prefix.split('/').filter((part) => part !== '');
   const group = parts.length > 2 && /^\d+$/.test(parts.at(-1)!) ? ['--group', parts.pop()!] : [];
-  return ['patronictl', command, ...group, ...parts.slice(-1).map(shellWord)].join(' ');
+  return ['patronictl', command, ...group, ...parts.slice(-1).map(shellQuote)].join(' ');
 }
 
 /** Appends the setting, because serializing the object again would round large numbers. The last duplicate wins. */
@@ -88,7 +88,7 @@ function pausedConfig(config: string | undefined): string | undefined {
 
 function leaderIn(values: ReadonlyMap<string, string>, prefix: string): string | null {
   const leader = values.get(`${prefix}leader`);
-  return leader === undefined ? null : keyText(bytesOf(leader));
+  return leader === undefined ? null : formatKey(bytesOf(leader));
 }
 
 function parseObject(text: string): Record<string, unknown> | undefined {

@@ -1,6 +1,6 @@
 /** Input types for recovery planning: each node's disk report, or the reason it is unavailable. */
 import type { DiskReport } from '@etcd-agent/protocol';
-import type { Contact } from '../../../../cluster/members/plan/tls-failure.js';
+import type { MemberConnectivity } from '../../../../cluster/members/plan/tls-failure.js';
 
 export type ObservedNode = { readonly name: string } & (
   | { readonly kind: 'reported'; readonly report: DiskReport; readonly agentLevel: number }
@@ -20,7 +20,7 @@ export interface RecoveryInputs {
   /** Nodes that served a linearizable read to this coordinator. */
   readonly reads: readonly string[];
   /** The result of connecting to each member. */
-  readonly contacts?: readonly Contact[];
+  readonly contacts?: readonly MemberConnectivity[];
   /** Unreachable nodes that the operator passed to `--without`. Their data is ignored. */
   readonly givenUp: readonly string[];
   /** The surviving member to recover from, if the operator overrode the recommendation with `--from`. */

@@ -8,9 +8,9 @@
  * - A survivor is missing at least the entries between its last kept index and the highest index seen on any member.
  */
 import type { ObservedNode } from './inputs.js';
-import { compareNumbers, type Survivor } from './survivors.js';
+import { compareDecimalStrings, type SurvivingMember } from './survivors.js';
 
-export interface Losses {
+export interface DataLossEstimate {
   /**
    * The recovery point, according to the surviving member's clock. All writes acknowledged before that time are
    * preserved. If the recovery point is unknown, `notKnown` gives the reason.
@@ -27,7 +27,10 @@ export interface Losses {
   readonly unconfirmed: string;
 }
 
-export function lossesOf(survivor: Survivor, nodes: readonly ObservedNode[]): Losses {
+export function estimateDataLoss(
+  survivor: SurvivingMember,
+  nodes: readonly ObservedNode[],
+): DataLossEstimate {
   return {
     kept: keptOf(survivor),
     missing: missingFrom(survivor, nodes),
@@ -35,7 +38,12 @@ export function lossesOf(survivor: Survivor, nodes: readonly ObservedNode[]): Lo
   };
 }
 
-function keptOf({ node, memberId, keptIndex, report: { served } }: Survivor): Losses['kept'] {
+function keptOf({
+  node,
+  memberId,
+  keptIndex,
+  report: { served },
+}: SurvivingMember): DataLossEstimate['kept'] {
   if (served === null)
     return {
       notKnown: `the agent on ${node} has never recorded a successful read from the local etcd member`,
@@ -46,23 +54,26 @@ function keptOf({ node, memberId, keptIndex, report: { served } }: Survivor): Lo
     };
   // The last kept index is lower than the raft index that the member had reached when it last served a read.
   // Either the disk was rolled back, or etcd stopped before persisting its commit index.
-  if (compareNumbers(keptIndex, served.index) < 0)
+  if (compareDecimalStrings(keptIndex, served.index) < 0)
     return {
       notKnown: `the member had reached raft index ${served.index} at ${served.at}, but can be recovered only up to ${keptIndex}`,
     };
   return { before: served.at };
 }
 
-function missingFrom({ keptIndex, members }: Survivor, nodes: readonly ObservedNode[]): Losses['missing'] {
-  let most: Losses['missing'];
-  for (const seen of nodes) {
-    if (seen.kind !== 'reported') continue;
-    for (const { memberId, index } of seen.report.remembered) {
+function missingFrom(
+  { keptIndex, members }: SurvivingMember,
+  nodes: readonly ObservedNode[],
+): DataLossEstimate['missing'] {
+  let most: DataLossEstimate['missing'];
+  for (const observed of nodes) {
+    if (observed.kind !== 'reported') continue;
+    for (const { memberId, index } of observed.report.remembered) {
       // Skip members that belong to another cluster or have been removed.
       if (!members.some(({ id }) => id === memberId)) continue;
       const entries = BigInt(index) - BigInt(keptIndex);
       if (entries <= 0n || (most !== undefined && BigInt(most.entries) >= entries)) continue;
-      most = { entries: String(entries), memberId, index, by: seen.name };
+      most = { entries: String(entries), memberId, index, by: observed.name };
     }
   }
   return most;
@@ -73,25 +84,25 @@ function positive(value: bigint): bigint {
 }
 
 /** Describes the data that may be lost if the cluster is recovered from this surviving member. */
-export function lossSentences({
+export function describeDataLoss({
   survivor,
   losses,
 }: {
-  readonly survivor: Survivor;
-  readonly losses: Losses;
+  readonly survivor: SurvivingMember;
+  readonly losses: DataLossEstimate;
 }): string[] {
   return [keptSentence(survivor.node, losses), ...furtherSentences(survivor, losses)];
 }
 
-function keptSentence(node: string, { kept }: Losses): string {
+function keptSentence(node: string, { kept }: DataLossEstimate): string {
   return 'before' in kept
     ? `All writes acknowledged before ${kept.before} (${node}'s clock) are kept. An unknown number of later writes may be lost.`
     : `The recovery point is unknown: ${kept.notKnown}. Any acknowledged write may be lost.`;
 }
 
 function furtherSentences(
-  { node, committed, keptIndex, replayBlocker }: Survivor,
-  { missing, unconfirmed }: Losses,
+  { node, committed, keptIndex, replayBlocker }: SurvivingMember,
+  { missing, unconfirmed }: DataLossEstimate,
 ): string[] {
   const sentences: string[] = [];
   if (missing !== undefined)

@@ -1,37 +1,46 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { recoveryScreen } from '../../../../cli/commands/recovery/recover-view.js';
-import { type Disk, instant, memberIdOf, node, silentNode, situation } from '../testing/reports.js';
+import { recoveryPlanText } from '../../../../cli/commands/recovery/recover-view.js';
+import {
+  type FakeDisk,
+  fixedTimestamp,
+  memberIdOf,
+  reachableNode,
+  recoveryInputs,
+  unreachableNode,
+} from '../testing/reports.js';
 import type { RecoveryInputs } from './inputs.js';
-import { lossSentences } from './losses.js';
-import { isStillValid, planRecover, type RecoverPlan } from './plan-recover.js';
+import { describeDataLoss } from './losses.js';
+import { isRecoveryPlanStillValid, planQuorumRecovery, type QuorumRecoveryDecision } from './plan-recover.js';
 
-function recovery(seen: RecoveryInputs): Extract<RecoverPlan, { kind: 'recover' }> {
-  const plan = planRecover(seen);
+function recovery(inputs: RecoveryInputs): Extract<QuorumRecoveryDecision, { kind: 'recover' }> {
+  const plan = planQuorumRecovery(inputs);
   if (plan.kind !== 'recover') expect.unreachable(plan.kind);
   return plan;
 }
 
 describe('a recovery is refused', () => {
   it('if a linearizable read succeeds on any node, for its agent or for the coordinator', () => {
-    const lost = [node(0, 3, {}), node(1, 3, 'wiped'), node(2, 3, 'wiped')];
-    expect(planRecover(situation(lost)).kind).toBe('recover');
-    expect(planRecover(situation([node(0, 3, { healthy: true }), ...lost.slice(1)]))).toEqual({
+    const lost = [reachableNode(0, 3, {}), reachableNode(1, 3, 'wiped'), reachableNode(2, 3, 'wiped')];
+    expect(planQuorumRecovery(recoveryInputs(lost)).kind).toBe('recover');
+    expect(
+      planQuorumRecovery(recoveryInputs([reachableNode(0, 3, { healthy: true }), ...lost.slice(1)])),
+    ).toEqual({
       kind: 'quorum',
       through: ['etcd0'],
     });
-    expect(planRecover(situation(lost, { reads: ['etcd2'] }))).toEqual({
+    expect(planQuorumRecovery(recoveryInputs(lost, { reads: ['etcd2'] }))).toEqual({
       kind: 'quorum',
       through: ['etcd2'],
     });
   });
 
   it('if a majority has its data, and the plan lists the commands that start those members', () => {
-    const plan = planRecover(
-      situation([
-        node(0, 3, 'wiped'),
-        node(1, 3, { etcd: 'stopped', paused: true }),
-        node(2, 3, { etcd: 'stopped', service: 'masked' }),
+    const plan = planQuorumRecovery(
+      recoveryInputs([
+        reachableNode(0, 3, 'wiped'),
+        reachableNode(1, 3, { etcd: 'stopped', paused: true }),
+        reachableNode(2, 3, { etcd: 'stopped', service: 'masked' }),
       ]),
     );
     expect(plan).toMatchObject({
@@ -48,28 +57,40 @@ describe('a recovery is refused', () => {
   });
 
   it('if a majority has its data, even if an older agent misreports the voters as learners', () => {
-    const stopped = [1, 2].map((at) => asLearners(node(at, 3, { etcd: 'stopped' })));
-    expect(planRecover(situation([node(0, 3, 'wiped'), ...stopped]))).toMatchObject({
+    const stopped = [1, 2].map((at) => asLearners(reachableNode(at, 3, { etcd: 'stopped' })));
+    expect(planQuorumRecovery(recoveryInputs([reachableNode(0, 3, 'wiped'), ...stopped]))).toMatchObject({
       kind: 'start',
       intact: [{ node: 'etcd1' }, { node: 'etcd2' }],
     });
   });
 
   it('if a majority is running without a leader', () => {
-    expect(planRecover(situation([node(0, 3, {}), node(1, 3, {}), silentNode(2)]))).toMatchObject({
+    expect(
+      planQuorumRecovery(
+        recoveryInputs([reachableNode(0, 3, {}), reachableNode(1, 3, {}), unreachableNode(2)]),
+      ),
+    ).toMatchObject({
       kind: 'start',
       intact: [{ runs: true }, { runs: true }],
     });
   });
 
   it('if an unreachable node is not named in --without', () => {
-    const seen = [node(0, 5, {}), node(1, 5, 'wiped'), silentNode(2), silentNode(3), silentNode(4)];
-    expect(planRecover(situation(seen, { givenUp: ['etcd3'] }))).toMatchObject({
+    const inputs = [
+      reachableNode(0, 5, {}),
+      reachableNode(1, 5, 'wiped'),
+      unreachableNode(2),
+      unreachableNode(3),
+      unreachableNode(4),
+    ];
+    expect(planQuorumRecovery(recoveryInputs(inputs, { givenUp: ['etcd3'] }))).toMatchObject({
       kind: 'silent',
       missing: ['etcd2', 'etcd4'],
       enough: true,
     });
-    expect(planRecover(situation(seen, { givenUp: ['etcd2', 'etcd3', 'etcd4'] }))).toMatchObject({
+    expect(
+      planQuorumRecovery(recoveryInputs(inputs, { givenUp: ['etcd2', 'etcd3', 'etcd4'] })),
+    ).toMatchObject({
       kind: 'recover',
       takePart: ['etcd0', 'etcd1'],
       mayGoOn: true,
@@ -78,28 +99,34 @@ describe('a recovery is refused', () => {
 
   it('if no node has data, and the plan lists the newest quarantined copies', () => {
     const of = (at: number, ...quarantines: readonly [string, string][]) => {
-      const seen = node(at, 3, 'wiped');
-      if (seen.kind !== 'reported') expect.unreachable();
+      const inputs = reachableNode(at, 3, 'wiped');
+      if (inputs.kind !== 'reported') expect.unreachable();
       const kept = quarantines.map(([path, clusterId], day) => {
         return { path, clusterId, at: `2026-01-0${day + at + 1}T00:00:00.000Z`, bytes: 1, memberId: null };
       });
-      return { ...seen, report: { ...seen.report, quarantines: kept } };
+      return { ...inputs, report: { ...inputs.report, quarantines: kept } };
     };
-    const ours = situation([]).cluster.clusterId;
-    const plan = planRecover(
-      situation([of(0, ['/a', ours], ['/b', ours]), of(1, ['/c', 'ffffffffffffffff']), of(2, ['/d', ours])]),
+    const ownClusterId = recoveryInputs([]).cluster.clusterId;
+    const plan = planQuorumRecovery(
+      recoveryInputs([
+        of(0, ['/a', ownClusterId], ['/b', ownClusterId]),
+        of(1, ['/c', 'ffffffffffffffff']),
+        of(2, ['/d', ownClusterId]),
+      ]),
     );
     expect(plan).toMatchObject({ kind: 'noData', aside: [{ path: '/d' }, { path: '/b' }] });
   });
 
   it('if --without names a reachable node, no node has data, or --from names a node without data', () => {
-    const lost = [node(0, 3, {}), node(1, 3, 'wiped'), node(2, 3, 'wiped')];
-    expect(planRecover(situation(lost, { givenUp: ['etcd1'] }))).toEqual({
+    const lost = [reachableNode(0, 3, {}), reachableNode(1, 3, 'wiped'), reachableNode(2, 3, 'wiped')];
+    expect(planQuorumRecovery(recoveryInputs(lost, { givenUp: ['etcd1'] }))).toEqual({
       kind: 'notSilent',
       nodes: ['etcd1'],
     });
-    expect(planRecover(situation([1, 2, 3].map((at) => node(at, 3, 'wiped')))).kind).toBe('noData');
-    expect(planRecover(situation(lost, { from: 'etcd2' }))).toMatchObject({
+    expect(
+      planQuorumRecovery(recoveryInputs([1, 2, 3].map((at) => reachableNode(at, 3, 'wiped')))).kind,
+    ).toBe('noData');
+    expect(planQuorumRecovery(recoveryInputs(lost, { from: 'etcd2' }))).toMatchObject({
       kind: 'noSuchSurvivor',
       survivors: ['etcd0'],
     });
@@ -107,24 +134,26 @@ describe('a recovery is refused', () => {
 });
 
 it('a re-enrolled host that has no member configuration yet can be excluded from a recovery with --without', () => {
-  const fresh = node(1, 3, 'wiped');
+  const fresh = reachableNode(1, 3, 'wiped');
   if (fresh.kind !== 'reported') expect.unreachable();
   const enrolled = { ...fresh, report: { ...fresh.report, spec: { kind: 'none' as const } } };
-  const lost = [node(0, 3, {}), enrolled, node(2, 3, 'wiped')];
-  expect(recovery(situation(lost)).takePart, 'the restore rejects it later').toContain('etcd1');
-  expect(recovery(situation(lost, { givenUp: ['etcd1'] })).takePart).toEqual(['etcd0', 'etcd2']);
+  const lost = [reachableNode(0, 3, {}), enrolled, reachableNode(2, 3, 'wiped')];
+  expect(recovery(recoveryInputs(lost)).takePart, 'the restore rejects it later').toContain('etcd1');
+  expect(recovery(recoveryInputs(lost, { givenUp: ['etcd1'] })).takePart).toEqual(['etcd0', 'etcd2']);
 });
 
 describe('a disk that was rolled back', () => {
   it('does not count toward a majority, because it may lack acknowledged writes', () => {
     const plan = recovery(
-      situation(
+      recoveryInputs(
         [
-          node(0, 3, { committed: 100 }),
-          node(1, 3, { committed: 40, etcd: 'stopped' }),
-          node(2, 3, 'wiped'),
+          reachableNode(0, 3, { committed: 100 }),
+          reachableNode(1, 3, { committed: 40, etcd: 'stopped' }),
+          reachableNode(2, 3, 'wiped'),
           // The agent on etcd0 has seen member 1 at a much higher index than that member has now.
-        ].map((each, at) => (at === 0 ? node(0, 3, { committed: 100, remembers: { 1: 90 } }) : each)),
+        ].map((each, at) =>
+          at === 0 ? reachableNode(0, 3, { committed: 100, remembers: { 1: 90 } }) : each,
+        ),
       ),
     );
     expect(plan.recommended.survivor.node).toBe('etcd0');
@@ -133,7 +162,7 @@ describe('a disk that was rolled back', () => {
 });
 
 describe('the surviving member that is recommended as the recovery source', () => {
-  it.each<[string, Disk, Disk, string]>([
+  it.each<[string, FakeDisk, FakeDisk, string]>([
     ['the longest log', { committed: 95 }, { committed: 90, more: 20 }, 'index 110 in term 2'],
     [
       "a later term than a deposed leader's longer log",
@@ -144,20 +173,22 @@ describe('the surviving member that is recommended as the recovery source', () =
     ['every committed entry', { committed: 90, more: 1, term: 3 }, {}, 'highest commit index'],
     ['an agent that can replay its log', { more: 5, hasOlderAgent: true }, { more: 4 }, 'up to index 104'],
   ])('has %s', (_title, worse, better, reason) => {
-    const wiped = [2, 3, 4].map((at) => node(at, 5, 'wiped'));
-    const plan = recovery(situation([node(0, 5, worse), node(1, 5, better), ...wiped]));
+    const wiped = [2, 3, 4].map((at) => reachableNode(at, 5, 'wiped'));
+    const plan = recovery(
+      recoveryInputs([reachableNode(0, 5, worse), reachableNode(1, 5, better), ...wiped]),
+    );
     expect(plan.recommended.survivor.node).toBe('etcd1');
     expect(plan.reason).toContain(reason);
   });
 
   it('has the highest commit index if a longer log cannot be replayed', () => {
     const plan = recovery(
-      situation([
-        node(0, 5, { committed: 90, more: 20, hasOlderAgent: true }),
-        node(1, 5, { committed: 95 }),
-        node(2, 5, 'wiped'),
-        node(3, 5, 'wiped'),
-        node(4, 5, 'wiped'),
+      recoveryInputs([
+        reachableNode(0, 5, { committed: 90, more: 20, hasOlderAgent: true }),
+        reachableNode(1, 5, { committed: 95 }),
+        reachableNode(2, 5, 'wiped'),
+        reachableNode(3, 5, 'wiped'),
+        reachableNode(4, 5, 'wiped'),
       ]),
     );
     expect(plan.recommended.survivor.node).toBe('etcd1');
@@ -165,9 +196,10 @@ describe('the surviving member that is recommended as the recovery source', () =
   });
 
   it('is chosen by last term, then last index, then a running etcd, if commit indexes are equal', () => {
-    const wiped = [2, 3, 4].map((at) => node(at, 5, 'wiped'));
-    const of = (first: Disk, second: Disk) =>
-      recovery(situation([node(0, 5, first), node(1, 5, second), ...wiped])).recommended.survivor.node;
+    const wiped = [2, 3, 4].map((at) => reachableNode(at, 5, 'wiped'));
+    const of = (first: FakeDisk, second: FakeDisk) =>
+      recovery(recoveryInputs([reachableNode(0, 5, first), reachableNode(1, 5, second), ...wiped]))
+        .recommended.survivor.node;
     expect(of({ more: 2, term: 3 }, { more: 9, term: 2 })).toBe('etcd0');
     expect(of({ more: 2 }, { more: 3 })).toBe('etcd1');
     expect(of({ etcd: 'stopped' }, {})).toBe('etcd1');
@@ -175,8 +207,12 @@ describe('the surviving member that is recommended as the recovery source', () =
 
   it('can be overridden with --from', () => {
     const plan = recovery(
-      situation(
-        [node(0, 5, {}), node(1, 5, { committed: 50 }), ...[2, 3, 4].map((at) => node(at, 5, 'wiped'))],
+      recoveryInputs(
+        [
+          reachableNode(0, 5, {}),
+          reachableNode(1, 5, { committed: 50 }),
+          ...[2, 3, 4].map((at) => reachableNode(at, 5, 'wiped')),
+        ],
         {
           from: 'etcd1',
         },
@@ -188,34 +224,43 @@ describe('the surviving member that is recommended as the recovery source', () =
 });
 
 describe('a confirmed recovery plan', () => {
-  const wiped = [2, 3, 4].map((at) => node(at, 5, 'wiped'));
-  const of = (first: Disk, second: Disk, from?: string) =>
-    recovery(situation([node(0, 5, first), node(1, 5, second), ...wiped], { from }));
+  const wiped = [2, 3, 4].map((at) => reachableNode(at, 5, 'wiped'));
+  const of = (first: FakeDisk, second: FakeDisk, from?: string) =>
+    recovery(recoveryInputs([reachableNode(0, 5, first), reachableNode(1, 5, second), ...wiped], { from }));
 
   it('stays valid if another member ties with the chosen one, but not if another gets ahead or the chosen one loses entries', () => {
     const before = of({}, { etcd: 'stopped' });
-    expect(isStillValid(before, of({ etcd: 'stopped' }, {}, 'etcd0'), false)).toBe(true);
+    expect(isRecoveryPlanStillValid(before, of({ etcd: 'stopped' }, {}, 'etcd0'), false)).toBe(true);
     const further = of({}, { committed: 101 }, 'etcd0');
-    expect(isStillValid(before, further, false)).toBe(false);
-    expect(isStillValid(before, further, true)).toBe(true);
-    expect(isStillValid(before, of({ committed: 99 }, { committed: 99 }, 'etcd0'), true)).toBe(false);
+    expect(isRecoveryPlanStillValid(before, further, false)).toBe(false);
+    expect(isRecoveryPlanStillValid(before, further, true)).toBe(true);
+    expect(isRecoveryPlanStillValid(before, of({ committed: 99 }, { committed: 99 }, 'etcd0'), true)).toBe(
+      false,
+    );
   });
 
   it('becomes invalid if the set of reachable nodes changes', () => {
-    const seen = [node(0, 5, {}), node(1, 5, 'wiped'), ...wiped.slice(0, 2), silentNode(4)];
-    const before = recovery(situation(seen, { givenUp: ['etcd4'] }));
-    expect(isStillValid(before, recovery(situation([...seen.slice(0, 4), wiped[2]!])), false)).toBe(false);
+    const inputs = [
+      reachableNode(0, 5, {}),
+      reachableNode(1, 5, 'wiped'),
+      ...wiped.slice(0, 2),
+      unreachableNode(4),
+    ];
+    const before = recovery(recoveryInputs(inputs, { givenUp: ['etcd4'] }));
+    expect(
+      isRecoveryPlanStillValid(before, recovery(recoveryInputs([...inputs.slice(0, 4), wiped[2]!])), false),
+    ).toBe(false);
   });
 });
 
 describe('the potential data loss', () => {
-  const wiped = [node(1, 3, 'wiped'), node(2, 3, 'wiped')];
-  const lossesOf = (disk: Disk, others = wiped) =>
-    recovery(situation([node(0, 3, disk), ...others])).chosen.losses;
+  const wiped = [reachableNode(1, 3, 'wiped'), reachableNode(2, 3, 'wiped')];
+  const lossesOf = (disk: FakeDisk, others = wiped) =>
+    recovery(recoveryInputs([reachableNode(0, 3, disk), ...others])).chosen.losses;
 
   it("is an unknown number of writes after the survivor's last linearizable read", () => {
     expect(lossesOf({ servedIndex: 100 })).toEqual({
-      kept: { before: instant },
+      kept: { before: fixedTimestamp },
       missing: undefined,
       unconfirmed: '0',
     });
@@ -228,16 +273,20 @@ describe('the potential data loss', () => {
 
   it('excludes the entries after the stored commit index', () => {
     expect(lossesOf({ more: 3, servedIndex: 103, remembers: { 1: 103 } })).toEqual({
-      kept: { before: instant },
+      kept: { before: fixedTimestamp },
       missing: undefined,
       unconfirmed: '0',
     });
   });
 
   it("includes entries seen on other members and, with an older agent, the survivor's uncommitted log tail", () => {
-    const other = node(1, 3, { committed: 0, etcd: 'stopped', remembers: { 1: 130, 2: 125, 7: 900 } });
+    const other = reachableNode(1, 3, {
+      committed: 0,
+      etcd: 'stopped',
+      remembers: { 1: 130, 2: 125, 7: 900 },
+    });
     const losses = recovery(
-      situation([node(0, 3, { more: 3, hasOlderAgent: true }), noData(other), wiped[1]!]),
+      recoveryInputs([reachableNode(0, 3, { more: 3, hasOlderAgent: true }), noData(other), wiped[1]!]),
     ).chosen.losses;
     expect(losses.missing).toEqual({ entries: '30', memberId: memberIdOf(1), index: '130', by: 'etcd1' });
     expect(losses.unconfirmed).toBe('3');
@@ -266,10 +315,10 @@ describe('for any combination of disks', () => {
     fc.assert(
       fc.property(kinds, (all) => {
         const nodes = all.map((each, at) =>
-          each === 'silent' ? silentNode(at) : node(at, all.length, each as Disk | 'wiped'),
+          each === 'silent' ? unreachableNode(at) : reachableNode(at, all.length, each as FakeDisk | 'wiped'),
         );
         const givenUp = nodes.filter(({ kind }) => kind === 'silent').map(({ name }) => name);
-        const plan = planRecover(situation(nodes, { givenUp }));
+        const plan = planQuorumRecovery(recoveryInputs(nodes, { givenUp }));
         expect(plan.kind).not.toBe('silent');
         if (plan.kind !== 'recover') return;
         const disks = all.flatMap((each, at) => (typeof each === 'string' ? [] : [{ ...each, at }]));
@@ -285,7 +334,7 @@ describe('for any combination of disks', () => {
           expect(Number(survivor.keptIndex)).toBeGreaterThanOrEqual(committed);
         if ('before' in losses.kept)
           expect(BigInt(survivor.report.served!.index) <= BigInt(survivor.keptIndex)).toBe(true);
-        expect(lossSentences(plan.chosen).length).toBeGreaterThan(0);
+        expect(describeDataLoss(plan.chosen).length).toBeGreaterThan(0);
       }),
       { numRuns: 500 },
     );
@@ -295,18 +344,18 @@ describe('for any combination of disks', () => {
 describe('the recovery preview', () => {
   it('shows the survivors, the potential data loss and the steps', () => {
     const plan = recovery(
-      situation(
+      recoveryInputs(
         [
-          node(0, 5, { committed: 160, more: 2, servedIndex: 150, remembers: { 0: 140, 4: 170 } }),
-          node(1, 5, { committed: 158, etcd: 'stopped', servedIndex: 150 }),
-          node(2, 5, 'wiped'),
-          silentNode(3),
-          silentNode(4, true),
+          reachableNode(0, 5, { committed: 160, more: 2, servedIndex: 150, remembers: { 0: 140, 4: 170 } }),
+          reachableNode(1, 5, { committed: 158, etcd: 'stopped', servedIndex: 150 }),
+          reachableNode(2, 5, 'wiped'),
+          unreachableNode(3),
+          unreachableNode(4, true),
         ],
         { givenUp: ['etcd3', 'etcd4'] },
       ),
     );
-    expect(recoveryScreen('prod', plan)).toMatchInlineSnapshot(`
+    expect(recoveryPlanText('prod', plan)).toMatchInlineSnapshot(`
       "Cluster prod has no quorum, and too few of its 5 voters have data to form one.
 
       NODE   ETCD     REVISION  COMMITTED  LAST INDEX    LOG WRITTEN               COMPLETE UNTIL
@@ -341,16 +390,19 @@ describe('the recovery preview', () => {
 });
 
 /** Returns the node with its data wiped. The log positions recorded by its agent are kept. */
-function noData(seen: ReturnType<typeof node>): ReturnType<typeof node> {
-  if (seen.kind !== 'reported') return seen;
-  return { ...seen, report: { ...seen.report, data: { kind: 'none', why: 'there is no WAL' } } };
+function noData(inputs: ReturnType<typeof reachableNode>): ReturnType<typeof reachableNode> {
+  if (inputs.kind !== 'reported') return inputs;
+  return { ...inputs, report: { ...inputs.report, data: { kind: 'none', why: 'there is no WAL' } } };
 }
 
 /** Simulates etcd 3.5.1 to 3.5.19 after every member has been repaired once: the database lists only learners. */
-function asLearners(seen: ReturnType<typeof node>): ReturnType<typeof node> {
-  if (seen.kind !== 'reported' || seen.report.data.kind !== 'wal') return seen;
-  const { data } = seen.report;
-  if (data.database.kind !== 'read') return seen;
+function asLearners(inputs: ReturnType<typeof reachableNode>): ReturnType<typeof reachableNode> {
+  if (inputs.kind !== 'reported' || inputs.report.data.kind !== 'wal') return inputs;
+  const { data } = inputs.report;
+  if (data.database.kind !== 'read') return inputs;
   const members = data.database.members.map((each) => ({ ...each, role: 'learner' as const }));
-  return { ...seen, report: { ...seen.report, data: { ...data, database: { ...data.database, members } } } };
+  return {
+    ...inputs,
+    report: { ...inputs.report, data: { ...data, database: { ...data.database, members } } },
+  };
 }

@@ -11,27 +11,27 @@
 import { quorum } from '@etcd-agent/etcd';
 import type { DiskReport, ReportedMember } from '@etcd-agent/protocol';
 import { coordinator } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import type { RecoveryInputs } from './inputs.js';
-import { type Losses, lossesOf } from './losses.js';
+import { type DataLossEstimate, estimateDataLoss } from './losses.js';
 import {
-  compareKept,
-  compareNumbers,
-  highest,
+  compareDecimalStrings,
+  compareRecoverableLogs,
+  maxDecimalString,
+  noUsableDataReason,
+  rankSurvivors,
   recommendationReason,
-  type Survivor,
-  survivorsOf,
-  whyNoData,
+  type SurvivingMember,
 } from './survivors.js';
 
-export interface Candidate {
-  readonly survivor: Survivor;
-  readonly losses: Losses;
+export interface RecoveryCandidate {
+  readonly survivor: SurvivingMember;
+  readonly losses: DataLossEstimate;
 }
 
 /** Summary of the data found on each node. Shown to the operator as a table. */
 export interface ObservedDisks {
-  readonly candidates: readonly Candidate[];
+  readonly candidates: readonly RecoveryCandidate[];
   /** Reachable nodes that have no usable data, and the reason in each case. */
   readonly empty: readonly { readonly node: string; readonly why: string }[];
   readonly silent: readonly {
@@ -45,7 +45,7 @@ export interface ObservedDisks {
   readonly voters: readonly ReportedMember[];
 }
 
-export type RecoverPlan =
+export type QuorumRecoveryDecision =
   | { readonly kind: 'quorum'; readonly through: readonly string[] }
   /** A majority of the voters still have their data, so starting them restores quorum without data loss. */
   | ({ readonly kind: 'start'; readonly intact: readonly Startable[] } & ObservedDisks)
@@ -60,8 +60,8 @@ export type RecoverPlan =
   | { readonly kind: 'noSuchSurvivor'; readonly from: string; readonly survivors: readonly string[] }
   | ({
       readonly kind: 'recover';
-      readonly chosen: Candidate;
-      readonly recommended: Candidate;
+      readonly chosen: RecoveryCandidate;
+      readonly recommended: RecoveryCandidate;
       readonly reason: string;
       /** The initial members of the new cluster. */
       readonly takePart: readonly string[];
@@ -76,20 +76,24 @@ interface QuarantinedData {
   readonly at: string;
 }
 
-export type Recovery = Extract<RecoverPlan, { kind: 'recover' }>;
+export type QuorumRecoveryPlan = Extract<QuorumRecoveryDecision, { kind: 'recover' }>;
 
 /**
  * Checks that the recovery plan that the operator confirmed is still valid. The set of nodes must be unchanged, and the
  * chosen survivor must not have lost entries. No other survivor may be more up to date, unless the
  * operator overrode the recommendation (`overruled`).
  */
-export function isStillValid(before: Recovery, now: Recovery, overruled: boolean): boolean {
+export function isRecoveryPlanStillValid(
+  before: QuorumRecoveryPlan,
+  now: QuorumRecoveryPlan,
+  overruled: boolean,
+): boolean {
   const [was, is, best] = [before.chosen, now.chosen, now.recommended].map(({ survivor }) => survivor);
   return (
     before.takePart.join() === now.takePart.join() &&
     was!.node === is!.node &&
-    compareNumbers(is!.keptIndex, was!.keptIndex) >= 0 &&
-    (overruled || compareKept(is!, best!, highest(is!.committed, best!.committed)) >= 0)
+    compareDecimalStrings(is!.keptIndex, was!.keptIndex) >= 0 &&
+    (overruled || compareRecoverableLogs(is!, best!, maxDecimalString(is!.committed, best!.committed)) >= 0)
   );
 }
 
@@ -100,22 +104,22 @@ interface Startable {
   readonly commands: readonly string[];
 }
 
-export function planRecover(situation: RecoveryInputs): RecoverPlan {
-  const { nodes, givenUp } = situation;
+export function planQuorumRecovery(inputs: RecoveryInputs): QuorumRecoveryDecision {
+  const { nodes, givenUp } = inputs;
   const through = [
-    ...situation.reads,
-    ...nodes.flatMap((each) => (each.kind === 'reported' && readsGoThrough(each.report) ? [each.name] : [])),
+    ...inputs.reads,
+    ...nodes.flatMap((each) => (each.kind === 'reported' && servesReads(each.report) ? [each.name] : [])),
   ];
   if (through.length > 0) return { kind: 'quorum', through: [...new Set(through)].sort() };
 
-  const survivors = survivorsOf(situation);
-  const [furthest] = survivors.toSorted((a, b) => compareNumbers(b.committed, a.committed));
+  const survivors = rankSurvivors(inputs);
+  const [furthest] = survivors.toSorted((a, b) => compareDecimalStrings(b.committed, a.committed));
   const voters = furthest?.members.filter(({ role }) => role === 'voter') ?? [];
-  const seen: ObservedDisks = {
-    candidates: survivors.map((survivor) => ({ survivor, losses: lossesOf(survivor, nodes) })),
+  const observation: ObservedDisks = {
+    candidates: survivors.map((survivor) => ({ survivor, losses: estimateDataLoss(survivor, nodes) })),
     empty: nodes.flatMap((each) =>
       each.kind === 'reported' && !survivors.some(({ node }) => node === each.name)
-        ? [{ node: each.name, why: whyNoData(each.report, situation.cluster.clusterId) }]
+        ? [{ node: each.name, why: noUsableDataReason(each.report, inputs.cluster.clusterId) }]
         : [],
     ),
     silent: nodes.flatMap((each) =>
@@ -137,26 +141,26 @@ export function planRecover(situation: RecoveryInputs): RecoverPlan {
     ({ memberId, behind }) => behind === undefined && voters.some(({ id }) => id === memberId),
   );
   if (voters.length > 0 && intact.length >= quorum(voters.length))
-    return { kind: 'start', intact: intact.map(startable), ...seen };
+    return { kind: 'start', intact: intact.map(startable), ...observation };
 
   const reachable = nodes.filter((each) => each.kind === 'reported' && !isUnconfigured(each.report));
-  const notSilent = givenUp.filter((name) => reachable.some((each) => each.name === name));
-  if (notSilent.length > 0) return { kind: 'notSilent', nodes: notSilent };
-  const missing = seen.silent.filter((each) => !each.givenUp).map(({ node }) => node);
+  const stillReachable = givenUp.filter((name) => reachable.some((each) => each.name === name));
+  if (stillReachable.length > 0) return { kind: 'notSilent', nodes: stillReachable };
+  const missing = observation.silent.filter((each) => !each.givenUp).map(({ node }) => node);
   if (missing.length > 0) {
     const enough = voters.length > 0 && intact.length + missing.length >= quorum(voters.length);
-    return { kind: 'silent', missing, enough, ...seen };
+    return { kind: 'silent', missing, enough, ...observation };
   }
-  const [recommended, second] = seen.candidates;
-  if (recommended === undefined) return { kind: 'noData', aside: movedAside(situation), ...seen };
+  const [recommended, second] = observation.candidates;
+  if (recommended === undefined) return { kind: 'noData', aside: movedAside(inputs), ...observation };
   const chosen =
-    situation.from === undefined
+    inputs.from === undefined
       ? recommended
-      : seen.candidates.find(({ survivor }) => survivor.node === situation.from);
+      : observation.candidates.find(({ survivor }) => survivor.node === inputs.from);
   if (chosen === undefined)
     return {
       kind: 'noSuchSurvivor',
-      from: situation.from!,
+      from: inputs.from!,
       survivors: survivors.map(({ node }) => node),
     };
   return {
@@ -169,11 +173,11 @@ export function planRecover(situation: RecoveryInputs): RecoverPlan {
       .map(({ name }) => name),
     givenUp,
     mayGoOn: givenUp.length >= quorum(voters.length),
-    ...seen,
+    ...observation,
   };
 }
 
-function readsGoThrough({ etcd }: DiskReport): boolean {
+function servesReads({ etcd }: DiskReport): boolean {
   return etcd.kind === 'answers' && etcd.healthy;
 }
 
@@ -194,7 +198,7 @@ function movedAside({ nodes, cluster }: RecoveryInputs): QuarantinedData[] {
   return newest.sort((a, b) => (a.at > b.at ? -1 : 1));
 }
 
-function startable({ node, report }: Survivor): Startable {
+function startable({ node, report }: SurvivingMember): Startable {
   const { service, paused, etcd } = report;
   if (etcd.kind !== 'notRunning') return { node, runs: true, commands: [] };
   const commands: string[] = [];
@@ -204,6 +208,6 @@ function startable({ node, report }: Survivor): Startable {
   else if (service.kind === 'inactive' && service.detail === 'success')
     commands.push(`on ${node}: systemctl enable --now etcd`);
   // The agent should have started etcd by now, so suggest a command that shows why it has not.
-  else if (!paused) commands.push(refusals.memberUnhealthy({ node }).next);
+  else if (!paused) commands.push(refusalAdvice.memberUnhealthy({ node }).next);
   return { node, runs: false, commands };
 }

@@ -1,14 +1,14 @@
 /** Refuses a recovery if it is unnecessary, its options are invalid, or the confirmed plan is out of date. */
 import { coordinator } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
 import type { RecoveryInputs } from './inputs.js';
-import type { ObservedDisks, RecoverPlan, Recovery } from './plan-recover.js';
-import { isStillValid, planRecover } from './plan-recover.js';
+import type { ObservedDisks, QuorumRecoveryDecision, QuorumRecoveryPlan } from './plan-recover.js';
+import { isRecoveryPlanStillValid, planQuorumRecovery } from './plan-recover.js';
 
-export type RecoveryReport = Extract<RecoverPlan, ObservedDisks>;
+export type RecoveryReport = Extract<QuorumRecoveryDecision, ObservedDisks>;
 
-export function requireReport(cluster: string, plan: RecoverPlan): RecoveryReport {
+export function requireRecoveryReport(cluster: string, plan: QuorumRecoveryDecision): RecoveryReport {
   switch (plan.kind) {
     case 'quorum':
       throw new Failure({
@@ -35,13 +35,16 @@ export function requireReport(cluster: string, plan: RecoverPlan): RecoveryRepor
 }
 
 /** Recomputes the recovery plan. Throws Failure if quorum has returned or the confirmed plan is no longer valid. */
-export function requireUnchanged(before: Recovery, inputs: RecoveryInputs): Recovery {
-  const now = planRecover({ ...inputs, from: before.chosen.survivor.node });
-  if (now.kind === 'recover' && isStillValid(before, now, inputs.from !== undefined)) return now;
+export function requireRecoveryPlanUnchanged(
+  before: QuorumRecoveryPlan,
+  inputs: RecoveryInputs,
+): QuorumRecoveryPlan {
+  const now = planQuorumRecovery({ ...inputs, from: before.chosen.survivor.node });
+  if (now.kind === 'recover' && isRecoveryPlanStillValid(before, now, inputs.from !== undefined)) return now;
   throw new Failure({
     exit: 'refused',
     what: 'the state of the nodes changed after the plan was confirmed; no data was moved',
-    ...refusals.changedMeanwhile(),
+    ...refusalAdvice.changedConcurrently(),
     cause:
       now.kind === 'recover'
         ? `the most up-to-date surviving member or the set of reachable nodes has changed (recommended: ${now.recommended.survivor.node}; reachable: ${now.takePart.join(', ')})`

@@ -1,9 +1,11 @@
 /** Lists the recovery steps shown in the confirmation prompt and the audit log. */
-import type { Recovery } from './plan-recover.js';
-import { catchUpOf } from './survivors.js';
+import type { QuorumRecoveryPlan } from './plan-recover.js';
+import { logCatchUpMethod } from './survivors.js';
 
-export function describeRecoverySteps({ chosen, candidates, takePart }: Recovery): string[] {
-  const lagging = candidates.map(({ survivor }) => survivor).filter((each) => catchUpOf(each) !== 'none');
+export function describeRecoverySteps({ chosen, candidates, takePart }: QuorumRecoveryPlan): string[] {
+  const lagging = candidates
+    .map(({ survivor }) => survivor)
+    .filter((each) => logCatchUpMethod(each) !== 'none');
   const optional = lagging.map(({ node }) => node).filter((node) => node !== chosen.survivor.node);
   return [
     ...lagging.map(({ node, etcd, keptIndex, replayBlocker }) =>

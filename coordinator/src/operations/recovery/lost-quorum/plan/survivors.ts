@@ -4,14 +4,14 @@
  * A member learns of a commit after the client does, and stores its commit index lazily. Acknowledged writes can
  * therefore be anywhere in its log, so a recovery keeps the whole log, and ranks the logs as a raft election does.
  */
-import { comparePositions, isBehind, type WalPosition } from '@etcd-agent/etcd';
+import { compareRaftPositions, isWalBehind, type WalPosition } from '@etcd-agent/etcd';
 import type { DiskReport, ReportedMember } from '@etcd-agent/protocol';
 import type { ObservedNode, RecoveryInputs } from './inputs.js';
 
 /** The first agent level with `snapshot.ofWal`. */
 const replayLevel = 11;
 
-export interface Survivor extends MemberData {
+export interface SurvivingMember extends MemberData {
   /** The last log index that a recovery from this member keeps. */
   readonly keptIndex: string;
   /**
@@ -52,36 +52,36 @@ interface MemberData {
 }
 
 /** Returns the survivors, most up to date first. */
-export function survivorsOf({ cluster, nodes }: RecoveryInputs): Survivor[] {
+export function rankSurvivors({ cluster, nodes }: RecoveryInputs): SurvivingMember[] {
   const found = nodes.flatMap((node) => {
     if (node.kind !== 'reported') return [];
     const data = memberDataIn(node.report, cluster.clusterId, nodes);
     return data === undefined ? [] : [asSurvivor(data, node.agentLevel)];
   });
-  const [furthest] = found.sort(furtherFirst);
+  const [furthest] = found.sort(mostUpToDateFirst);
   if (furthest === undefined) return [];
   // Ignore data from members that have since been removed from the cluster.
   const current = found.filter(({ memberId }) => furthest.members.some(({ id }) => id === memberId));
-  return current.sort((a, b) => compareKept(b, a, furthest.committed));
+  return current.sort((a, b) => compareRecoverableLogs(b, a, furthest.committed));
 }
 
-function asSurvivor(data: MemberData, agentLevel: number): Survivor {
+function asSurvivor(data: MemberData, agentLevel: number): SurvivingMember {
   const { members, memberId, committed, lastIndex } = data;
   // A learner cannot elect itself, so a temporary etcd would never serve its data.
   if (members.some(({ id, role }) => id === memberId && role === 'learner'))
     return { ...data, keptIndex: committed, replayBlocker: 'learner' };
   if (agentLevel < replayLevel) return { ...data, keptIndex: committed, replayBlocker: 'olderAgent' };
-  return { ...data, keptIndex: highest(lastIndex, committed), replayBlocker: null };
+  return { ...data, keptIndex: maxDecimalString(lastIndex, committed), replayBlocker: null };
 }
 
 /**
  * Positive if a recovery from `a` keeps more than one from `b`. The entries up to `committed`, the highest known commit
  * index, take precedence over any that may never have been acknowledged.
  */
-export function compareKept(a: Survivor, b: Survivor, committed: string): number {
-  const byIndex = compareNumbers(a.keptIndex, b.keptIndex);
-  if ([a, b].some(({ keptIndex }) => compareNumbers(keptIndex, committed) < 0)) return byIndex;
-  return compareNumbers(a.lastTerm, b.lastTerm) || byIndex;
+export function compareRecoverableLogs(a: SurvivingMember, b: SurvivingMember, committed: string): number {
+  const byIndex = compareDecimalStrings(a.keptIndex, b.keptIndex);
+  if ([a, b].some(({ keptIndex }) => compareDecimalStrings(keptIndex, committed) < 0)) return byIndex;
+  return compareDecimalStrings(a.lastTerm, b.lastTerm) || byIndex;
 }
 
 /** The last log index that is known to be in the database. etcd does not record it on disk for every kind of entry. */
@@ -91,13 +91,17 @@ export function appliedIndexIn({ etcd, data }: DiskReport): string {
 }
 
 /** How the entries up to `keptIndex` get into the survivor's snapshot. */
-export function catchUpOf({ report, keptIndex, replayBlocker }: Survivor): 'none' | 'replay' | 'ownEtcd' {
-  if (compareNumbers(appliedIndexIn(report), keptIndex) >= 0) return 'none';
+export function logCatchUpMethod({
+  report,
+  keptIndex,
+  replayBlocker,
+}: SurvivingMember): 'none' | 'replay' | 'ownEtcd' {
+  if (compareDecimalStrings(appliedIndexIn(report), keptIndex) >= 0) return 'none';
   return replayBlocker === null ? 'replay' : 'ownEtcd';
 }
 
 /** Explains why a reachable node has no usable data. */
-export function whyNoData(report: DiskReport, clusterId: string): string {
+export function noUsableDataReason(report: DiskReport, clusterId: string): string {
   const { data, etcd } = report;
   if (etcd.kind === 'answers' && etcd.clusterId !== clusterId)
     return `its etcd belongs to another cluster (${etcd.clusterId})`;
@@ -135,9 +139,9 @@ function memberDataIn(
       memberId: etcd.memberId,
       etcd: 'runs',
       revision: etcd.revision,
-      committed: highest(wal.commit, etcd.appliedIndex),
+      committed: maxDecimalString(wal.commit, etcd.appliedIndex),
       lastTerm: wal.lastTerm,
-      lastIndex: highest(wal.lastIndex, etcd.appliedIndex),
+      lastIndex: maxDecimalString(wal.lastIndex, etcd.appliedIndex),
       changedAt: end?.changedAt,
       members: etcd.members,
       behind: behindOf(etcd.memberId, wal, nodes),
@@ -152,7 +156,7 @@ function memberDataIn(
     memberId,
     etcd: etcd.kind === 'silent' ? 'silent' : 'stopped',
     revision: database.revision,
-    committed: highest(end.commit, database.consistentIndex),
+    committed: maxDecimalString(end.commit, database.consistentIndex),
     lastTerm: end.lastTerm,
     lastIndex: end.lastIndex,
     changedAt: end.changedAt,
@@ -178,39 +182,43 @@ function membersIn({
   return membersFrom === 'log' ? members : members.map((each) => ({ ...each, role: 'voter' as const }));
 }
 
-function behindOf(memberId: string, wal: WalPosition, nodes: readonly ObservedNode[]): Survivor['behind'] {
-  for (const seen of nodes) {
-    if (seen.kind !== 'reported') continue;
-    const known = seen.report.remembered.find((each) => each.memberId === memberId);
-    if (known !== undefined && isBehind(wal, known)) return { by: seen.name, index: known.index };
+function behindOf(
+  memberId: string,
+  wal: WalPosition,
+  nodes: readonly ObservedNode[],
+): SurvivingMember['behind'] {
+  for (const observed of nodes) {
+    if (observed.kind !== 'reported') continue;
+    const known = observed.report.remembered.find((each) => each.memberId === memberId);
+    if (known !== undefined && isWalBehind(wal, known)) return { by: observed.name, index: known.index };
   }
   return undefined;
 }
 
-function furtherFirst(a: Survivor, b: Survivor): number {
-  const byCommitted = compareNumbers(b.committed, a.committed);
+function mostUpToDateFirst(a: SurvivingMember, b: SurvivingMember): number {
+  const byCommitted = compareDecimalStrings(b.committed, a.committed);
   if (byCommitted !== 0) return byCommitted;
-  const byLog = comparePositions(logEnd(b), logEnd(a));
+  const byLog = compareRaftPositions(logEnd(b), logEnd(a));
   if (byLog !== 0) return byLog;
-  const byRevision = compareNumbers(b.revision, a.revision);
+  const byRevision = compareDecimalStrings(b.revision, a.revision);
   if (byRevision !== 0) return byRevision;
   // Prefer a running member, which does not need to be started first.
   return readiness.indexOf(a.etcd) - readiness.indexOf(b.etcd) || (a.node < b.node ? -1 : 1);
 }
 
 /** etcd states, ordered by how easily a snapshot can be taken (easiest first). */
-const readiness: readonly Survivor['etcd'][] = ['runs', 'silent', 'stopped'];
+const readiness: readonly SurvivingMember['etcd'][] = ['runs', 'silent', 'stopped'];
 
 /** Explains to the operator why `first` is recommended over `second`. */
-export function recommendationReason(first: Survivor, second: Survivor | undefined): string {
+export function recommendationReason(first: SurvivingMember, second: SurvivingMember | undefined): string {
   if (second === undefined) return 'it is the only node that has data';
-  if (first.keptIndex !== first.committed && comparePositions(logEnd(first), logEnd(second)) > 0)
+  if (first.keptIndex !== first.committed && compareRaftPositions(logEnd(first), logEnd(second)) > 0)
     return `it has the most up-to-date log (index ${first.lastIndex} in term ${first.lastTerm}, compared with ${second.lastIndex} in term ${second.lastTerm} on ${second.node})`;
-  if (compareNumbers(first.committed, second.committed) > 0)
+  if (compareDecimalStrings(first.committed, second.committed) > 0)
     return `it has the highest commit index (${first.committed}, compared with ${second.committed} on ${second.node}), so it has every write committed on the other surviving members`;
-  if (compareNumbers(first.keptIndex, second.keptIndex) > 0)
+  if (compareDecimalStrings(first.keptIndex, second.keptIndex) > 0)
     return `more of its log can be recovered (up to index ${first.keptIndex}, compared with ${second.keptIndex} on ${second.node})`;
-  if (comparePositions(logEnd(first), logEnd(second)) !== 0)
+  if (compareRaftPositions(logEnd(first), logEnd(second)) !== 0)
     return `it is tied for the highest commit index and has the most up-to-date log (index ${first.lastIndex}, term ${first.lastTerm})`;
   if (first.revision !== second.revision)
     return 'it is tied for the highest commit index and has the highest revision';
@@ -219,16 +227,16 @@ export function recommendationReason(first: Survivor, second: Survivor | undefin
   return 'it is as up to date as any other surviving member';
 }
 
-function logEnd({ lastTerm: term, lastIndex: index }: Survivor) {
+function logEnd({ lastTerm: term, lastIndex: index }: SurvivingMember) {
   return { term, index };
 }
 
-export function compareNumbers(a: string, b: string): number {
+export function compareDecimalStrings(a: string, b: string): number {
   const left = BigInt(a);
   const right = BigInt(b);
   return left === right ? 0 : left < right ? -1 : 1;
 }
 
-export function highest(a: string, b: string): string {
-  return compareNumbers(a, b) >= 0 ? a : b;
+export function maxDecimalString(a: string, b: string): string {
+  return compareDecimalStrings(a, b) >= 0 ? a : b;
 }

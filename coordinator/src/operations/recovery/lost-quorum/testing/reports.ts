@@ -3,13 +3,13 @@ import type { DiskReport } from '@etcd-agent/protocol';
 import type { ObservedNode, RecoveryInputs } from '../plan/inputs.js';
 
 const clusterId = 'c000000000000001';
-export const instant = '2026-01-31T10:00:00.000Z';
+export const fixedTimestamp = '2026-01-31T10:00:00.000Z';
 
 export function memberIdOf(at: number): string {
   return `a00000000000000${at}`;
 }
 
-export interface Disk {
+export interface FakeDisk {
   readonly etcd?: 'runs' | 'stopped';
   readonly healthy?: boolean;
   /** The commit index. The `more` field sets the number of uncommitted entries that follow it. */
@@ -25,13 +25,13 @@ export interface Disk {
 }
 
 /** A reachable node in a cluster with `voters` voting members. */
-export function node(at: number, voters: number, disk: Disk | 'wiped'): ObservedNode {
+export function reachableNode(at: number, voters: number, disk: FakeDisk | 'wiped'): ObservedNode {
   const name = `etcd${at}`;
   const agentLevel = disk !== 'wiped' && disk.hasOlderAgent ? 10 : 11;
   return { name, kind: 'reported', report: report(at, voters, disk), agentLevel };
 }
 
-export function silentNode(at: number, etcdAnswers = false): ObservedNode {
+export function unreachableNode(at: number, etcdAnswers = false): ObservedNode {
   return {
     name: `etcd${at}`,
     kind: 'silent',
@@ -40,14 +40,14 @@ export function silentNode(at: number, etcdAnswers = false): ObservedNode {
   };
 }
 
-export function situation(
+export function recoveryInputs(
   nodes: readonly ObservedNode[],
   more: Partial<RecoveryInputs> = {},
 ): RecoveryInputs {
   return { cluster: { name: 'prod', clusterId }, nodes, reads: [], givenUp: [], from: undefined, ...more };
 }
 
-function report(at: number, voters: number, disk: Disk | 'wiped'): DiskReport {
+function report(at: number, voters: number, disk: FakeDisk | 'wiped'): DiskReport {
   const members = Array.from({ length: voters }, (_, index) => ({
     id: memberIdOf(index),
     name: `etcd${index}`,
@@ -56,7 +56,7 @@ function report(at: number, voters: number, disk: Disk | 'wiped'): DiskReport {
   }));
   const base = {
     node: `etcd${at}`,
-    observedAt: instant,
+    observedAt: fixedTimestamp,
     spec: {
       kind: 'present' as const,
       generation: 3,
@@ -101,7 +101,13 @@ function report(at: number, voters: number, disk: Disk | 'wiped'): DiskReport {
       kind: 'wal',
       clusterId,
       memberId: memberIdOf(at),
-      end: { kind: 'read', torn: false, ...entry, lastIndex: String(committed + more), changedAt: instant },
+      end: {
+        kind: 'read',
+        torn: false,
+        ...entry,
+        lastIndex: String(committed + more),
+        changedAt: fixedTimestamp,
+      },
       database:
         etcd === 'runs'
           ? { kind: 'notRead', why: 'etcd has it open' }
@@ -113,15 +119,15 @@ function report(at: number, voters: number, disk: Disk | 'wiped'): DiskReport {
               members,
             },
     },
-    remembered: Object.entries(disk.remembers ?? {}).map(([whose, index]) => ({
-      memberId: memberIdOf(Number(whose)),
+    remembered: Object.entries(disk.remembers ?? {}).map(([owner, index]) => ({
+      memberId: memberIdOf(Number(owner)),
       term: String(term),
       index: String(index),
     })),
     served:
       disk.servedIndex === undefined
         ? null
-        : { memberId: memberIdOf(at), at: instant, index: String(disk.servedIndex) },
+        : { memberId: memberIdOf(at), at: fixedTimestamp, index: String(disk.servedIndex) },
     paused: disk.paused === true,
   };
 }

@@ -1,6 +1,11 @@
 import { expect, it } from 'vitest';
-import { atStage } from '../../../../store/ca/plan/rotation-stages.js';
-import { planRotation, type RotationFacts, type RotationRequest, rejectedMonitors } from './plan-rotation.js';
+import { withRotationStage } from '../../../../store/ca/plan/rotation-stages.js';
+import {
+  type CaRotationFacts,
+  type CaRotationRequest,
+  planCaRotation,
+  rejectedMonitorCertificates,
+} from './plan-rotation.js';
 
 const authority = {
   keyId: 'k',
@@ -13,8 +18,8 @@ const authority = {
 const current = { label: 'monitor/prometheus', exportedBy: 'monitoring export /m', isOnPreviousCa: false };
 const previous = { ...current, isOnPreviousCa: true };
 
-function plan(request: Partial<RotationRequest>, facts: Partial<RotationFacts> = {}) {
-  return planRotation(
+function plan(request: Partial<CaRotationRequest>, facts: Partial<CaRotationFacts> = {}) {
+  return planCaRotation(
     { action: 'rotate', authorities: ['agent'], stolen: false, ...request },
     {
       ...{ startedAt: '2026-01-01T00:00:00Z', stored: undefined, restorable: ['agent'], monitors: [current] },
@@ -37,15 +42,16 @@ it('a CA rotation pauses until --finish only if Prometheus depends on the rotate
 
 it('--finish is refused while Prometheus has a certificate from the old CA, unless an earlier --finish was interrupted', () => {
   const finish = (stage: 'overlapping' | 'finishing', monitor: typeof current) =>
-    plan({ action: 'finish' }, { stored: atStage(plan({}).record, stage), monitors: [monitor] }).stages;
+    plan({ action: 'finish' }, { stored: withRotationStage(plan({}).record, stage), monitors: [monitor] })
+      .stages;
   expect(() => finish('overlapping', previous)).toThrow('monitor/prometheus');
   expect(finish('overlapping', current)).toEqual(['finishing']);
   expect(finish('finishing', previous)).toEqual(['finishing']);
 });
 
 it('lists the Prometheus client certificates that a rotation with --stolen or --abort invalidates', () => {
-  const abort = plan({ action: 'abort' }, { stored: atStage(plan({}).record, 'overlapping') });
-  expect(rejectedMonitors(plan({}), [current])).toEqual([]);
-  expect(rejectedMonitors(plan({ stolen: true }), [current])).toEqual([current]);
-  expect(rejectedMonitors(abort, [previous, current])).toEqual([current]);
+  const abort = plan({ action: 'abort' }, { stored: withRotationStage(plan({}).record, 'overlapping') });
+  expect(rejectedMonitorCertificates(plan({}), [current])).toEqual([]);
+  expect(rejectedMonitorCertificates(plan({ stolen: true }), [current])).toEqual([current]);
+  expect(rejectedMonitorCertificates(abort, [previous, current])).toEqual([current]);
 });

@@ -1,16 +1,21 @@
 /** Decides which stages of a CA rotation to run. */
 
-import { coordinator, sameCommand } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
-import { applyCommand } from '../../../../base/advice/route.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { suggestedApplyCommand } from '../../../../base/advice/route.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
 import type { AuthorityName } from '../../../../store/ca/plan/renewal.js';
 import type { RotationStage } from '../../../../store/ca/plan/rotation-stages.js';
-import { authoritiesOf, nextAction, stageOf, stagesFrom } from '../../../../store/ca/plan/rotation-stages.js';
+import {
+  nextRotationAction,
+  rotatedAuthorities,
+  rotationStageOf,
+  rotationStagesFrom,
+} from '../../../../store/ca/plan/rotation-stages.js';
 import type { RotationRecord } from '../../../../store/state/records.js';
 
-export interface RotationRequest {
+export interface CaRotationRequest {
   readonly action: 'rotate' | 'finish' | 'abort';
   /** The CAs to rotate. An empty list selects every CA that can be rotated. */
   readonly authorities: readonly AuthorityName[];
@@ -32,7 +37,7 @@ export interface CurrentAuthority {
   readonly target: 'generated' | 'same' | 'sameRoot' | 'otherRoot';
 }
 
-export interface RotationFacts {
+export interface CaRotationFacts {
   readonly startedAt: string;
   readonly stored: RotationRecord | undefined;
   /** The CAs whose rotation can be rolled back because the previous CA key is still stored. */
@@ -49,25 +54,25 @@ interface Monitor {
   readonly exportedBy: string;
 }
 
-export interface RotationPlan {
+export interface CaRotationPlan {
   readonly record: RotationRecord;
   readonly stages: readonly RotationStage[];
 }
 
-export function planRotation(request: RotationRequest, facts: RotationFacts): RotationPlan {
+export function planCaRotation(request: CaRotationRequest, facts: CaRotationFacts): CaRotationPlan {
   const { stored: record } = facts;
   if (record === undefined) return begin(request, facts);
-  const stage = stageOf(record);
-  const names = authoritiesOf(record);
-  const advice = refusals.advanceRotation({ action: nextAction(record) });
+  const stage = rotationStageOf(record);
+  const names = rotatedAuthorities(record);
+  const advice = refusalAdvice.advanceRotation({ action: nextRotationAction(record) });
   const isAnother =
     request.authorities.some((name) => !names.includes(name)) || (request.stolen && !record.stolen);
   if (request.action === 'abort' && !isAnother) {
-    const why = whyIrreversible(record, facts);
+    const why = rotationRollbackBlocker(record, facts);
     if (why !== undefined) throw refused(`the rotation cannot be aborted: ${why}`, advice);
     return { record, stages: ['aborting'] };
   }
-  if (isAnother || request.action !== nextAction(record))
+  if (isAnother || request.action !== nextRotationAction(record))
     throw refused(`the rotation of the CAs ${names.join(', ')} is unfinished (stage: ${stage})`, advice);
   const behind = facts.monitors.find(({ isOnPreviousCa }) => isOnPreviousCa);
   if (stage === 'overlapping' && behind !== undefined)
@@ -79,30 +84,33 @@ export function planRotation(request: RotationRequest, facts: RotationFacts): Ro
         `or: ${coordinator()} certs revoke ${behind.label}`,
       ].join('\n'),
     });
-  return { record, stages: stagesFrom(record, stage === 'overlapping' ? 'finishing' : stage) };
+  return { record, stages: rotationStagesFrom(record, stage === 'overlapping' ? 'finishing' : stage) };
 }
 
-export function whyIrreversible(
+export function rotationRollbackBlocker(
   record: RotationRecord,
-  { restorable }: Pick<RotationFacts, 'restorable'>,
+  { restorable }: Pick<CaRotationFacts, 'restorable'>,
 ): string | undefined {
   if (record.stolen) return 'the previous CAs are compromised';
-  if (['dropping', 'finishing'].includes(stageOf(record)))
+  if (['dropping', 'finishing'].includes(rotationStageOf(record)))
     return 'nodes may no longer trust the previous CAs';
-  return authoritiesOf(record).every((name) => restorable.includes(name))
+  return rotatedAuthorities(record).every((name) => restorable.includes(name))
     ? undefined
     : 'an earlier release started the rotation and deleted the previous CA keys';
 }
 
-export function restartsMembers(record: RotationRecord, stage: RotationStage): boolean {
+export function stageRestartsMembers(record: RotationRecord, stage: RotationStage): boolean {
   return (
     ['trusting', 'restarting', 'dropping'].includes(stage) &&
-    authoritiesOf(record).some((name) => name !== 'agent')
+    rotatedAuthorities(record).some((name) => name !== 'agent')
   );
 }
 
 /** Returns the monitor certificates that the agents accept now, but will reject after the planned stages. */
-export function rejectedMonitors({ record, stages }: RotationPlan, monitors: readonly Monitor[]): Monitor[] {
+export function rejectedMonitorCertificates(
+  { record, stages }: CaRotationPlan,
+  monitors: readonly Monitor[],
+): Monitor[] {
   if (record.former.agent === undefined || stages.includes('overlapping')) return [];
   return monitors.filter(
     ({ isOnPreviousCa }) => stages.includes('issuing') || isOnPreviousCa !== stages.includes('aborting'),
@@ -110,8 +118,11 @@ export function rejectedMonitors({ record, stages }: RotationPlan, monitors: rea
 }
 
 /** Returns a one-sentence description of each planned rotation stage. */
-export function rotationSteps({ record, stages }: RotationPlan, nodes: readonly string[]): string[] {
-  const names = authoritiesOf(record).join(', ');
+export function describeRotationSteps(
+  { record, stages }: CaRotationPlan,
+  nodes: readonly string[],
+): string[] {
+  const names = rotatedAuthorities(record).join(', ');
   const all = nodes.join(', ');
   const restart = `restart ${all}, one at a time, to trust`;
   const keys = record.stolen
@@ -122,14 +133,17 @@ export function rotationSteps({ record, stages }: RotationPlan, nodes: readonly 
     issuing: `switch to new CAs (${names}), and install their certificates on ${all}, one at a time${keys}`,
     restarting: `${restart} both the previous and the new CAs`,
     overlapping: 'keep the previous CAs trusted until you run certs rotate-ca --finish',
-    dropping: `${restartsMembers(record, 'dropping') ? restart : 'make the agents trust'} only the new CAs (irreversible)`,
+    dropping: `${stageRestartsMembers(record, 'dropping') ? restart : 'make the agents trust'} only the new CAs (irreversible)`,
     finishing: `remove the previous CAs (${names}) from ${all}, and delete their keys (irreversible)`,
     aborting: `roll back to the previous CAs (${names}) on ${all}, one at a time, and delete the new ones`,
   };
   return stages.map((stage) => sentences[stage]);
 }
 
-function begin(request: RotationRequest, { authorities, startedAt, monitors }: RotationFacts): RotationPlan {
+function begin(
+  request: CaRotationRequest,
+  { authorities, startedAt, monitors }: CaRotationFacts,
+): CaRotationPlan {
   if (request.action !== 'rotate')
     throw refused('no CA rotation is in progress', { next: `${coordinator()} certs check` });
   const requested =
@@ -147,13 +161,16 @@ function begin(request: RotationRequest, { authorities, startedAt, monitors }: R
   const involvesOwn = names.some(
     (name) => authorities[name].isOwn || authorities[name].target !== 'generated',
   );
-  return { record, stages: stagesFrom(record, request.stolen && involvesOwn ? 'trusting' : 'issuing') };
+  return {
+    record,
+    stages: rotationStagesFrom(record, request.stolen && involvesOwn ? 'trusting' : 'issuing'),
+  };
 }
 
 function isRotated(
   name: AuthorityName,
   { target, isRoot, hasKey, obstacle }: CurrentAuthority,
-  { stolen, authorities }: RotationRequest,
+  { stolen, authorities }: CaRotationRequest,
 ): boolean {
   // The new CA may have the same root as the current CA only if the current CA is a compromised intermediate. Keeping
   // the root is safe in that case, because an intermediate, unlike a root, can be revoked.
@@ -163,12 +180,12 @@ function isRotated(
     throw refused(
       `the ${name} CA is user-supplied, and the topology does not specify a new ${stolen && !isRoot ? 'CA' : 'root CA'}`,
       {
-        next: `configure the new CA under pki in the topology, then: ${applyCommand()}; ${sameCommand()}`,
+        next: `configure the new CA under pki in the topology, then: ${suggestedApplyCommand()}; ${rerunCommand()}`,
       },
     );
   }
   if (!stolen && obstacle !== undefined)
-    throw refused(`the ${name} CA cannot cross-sign its successor: ${obstacle}`, cannotCertifyAdvice());
+    throw refused(`the ${name} CA cannot cross-sign its successor: ${obstacle}`, cannotCrossSignAdvice());
   return true;
 }
 
@@ -176,7 +193,7 @@ function refused(what: string, advice: Remedy): Failure {
   return new Failure({ exit: 'refused', what, ...advice });
 }
 
-export function cannotCertifyAdvice(): Remedy {
+export function cannotCrossSignAdvice(): Remedy {
   return {
     cause: 'applications keep working during a rotation only if the current CA can cross-sign the new root',
     next: 'restore the previous topology file and apply it, or rotate with --stolen, which disconnects applications until they have new certificates',

@@ -1,20 +1,20 @@
 /** Decides which certificates of an adopted node must stay, and which of their names a new certificate inherits. */
-import { coversHost, hostProblems, isIssuedBy, pathToRoot, splitCertificates } from '@etcd-agent/pki';
+import { chainToRoot, coversHost, hostProblems, isIssuedBy, splitCertificates } from '@etcd-agent/pki';
 import { coordinator } from '../../../../base/advice/coordinator.js';
 import { nextStep } from '../../../../base/advice/next-step.js';
-import { refusals, removeSetting } from '../../../../base/advice/refusals.js';
+import { refusalAdvice, removeSettingAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
 import type { AdoptedPki } from '../../../../store/ca/adopted.js';
-import type { Move } from '../../../../store/topology/changes/moves.js';
+import type { AddressMove } from '../../../../store/topology/changes/moves.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 import type { Topology } from '../../../../store/topology/read.js';
 
 /** Certificate chains to install instead of newly issued ones. */
-export type KeptChains = Readonly<Partial<Record<'etcd' | 'peer', string | undefined>>>;
+export type RetainedCertificateChains = Readonly<Partial<Record<'etcd' | 'peer', string | undefined>>>;
 
 /** Whether a client that trusts the issuer of `chain` also accepts certificates from the signing CA of `known`. */
-export function isReplaceable(chain: string, known: string): boolean {
-  const path = pathToRoot(known).join('');
+export function isCertificateReplaceable(chain: string, known: string): boolean {
+  const path = chainToRoot(known).join('');
   const all = splitCertificates(chain + known);
   const issuers = [all[0]!];
   for (const certificate of issuers) {
@@ -28,18 +28,21 @@ export function isReplaceable(chain: string, known: string): boolean {
  * Returns the installed server certificate if applications might reject its replacement. Throws Failure if it must stay
  * but is not valid for the node's address.
  */
-export function keptServerCertificate(
+export function retainedServerCertificate(
   installed: string | undefined,
   known: string,
   { name, address }: NodeAddress,
-): KeptChains {
-  if (installed === undefined || isReplaceable(installed, known)) return {};
+): RetainedCertificateChains {
+  if (installed === undefined || isCertificateReplaceable(installed, known)) return {};
   requireHosts(installed, name, [address]);
   return { etcd: installed };
 }
 
 /** Throws Failure if a node gets a name or an address that its kept server certificate lacks. */
-export function requireKeptNames(chain: string, { before, after }: Pick<Move, 'before' | 'after'>): void {
+export function requireNamesInRetainedCertificate(
+  chain: string,
+  { before, after }: Pick<AddressMove, 'before' | 'after'>,
+): void {
   const hostsOf = ({ address, dns, ips }: NodeAddress) => [address, ...dns, ...ips];
   requireHosts(
     chain,
@@ -54,12 +57,12 @@ function requireHosts(chain: string, node: string, hosts: readonly string[]): vo
   throw new Failure({
     exit: 'refused',
     what: `the server certificate of ${node} is not valid for ${missing.join(', ')}, and the key of its CA is not available`,
-    ...refusals.keptWithoutKey(),
+    ...refusalAdvice.keptWithoutKey(),
   });
 }
 
 /** Adds the names of the adopted server certificate. The names of other nodes stay only until hardening. */
-export function withAdoptedNames(
+export function withAdoptedCertificateNames(
   node: NodeAddress,
   { pki }: Pick<Topology, 'pki'>,
   adopted: AdoptedPki | undefined,
@@ -76,7 +79,7 @@ export function refuseAdoptedRotation(topology: Pick<Topology, 'pki'>, authoriti
     throw new Failure({
       exit: 'refused',
       what: 'the etcd and peer CAs cannot be rotated while pki.adopted is set',
-      next: `${coordinator()} status   # lists the hardening steps\n${removeSetting('pki.adopted')}`,
+      next: `${coordinator()} status   # lists the hardening steps\n${removeSettingAdvice('pki.adopted')}`,
     });
 }
 
@@ -85,7 +88,7 @@ export function refuseAdoptedBootstrap(topology: Pick<Topology, 'pki'>): void {
     throw new Failure({
       exit: 'refused',
       what: 'the topology sets pki.adopted, but this cluster was not adopted',
-      ...refusals.removeSetting({ setting: 'pki.adopted' }),
+      ...refusalAdvice.removeSetting({ setting: 'pki.adopted' }),
     });
 }
 
@@ -94,7 +97,7 @@ function hasAdoptedSettings({ pki }: Pick<Topology, 'pki'>): boolean {
 }
 
 /** Warns if new nodes serve a certificate that the applications of an adopted cluster do not trust. */
-export function newNodeWarnings(
+export function newNodeTrustWarnings(
   { pki }: Pick<Topology, 'pki'>,
   adopted: AdoptedPki | undefined,
   nodes: readonly string[],
@@ -107,6 +110,6 @@ export function newNodeWarnings(
     return [];
   return [
     `warning: applications that trust only the previous CA will reject ${nodes.join(', ')}, whose server certificate is from the new etcd CA`,
-    String(nextStep(refusals.newClientFiles().next)),
+    String(nextStep(refusalAdvice.newClientFiles().next)),
   ];
 }

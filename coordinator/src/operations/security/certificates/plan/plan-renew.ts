@@ -1,9 +1,9 @@
 /** Plans `certs renew`. */
 import type { CertificateLifetime } from '@etcd-agent/pki';
-import { importExport } from '../../../../base/advice/refusals.js';
+import { importStateAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
-import type { AuthorityName, Renewal, RenewalFacts } from '../../../../store/ca/plan/renewal.js';
-import { nodesAhead, planRenewal } from '../../../../store/ca/plan/renewal.js';
+import type { AuthorityName, RenewalInputs, RenewalPlan } from '../../../../store/ca/plan/renewal.js';
+import { nodesWithNewerCa, planRenewal } from '../../../../store/ca/plan/renewal.js';
 
 export interface RenewalRequest {
   /** The nodes whose certificates should be renewed. An empty list selects all nodes. */
@@ -12,7 +12,7 @@ export interface RenewalRequest {
   readonly due: boolean;
 }
 
-export interface RenewFacts extends RenewalFacts {
+export interface RenewFacts extends RenewalInputs {
   readonly isBootstrapped: boolean;
   /** The CAs for which the topology specifies a replacement that chains to the same root CA. */
   readonly replaced: readonly AuthorityName[];
@@ -23,7 +23,7 @@ export interface RenewFacts extends RenewalFacts {
   readonly unready: readonly string[];
 }
 
-export interface RenewPlan extends Renewal {
+export interface RenewPlan extends RenewalPlan {
   /** Why renewal of the agent certificates has been postponed. */
   readonly agentsWait: string | undefined;
 }
@@ -33,12 +33,12 @@ export function planRenew(
   facts: RenewFacts,
   now: CertificateLifetime['notAfter'],
 ): RenewPlan {
-  const ahead = facts.isBootstrapped ? nodesAhead(facts) : [];
+  const ahead = facts.isBootstrapped ? nodesWithNewerCa(facts) : [];
   if (ahead.length > 0)
     throw new Failure({
       exit: 'refused',
       what: `this state directory is out of date: ${ahead.join(', ')} received newer CAs from another copy`,
-      next: `use the newer state directory, or ${importExport}`,
+      next: `use the newer state directory, or ${importStateAdvice}`,
     });
   const plan = planRenewal(facts, !request.due, now);
   const isRequested = (node: string) => request.nodes.length === 0 || request.nodes.includes(node);
@@ -57,7 +57,7 @@ export function planRenew(
   };
 }
 
-export function renewSteps(
+export function describeRenewSteps(
   { authorities, coordinator, members, agents, operator }: RenewPlan,
   { replaced }: RenewFacts,
 ): string[] {

@@ -1,40 +1,40 @@
 /** Determines which applications can use etcd while authentication is enabled. Performs no I/O. */
 import { readCertificate } from '@etcd-agent/pki';
 import type { LockedOutApplication } from '../../../../base/advice/refusals.js';
-import type { Access } from '../../../../cluster/auth/with-access.js';
-import type { Issued } from '../../../../store/ca/ledger/issued.js';
-import { type Program, programs } from './settings.js';
+import type { EtcdAuthState } from '../../../../cluster/auth/with-access.js';
+import type { IssuedCertificate } from '../../../../store/ca/ledger/issued.js';
+import { type ClientProgram, clientPrograms } from './settings.js';
 
-export interface Application {
+export interface ClientApplication {
   /** The application name, which is also its etcd user name. */
   readonly name: string;
   /** Whether etcd gets a common name from the certificate. If not, the application must log in with a password. */
   readonly hasCN: boolean;
-  readonly program: Program | undefined;
+  readonly program: ClientProgram | undefined;
 }
 
-export interface LockedOut extends LockedOutApplication {
+export interface LockedOutClient extends LockedOutApplication {
   readonly application: string;
 }
 
 /** Returns the applications that need an etcd user. Prometheus is excluded because it only scrapes metrics. */
-export function applicationsOf(
-  issued: readonly Issued[],
+export function applicationsNeedingUsers(
+  issued: readonly IssuedCertificate[],
   clientCertificates?: 'require' | 'ignore',
-): Application[] {
+): ClientApplication[] {
   return issued
     .filter(({ program }) => program !== 'prometheus')
     .map(({ name, certificate, program }) => ({
       name,
       hasCN: clientCertificates === undefined && readCertificate(certificate).subject.CN !== '',
-      program: program ?? programs.find((each) => each === name),
+      program: program ?? clientPrograms.find((each) => each === name),
     }));
 }
 
-export function lockedOut(
-  applications: readonly Application[],
-  { users, needsPasswords }: Access,
-): LockedOut[] {
+export function findLockedOutClients(
+  applications: readonly ClientApplication[],
+  { users, needsPasswords }: EtcdAuthState,
+): LockedOutClient[] {
   return applications.flatMap((application) => {
     const { name, hasCN, program } = application;
     const lacks = missing(application, users.find((user) => user.name === name)?.roles);
@@ -44,7 +44,7 @@ export function lockedOut(
 }
 
 function missing(
-  { name, hasCN, program }: Application,
+  { name, hasCN, program }: ClientApplication,
   roles: readonly string[] | undefined,
 ): LockedOutApplication['lacks'] | undefined {
   if (program === (hasCN ? 'patroni' : 'kube-apiserver')) return 'certificate';
@@ -55,7 +55,7 @@ function missing(
   return suffices ? undefined : 'role';
 }
 
-export function lockedOutText({ application, user, lacks, program }: LockedOut): string {
+export function describeLockedOutClient({ application, user, lacks, program }: LockedOutClient): string {
   const isKubernetes = program === 'kube-apiserver';
   const reasons = {
     user: `etcd has no user ${user}`,

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import type { Failure } from '../../../../base/failure.js';
 import type { OwnCa } from '../../../../store/topology/schema/pki-settings.js';
-import type { Application } from './access.js';
-import { type AuthFacts, planDisable, planEnable } from './plan-auth.js';
+import type { ClientApplication } from './access.js';
+import { type AuthFacts, planAuthDisable, planAuthEnable } from './plan-auth.js';
 
 const access = { enabled: false, users: [], needsPasswords: false };
-const kubernetes: Application = { name: 'k8s', hasCN: true, program: 'kube-apiserver' };
+const kubernetes: ClientApplication = { name: 'k8s', hasCN: true, program: 'kube-apiserver' };
 
 function facts(overrides: Partial<AuthFacts> = {}, version = '3.7.4'): AuthFacts {
   const member = { node: 'n0', endpoint: '', answers: true, healthy: true, why: '', memberId: '1' };
@@ -21,7 +21,7 @@ function facts(overrides: Partial<AuthFacts> = {}, version = '3.7.4'): AuthFacts
 
 function refusal(given: AuthFacts): Failure['parts'] | undefined {
   try {
-    planEnable(given);
+    planAuthEnable(given);
     return undefined;
   } catch (error) {
     expect(error).toMatchObject({ parts: { exit: 'refused' } });
@@ -36,7 +36,7 @@ it('kube-apiserver needs the root role', () => {
   expect(refusal(withRoles('k8s', 'root'))).toBeUndefined();
 });
 
-it.each<[Application, string]>([
+it.each<[ClientApplication, string]>([
   [{ name: 'db', hasCN: true, program: 'patroni' }, 'certs client db --no-cn'],
   [{ name: 'db', hasCN: false, program: 'patroni' }, '--prefix=true /service/'],
   [{ ...kubernetes, hasCN: false }, 'certs client k8s --cn'],
@@ -48,7 +48,9 @@ it.each(['3.4.20', '3.4.21', '3.5.5'])(
   'refuses to enable authentication on etcd %s, but can disable it',
   (version) => {
     expect(refusal(facts({}, version))?.what).toContain('becomes inconsistent');
-    expect(planDisable(facts({ access: { ...access, enabled: true } }, version)).steps).toContain('disable');
+    expect(planAuthDisable(facts({ access: { ...access, enabled: true } }, version)).steps).toContain(
+      'disable',
+    );
   },
 );
 
@@ -60,18 +62,18 @@ it.each([
 ])(
   'enabling authentication warns about flawed permission checks in etcd %s, but not in the fixed release %s',
   (version, fixed) => {
-    expect(planEnable(facts({}, version)).warnings).toEqual([expect.stringContaining(fixed)]);
-    expect(planEnable(facts({}, fixed)).warnings).toEqual([]);
+    expect(planAuthEnable(facts({}, version)).warnings).toEqual([expect.stringContaining(fixed)]);
+    expect(planAuthEnable(facts({}, fixed)).warnings).toEqual([]);
   },
 );
 
 it('enabling authentication warns about the v2 API, and that an operator-supplied CA could issue a certificate for root', () => {
-  expect(planEnable(facts({}, '3.3.25')).warnings.join()).toContain('v2 API');
+  expect(planAuthEnable(facts({}, '3.3.25')).warnings.join()).toContain('v2 API');
   const topology = {
     etcd: { options: { ETCD_ENABLE_V2: 'true' } },
     pkiSettings: { own: { etcd: {} as OwnCa } },
   };
-  expect(planEnable(facts({ topology }, '3.5.37')).warnings.join()).toMatch(/v2 API.*common name root/);
+  expect(planAuthEnable(facts({ topology }, '3.5.37')).warnings.join()).toMatch(/v2 API.*common name root/);
 });
 
 it('refuses to enable authentication if an agent has no client certificate', () => {
@@ -82,7 +84,7 @@ it('refuses to enable authentication if an agent has no client certificate', () 
 it.each([true, false])(
   'if authentication is already as requested (enabled: %s), the plan is empty unless a restore left the setting unconfirmed',
   (enabled) => {
-    const plan = enabled ? planEnable : planDisable;
+    const plan = enabled ? planAuthEnable : planAuthDisable;
     const same = facts({ access: { ...access, enabled } });
     expect([plan(same).steps, plan({ ...same, unconfirmed: true }).steps]).toEqual([[], ['confirm']]);
   },

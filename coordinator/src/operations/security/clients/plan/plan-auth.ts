@@ -1,18 +1,18 @@
 /** Plans `auth enable` and `auth disable`. Refuses to enable authentication if a known client would lose access. */
 import { minorOf } from '@etcd-agent/etcd';
-import { coordinator, sameCommand } from '../../../../base/advice/coordinator.js';
-import { grantAccess, refusals } from '../../../../base/advice/refusals.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
+import { grantAccessAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 import { runningVersions } from '../../../../cluster/agents/plan/versions.js';
 import { type AuthTopology, authRisks } from '../../../../cluster/auth/plan/authentication.js';
-import type { Access } from '../../../../cluster/auth/with-access.js';
+import type { EtcdAuthState } from '../../../../cluster/auth/with-access.js';
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';
-import { blockers } from '../../../rolling/plan/next-member.js';
-import { type Application, lockedOut, lockedOutText } from './access.js';
+import { disruptionBlockers } from '../../../rolling/plan/next-member.js';
+import { type ClientApplication, describeLockedOutClient, findLockedOutClients } from './access.js';
 
 export interface AuthFacts {
-  readonly access: Access;
-  readonly applications: readonly Application[];
+  readonly access: EtcdAuthState;
+  readonly applications: readonly ClientApplication[];
   readonly members: ClusterState;
   readonly topology: AuthTopology;
   /** Whether the operator still has to confirm the authentication settings, which a restore may have changed. */
@@ -25,25 +25,25 @@ export interface AuthFacts {
   };
 }
 
-export const authSteps = {
+export const authStepDescriptions = {
   addRoot: 'create the etcd user root for the operator and the agents, if it does not exist',
   enable: "enable authentication, and disable it again if a member rejects the operator's certificate",
   disable: 'disable authentication; users and roles are kept',
   confirm: 'record the authentication setting to detect whether a later restore changes it',
 } as const;
-export type AuthStep = keyof typeof authSteps;
+export type AuthStep = keyof typeof authStepDescriptions;
 
 export interface AuthPlan {
   readonly steps: readonly AuthStep[];
   readonly warnings: readonly string[];
 }
 
-export function planDisable({ access, unconfirmed }: AuthFacts): AuthPlan {
+export function planAuthDisable({ access, unconfirmed }: AuthFacts): AuthPlan {
   if (access.enabled) return { steps: ['disable', 'confirm'], warnings: [] };
   return { steps: unconfirmed ? ['confirm'] : [], warnings: [] };
 }
 
-export function planEnable(facts: AuthFacts): AuthPlan {
+export function planAuthEnable(facts: AuthFacts): AuthPlan {
   const { access, members, topology, unconfirmed, agents } = facts;
   if (access.enabled) {
     if (unconfirmed) requireUsers(facts);
@@ -56,16 +56,16 @@ export function planEnable(facts: AuthFacts): AuthPlan {
   const risks = authRisks(versions, topology);
   const fatal = risks.find(({ isFatal }) => isFatal);
   if (fatal !== undefined) throw refusal(fatal.why, { next: fatal.next });
-  const unhealthy = blockers(members);
+  const unhealthy = disruptionBlockers(members);
   if (unhealthy.length > 0)
-    throw refusal('the cluster is not healthy', refusals.onlyWhenHealthy(), unhealthy);
+    throw refusal('the cluster is not healthy', refusalAdvice.onlyWhenHealthy(), unhealthy);
   requireUsers(facts);
   const { failure, withoutCertificate = [], clientHosts = [] } = agents ?? {};
   if (failure !== undefined) throw failure;
   if (withoutCertificate.length > 0)
     throw refusal(
       `the agents on ${withoutCertificate.join(', ')} have no client certificate and would be unable to repair members`,
-      refusals.agentsNameless(),
+      refusalAdvice.agentsNameless(),
     );
   const warnings = risks.map(({ why }) => why);
   if (clientHosts.length > 0)
@@ -76,13 +76,13 @@ export function planEnable(facts: AuthFacts): AuthPlan {
 }
 
 function requireUsers({ applications, access }: AuthFacts): void {
-  const locked = lockedOut(applications, access);
+  const locked = findLockedOutClients(applications, access);
   if (locked.length === 0) return;
   throw new Failure({
     exit: 'refused',
     what: `authentication ${access.enabled ? 'locks' : 'would lock'} out applications`,
-    where: locked.map(lockedOutText),
-    next: `${grantAccess(locked)}\n${sameCommand()}`,
+    where: locked.map(describeLockedOutClient),
+    next: `${grantAccessAdvice(locked)}\n${rerunCommand()}`,
   });
 }
 

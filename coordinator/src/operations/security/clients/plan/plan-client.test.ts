@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { type ClientFacts, planClient } from './plan-client.js';
+import { type ClientCertificateFacts, planClientCertificate } from './plan-client.js';
 
-const facts: ClientFacts = {
+const facts: ClientCertificateFacts = {
   issued: [],
   blockingRotation: undefined,
   directory: '/app',
@@ -10,7 +10,7 @@ const facts: ClientFacts = {
 };
 
 it.each(['1y', '90', '3m'])('--expiry %s is a usage error that suggests days', (expiry) => {
-  expect(() => planClient({ name: 'app', expiry }, facts)).toThrow(
+  expect(() => planClientCertificate({ name: 'app', expiry }, facts)).toThrow(
     expect.objectContaining({
       parts: expect.objectContaining({ exit: 'usage', what: expect.stringContaining('90d') }),
     }),
@@ -18,5 +18,5 @@ it.each(['1y', '90', '3m'])('--expiry %s is a usage error that suggests days', (
 });
 
 it.each(['6m', '2160h'])('--expiry %s is accepted', (expiry) => {
-  expect(planClient({ name: 'app', expiry }, facts).expiry).toBe(expiry);
+  expect(planClientCertificate({ name: 'app', expiry }, facts).expiry).toBe(expiry);
 });

@@ -3,10 +3,10 @@ import { PkiError, parseExpiry, readCertificate } from '@etcd-agent/pki';
 import { nameSchema } from '@etcd-agent/protocol';
 import { coordinator } from '../../../../base/advice/coordinator.js';
 import { Failure } from '../../../../base/failure.js';
-import type { Issued } from '../../../../store/ca/ledger/issued.js';
-import type { Program } from './settings.js';
+import type { IssuedCertificate } from '../../../../store/ca/ledger/issued.js';
+import type { ClientProgram } from './settings.js';
 
-export interface ClientRequest {
+export interface ClientCertificateRequest {
   readonly name: string;
   readonly out?: string | undefined;
   /** The path of a certificate signing request. */
@@ -14,12 +14,12 @@ export interface ClientRequest {
   /** Whether to use the application name as the certificate's common name (CN). etcd treats the CN as the user name. */
   readonly cn?: boolean | undefined;
   readonly expiry?: string | undefined;
-  readonly program?: Program | undefined;
+  readonly program?: ClientProgram | undefined;
 }
 
-export interface ClientFacts {
+export interface ClientCertificateFacts {
   /** The certificates of all applications, oldest first. */
-  readonly issued: readonly Issued[];
+  readonly issued: readonly IssuedCertificate[];
   /** Set if an unfinished CA rotation prevents issuing certificates. Contains advice on resuming the rotation. */
   readonly blockingRotation: { readonly next: string } | undefined;
   readonly directory: string;
@@ -32,11 +32,11 @@ export interface ClientFacts {
   readonly publicKeySha256: string | undefined;
 }
 
-export interface ClientPlan {
+export interface ClientCertificatePlan {
   readonly key: 'generate' | 'keep' | 'elsewhere';
   readonly hasCN: boolean;
   readonly expiry: string | undefined;
-  readonly program: Program | undefined;
+  readonly program: ClientProgram | undefined;
 }
 
 /** Tolerance when comparing certificate lifetimes, because CAs may backdate the start of the validity period. */
@@ -44,7 +44,10 @@ const backdateMsMax = 15 * 60_000;
 /** The validity period starts up to 5.5 minutes in the past, so a shorter one could already have expired. */
 const expiryMsMin = 6 * 60_000;
 
-export function planClient(request: ClientRequest, facts: ClientFacts): ClientPlan {
+export function planClientCertificate(
+  request: ClientCertificateRequest,
+  facts: ClientCertificateFacts,
+): ClientCertificatePlan {
   const { name, csr, out } = request;
   validate(request);
   if (facts.blockingRotation !== undefined)
@@ -79,15 +82,18 @@ export function planClient(request: ClientRequest, facts: ClientFacts): ClientPl
 }
 
 /** Warns about properties of an issued certificate that the operator may not expect. */
-export function clientWarnings({ certificate, expiry }: Issued, hasSigner: boolean): string[] {
+export function issuedCertificateWarnings(
+  { certificate, expiry }: IssuedCertificate,
+  hasSigner: boolean,
+): string[] {
   const { subject, notBefore, notAfter } = readCertificate(certificate);
-  const lifeMs = notAfter.getTime() - notBefore.getTime();
+  const lifetimeMs = notAfter.getTime() - notBefore.getTime();
   const warnings: string[] = [];
   if (subject.CN === 'root')
     warnings.push('the common name root makes this certificate an etcd administrator: no role restricts it');
-  if (expiry !== undefined && Math.abs(lifeMs - parseExpiry(expiry)) > backdateMsMax)
+  if (expiry !== undefined && Math.abs(lifetimeMs - parseExpiry(expiry)) > backdateMsMax)
     warnings.push(
-      `the certificate is valid for ${Math.round(lifeMs / 3_600_000)}h instead of --expiry ${expiry}: ${hasSigner ? 'the external CA sets the lifetime' : 'it cannot outlive its CA'}`,
+      `the certificate is valid for ${Math.round(lifetimeMs / 3_600_000)}h instead of --expiry ${expiry}: ${hasSigner ? 'the external CA sets the lifetime' : 'it cannot outlive its CA'}`,
     );
   return warnings;
 }
@@ -96,7 +102,7 @@ export function clientWarnings({ certificate, expiry }: Issued, hasSigner: boole
  * Whether this key has been revoked. For each application, only the latest certificate issued for the key is checked,
  * because revoking an older one after a renewal is routine and does not mean that the key is compromised.
  */
-function isKeyRevoked({ issued, publicKeySha256 }: ClientFacts): boolean {
+function isKeyRevoked({ issued, publicKeySha256 }: ClientCertificateFacts): boolean {
   const withKey = issued.filter(
     ({ certificate }) => readCertificate(certificate).publicKeySha256 === publicKeySha256,
   );
@@ -104,7 +110,7 @@ function isKeyRevoked({ issued, publicKeySha256 }: ClientFacts): boolean {
   return [...newest.values()].some((revokedAt) => revokedAt !== undefined);
 }
 
-function validate({ name, expiry }: ClientRequest): void {
+function validate({ name, expiry }: ClientCertificateRequest): void {
   const parsed = nameSchema.safeParse(name);
   if (!parsed.success) throw usage(`${JSON.stringify(name)} ${parsed.error.issues[0]!.message}`);
   // The CLI has already converted days to hours. The errors of parseExpiry would claim that days are not supported.

@@ -1,27 +1,35 @@
 /** Generates configuration snippets for etcd clients, listing the endpoints and TLS file paths. Performs no I/O. */
 
-export const programs = ['kube-apiserver', 'patroni', 'prometheus'] as const;
-export type Program = (typeof programs)[number];
+export const clientPrograms = ['kube-apiserver', 'patroni', 'prometheus'] as const;
+export type ClientProgram = (typeof clientPrograms)[number];
 
-export interface ClientFiles {
+export interface ClientTlsFiles {
   readonly ca: string;
   readonly certificate: string;
   readonly key: string;
 }
 
-export const fileNames: ClientFiles = { ca: 'ca.pem', certificate: 'client.pem', key: 'client-key.pem' };
+export const clientTlsFileNames: ClientTlsFiles = {
+  ca: 'ca.pem',
+  certificate: 'client.pem',
+  key: 'client-key.pem',
+};
 
 /** For each supported client program, the directory where its TLS files should be installed. */
-export const directories: Readonly<Record<Program, string>> = {
+export const clientTlsDirectories: Readonly<Record<ClientProgram, string>> = {
   'kube-apiserver': '/etc/kubernetes/etcd',
   patroni: '/etc/patroni/etcd',
   prometheus: '/etc/prometheus/etcd',
 };
 
 /** Returns a program's etcd configuration snippet, given the application name and the client URLs of all members. */
-export function settingsFor(program: Program, name: string, endpoints: readonly string[]): string {
-  const at = (name: string) => `${directories[program]}/${name}`;
-  const { ca, certificate, key } = fileNames;
+export function clientConfigSnippet(
+  program: ClientProgram,
+  name: string,
+  endpoints: readonly string[],
+): string {
+  const at = (name: string) => `${clientTlsDirectories[program]}/${name}`;
+  const { ca, certificate, key } = clientTlsFileNames;
   const hosts = endpoints.map((url) => new URL(url).host);
   return {
     'kube-apiserver': [

@@ -4,8 +4,8 @@
  */
 
 import { coordinator } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
-import { applyCommand } from '../../../../base/advice/route.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { suggestedApplyCommand } from '../../../../base/advice/route.js';
 import { Failure } from '../../../../base/failure.js';
 
 /** The certificates to revoke. `which` is an application name, or at least the first six digits of a serial number. */
@@ -53,7 +53,7 @@ export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan
     throw new Failure({
       exit: 'refused',
       what: 'revocation would have no effect, because etcd.clientCertificates is ignore',
-      next: `give every client a certificate, set etcd.clientCertificates to require, then: ${applyCommand()}`,
+      next: `give every client a certificate, set etcd.clientCertificates to require, then: ${suggestedApplyCommand()}`,
     });
   const plan =
     target.kind === 'operator'
@@ -76,7 +76,7 @@ export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan
     throw new Failure({
       exit: 'refused',
       what: `revocation requires a newer etcd-agent on ${outdated.nodes.join(', ')}: ${outdated.why}`,
-      ...refusals.agentsTooOld(),
+      ...refusalAdvice.agentsTooOld(),
     });
   return isMonitor ? { ...plan, isMonitor } : plan;
 }

@@ -3,42 +3,42 @@ import type { NodeObservation } from '@etcd-agent/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  anySituation,
-  healthy,
-  linked,
+  arbitraryScenario,
+  clusterRecordOf,
+  connectedNode,
+  healthyScenario,
   nodeAddresses,
   observationOf,
-  otherBootstrap,
-  ourBootstrap,
-  recordOf,
+  otherIncarnationId,
+  ownIncarnationId,
 } from '../../../../testing/situations.js';
 import { type BootstrapStep, planBootstrap } from './plan.js';
-import type { NodeSituation, Situation } from './situation.js';
+import type { BootstrapFacts, BootstrapNodeFacts } from './situation.js';
 
 const runs = { numRuns: 1_000 };
 
 /** Returns the planned steps, or an empty list if the bootstrap is refused. */
-function steps(situation: Situation): readonly BootstrapStep[] {
+function steps(situation: BootstrapFacts): readonly BootstrapStep[] {
   const plan = planBootstrap(situation);
   return plan.kind === 'steps' ? plan.steps : [];
 }
-function refusals(situation: Situation): readonly string[] {
+function refusals(situation: BootstrapFacts): readonly string[] {
   const plan = planBootstrap(situation);
   return plan.kind === 'refuse' ? plan.refusals.map(({ node, what }) => `${node ?? ''} ${what}`) : [];
 }
-const kinds = (situation: Situation) => steps(situation).map(({ kind }) => kind);
-const nodesOf = (situation: Situation, kind: BootstrapStep['kind']): readonly string[] =>
+const kinds = (situation: BootstrapFacts) => steps(situation).map(({ kind }) => kind);
+const nodesOf = (situation: BootstrapFacts, kind: BootstrapStep['kind']): readonly string[] =>
   steps(situation).flatMap((step) => (step.kind === kind && 'nodes' in step ? step.nodes : []));
 
-const running = (node: NodeSituation) =>
+const running = (node: BootstrapNodeFacts) =>
   node.kind === 'linked' && ['active', 'activating'].includes(node.snapshot.service.kind);
-const hasWal = (node: NodeSituation) =>
+const hasWal = (node: BootstrapNodeFacts) =>
   node.kind === 'linked' &&
   node.snapshot.dataDir.kind === 'ours' &&
   node.snapshot.dataDir.wal.kind === 'present';
 
 /** Nodes that are allowed to have no data: deliberately removed nodes, and reinstalled nodes waiting to rejoin. */
-const allowedWithoutData = ({ record }: Situation): readonly string[] => [
+const allowedWithoutData = ({ record }: BootstrapFacts): readonly string[] => [
   ...(record?.unwanted ?? []),
   ...(record?.replaces ?? []).map(({ node }) => node),
 ];
@@ -46,7 +46,7 @@ const allowedWithoutData = ({ record }: Situation): readonly string[] => [
 describe('a bootstrap plan for any situation', () => {
   it('either refuses, with a next step for each reason, or ends with verification', () => {
     fc.assert(
-      fc.property(anySituation, (situation) => {
+      fc.property(arbitraryScenario, (situation) => {
         const plan = planBootstrap(situation);
         if (plan.kind === 'refuse') {
           expect(plan.refusals.length).toBeGreaterThan(0);
@@ -62,7 +62,7 @@ describe('a bootstrap plan for any situation', () => {
 
   it('is deterministic and serializable as JSON', () => {
     fc.assert(
-      fc.property(anySituation, (situation) => {
+      fc.property(arbitraryScenario, (situation) => {
         const plan = planBootstrap(situation);
         expect(planBootstrap(structuredClone(situation))).toEqual(plan);
         expect(JSON.parse(JSON.stringify(plan))).toEqual(plan);
@@ -73,7 +73,7 @@ describe('a bootstrap plan for any situation', () => {
 
   it('refuses if any node has a foreign data directory', () => {
     fc.assert(
-      fc.property(anySituation, (situation) => {
+      fc.property(arbitraryScenario, (situation) => {
         const foreign = situation.nodes.some(
           (node) => node.kind === 'linked' && node.snapshot.dataDir.kind === 'foreign',
         );
@@ -85,7 +85,7 @@ describe('a bootstrap plan for any situation', () => {
 
   it('never starts a member of a bootstrapped cluster without its data', () => {
     fc.assert(
-      fc.property(anySituation, (situation) => {
+      fc.property(arbitraryScenario, (situation) => {
         if (situation.record?.completedAt === undefined) return;
         const lost = situation.nodes.filter(
           (node) => node.kind === 'linked' && !hasWal(node) && !running(node),
@@ -101,7 +101,7 @@ describe('a bootstrap plan for any situation', () => {
 
   it('never starts a member without its data if its peers report that it has started before', () => {
     fc.assert(
-      fc.property(anySituation, (situation) => {
+      fc.property(arbitraryScenario, (situation) => {
         if (situation.record === undefined || situation.reset) return;
         for (const node of situation.nodes) {
           const served = situation.everStarted.includes(node.nodeAddress.name);
@@ -117,7 +117,7 @@ describe('a bootstrap plan for any situation', () => {
 
   it('never resets a bootstrapped cluster', () => {
     fc.assert(
-      fc.property(anySituation, (situation) => {
+      fc.property(arbitraryScenario, (situation) => {
         if (situation.record?.completedAt !== undefined && situation.reset)
           expect(planBootstrap(situation).kind).toBe('refuse');
       }),
@@ -127,7 +127,7 @@ describe('a bootstrap plan for any situation', () => {
 
   it('moves data directories aside only with --reset, and only those created by the bootstrap that is being reset', () => {
     fc.assert(
-      fc.property(anySituation, (situation) => {
+      fc.property(arbitraryScenario, (situation) => {
         for (const step of steps(situation)) {
           if (step.kind !== 'quarantine') continue;
           expect(situation.reset).toBe(true);
@@ -154,7 +154,7 @@ describe('a bootstrap plan for any situation', () => {
       'verify',
     ];
     fc.assert(
-      fc.property(anySituation, (situation) => {
+      fc.property(arbitraryScenario, (situation) => {
         const found = kinds(situation);
         // Nodes that already have a spec receive the current identities first. The others are configured after the
         // checks.
@@ -174,16 +174,16 @@ describe('a bootstrap plan for any situation', () => {
 
   it('creates a cluster record for a new cluster, and runs preflight checks on every node if it starts any member', () => {
     fc.assert(
-      fc.property(anySituation, (situation) => {
+      fc.property(arbitraryScenario, (situation) => {
         const found = kinds(situation);
         if ((situation.record === undefined || situation.reset) && found.length > 0)
           expect(found).toContain('record');
-        const unwanted = situation.reset ? [] : (situation.record?.unwanted ?? []);
+        const removed = situation.reset ? [] : (situation.record?.unwanted ?? []);
         if (found.includes('start'))
           expect(nodesOf(situation, 'preflight')).toEqual(
             situation.nodes
               .map(({ nodeAddress }) => nodeAddress.name)
-              .filter((name) => !unwanted.includes(name)),
+              .filter((name) => !removed.includes(name)),
           );
       }),
       runs,
@@ -192,7 +192,7 @@ describe('a bootstrap plan for any situation', () => {
 
   it('never starts etcd on a node where it is running, except in a new bootstrap', () => {
     fc.assert(
-      fc.property(anySituation, (situation) => {
+      fc.property(arbitraryScenario, (situation) => {
         if (situation.record === undefined || situation.reset) return;
         for (const node of situation.nodes.filter(running))
           expect(nodesOf(situation, 'start')).not.toContain(node.nodeAddress.name);
@@ -203,7 +203,7 @@ describe('a bootstrap plan for any situation', () => {
 
   it('generates a new cluster token only for a new cluster or with --reset', () => {
     fc.assert(
-      fc.property(anySituation, (situation) => {
+      fc.property(arbitraryScenario, (situation) => {
         const hasNewToken = steps(situation).some((step) => step.kind === 'record' && step.what === 'new');
         if (hasNewToken) expect(situation.record === undefined || situation.reset).toBe(true);
       }),
@@ -213,7 +213,7 @@ describe('a bootstrap plan for any situation', () => {
 
   it('refuses if a node has a newer configuration than the coordinator or belongs to another bootstrap', () => {
     fc.assert(
-      fc.property(anySituation, (situation) => {
+      fc.property(arbitraryScenario, (situation) => {
         const { record } = situation;
         if (record === undefined || situation.reset) return;
         const hasConflict = situation.nodes.some(
@@ -234,7 +234,7 @@ describe('a bootstrap plan for any situation', () => {
 describe('a node that an operator removed', () => {
   it('is never enrolled, issued certificates, started or verified, and its missing data does not block the bootstrap', () => {
     fc.assert(
-      fc.property(anySituation, (situation) => {
+      fc.property(arbitraryScenario, (situation) => {
         for (const name of situation.record?.unwanted ?? []) {
           for (const kind of ['enrol', 'certify', 'start', 'verify'] as const)
             expect(nodesOf(situation, kind)).not.toContain(name);
@@ -249,12 +249,12 @@ describe('a node that an operator removed', () => {
   });
 
   it('does not block configuring and verifying the other nodes if its host is gone', () => {
-    const record = { ...recordOf(nodeAddresses(3), true), unwanted: ['n2'] };
-    const nodes = healthy(3).nodes.map(
-      (node): NodeSituation =>
+    const record = { ...clusterRecordOf(nodeAddresses(3), true), unwanted: ['n2'] };
+    const nodes = healthyScenario(3).nodes.map(
+      (node): BootstrapNodeFacts =>
         node.nodeAddress.name === 'n2' ? { nodeAddress: node.nodeAddress, kind: 'absent' } : node,
     );
-    const situation = healthy(3, { nodes, record, specsDiffer: true });
+    const situation = healthyScenario(3, { nodes, record, specsDiffer: true });
     expect(kinds(situation)).toEqual(['record', 'configure', 'verify']);
     expect(nodesOf(situation, 'configure')).toEqual(['n0', 'n1']);
     expect(nodesOf(situation, 'verify')).toEqual(['n0', 'n1']);
@@ -269,11 +269,11 @@ describe('a reinstalled host', () => {
     certificates: [],
     dataDir: { kind: 'unknown', why: 'no spec' },
   };
-  const record = recordOf(all, true);
-  const situation = (change: Partial<Situation>): Situation => ({
-    ...healthy(3),
+  const record = clusterRecordOf(all, true);
+  const situation = (change: Partial<BootstrapFacts>): BootstrapFacts => ({
+    ...healthyScenario(3),
     nodes: all.map((nodeAddress, index) =>
-      linked(observationOf(nodeAddress, record, index === 1 ? fresh : {}), nodeAddress),
+      connectedNode(observationOf(nodeAddress, record, index === 1 ? fresh : {}), nodeAddress),
     ),
     ...change,
   });
@@ -296,15 +296,15 @@ describe('a reinstalled host', () => {
 
 it('bootstrap is refused as unnecessary if one node of a running cluster has lost its data, because its agent repairs it', () => {
   const all = nodeAddresses(3);
-  const record = recordOf(all, true);
+  const record = clusterRecordOf(all, true);
   const gone: Partial<NodeObservation> = {
     service: { kind: 'conditionFailed' },
     dataDir: { kind: 'missing' },
   };
   const nodes = all.map((nodeAddress, index) =>
-    linked(observationOf(nodeAddress, record, index === 2 ? gone : {}), nodeAddress),
+    connectedNode(observationOf(nodeAddress, record, index === 2 ? gone : {}), nodeAddress),
   );
-  const plan = planBootstrap(healthy(3, { nodes }));
+  const plan = planBootstrap(healthyScenario(3, { nodes }));
   expect(plan.kind === 'refuse' && plan.refusals.map(({ next }) => next)).toEqual([
     expect.stringMatching(/no bootstrap is needed.*coordinator explain n2$/),
   ]);
@@ -312,15 +312,15 @@ it('bootstrap is refused as unnecessary if one node of a running cluster has los
 
 it('bootstrap is refused with advice to run the recover command if a majority of a bootstrapped cluster has lost its data', () => {
   const all = nodeAddresses(3);
-  const record = recordOf(all, true);
+  const record = clusterRecordOf(all, true);
   const gone: Partial<NodeObservation> = {
     service: { kind: 'conditionFailed' },
     dataDir: { kind: 'missing' },
   };
   const nodes = all.map((nodeAddress, index) =>
-    linked(observationOf(nodeAddress, record, index > 0 ? gone : {}), nodeAddress),
+    connectedNode(observationOf(nodeAddress, record, index > 0 ? gone : {}), nodeAddress),
   );
-  const plan = planBootstrap(healthy(3, { nodes }));
+  const plan = planBootstrap(healthyScenario(3, { nodes }));
   expect(plan.kind === 'refuse' && plan.refusals.map(({ next }) => next)).toEqual([
     expect.stringContaining('coordinator recover --dry-run'),
     expect.stringContaining('coordinator recover --dry-run'),
@@ -329,21 +329,24 @@ it('bootstrap is refused with advice to run the recover command if a majority of
 
 describe('the bootstrap plan', () => {
   const three = nodeAddresses(3);
-  const unfinished = recordOf(three, false);
+  const unfinished = clusterRecordOf(three, false);
   const fresh: Partial<NodeObservation> = {
     spec: { kind: 'none' },
     service: { kind: 'inactive' },
     certificates: [],
     dataDir: { kind: 'unknown', why: 'no spec' },
   };
-  const situation = (nodes: readonly NodeSituation[], change: Partial<Situation>): Situation => ({
-    ...healthy(3),
+  const situation = (
+    nodes: readonly BootstrapNodeFacts[],
+    change: Partial<BootstrapFacts>,
+  ): BootstrapFacts => ({
+    ...healthyScenario(3),
     nodes,
     ...change,
   });
 
   it('runs every step in order for new hosts with join tokens', () => {
-    const nodes = three.map((nodeAddress): NodeSituation => ({ nodeAddress, kind: 'toEnrol' }));
+    const nodes = three.map((nodeAddress): BootstrapNodeFacts => ({ nodeAddress, kind: 'toEnrol' }));
     expect(kinds(situation(nodes, { record: undefined }))).toEqual([
       'enrol',
       'preflight',
@@ -356,7 +359,7 @@ describe('the bootstrap plan', () => {
   });
 
   it('only verifies a healthy bootstrapped cluster', () => {
-    for (const count of [1, 3, 5]) expect(kinds(healthy(count))).toEqual(['verify']);
+    for (const count of [1, 3, 5]) expect(kinds(healthyScenario(count))).toEqual(['verify']);
   });
 
   it.each<[string, Partial<NodeObservation>]>([
@@ -374,7 +377,10 @@ describe('the bootstrap plan', () => {
     ['that has no peer certificate', { certificates: [] }],
   ])('issues certificates, without restarting etcd, to a running node %s', (_what, change) => {
     const nodes = three.map((nodeAddress, index) =>
-      linked(observationOf(nodeAddress, recordOf(three, true), index === 1 ? change : {}), nodeAddress),
+      connectedNode(
+        observationOf(nodeAddress, clusterRecordOf(three, true), index === 1 ? change : {}),
+        nodeAddress,
+      ),
     );
     const resumed = situation(nodes, {});
     expect(kinds(resumed)).toEqual(['certify', 'verify']);
@@ -384,17 +390,17 @@ describe('the bootstrap plan', () => {
   it('only verifies the cluster if nodes have damaged certificate files, because their agents can rewrite them', () => {
     const damaged: Partial<NodeObservation> = { files: { kind: 'damaged', which: ['/etc/etcd/etcd.pem'] } };
     const nodes = three.map((nodeAddress) =>
-      linked(observationOf(nodeAddress, recordOf(three, true), damaged), nodeAddress),
+      connectedNode(observationOf(nodeAddress, clusterRecordOf(three, true), damaged), nodeAddress),
     );
     expect(kinds(situation(nodes, {}))).toEqual(['verify']);
   });
 
   it('starts only the stopped member of a bootstrapped cluster', () => {
     const nodes = three.map((nodeAddress, index) =>
-      linked(
+      connectedNode(
         observationOf(
           nodeAddress,
-          recordOf(three, true),
+          clusterRecordOf(three, true),
           index === 1 ? { service: { kind: 'inactive' } } : {},
         ),
         nodeAddress,
@@ -407,7 +413,7 @@ describe('the bootstrap plan', () => {
 
   it('resumes an interrupted bootstrap and configures only the nodes that have not received their configuration', () => {
     const nodes = three.map((nodeAddress, index) =>
-      linked(
+      connectedNode(
         observationOf(nodeAddress, unfinished, {
           ...fresh,
           ...(index === 0
@@ -423,9 +429,9 @@ describe('the bootstrap plan', () => {
   });
 
   it('refuses and names a node that another coordinator bootstrapped', () => {
-    const record = { ...recordOf(three, false), bootstrapId: otherBootstrap };
+    const record = { ...clusterRecordOf(three, false), bootstrapId: otherIncarnationId };
     const nodes = three.map((nodeAddress, index) =>
-      linked(observationOf(nodeAddress, record, index === 2 ? {} : fresh), nodeAddress),
+      connectedNode(observationOf(nodeAddress, record, index === 2 ? {} : fresh), nodeAddress),
     );
     expect(refusals(situation(nodes, { record: undefined }))).toEqual([
       'n2 is already configured (generation 3) by a bootstrap that is not recorded in this state directory',
@@ -433,15 +439,15 @@ describe('the bootstrap plan', () => {
   });
 
   it('refuses if the members in the topology differ from the record', () => {
-    const record = recordOf(nodeAddresses(4).slice(1), false);
-    const [only, ...more] = refusals(healthy(3, { record }));
+    const record = clusterRecordOf(nodeAddresses(4).slice(1), false);
+    const [only, ...more] = refusals(healthyScenario(3, { record }));
     expect(more).toEqual([]);
     expect(only).toContain('members or peer URLs in the topology differ');
   });
 
   it('quarantines the data and starts over when an unfinished bootstrap is reset', () => {
     const nodes = three.map((nodeAddress) =>
-      linked(
+      connectedNode(
         observationOf(nodeAddress, unfinished, { service: { kind: 'failed' }, conf: { kind: 'missing' } }),
         nodeAddress,
       ),
@@ -459,11 +465,11 @@ describe('the bootstrap plan', () => {
     expect(steps(hasNewToken)[0]).toEqual({
       kind: 'quarantine',
       nodes: ['n0', 'n1', 'n2'],
-      bootstrapId: ourBootstrap,
+      bootstrapId: ownIncarnationId,
     });
   });
 
   it('refuses to reset a bootstrapped cluster and explains the consequence', () => {
-    expect(refusals(healthy(3, { reset: true }))[0]).toContain('would destroy a live cluster');
+    expect(refusals(healthyScenario(3, { reset: true }))[0]).toContain('would destroy a live cluster');
   });
 });

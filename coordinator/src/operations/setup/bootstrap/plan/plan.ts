@@ -3,14 +3,14 @@
  * nodes. The planner is a pure function that returns plain JSON. An interrupted bootstrap is resumed by running the
  * planner again.
  */
-import { refusalsOf } from './refusals.js';
+import { bootstrapRefusals } from './refusals.js';
 import {
+  type BootstrapFacts,
+  type BootstrapNodeFacts,
+  type BootstrapRefusal,
+  desiredNodes,
   isAwaitingRejoin,
-  isRunning,
-  type NodeSituation,
-  type Refusal,
-  type Situation,
-  wantedNodes,
+  isEtcdServiceActive,
 } from './situation.js';
 
 export type BootstrapStep =
@@ -29,23 +29,29 @@ export type BootstrapStep =
   | { readonly kind: 'verify'; readonly nodes: readonly string[] };
 
 export type BootstrapPlan =
-  | { readonly kind: 'refuse'; readonly refusals: readonly Refusal[] }
+  | { readonly kind: 'refuse'; readonly refusals: readonly BootstrapRefusal[] }
   | { readonly kind: 'steps'; readonly steps: readonly BootstrapStep[] };
 
-export function planBootstrap(situation: Situation): BootstrapPlan {
-  const no = refusalsOf(situation);
+export function planBootstrap(facts: BootstrapFacts): BootstrapPlan {
+  const no = bootstrapRefusals(facts);
   if (no.length > 0) return { kind: 'refuse', refusals: no };
-  const omitted = situation.lost === undefined ? [] : ['start', 'verify'];
+  const omitted = facts.lost === undefined ? [] : ['start', 'verify'];
   return {
     kind: 'steps',
-    steps: stepsOf(situation).filter(
+    steps: stepsOf(facts).filter(
       (step) => !omitted.includes(step.kind) && (!('nodes' in step) || step.nodes.length > 0),
     ),
   };
 }
 
-function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Situation): BootstrapStep[] {
-  const nodes = wantedNodes({ nodes: everybody, record });
+function stepsOf({
+  nodes: allNodes,
+  record,
+  reset,
+  specsDiffer,
+  toInstall,
+}: BootstrapFacts): BootstrapStep[] {
+  const nodes = desiredNodes({ nodes: allNodes, record });
   const all = names(nodes);
   const enrol: BootstrapStep = {
     kind: 'enrol',
@@ -54,7 +60,7 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
   const verify: BootstrapStep = { kind: 'verify', nodes: all };
   // Install etcd before the preflight checks, which compare etcd versions. Always include unenrolled nodes, because we
   // cannot yet tell whether they have etcd.
-  const install = (of: readonly NodeSituation[]): BootstrapStep => ({
+  const install = (of: readonly BootstrapNodeFacts[]): BootstrapStep => ({
     kind: 'install',
     nodes: names(
       of.filter(
@@ -78,17 +84,19 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
       verify,
     ];
   }
-  const toStart = names(nodes.filter((node) => !isRunning(node) && !isAwaitingRejoin(node, record)));
+  const toStart = names(
+    nodes.filter((node) => !isEtcdServiceActive(node) && !isAwaitingRejoin(node, record)),
+  );
   const toRejoin = names(nodes.filter((node) => isAwaitingRejoin(node, record)));
   // Issue new certificates to joining hosts, because their current certificates may have been revoked or may predate a
   // CA rotation. If etcd is already running, it picks up the new files without a restart.
-  const isJoining = ({ nodeAddress }: NodeSituation) =>
+  const isJoining = ({ nodeAddress }: BootstrapNodeFacts) =>
     record.replaces.some(({ node }) => node === nodeAddress.name);
   const toCertify = names(
-    nodes.filter((node) => !isRunning(node) || !hasCertificates(node) || isJoining(node)),
+    nodes.filter((node) => !isEtcdServiceActive(node) || !hasCertificates(node) || isJoining(node)),
   );
-  const isBehind = (node: NodeSituation) => specsDiffer || generationOf(node) < record.generation;
-  const behind = everybody.filter((node) => generationOf(node) > 0 && isBehind(node));
+  const isBehind = (node: BootstrapNodeFacts) => specsDiffer || generationOf(node) < record.generation;
+  const behind = allNodes.filter((node) => generationOf(node) > 0 && isBehind(node));
   const withoutSpec = nodes.filter((node) => generationOf(node) === 0);
   return [
     enrol,
@@ -110,7 +118,7 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
  * Returns true if the node has server and peer certificates with their private keys, and neither certificate has
  * expired according to the node's clock.
  */
-function hasCertificates(node: NodeSituation): boolean {
+function hasCertificates(node: BootstrapNodeFacts): boolean {
   if (node.kind !== 'linked') return false;
   const { certificates, files, observedAt } = node.snapshot;
   // The timestamps come from the same agent in the same format, so they can be compared as strings.
@@ -119,10 +127,10 @@ function hasCertificates(node: NodeSituation): boolean {
   return files.kind !== 'lost' && names.has('etcd') && names.has('peer');
 }
 
-function generationOf(node: NodeSituation): number {
+function generationOf(node: BootstrapNodeFacts): number {
   return node.kind === 'linked' && node.snapshot.spec.kind === 'present' ? node.snapshot.spec.generation : 0;
 }
 
-function names(nodes: readonly NodeSituation[]): string[] {
+function names(nodes: readonly BootstrapNodeFacts[]): string[] {
   return nodes.map(({ nodeAddress }) => nodeAddress.name);
 }

@@ -3,34 +3,36 @@
  * no I/O.
  */
 import { quorum } from '@etcd-agent/etcd';
-import { adviceOn, stepsOf } from '../../../../base/advice/advice.js';
+import { adviceForSituation, adviceStepTexts } from '../../../../base/advice/advice.js';
 import { coordinator } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
-import { applyCommand } from '../../../../base/advice/route.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { suggestedApplyCommand } from '../../../../base/advice/route.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import {
-  hasData,
+  type BootstrapFacts,
+  type BootstrapNodeFacts,
+  type BootstrapRefusal,
+  desiredNodes,
+  hasMemberData,
   isAwaitingRejoin,
-  isRunning,
-  type NodeSituation,
-  type Refusal,
-  type Situation,
-  wantedNodes,
+  isEtcdServiceActive,
 } from './situation.js';
 
 /** Checks all nodes and returns the reasons why the bootstrap cannot proceed, or an empty list if there are none. */
-export function refusalsOf({
+export function bootstrapRefusals({
   nodes,
   record,
   reset,
   settingsDiffer,
   everStarted,
   quorumAnswers,
-}: Situation): Refusal[] {
-  if (record === undefined) return nodes.flatMap(strangerToThisState);
+}: BootstrapFacts): BootstrapRefusal[] {
+  if (record === undefined) return nodes.flatMap(unknownToState);
   if (reset) {
-    if (record.completedAt !== undefined) return [resetOfLiving('the bootstrap has already completed')];
-    if (quorumAnswers && record.resetting === undefined) return [resetOfLiving('the cluster has a quorum')];
+    if (record.completedAt !== undefined)
+      return [liveClusterResetRefusal('the bootstrap has already completed')];
+    if (quorumAnswers && record.resetting === undefined)
+      return [liveClusterResetRefusal('the cluster has a quorum')];
     return nodes.flatMap((node) => notResettable(node, record));
   }
   return [
@@ -45,7 +47,7 @@ export function refusalsOf({
  * Checks a node before the first bootstrap from this state directory. Rejects the node if it has unmanaged etcd data or
  * was already bootstrapped from a different state directory.
  */
-function strangerToThisState(node: NodeSituation): Refusal[] {
+function unknownToState(node: BootstrapNodeFacts): BootstrapRefusal[] {
   if (node.kind !== 'linked') return [];
   const { dataDir } = node.snapshot;
   if (node.snapshot.spec.kind === 'none')
@@ -54,7 +56,7 @@ function strangerToThisState(node: NodeSituation): Refusal[] {
     {
       node: node.nodeAddress.name,
       what: `is already configured (generation ${node.snapshot.spec.generation}) by a bootstrap that is not recorded in this state directory`,
-      ...refusals.otherState(),
+      ...refusalAdvice.otherState(),
     },
   ];
 }
@@ -63,7 +65,7 @@ function strangerToThisState(node: NodeSituation): Refusal[] {
  * Rejects a topology whose members or peer URLs differ from those in the stored cluster record. The member IDs and
  * cluster ID were derived from the stored values.
  */
-function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord): Refusal[] {
+function topologyChanged(nodes: readonly BootstrapNodeFacts[], record: ClusterRecord): BootstrapRefusal[] {
   const now = nodes.map(({ nodeAddress }) => `${nodeAddress.name} ${nodeAddress.peerURL}`).sort();
   // A replaced node leaves the topology before the record, and the bootstrap may have been interrupted in between.
   const hasLeft = (name: string) =>
@@ -79,7 +81,7 @@ function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord)
     {
       node: undefined,
       what: `the members or peer URLs in the topology differ from those of the bootstrap recorded at ${record.recordedAt}`,
-      ...putBack(record),
+      ...revertTopologyAdvice(record),
     },
   ];
 }
@@ -88,18 +90,18 @@ function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord)
  * Rejects changes to the etcd settings once any member has started. Such changes would not take effect until the next
  * restart and could then break a member, for example by pointing it at the wrong data directory.
  */
-function settingsChanged(nodes: readonly NodeSituation[], record: ClusterRecord): Refusal[] {
-  if (!nodes.some(hasData)) return [];
+function settingsChanged(nodes: readonly BootstrapNodeFacts[], record: ClusterRecord): BootstrapRefusal[] {
+  if (!nodes.some(hasMemberData)) return [];
   return [
     {
       node: undefined,
       what: 'the etcd settings in the topology have changed since the members were started',
-      ...putBack(record),
+      ...revertTopologyAdvice(record),
     },
   ];
 }
 
-function putBack({ completedAt }: ClusterRecord) {
+function revertTopologyAdvice({ completedAt }: ClusterRecord) {
   return completedAt === undefined
     ? { next: `revert your changes to the topology file, or start over: ${coordinator()} bootstrap --reset` }
     : {
@@ -108,11 +110,11 @@ function putBack({ completedAt }: ClusterRecord) {
 }
 
 function notResumable(
-  node: NodeSituation,
+  node: BootstrapNodeFacts,
   record: ClusterRecord,
   everStarted: readonly string[],
   mostIsLost: boolean,
-): Refusal[] {
+): BootstrapRefusal[] {
   if (node.kind !== 'linked') return [];
   const { name } = node.nodeAddress;
   const { spec, dataDir } = node.snapshot;
@@ -125,7 +127,7 @@ function notResumable(
       {
         node: name,
         what: `belongs to bootstrap ${spec.bootstrapId}, not to ${record.bootstrapId}`,
-        ...refusals.otherState(),
+        ...refusalAdvice.otherState(),
       },
     ];
   }
@@ -134,21 +136,22 @@ function notResumable(
       {
         node: name,
         what: `is already at configuration generation ${node.generation}, but this state directory is at generation ${record.generation}`,
-        ...refusals.stateStale(),
+        ...refusalAdvice.stateStale(),
       },
     ];
   }
   if (dataDir.kind === 'foreign') return [foreignData(node, dataDir.why)];
-  const isWanted = !record.unwanted.includes(name);
+  const isDesired = !record.unwanted.includes(name);
   const hadData = record.completedAt !== undefined || everStarted.includes(name);
-  const isMissing = isWanted && !hasData(node) && !isRunning(node) && !isAwaitingRejoin(node, record);
+  const isMissing =
+    isDesired && !hasMemberData(node) && !isEtcdServiceActive(node) && !isAwaitingRejoin(node, record);
   // Without a spec, the agent does not know its data directory, so the data may well be intact.
   if (isMissing && record.completedAt !== undefined && spec.kind === 'none')
     return [
       {
         node: name,
         what: 'previously ran as a member of this cluster but has lost its configuration',
-        next: `if it still has its data: ${applyCommand()}\n${refusals.hostReinstalled({ node: name }).next}`,
+        next: `if it still has its data: ${suggestedApplyCommand()}\n${refusalAdvice.hostReinstalled({ node: name }).next}`,
       },
     ];
   if (isMissing && hadData) {
@@ -157,9 +160,9 @@ function notResumable(
         node: name,
         what: 'previously ran as a member of this cluster but has lost its data; starting it with an empty data directory could lose acknowledged writes',
         ...(spec.kind === 'none'
-          ? refusals.hostReinstalled({ node: name })
+          ? refusalAdvice.hostReinstalled({ node: name })
           : mostIsLost
-            ? { next: stepsOf(adviceOn('quorumLost', { node: name })).join('\n') }
+            ? { next: adviceStepTexts(adviceForSituation('quorumLost', { node: name })).join('\n') }
             : {
                 next: `the agent repairs the member automatically, so no bootstrap is needed; to check its progress: ${coordinator()} explain ${name}`,
               }),
@@ -173,21 +176,21 @@ function notResumable(
  * Returns true if the nodes that still have data cannot form a quorum, so automatic repair is impossible. Unreachable
  * nodes are assumed to have data.
  */
-function dataIsLost(nodes: readonly NodeSituation[], record: ClusterRecord): boolean {
-  const wanted = wantedNodes({ nodes, record });
-  const without = wanted.filter((node) => node.kind === 'linked' && !hasData(node));
-  return wanted.length - without.length < quorum(wanted.length);
+function dataIsLost(nodes: readonly BootstrapNodeFacts[], record: ClusterRecord): boolean {
+  const desired = desiredNodes({ nodes, record });
+  const without = desired.filter((node) => node.kind === 'linked' && !hasMemberData(node));
+  return desired.length - without.length < quorum(desired.length);
 }
 
-function foreignData({ nodeAddress: { name, dataDir } }: NodeSituation, why: string): Refusal {
+function foreignData({ nodeAddress: { name, dataDir } }: BootstrapNodeFacts, why: string): BootstrapRefusal {
   return {
     node: name,
     what: `data directory ${dataDir}: ${why}`,
-    ...refusals.foreignData({ node: name, dataDir }),
+    ...refusalAdvice.foreignData({ node: name, dataDir }),
   };
 }
 
-function notResettable(node: NodeSituation, record: ClusterRecord): Refusal[] {
+function notResettable(node: BootstrapNodeFacts, record: ClusterRecord): BootstrapRefusal[] {
   if (node.kind !== 'linked') return [];
   const { dataDir } = node.snapshot;
   if (dataDir.kind === 'foreign') return [foreignData(node, dataDir.why)];
@@ -196,14 +199,14 @@ function notResettable(node: NodeSituation, record: ClusterRecord): Refusal[] {
       {
         node: node.nodeAddress.name,
         what: `has data from a different bootstrap (${dataDir.bootstrapId ?? 'unknown'})`,
-        ...refusals.otherState(),
+        ...refusalAdvice.otherState(),
       },
     ];
   }
   return [];
 }
 
-function resetOfLiving(why: string): Refusal {
+function liveClusterResetRefusal(why: string): BootstrapRefusal {
   return {
     node: undefined,
     what: `${why}: --reset would destroy a live cluster`,

@@ -3,7 +3,7 @@ import type { NodeObservation } from '@etcd-agent/protocol';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 
-export type NodeSituation = { readonly nodeAddress: NodeAddress } & (
+export type BootstrapNodeFacts = { readonly nodeAddress: NodeAddress } & (
   | { readonly kind: 'linked'; readonly snapshot: NodeObservation; readonly generation: number }
   /** The node has a pending join token and is not enrolled yet. */
   | { readonly kind: 'toEnrol' }
@@ -11,8 +11,8 @@ export type NodeSituation = { readonly nodeAddress: NodeAddress } & (
   | { readonly kind: 'absent' }
 );
 
-export interface Situation {
-  readonly nodes: readonly NodeSituation[];
+export interface BootstrapFacts {
+  readonly nodes: readonly BootstrapNodeFacts[];
   readonly record: ClusterRecord | undefined;
   /** The record of the lost cluster that these nodes replace. If set, only a restore may start etcd. */
   readonly lost?: ClusterRecord | undefined;
@@ -31,17 +31,17 @@ export interface Situation {
 }
 
 /** A reason why the bootstrap cannot proceed. */
-export interface Refusal {
+export interface BootstrapRefusal {
   readonly node: string | undefined;
   readonly what: string;
   readonly next: string;
 }
 
 /** Returns all nodes except those whose member was deliberately removed by an operator. */
-export function wantedNodes({
+export function desiredNodes({
   nodes,
   record,
-}: Pick<Situation, 'nodes' | 'record'>): readonly NodeSituation[] {
+}: Pick<BootstrapFacts, 'nodes' | 'record'>): readonly BootstrapNodeFacts[] {
   return nodes.filter(({ nodeAddress }) => record?.unwanted.includes(nodeAddress.name) !== true);
 }
 
@@ -49,15 +49,15 @@ export function wantedNodes({
  * Whether the node is a new or reinstalled host that has not joined yet. Bootstrap must not start etcd on such a node,
  * because its agent adds it to the cluster automatically.
  */
-export function isAwaitingRejoin(node: NodeSituation, record: ClusterRecord): boolean {
+export function isAwaitingRejoin(node: BootstrapNodeFacts, record: ClusterRecord): boolean {
   return (
     record.replaces.some(({ node: name }) => name === node.nodeAddress.name) &&
-    !hasData(node) &&
-    !isRunning(node)
+    !hasMemberData(node) &&
+    !isEtcdServiceActive(node)
   );
 }
 
-export function hasData(node: NodeSituation): boolean {
+export function hasMemberData(node: BootstrapNodeFacts): boolean {
   return (
     node.kind === 'linked' &&
     node.snapshot.dataDir.kind === 'ours' &&
@@ -65,6 +65,6 @@ export function hasData(node: NodeSituation): boolean {
   );
 }
 
-export function isRunning(node: NodeSituation): boolean {
+export function isEtcdServiceActive(node: BootstrapNodeFacts): boolean {
   return node.kind === 'linked' && ['active', 'activating'].includes(node.snapshot.service.kind);
 }

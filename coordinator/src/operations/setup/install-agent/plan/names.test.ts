@@ -1,6 +1,6 @@
 /** Package names and versions must be interpreted the same way as by dpkg and rpm. */
 import { expect, it } from 'vitest';
-import { compareVersions, readPackageName } from './package-name.js';
+import { comparePackageVersions, parsePackageFileName } from './package-name.js';
 
 it.each([
   ['etcd-agent_0.1.0_amd64.deb', { kind: 'deb', version: '0.1.0', machine: 'x86_64' }],
@@ -9,7 +9,7 @@ it.each([
   ['etcd-agent-0.1.0-1.x86_64.rpm', { kind: 'rpm', version: '0.1.0-1', machine: 'x86_64' }],
   ['etcd-agent-0.1.0-1.el8.noarch.rpm', { kind: 'rpm', version: '0.1.0-1.el8', machine: undefined }],
 ])('parses %s', (name, expected) => {
-  expect(readPackageName(name)).toEqual(expected);
+  expect(parsePackageFileName(name)).toEqual(expected);
 });
 
 it.each([
@@ -19,7 +19,7 @@ it.each([
   "etcd-agent_0.1.0'_amd64.deb",
   'etcd-agent-0.1.0.rpm',
 ])('rejects %s as an agent package name', (name) => {
-  expect(readPackageName(name)).toBeUndefined();
+  expect(parsePackageFileName(name)).toBeUndefined();
 });
 
 it('versions are ordered numerically, with prereleases before their release', () => {
@@ -36,10 +36,10 @@ it('versions are ordered numerically, with prereleases before their release', ()
     '1.0',
   ];
   for (const [at, version] of ordered.entries()) {
-    expect(compareVersions(version, version)).toBe(0);
+    expect(comparePackageVersions(version, version)).toBe(0);
     for (const later of ordered.slice(at + 1)) {
-      expect(compareVersions(version, later), `${version} < ${later}`).toBeLessThan(0);
-      expect(compareVersions(later, version), `${later} > ${version}`).toBeGreaterThan(0);
+      expect(comparePackageVersions(version, later), `${version} < ${later}`).toBeLessThan(0);
+      expect(comparePackageVersions(later, version), `${later} > ${version}`).toBeGreaterThan(0);
     }
   }
 });

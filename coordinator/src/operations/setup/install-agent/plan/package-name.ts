@@ -13,7 +13,7 @@ export interface PackageName {
 const machines: Readonly<Record<string, string>> = { amd64: 'x86_64', arm64: 'aarch64' };
 
 /** Parses the file name of an etcd-agent package. Returns undefined for any other file name. */
-export function readPackageName(fileName: string): PackageName | undefined {
+export function parsePackageFileName(fileName: string): PackageName | undefined {
   const deb = /^etcd-agent_(\d[A-Za-z0-9.+~-]*)_([a-z0-9]+)\.deb$/.exec(fileName);
   if (deb !== null) return { kind: 'deb', version: deb[1]!, machine: machineOf(deb[2]!) };
   const rpm = /^etcd-agent-(\d[A-Za-z0-9.+~^_]*-[A-Za-z0-9.+~^_]+)\.([a-z0-9_]+)\.rpm$/.exec(fileName);
@@ -31,7 +31,7 @@ function machineOf(architecture: string): string | undefined {
  *
  * The ordering matches dpkg and rpm for the version formats that our packages use.
  */
-export function compareVersions(a: string, b: string): number {
+export function comparePackageVersions(a: string, b: string): number {
   const left = partsOf(a);
   const right = partsOf(b);
   for (let at = 0; at < Math.max(left.length, right.length); at += 1) {
@@ -42,8 +42,8 @@ export function compareVersions(a: string, b: string): number {
 }
 
 /** Sorts packages by version, keeping the given order of equal versions. */
-export function newestFirst<T extends { readonly version: string }>(packages: readonly T[]): T[] {
-  return [...packages].sort((a, b) => compareVersions(b.version, a.version));
+export function sortPackagesNewestFirst<T extends { readonly version: string }>(packages: readonly T[]): T[] {
+  return [...packages].sort((a, b) => comparePackageVersions(b.version, a.version));
 }
 
 function partsOf(version: string): string[] {

@@ -1,6 +1,6 @@
 /** Tests which installation steps are planned for a given host state. */
 import { describe, expect, it } from 'vitest';
-import { type DesiredState, type InstallPlan, type LocalPackage, planInstall } from './plan.js';
+import { type AgentInstallPlan, type DesiredHostState, type LocalPackage, planAgentInstall } from './plan.js';
 import type { HostProbe } from './probe.js';
 
 const deb: LocalPackage = { kind: 'deb', version: '0.2.0', machine: 'x86_64', path: '/p.deb', sha256: 'aa' };
@@ -31,15 +31,21 @@ const enrolledHost: HostProbe = {
   unit: { active: true, enabled: true },
   status: { kind: 'known', identity: ours, joinToken: undefined },
 };
-const desired: DesiredState = { ...ours, source, enrolled: false, tokenOut: undefined, bootstrapped: false };
+const desired: DesiredHostState = {
+  ...ours,
+  source,
+  enrolled: false,
+  tokenOut: undefined,
+  bootstrapped: false,
+};
 const rocky = {
   os: { id: 'rocky', like: ['rhel', 'centos'], name: 'Rocky Linux 9' },
   programs: ['rpm', 'dnf', 'yum'],
 };
 
-const plan = (probe: Partial<HostProbe> = {}, wanted: Partial<DesiredState> = {}) =>
-  planInstall({ ...fresh, ...probe }, { ...desired, ...wanted });
-const stepsOf = (planned: InstallPlan) =>
+const plan = (probe: Partial<HostProbe> = {}, desiredOverrides: Partial<DesiredHostState> = {}) =>
+  planAgentInstall({ ...fresh, ...probe }, { ...desired, ...desiredOverrides });
+const stepsOf = (planned: AgentInstallPlan) =>
   planned.kind === 'refuse'
     ? `refused: ${planned.what}`
     : planned.steps
@@ -62,7 +68,7 @@ describe('the package', () => {
   });
 
   it('is not reinstalled on an enrolled host that has the same version', () => {
-    const planned = planInstall(enrolledHost, { ...desired, enrolled: true });
+    const planned = planAgentInstall(enrolledHost, { ...desired, enrolled: true });
     expect(planned).toEqual({
       kind: 'steps',
       steps: [{ kind: 'answer' }],
@@ -72,7 +78,7 @@ describe('the package', () => {
 
   it('is upgraded without re-enrolling the host', () => {
     const older = { ...enrolledHost, installed: { deb: '0.1.9', rpm: undefined } };
-    expect(stepsOf(planInstall(older, { ...desired, enrolled: true }))).toBe(
+    expect(stepsOf(planAgentInstall(older, { ...desired, enrolled: true }))).toBe(
       'copy, install apt, enable, answer',
     );
   });
@@ -86,7 +92,7 @@ describe('the package', () => {
   it('is installed from a repository on request, and only once', () => {
     const repository = { source: { kind: 'repository' } } as const;
     expect(stepsOf(plan(rocky, repository))).toBe('installFromRepository dnf, token new, enable, answer');
-    expect(stepsOf(planInstall(fresh, { ...desired, ...repository }, true))).toBe(
+    expect(stepsOf(planAgentInstall(fresh, { ...desired, ...repository }, true))).toBe(
       'token new, enable, answer',
     );
   });
@@ -102,8 +108,8 @@ describe('the join token', () => {
   });
 
   it('is not sent again if the host already has it', () => {
-    const there = known(undefined, { node: 'n0', expiresAt: tokenOut.expiresAt });
-    expect(stepsOf(plan(there, { tokenOut }))).not.toContain('token');
+    const withToken = known(undefined, { node: 'n0', expiresAt: tokenOut.expiresAt });
+    expect(stepsOf(plan(withToken, { tokenOut }))).not.toContain('token');
     const older = known(undefined, { node: 'n0', expiresAt: '2029-01-01T00:00:00.000Z' });
     expect(stepsOf(plan(older, { tokenOut }))).toContain('token out');
   });

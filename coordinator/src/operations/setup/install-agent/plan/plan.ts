@@ -4,9 +4,9 @@
  * the planner again.
  */
 import { coordinator } from '../../../../base/advice/coordinator.js';
-import { orByHand, refusals } from '../../../../base/advice/refusals.js';
+import { manualInstallAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
 import type { PackageKind, PackageName } from './package-name.js';
-import { compareVersions, newestFirst } from './package-name.js';
+import { comparePackageVersions, sortPackagesNewestFirst } from './package-name.js';
 import type { HostProbe } from './probe.js';
 
 /** Minimum supported systemd version (the one shipped with RHEL 8). */
@@ -22,7 +22,7 @@ export interface LocalPackage extends PackageName {
   readonly sha256: string;
 }
 
-export interface DesiredState {
+export interface DesiredHostState {
   readonly cluster: string;
   readonly node: string;
   /** Where to get the agent package: from local files, or from the host's configured repositories. */
@@ -39,7 +39,7 @@ export interface DesiredState {
   readonly replacesCoordinator?: boolean | undefined;
 }
 
-export type InstallStep =
+export type AgentInstallStep =
   | { readonly kind: 'copy'; readonly file: LocalPackage }
   | { readonly kind: 'install'; readonly by: Installer; readonly file: LocalPackage }
   | { readonly kind: 'installFromRepository'; readonly by: Installer }
@@ -54,18 +54,22 @@ interface InstallRefusal {
   readonly next: string;
 }
 
-export type InstallPlan =
+export type AgentInstallPlan =
   | InstallRefusal
   /** The steps to run. `kept` describes the parts of the installation that are already complete. */
-  | { readonly kind: 'steps'; readonly steps: readonly InstallStep[]; readonly kept: readonly string[] };
+  | { readonly kind: 'steps'; readonly steps: readonly AgentInstallStep[]; readonly kept: readonly string[] };
 
 /** Plans the installation on one host. Set `packageDone` if this run has already installed the package. */
-export function planInstall(probe: HostProbe, wish: DesiredState, packageDone = false): InstallPlan {
-  const refusal = unfitHost(probe) ?? foreignAgent(probe, wish);
+export function planAgentInstall(
+  probe: HostProbe,
+  desired: DesiredHostState,
+  packageDone = false,
+): AgentInstallPlan {
+  const refusal = unsupportedHost(probe) ?? foreignAgent(probe, desired);
   if (refusal !== undefined) return refusal;
-  const packages = packageDone ? keptOnly([]) : packageSteps(probe, wish);
+  const packages = packageDone ? keptOnly([]) : packageSteps(probe, desired);
   if (packages.kind === 'refuse') return packages;
-  const token = tokenSteps(probe, wish);
+  const token = tokenSteps(probe, desired);
   if (token.kind === 'refuse') return token;
   const runs = probe.unit.active && probe.unit.enabled && packages.steps.length === 0;
   return {
@@ -80,7 +84,7 @@ export function planInstall(probe: HostProbe, wish: DesiredState, packageDone = 
   };
 }
 
-function unfitHost({ systemd, glibc, root, os }: HostProbe): InstallRefusal | undefined {
+function unsupportedHost({ systemd, glibc, root, os }: HostProbe): InstallRefusal | undefined {
   if (systemd === undefined) {
     return refuse('the host is not running systemd as PID 1', {
       next: 'on hosts without systemd, start the agent manually: etcd-agent run',
@@ -91,7 +95,7 @@ function unfitHost({ systemd, glibc, root, os }: HostProbe): InstallRefusal | un
     reasons.push(
       `systemd ${systemd}; version ${systemdMin} or newer is required to keep etcd from starting on lost or stale data`,
     );
-  if (glibc === undefined || compareVersions(glibc, glibcMin) < 0)
+  if (glibc === undefined || comparePackageVersions(glibc, glibcMin) < 0)
     reasons.push(
       `${glibc === undefined ? 'no glibc' : `glibc ${glibc}`}; the bundled Node.js requires glibc ${glibcMin} or newer`,
     );
@@ -102,27 +106,30 @@ function unfitHost({ systemd, glibc, root, os }: HostProbe): InstallRefusal | un
   return root.kind === 'none' ? noRoot(root.user, root.said) : undefined;
 }
 
-function noRoot(user: string, said: string): InstallRefusal {
-  if (said === '')
+function noRoot(user: string, output: string): InstallRefusal {
+  if (output === '')
     return refuse(`${user} is not root, and sudo is not installed`, {
-      next: `pass --user root, ${orByHand}`,
+      next: `pass --user root, ${manualInstallAdvice}`,
     });
-  if (/tty/.test(said))
-    return refuse(`sudo requires a terminal (${said})`, {
-      next: `add "Defaults:${user} !requiretty" to sudoers on the host, ${orByHand}`,
+  if (/tty/.test(output))
+    return refuse(`sudo requires a terminal (${output})`, {
+      next: `add "Defaults:${user} !requiretty" to sudoers on the host, ${manualInstallAdvice}`,
     });
-  if (/password/.test(said)) {
+  if (/password/.test(output)) {
     return refuse(`sudo requires a password for ${user}, but only passwordless sudo is supported`, {
-      next: `give ${user} passwordless sudo (NOPASSWD) during the installation, pass --user root, ${orByHand}`,
+      next: `give ${user} passwordless sudo (NOPASSWD) during the installation, pass --user root, ${manualInstallAdvice}`,
     });
   }
-  return refuse(`${user} is not allowed to use sudo (${said})`, {
-    next: `pass --user with an account that has sudo access, ${orByHand}`,
+  return refuse(`${user} is not allowed to use sudo (${output})`, {
+    next: `pass --user with an account that has sudo access, ${manualInstallAdvice}`,
   });
 }
 
 /** Refuses to change an existing agent that belongs to another node or cluster, or whose status is unreadable. */
-function foreignAgent({ status, installed }: HostProbe, wish: DesiredState): InstallRefusal | undefined {
+function foreignAgent(
+  { status, installed }: HostProbe,
+  desired: DesiredHostState,
+): InstallRefusal | undefined {
   // A power failure during unpacking can leave the agent binary on disk without the package being marked as installed.
   // In that case, reinstall the package.
   const isWhole = installed.deb !== undefined || installed.rpm !== undefined;
@@ -134,9 +141,9 @@ function foreignAgent({ status, installed }: HostProbe, wish: DesiredState): Ins
   }
   if (status.kind === 'absent' || status.identity === undefined) return undefined;
   const { identity } = status;
-  const { cluster, node, replacesCoordinator } = wish;
+  const { cluster, node, replacesCoordinator } = desired;
   // A state directory without a cluster cannot have set up a host that it never enrolled.
-  const isUnknown = identity.node === node && !wish.enrolled && !wish.bootstrapped;
+  const isUnknown = identity.node === node && !desired.enrolled && !desired.bootstrapped;
   if (isUnknown && replacesCoordinator) return undefined;
   if (isUnknown && status.hasMember)
     return refuse(
@@ -147,7 +154,7 @@ function foreignAgent({ status, installed }: HostProbe, wish: DesiredState): Ins
     );
   // The enrolment may have been interrupted before the agent got the new cluster's name.
   if (
-    (identity.cluster === cluster || (replacesCoordinator && wish.tokenOut?.bound)) &&
+    (identity.cluster === cluster || (replacesCoordinator && desired.tokenOut?.bound)) &&
     identity.node === node
   )
     return undefined;
@@ -158,9 +165,9 @@ function foreignAgent({ status, installed }: HostProbe, wish: DesiredState): Ins
 
 type Part =
   | InstallRefusal
-  | { readonly kind: 'steps'; readonly steps: readonly InstallStep[]; readonly kept: readonly string[] };
+  | { readonly kind: 'steps'; readonly steps: readonly AgentInstallStep[]; readonly kept: readonly string[] };
 
-function packageSteps(probe: HostProbe, { source }: DesiredState): Part {
+function packageSteps(probe: HostProbe, { source }: DesiredHostState): Part {
   const kinds = kindsOf(probe);
   if (kinds.length === 0) {
     return refuse(`no supported package manager (apt-get, dnf or yum) found on ${probe.os.name}`, {
@@ -170,13 +177,15 @@ function packageSteps(probe: HostProbe, { source }: DesiredState): Part {
   if (source.kind === 'repository') {
     return { kind: 'steps', steps: [{ kind: 'installFromRepository', by: kinds[0]!.by }], kept: [] };
   }
-  const ofKind = kinds.flatMap((each) => newestFirst(source.files).filter(({ kind }) => kind === each.kind));
+  const ofKind = kinds.flatMap((each) =>
+    sortPackagesNewestFirst(source.files).filter(({ kind }) => kind === each.kind),
+  );
   const fitting = ofKind.filter(({ machine }) => machine === undefined || machine === probe.machine);
   const [file] = fitting;
-  if (file === undefined) return noneFits(probe, kinds[0]!.kind, ofKind);
+  if (file === undefined) return noMatchingPackage(probe, kinds[0]!.kind, ofKind);
   const { by, kind } = kinds.find((each) => each.kind === file.kind)!;
   const before = probe.installed[kind];
-  const order = before === undefined ? -1 : compareVersions(before, file.version);
+  const order = before === undefined ? -1 : comparePackageVersions(before, file.version);
   if (order === 0) return keptOnly([`etcd-agent ${before}`]);
   if (order > 0) {
     return refuse(`the host has etcd-agent ${before}, which is newer than ${file.version}`, {
@@ -207,7 +216,7 @@ function kindsOf({ programs, os }: HostProbe): { kind: PackageKind; by: Installe
   return ownIsDeb ? [...deb, ...rpm, ...oldRpm] : [...rpm, ...oldRpm, ...deb];
 }
 
-function noneFits(
+function noMatchingPackage(
   { os, machine }: HostProbe,
   kind: PackageKind,
   ofKind: readonly LocalPackage[],
@@ -220,9 +229,9 @@ function noneFits(
   return refuse(`${os.name} needs a .${kind} package, but none was given`, next);
 }
 
-function tokenSteps({ status }: HostProbe, wish: DesiredState): Part {
-  const { enrolled, tokenOut, bootstrapped, node } = wish;
-  if (wish.replacesCoordinator && !enrolled && !bootstrapped) {
+function tokenSteps({ status }: HostProbe, desired: DesiredHostState): Part {
+  const { enrolled, tokenOut, bootstrapped, node } = desired;
+  if (desired.replacesCoordinator && !enrolled && !bootstrapped) {
     const which = tokenOut === undefined ? 'new' : 'out';
     return { kind: 'steps', steps: [{ kind: 'token', which, replacesCoordinator: true }], kept: [] };
   }
@@ -231,8 +240,8 @@ function tokenSteps({ status }: HostProbe, wish: DesiredState): Part {
   // Install a pending join token even on an enrolled node, because the operator created the token to re-enrol that
   // node. Skip this step if the node has already used the token.
   if (tokenOut !== undefined && !(has && tokenOut.bound)) {
-    const there = known?.joinToken?.node === node && known.joinToken.expiresAt === tokenOut.expiresAt;
-    return there
+    const hasToken = known?.joinToken?.node === node && known.joinToken.expiresAt === tokenOut.expiresAt;
+    return hasToken
       ? keptOnly(['has the join token'])
       : { kind: 'steps', steps: [{ kind: 'token', which: 'out' }], kept: [] };
   }
@@ -242,7 +251,7 @@ function tokenSteps({ status }: HostProbe, wish: DesiredState): Part {
   if (bootstrapped && enrolled && known !== undefined) {
     return refuse(
       `${node} has lost its agent credentials but is still a member of the cluster`,
-      refusals.identityLost({ node }),
+      refusalAdvice.identityLost({ node }),
     );
   }
   return { kind: 'steps', steps: [{ kind: 'token', which: 'new' }], kept: [] };

@@ -1,6 +1,6 @@
 /** The probe output must parse correctly even if shell startup files print extra text. */
 import { expect, it } from 'vitest';
-import { parseProbe } from './probe.js';
+import { parseHostProbe } from './probe.js';
 
 const status =
   '{  "kind": "AgentStatus",  "identity": { "cluster": "c", "node": "n0" },  "joinToken": null }';
@@ -24,7 +24,7 @@ probe status ${status}
 probe end 1
 `;
 const probeOf = (text: string) => {
-  const reading = parseProbe(text);
+  const reading = parseHostProbe(text);
   if (reading.kind === 'unreadable') throw new Error(reading.why);
   return reading.probe;
 };
@@ -82,7 +82,7 @@ it.each([
   ['This account is not available.\n', 'did not run'],
   [printed.slice(0, printed.indexOf('probe end')), 'truncated'],
 ])('missing or truncated probe output is reported as unreadable', (text, why) => {
-  expect(parseProbe(text)).toMatchObject({ kind: 'unreadable', why: expect.stringContaining(why) });
+  expect(parseHostProbe(text)).toMatchObject({ kind: 'unreadable', why: expect.stringContaining(why) });
 });
 
 it('invalid status JSON is an agent failure, not a missing identity', () => {

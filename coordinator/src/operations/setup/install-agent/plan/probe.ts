@@ -41,13 +41,13 @@ export interface HostProbe {
   readonly runsEtcd?: true;
 }
 
-export type ProbeReading =
+export type HostProbeParseResult =
   | { readonly kind: 'probe'; readonly probe: HostProbe }
   | { readonly kind: 'unreadable'; readonly why: string };
 
 const linePattern = /^probe ([a-z.-]+) ?(.*)$/;
 
-export function parseProbe(stdout: string): ProbeReading {
+export function parseHostProbe(stdout: string): HostProbeParseResult {
   const values = new Map<string, string>();
   const programs: string[] = [];
   for (const line of stdout.split('\n')) {

@@ -1,23 +1,23 @@
 /** Decides whether a change can be undone, and from which source. */
 import type { KeyChange } from '@etcd-agent/protocol';
-import type { LocatedRange } from '../../../backup/history/plan/windows.js';
+import type { ArchiveRange } from '../../../backup/history/plan/windows.js';
 
-export type Undo =
+export type KeyUndoPlan =
   /** `from` selects a history that a restore has abandoned. */
   | { readonly kind: 'restore'; readonly keys: number; readonly from: string | undefined }
   | { readonly kind: 'none'; readonly reason: 'notDeleted' | 'leased' | 'outsideWindow' | 'olderAgent' };
 
 /** The states of one history that can still be read. */
-export interface UndoSources {
+export interface KeyUndoSources {
   /** The oldest revision that etcd has. Null if the history is abandoned. */
   readonly compacted: number | null;
-  readonly ranges: readonly LocatedRange[];
+  readonly ranges: readonly ArchiveRange[];
 }
 
-export function planUndo(
+export function planKeyUndo(
   { operation, revision, lastRevision, keys, leased }: Omit<KeyChange, 'at'>,
-  { compacted, ranges }: UndoSources,
-): Undo {
+  { compacted, ranges }: KeyUndoSources,
+): KeyUndoPlan {
   if (operation !== 'delete') return { kind: 'none', reason: 'notDeleted' };
   if (leased === keys) return { kind: 'none', reason: 'leased' };
   // An older agent joins unrelated deletes, and ignores the updates between them.

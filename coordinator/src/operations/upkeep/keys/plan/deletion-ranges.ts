@@ -1,9 +1,9 @@
 /** Validates the prefixes to delete and converts them to key ranges, without contacting etcd. */
 import {
+  agentKeyPrefix,
   applicationKeyRanges,
   compareKeys,
   type KeyRange,
-  ownKeyPrefix,
   prefixRange,
 } from '@etcd-agent/etcd';
 
@@ -12,9 +12,9 @@ export function invalidPrefixReason(prefixes: readonly Uint8Array[]): string | u
   if (prefixes.length === 0) return 'no prefix was specified';
   if (prefixes.some(({ length }) => length === 0))
     return 'an empty prefix would match every key; check for an unset shell variable';
-  const own = Buffer.from(ownKeyPrefix);
+  const own = Buffer.from(agentKeyPrefix);
   if (prefixes.some((prefix) => compareKeys(prefix.subarray(0, own.length), own) === 0))
-    return `keys under ${ownKeyPrefix} belong to the agents and are cleaned up automatically`;
+    return `keys under ${agentKeyPrefix} belong to the agents and are cleaned up automatically`;
   return undefined;
 }
 

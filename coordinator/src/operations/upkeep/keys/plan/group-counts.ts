@@ -14,7 +14,7 @@ const slash = 0x2f;
  * Returns the key's first `depth` path segments, or the whole key if it has fewer segments than that. A leading slash
  * does not count as a separator.
  */
-export function groupOf(key: Uint8Array, depth: number): Uint8Array {
+export function keyGroupOf(key: Uint8Array, depth: number): Uint8Array {
   let at = key[0] === slash ? 1 : 0;
   for (let segment = 0; segment < depth; segment += 1) {
     const next = key.indexOf(slash, at);
@@ -25,19 +25,19 @@ export function groupOf(key: Uint8Array, depth: number): Uint8Array {
 }
 
 /** Counts the path segments in a prefix, so that `data list` can default to grouping keys one level below it. */
-export function segmentsIn(prefix: Uint8Array): number {
+export function countPathSegments(prefix: Uint8Array): number {
   return (
     prefix.filter((byte, at) => byte === slash && at > 0).length +
     (prefix.at(-1) === slash || prefix.length === 0 ? 0 : 1)
   );
 }
 
-export interface GroupCount {
+export interface KeyGroupCount {
   readonly group: Uint8Array;
   readonly keys: number;
 }
 
-export class GroupCounts {
+export class KeyGroupCounter {
   private readonly counts = new Map<string, number>();
   private beyond = 0;
 
@@ -45,14 +45,14 @@ export class GroupCounts {
 
   add(key: Uint8Array): void {
     // latin1 maps each byte to one character, so distinct byte sequences yield distinct strings.
-    const group = Buffer.from(groupOf(key, this.depth)).toString('latin1');
+    const group = Buffer.from(keyGroupOf(key, this.depth)).toString('latin1');
     const before = this.counts.get(group);
     if (before === undefined && this.counts.size >= groupsMax) this.beyond += 1;
     else this.counts.set(group, (before ?? 0) + 1);
   }
 
   /** The key count for each group, sorted by group name in byte order. */
-  get groups(): readonly GroupCount[] {
+  get groups(): readonly KeyGroupCount[] {
     return [...this.counts]
       .map(([group, keys]) => ({ group: Buffer.from(group, 'latin1'), keys }))
       .sort((a, b) => Buffer.compare(a.group, b.group));

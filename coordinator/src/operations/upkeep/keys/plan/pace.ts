@@ -4,33 +4,33 @@
  */
 
 /** Caps the batch size even on a fast cluster, to limit how long other clients are blocked. */
-export const keysMax = 500;
-const keysMin = 10;
+export const batchKeysMax = 500;
+const batchKeysMin = 10;
 /** If a transaction takes longer than this, the batch size is halved. */
 const longMs = 50;
 const pauseMsMin = 2;
 const pauseMsMax = 1_000;
 
-export interface Pace {
+export interface BatchPacing {
   readonly keys: number;
   readonly pauseMs: number;
 }
 
 /** Uses the previous transaction's batch size and round-trip time to compute the next batch size and delay. */
-export function paceAfter({ keys }: Pick<Pace, 'keys'>, tookMs: number): Pace {
+export function nextBatchPacing({ keys }: Pick<BatchPacing, 'keys'>, tookMs: number): BatchPacing {
   const next = tookMs > longMs ? keys / 2 : tookMs < longMs / 2 ? keys * 2 : keys;
   return {
-    keys: Math.round(Math.min(keysMax, Math.max(keysMin, next))),
+    keys: Math.round(Math.min(batchKeysMax, Math.max(batchKeysMin, next))),
     // Pause for as long as the transaction took, so that other clients are blocked only half the time.
     pauseMs: Math.min(pauseMsMax, Math.max(pauseMsMin, Math.round(tookMs))),
   };
 }
 
 /**
- * Like {@link paceAfter}, for transactions that write values. Their round trip is mostly encoding and replication, which
+ * Like {@link nextBatchPacing}, for transactions that write values. Their round trip is mostly encoding and replication, which
  * do not block other clients, so a shorter pause is enough unless etcd is slow.
  */
-export function writePaceAfter(previous: Pick<Pace, 'keys'>, tookMs: number): Pace {
-  const pace = paceAfter(previous, tookMs);
+export function nextWriteBatchPacing(previous: Pick<BatchPacing, 'keys'>, tookMs: number): BatchPacing {
+  const pace = nextBatchPacing(previous, tookMs);
   return tookMs > longMs ? pace : { ...pace, pauseMs: Math.max(pauseMsMin, Math.round(tookMs / 4)) };
 }

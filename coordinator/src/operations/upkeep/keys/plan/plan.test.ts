@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { GroupCounts, groupOf, segmentsIn } from './group-counts.js';
-import { paceAfter } from './pace.js';
+import { countPathSegments, KeyGroupCounter, keyGroupOf } from './group-counts.js';
+import { nextBatchPacing } from './pace.js';
 import { pickFollower } from './pick-follower.js';
 
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
@@ -14,7 +14,7 @@ it.each([
   ['//a', 1, '/'],
   ['plain', 3, 'plain'],
 ])('the key %s at depth %d is grouped under the prefix %s', (key, depth, group) => {
-  expect(text(groupOf(Buffer.from(key), depth))).toBe(group);
+  expect(text(keyGroupOf(Buffer.from(key), depth))).toBe(group);
 });
 
 it.each([
@@ -24,11 +24,11 @@ it.each([
   ['/kubernetes.io/pods', 2],
   ['a', 1],
 ])('the key prefix %j has %d path segments', (prefix, segments) => {
-  expect(segmentsIn(Buffer.from(prefix))).toBe(segments);
+  expect(countPathSegments(Buffer.from(prefix))).toBe(segments);
 });
 
 it('keys, including binary ones, are counted by group, with one total for groups beyond 10,000', () => {
-  const counts = new GroupCounts(1);
+  const counts = new KeyGroupCounter(1);
   for (const key of ['/b/1', '/a/1', '/a/2', '/a-b/1']) counts.add(Buffer.from(key));
   counts.add(Uint8Array.of(0xff, 0xfe));
   expect(counts.groups.map(({ group, keys }) => [text(group), keys])).toEqual([
@@ -49,7 +49,7 @@ it.each([
   [10, 5_000, { keys: 10, pauseMs: 1_000 }],
   [100, 30, { keys: 100, pauseMs: 30 }],
 ])('after a batch of %d keys that took %d ms, the next batch size and pause are %j', (keys, tookMs, pace) => {
-  expect(paceAfter({ keys }, tookMs)).toEqual(pace);
+  expect(nextBatchPacing({ keys }, tookMs)).toEqual(pace);
 });
 
 const endpoint = (name: string, health: 'healthy' | 'unhealthy', leader: string) => ({

@@ -1,15 +1,15 @@
 /** Decides which keys `data restore` writes, and how many fit in a transaction. */
 import type { GuardedPut, StoredKey } from '@etcd-agent/etcd';
 
-export const keyStates = ['missing', 'changed', 'identical', 'leased', 'onlyInCluster'] as const;
-export type KeyState = (typeof keyStates)[number];
+export const keyDiffStates = ['missing', 'changed', 'identical', 'leased', 'onlyInCluster'] as const;
+export type KeyDiffState = (typeof keyDiffStates)[number];
 
 export interface LiveKey extends StoredKey {
   readonly modRevision: string;
 }
 
 /** One key in the source and in the cluster. At least one of the two is defined. */
-export interface KeyPair {
+export interface SourceAndLiveKey {
   readonly source: StoredKey | undefined;
   readonly live: LiveKey | undefined;
 }
@@ -18,7 +18,7 @@ export interface KeyPair {
  * A lease on either side excludes a key. Restoring it without its lease would make a lock or a registration permanent,
  * and overwriting it would detach it from its current lease.
  */
-export function stateOf({ source, live }: KeyPair): KeyState {
+export function keyDiffStateOf({ source, live }: SourceAndLiveKey): KeyDiffState {
   if (source === undefined) return 'onlyInCluster';
   if (source.lease !== '0' || (live !== undefined && live.lease !== '0')) return 'leased';
   if (live === undefined) return 'missing';
@@ -26,23 +26,23 @@ export function stateOf({ source, live }: KeyPair): KeyState {
 }
 
 /** Returns the write for a key, or undefined if there is none. The bytes are copied, so that their page can be freed. */
-export function putFor(pair: KeyPair, overwrite: boolean): GuardedPut | undefined {
-  const state = stateOf(pair);
+export function guardedPutFor(pair: SourceAndLiveKey, overwrite: boolean): GuardedPut | undefined {
+  const state = keyDiffStateOf(pair);
   if (state !== 'missing' && !(state === 'changed' && overwrite)) return undefined;
   const { key, value } = pair.source!;
   return { key: Buffer.from(key), value: Buffer.from(value), modRevision: pair.live?.modRevision ?? '0' };
 }
 
-export interface RequestLimits {
+export interface EtcdRequestLimits {
   readonly operations: number;
   readonly bytes: number;
 }
 
 /** Returns etcd's `max-txn-ops` and `max-request-bytes`, from the topology or etcd's defaults. */
-export function requestLimits(etcd: {
+export function etcdRequestLimits(etcd: {
   readonly maxRequestBytes?: number | undefined;
   readonly options?: Readonly<Record<string, string>> | undefined;
-}): RequestLimits {
+}): EtcdRequestLimits {
   return {
     operations: Number(etcd.options?.ETCD_MAX_TXN_OPS) || 128,
     bytes: etcd.maxRequestBytes ?? 1.5 * 1024 * 1024,
@@ -50,6 +50,6 @@ export function requestLimits(etcd: {
 }
 
 /** A key appears in the comparison, the write and the read that identifies conflicts. The rest is protobuf framing. */
-export function requestBytes(keyBytes: number, valueBytes: number): number {
+export function putRequestBytes(keyBytes: number, valueBytes: number): number {
   return 3 * keyBytes + valueBytes + 64;
 }

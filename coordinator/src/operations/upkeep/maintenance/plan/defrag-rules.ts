@@ -6,11 +6,11 @@ import {
   quorum,
   restartDuringAlarmRisk,
 } from '@etcd-agent/etcd';
-import { sizeText } from '@etcd-agent/protocol';
+import { formatBytes } from '@etcd-agent/protocol';
 import type { ClusterState, MemberState } from '../../../../cluster/members/plan/member-states.js';
 
 /** Blocks defragmentation on etcd versions with a known defect, unless `force` is set. */
-export function versionBlockers(members: readonly MemberState[], force: boolean): string[] {
+export function defragVersionBlockers(members: readonly MemberState[], force: boolean): string[] {
   if (force) return [];
   return members.flatMap(({ node, version }) => {
     const defect = version === undefined ? undefined : defragDefect(node, version);
@@ -22,7 +22,7 @@ export function versionBlockers(members: readonly MemberState[], force: boolean)
 export function freeSpaceBlocker(member: MemberState, freeBytes: number): string | undefined {
   const needed = defragBytesNeeded(member);
   if (freeBytes >= needed) return undefined;
-  return `${member.node} has ${sizeText(freeBytes)} of free disk space, but defragmentation needs up to ${sizeText(needed)} for a copy of the database`;
+  return `${member.node} has ${formatBytes(freeBytes)} of free disk space, but defragmentation needs up to ${formatBytes(needed)} for a copy of the database`;
 }
 
 /**
@@ -30,7 +30,7 @@ export function freeSpaceBlocker(member: MemberState, freeBytes: number): string
  * @param state includes the members that are down
  * @param agents the nodes whose agents respond
  */
-export function stopObstacle(
+export function memberStopBlocker(
   { members, listed, skipsPermissions }: ClusterState,
   member: MemberState,
   agents: readonly string[],
@@ -40,8 +40,8 @@ export function stopObstacle(
   const healthy = members.filter((each) => each.healthy && voters.some(({ id }) => id === each.memberId));
   if (healthy.filter(({ node }) => node !== member.node).length < quorum(voters.length))
     return 'the other members do not form a quorum';
-  const silent = [member, ...healthy].find(({ node }) => !agents.includes(node));
-  return silent && `the agent on ${silent.node} is not responding`;
+  const unreachable = [member, ...healthy].find(({ node }) => !agents.includes(node));
+  return unreachable && `the agent on ${unreachable.node} is not responding`;
 }
 
 export type DefragMethod =

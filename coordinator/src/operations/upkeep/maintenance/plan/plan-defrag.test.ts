@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { coordinator, sameCommand } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { planDefrag } from './plan-defrag.js';
 
 const members = ['n0', 'n1', 'n2'].map((node) => ({
@@ -21,7 +21,7 @@ it('defragmenting the cluster while a member is down requires --yes, and then sk
   expect(() => plan([], false)).toThrow(
     refusal({
       next: [
-        `${coordinator()} status; once the cluster is healthy: ${sameCommand()}`,
+        `${coordinator()} status; once the cluster is healthy: ${rerunCommand()}`,
         `if the database is too large for a repair to proceed, defragment the healthy members: ${coordinator()} defrag --yes   # may block writes for several seconds`,
       ].join('\n'),
     }),
@@ -32,6 +32,6 @@ it('defragmenting the cluster while a member is down requires --yes, and then sk
 it.each([true, false])(
   'defragmenting an explicitly named member that is down is refused without suggesting --yes (--yes given: %s)',
   (yes) => {
-    expect(() => plan(['n1', 'n2'], yes)).toThrow(refusal(refusals.onlyWhenHealthy()));
+    expect(() => plan(['n1', 'n2'], yes)).toThrow(refusal(refusalAdvice.onlyWhenHealthy()));
   },
 );

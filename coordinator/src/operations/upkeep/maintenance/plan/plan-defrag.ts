@@ -1,10 +1,10 @@
 /** Selects the members to defragment. Refuses to proceed if it is unsafe to take a member out of service. */
-import { coordinator, sameCommand } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
-import { type ClusterState, hasNoSpace } from '../../../../cluster/members/plan/member-states.js';
-import { blockers, withoutNodes } from '../../../rolling/plan/next-member.js';
-import { versionBlockers } from './defrag-rules.js';
+import { type ClusterState, hasNoSpaceAlarm } from '../../../../cluster/members/plan/member-states.js';
+import { disruptionBlockers, withoutNodes } from '../../../rolling/plan/next-member.js';
+import { defragVersionBlockers } from './defrag-rules.js';
 
 export interface DefragRequest {
   /** The members to defragment. An empty list selects all members. */
@@ -28,16 +28,16 @@ export function planDefrag(state: ClusterState, { nodes: named, force, yes }: De
     ? state.members.filter(({ healthy }) => !healthy).map(({ node }) => node)
     : [];
   // NOSPACE already blocks writes, so refusing would only prolong the outage.
-  const skipped = yes || hasNoSpace(state) ? down.filter((node) => !named.includes(node)) : [];
+  const skipped = yes || hasNoSpaceAlarm(state) ? down.filter((node) => !named.includes(node)) : [];
   const remaining = withoutNodes(state, skipped);
   const members = remaining.members.filter(({ node }) => named.length === 0 || named.includes(node));
-  const defects = versionBlockers(members, force);
-  const where = [...blockers(remaining), ...defects];
+  const defects = defragVersionBlockers(members, force);
+  const where = [...disruptionBlockers(remaining), ...defects];
   if (where.length === 0) return { nodes: members.map(({ node }) => node), skipped };
   const wouldSkippingHelp =
     defects.length === 0 &&
     !down.some((node) => named.includes(node)) &&
-    blockers(withoutNodes(state, down)).length === 0;
+    disruptionBlockers(withoutNodes(state, down)).length === 0;
   throw new Failure({
     exit: 'refused',
     what: 'cannot defragment now: it is not safe to take a member out of service',
@@ -45,10 +45,10 @@ export function planDefrag(state: ClusterState, { nodes: named, force, yes }: De
     ...(wouldSkippingHelp
       ? {
           next: [
-            `${coordinator()} status; once the cluster is healthy: ${sameCommand()}`,
+            `${coordinator()} status; once the cluster is healthy: ${rerunCommand()}`,
             `if the database is too large for a repair to proceed, defragment the healthy members: ${coordinator()} defrag --yes   # may block writes for several seconds`,
           ].join('\n'),
         }
-      : refusals.onlyWhenHealthy()),
+      : refusalAdvice.onlyWhenHealthy()),
   });
 }

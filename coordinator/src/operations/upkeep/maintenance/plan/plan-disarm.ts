@@ -1,11 +1,15 @@
 /** Selects the alarms to disarm. Refuses to disarm an alarm whose cause has not been resolved. */
 import type { Alarm } from '@etcd-agent/etcd';
 import { coordinator } from '../../../../base/advice/coordinator.js';
-import { refusals } from '../../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
 import type { MemberHash } from '../../../../cluster/members/plan/hash-differences.js';
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';
-import { corruptReasons, noSpaceReasons, noSpaceRemedy } from '../../../rolling/plan/disarm-rules.js';
+import {
+  corruptDisarmBlockers,
+  noSpaceDisarmBlockers,
+  noSpaceRemedy,
+} from '../../../rolling/plan/disarm-rules.js';
 
 export interface DisarmInputs {
   readonly state: ClusterState;
@@ -28,7 +32,7 @@ export function planDisarm(inputs: DisarmInputs, type: string | undefined): read
     where: reasons,
     ...(kind === 'NOSPACE'
       ? (noSpaceRemedy(inputs.state.members, inputs.quotaBytes) ?? { next: `${coordinator()} status` })
-      : refusals.alarmOf({ type: kind })),
+      : refusalAdvice.alarmOf({ type: kind })),
   });
 }
 
@@ -45,8 +49,8 @@ function chosen(alarms: readonly Alarm[], type: string | undefined): readonly Al
 }
 
 function reasonsOf(kind: string, { state, quotaBytes, hashes }: DisarmInputs): string[] {
-  if (kind === 'NOSPACE') return noSpaceReasons(state.members, quotaBytes);
+  if (kind === 'NOSPACE') return noSpaceDisarmBlockers(state.members, quotaBytes);
   return kind === 'CORRUPT'
-    ? corruptReasons(hashes, state.members)
+    ? corruptDisarmBlockers(hashes, state.members)
     : [`this version of the coordinator cannot check the cause of a ${kind} alarm`];
 }

@@ -3,9 +3,13 @@ import type { MemberLatency } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import type { ClusterState, MemberState } from '../../../../cluster/members/plan/member-states.js';
 import { parseQuotaMetric } from '../../../../cluster/members/running-quota.js';
-import { corruptReasons, noSpaceReasons, noSpaceRemedy } from '../../../rolling/plan/disarm-rules.js';
-import { blockers, nextMember, withoutNodes } from '../../../rolling/plan/next-member.js';
-import { freeSpaceBlocker, versionBlockers } from './defrag-rules.js';
+import {
+  corruptDisarmBlockers,
+  noSpaceDisarmBlockers,
+  noSpaceRemedy,
+} from '../../../rolling/plan/disarm-rules.js';
+import { disruptionBlockers, nextMember, withoutNodes } from '../../../rolling/plan/next-member.js';
+import { defragVersionBlockers, freeSpaceBlocker } from './defrag-rules.js';
 
 const mebibyte = 1024 * 1024;
 const idOf = (node: string) => memberId(node.slice(-1));
@@ -44,8 +48,10 @@ const three = [member('etcd0'), member('etcd1'), member('etcd2')];
 const healthyCluster = clusterOf(three);
 
 it('maintenance is allowed with three healthy members, even with a NOSPACE alarm', () => {
-  expect(blockers(healthyCluster)).toEqual([]);
-  expect(blockers(clusterOf(three, { alarms: [{ memberId: idOf('etcd1'), type: 'NOSPACE' }] }))).toEqual([]);
+  expect(disruptionBlockers(healthyCluster)).toEqual([]);
+  expect(
+    disruptionBlockers(clusterOf(three, { alarms: [{ memberId: idOf('etcd1'), type: 'NOSPACE' }] })),
+  ).toEqual([]);
 });
 
 it.each<[string, ClusterState, RegExp]>([
@@ -87,17 +93,17 @@ it.each<[string, ClusterState, RegExp]>([
     /10000 raft entries behind/,
   ],
 ])('maintenance is blocked while %s', (_name, state, why) => {
-  expect(blockers(state)).toEqual([expect.stringMatching(why)]);
+  expect(disruptionBlockers(state)).toEqual([expect.stringMatching(why)]);
 });
 
 it('healthy members can be defragmented while skipped members are down or joining', () => {
   const down = member('etcd2', { healthy: false, why: 'refused' });
   const state = clusterOf([three[0]!, three[1]!, down]);
-  expect(blockers(withoutNodes(state, ['etcd2']))).toEqual([]);
+  expect(disruptionBlockers(withoutNodes(state, ['etcd2']))).toEqual([]);
   const joining = { ...state.listed[2]!, role: 'learner' as const, started: false };
   const rejoining = { ...state, listed: [...state.listed.slice(0, 2), joining] };
-  expect(blockers(withoutNodes(rejoining, ['etcd2']))).toEqual([]);
-  expect(blockers(withoutNodes(rejoining, ['etcd1']))).not.toEqual([]);
+  expect(disruptionBlockers(withoutNodes(rejoining, ['etcd2']))).toEqual([]);
+  expect(disruptionBlockers(withoutNodes(rejoining, ['etcd1']))).not.toEqual([]);
 });
 
 it('the leader transfers leadership to a slow member only if no other is left', () => {
@@ -139,7 +145,7 @@ it.each([
 ])(
   'the version check for defragmenting etcd %s (force: %s) finds %d reasons to refuse',
   (version, force, count) => {
-    expect(versionBlockers([member('etcd1', { version })], force)).toHaveLength(count);
+    expect(defragVersionBlockers([member('etcd1', { version })], force)).toHaveLength(count);
   },
 );
 
@@ -158,14 +164,16 @@ it.each<[string, Partial<MemberState>, number]>([
 ])(
   'disarming NOSPACE requires a member to be known to have space: a member that %s (case %#)',
   (_name, change, count) => {
-    expect(noSpaceReasons([three[0]!, member('etcd1', change)])).toHaveLength(count);
+    expect(noSpaceDisarmBlockers([three[0]!, member('etcd1', change)])).toHaveLength(count);
   },
 );
 
 it('NOSPACE can be disarmed with a member down, but not while a member that responds is full', () => {
   const down = member('etcd2', { answers: false });
-  expect(noSpaceReasons([three[0]!, three[1]!, down])).toEqual([]);
-  expect(noSpaceReasons([three[0]!, member('etcd1', { fileBytes: 2000 * mebibyte }), down])).toHaveLength(1);
+  expect(noSpaceDisarmBlockers([three[0]!, three[1]!, down])).toEqual([]);
+  expect(
+    noSpaceDisarmBlockers([three[0]!, member('etcd1', { fileBytes: 2000 * mebibyte }), down]),
+  ).toHaveLength(1);
 });
 
 it.each<[string, number[], number, string[], RegExp]>([
@@ -185,9 +193,9 @@ it('the NOSPACE check uses the configured or default quota if etcd is too old to
   const old = (fileBytes: number) => [
     member('etcd0', { version: '3.3.8', quotaBytes: undefined, fileBytes }),
   ];
-  expect(noSpaceReasons(old(100 * mebibyte))).toEqual([]);
-  expect(noSpaceReasons(old(2040 * mebibyte))).toHaveLength(1);
-  expect(noSpaceReasons(old(100 * mebibyte), 100 * mebibyte)).toHaveLength(1);
+  expect(noSpaceDisarmBlockers(old(100 * mebibyte))).toEqual([]);
+  expect(noSpaceDisarmBlockers(old(2040 * mebibyte))).toHaveLength(1);
+  expect(noSpaceDisarmBlockers(old(100 * mebibyte), 100 * mebibyte)).toHaveLength(1);
 });
 
 it('CORRUPT cannot be disarmed while hashes differ or one is unavailable', () => {
@@ -196,21 +204,23 @@ it('CORRUPT cannot be disarmed while hashes differ or one is unavailable', () =>
       ? { node, error: new EtcdError('deadline', node, 'silent') }
       : { node, hash: value, compactRevision };
   const members = ['a', 'b', 'c'].map((node) => ({ node, version: node === 'c' ? '3.6.17' : '3.5.30' }));
-  expect(corruptReasons([hash('a', 1), hash('b', 1)], members)).toEqual([]);
-  expect(corruptReasons([hash('a', 1), hash('b', 2)], members)).toEqual([expect.stringContaining('differ')]);
-  expect(corruptReasons([hash('a', 1), hash('b', 1, '6')], members)).toEqual([
+  expect(corruptDisarmBlockers([hash('a', 1), hash('b', 1)], members)).toEqual([]);
+  expect(corruptDisarmBlockers([hash('a', 1), hash('b', 2)], members)).toEqual([
     expect.stringContaining('differ'),
   ]);
-  expect(corruptReasons([hash('a', 1), hash('b', undefined)], members)).toEqual([
+  expect(corruptDisarmBlockers([hash('a', 1), hash('b', 1, '6')], members)).toEqual([
+    expect.stringContaining('differ'),
+  ]);
+  expect(corruptDisarmBlockers([hash('a', 1), hash('b', undefined)], members)).toEqual([
     expect.stringContaining('cannot get the keyspace hash from b'),
   ]);
   // Mixed versions, as during an upgrade.
   const newer = (value: number) => hash('c', value);
-  expect(corruptReasons([hash('a', 1), hash('b', 1), newer(1)], members)).toEqual([]);
-  expect(corruptReasons([hash('a', 1), hash('b', 1), newer(3)], members)).toEqual([
+  expect(corruptDisarmBlockers([hash('a', 1), hash('b', 1), newer(1)], members)).toEqual([]);
+  expect(corruptDisarmBlockers([hash('a', 1), hash('b', 1), newer(3)], members)).toEqual([
     expect.stringContaining('run etcd 3.5.30 and 3.6.17'),
   ]);
-  expect(corruptReasons([hash('a', 1), hash('b', 2), newer(3)], members)).toEqual([
+  expect(corruptDisarmBlockers([hash('a', 1), hash('b', 2), newer(3)], members)).toEqual([
     expect.stringContaining('hashes differ'),
   ]);
 });

@@ -1,7 +1,7 @@
 /** The definition of an alert, and the selectors from which its expression is built. */
-import { jobsOf } from './scrape-config.js';
+import { scrapeJobNames } from './scrape-config.js';
 
-export interface Alert {
+export interface AlertRule {
   /** Also the heading of the alert's section in docs/alerts.md. */
   readonly name: string;
   readonly severity: 'critical' | 'warning';
@@ -15,7 +15,7 @@ export interface Alert {
 /** Returns a PromQL selector that is restricted to one cluster. `matchers` are further label matchers. */
 type Selector = (metric: string, ...matchers: string[]) => string;
 
-export interface Selectors {
+export interface MetricSelectors {
   /** Selects an agent metric by its name without the `etcd_agent_` prefix. */
   readonly agent: Selector;
   /** Selects one of etcd's own metrics by its full name. */
@@ -26,8 +26,8 @@ export interface Selectors {
   readonly inCluster: string;
 }
 
-export function selectorsOf(cluster: string): Selectors {
-  const jobs = jobsOf(cluster);
+export function metricSelectorsFor(cluster: string): MetricSelectors {
+  const jobs = scrapeJobNames(cluster);
   const select = (job: string, metric: string, matchers: readonly string[]) =>
     `${metric}{${[`job=${JSON.stringify(job)}`, ...matchers].join(', ')}}`;
   return {
@@ -39,11 +39,11 @@ export function selectorsOf(cluster: string): Selectors {
 }
 
 /** Joins the lines of an expression. */
-export function lines(...parts: string[]): string {
+export function joinLines(...parts: string[]): string {
   return parts.join('\n');
 }
 
 /** The latest recent sample. A failed scrape would otherwise end the series and restart a long `for` period. */
-export function latest(selector: string): string {
+export function latestSampleExpr(selector: string): string {
   return `last_over_time(${selector}[5m])`;
 }

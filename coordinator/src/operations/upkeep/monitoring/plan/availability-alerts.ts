@@ -2,21 +2,21 @@
  * Alerts on quorum, members and agents. A rolling change keeps the cluster degraded for as long as it runs, so no rule
  * alerts on the number of healthy members. Each member has its own timer instead.
  */
-import { type Alert, lines, type Selectors } from './alert.js';
+import { type AlertRule, joinLines, type MetricSelectors } from './alert.js';
 
-export function availabilityAlerts({ agent, agentUp, inCluster }: Selectors): Alert[] {
+export function availabilityAlerts({ agent, agentUp, inCluster }: MetricSelectors): AlertRule[] {
   // An agent in a minority partition reports no quorum, so one agent that sees a quorum outweighs the others.
   const quorum = `max by (etcd_cluster) (${agent('cluster_health', 'state!="no_quorum"')})`;
   const aboutPeers = (metric: string) =>
     `label_replace(max by (etcd_cluster, peer) (${agent(metric)}), "node", "$1", "peer", "(.+)")`;
   // The peers' reports cover a host whose agent is down.
-  const memberDown = lines(
+  const memberDown = joinLines(
     'max by (etcd_cluster, node) (',
     `  ${agent('member_healthy')}`,
     `  or ${aboutPeers('peer_member_healthy')}`,
     ') == 0',
   );
-  const downAndUnattended = lines(
+  const downAndUnattended = joinLines(
     memberDown,
     `and on (etcd_cluster) ${quorum} == 1`,
     `unless on (etcd_cluster) ${agent('healing_paused')} == 1`,
@@ -32,7 +32,7 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: Selectors): Al
       for: '30s',
       summary: 'the cluster has no quorum and cannot accept writes',
       // A cluster of one or two members loses its quorum during every restart.
-      expr: lines(
+      expr: joinLines(
         `${quorum} == 0`,
         'unless on (etcd_cluster) (',
         `  ${agent('cluster_voters')} < 3`,
@@ -53,7 +53,7 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: Selectors): Al
       severity: 'critical',
       for: '5m',
       summary: 'the member on {{ $labels.node }} is down, and no repair or planned change is in progress',
-      expr: lines(
+      expr: joinLines(
         downAndUnattended,
         `unless on (etcd_cluster) ${planned('2m')}`,
         `unless on (etcd_cluster, node) ${repairing('2m')}`,
@@ -66,7 +66,7 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: Selectors): Al
       summary:
         'the member on {{ $labels.node }} is still down after 30 minutes of a repair or planned change',
       // The window is longer than EtcdMemberDown's window and delay together, so intermittent attempts cannot evade both.
-      expr: lines(
+      expr: joinLines(
         downAndUnattended,
         'and on (etcd_cluster) (',
         `  ${repairing('10m')}`,
@@ -94,7 +94,7 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: Selectors): Al
       for: '10m',
       summary: 'the agent on {{ $labels.node }} is down or does not report the health of its member',
       // An agent omits `member_healthy` if its healing loop is stuck.
-      expr: lines(
+      expr: joinLines(
         `max by (etcd_cluster, node) (${agentUp})`,
         `unless on (etcd_cluster, node) ${agent('member_healthy')}`,
         `unless on (etcd_cluster, node) ${agent('member_expected')} == 0`,
@@ -107,7 +107,7 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: Selectors): Al
       severity: 'warning',
       for: '10m',
       summary: '{{ $labels.node }} cannot reach {{ $labels.peer }}, although both are running',
-      expr: lines(
+      expr: joinLines(
         `min by (etcd_cluster, node, peer) (${agent('peer_agent_up')} * ${agent('peer_member_healthy')}) == 0`,
         `and on (etcd_cluster, peer) label_replace(${agent('member_healthy')} == 1, "peer", "$1", "node", "(.+)")`,
       ),
@@ -117,7 +117,7 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: Selectors): Al
       severity: 'warning',
       for: '1h',
       summary: '{{ $labels.node }} is missing from the Prometheus targets',
-      expr: lines(
+      expr: joinLines(
         `max by (etcd_cluster, node) (${aboutPeers('peer_agent_up')})`,
         `unless on (etcd_cluster, node) ${agentUp}`,
       ),

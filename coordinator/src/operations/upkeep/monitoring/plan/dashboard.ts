@@ -82,8 +82,8 @@ const rows: readonly (readonly Panel[])[] = [
 const gridColumns = 24;
 const datasource = { type: 'prometheus', uid: `\${datasource}` };
 
-export function dashboard() {
-  const placed = rows.flatMap((row, index) => {
+export function grafanaDashboard() {
+  const positioned = rows.flatMap((row, index) => {
     const y = rows.slice(0, index).reduce((sum, above) => sum + above[0]!.height, 0);
     const w = gridColumns / row.length;
     return row.map(({ height, model }, column) => ({
@@ -113,7 +113,7 @@ export function dashboard() {
         },
       ],
     },
-    panels: placed.map((panel, index) => ({ id: index + 1, datasource, ...panel })),
+    panels: positioned.map((panel, index) => ({ id: index + 1, datasource, ...panel })),
   };
 }
 

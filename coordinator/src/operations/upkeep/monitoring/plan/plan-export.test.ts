@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { Failure } from '../../../../base/failure.js';
-import { planFiles, previousExport, resolveOptions } from './plan-export.js';
+import { planExportFiles, previousExportManifest, resolveExportOptions } from './plan-export.js';
 
 describe('exporting monitoring files to an existing directory', () => {
   const plan = (onDisk: string, known: readonly string[], isLink = false) =>
-    planFiles([{ name: 'f', text: '', digest: 'new', existing: { digest: onDisk, isLink } }], { f: known });
+    planExportFiles([{ name: 'f', text: '', digest: 'new', existing: { digest: onDisk, isLink } }], {
+      f: known,
+    });
 
   it('still updates a file if the previous run was interrupted after writing the manifest', () => {
     const interrupted = plan('old', ['old']);
@@ -24,8 +26,8 @@ describe('exporting monitoring files to an existing directory', () => {
 
 it("refuses the directory of another cluster's export", () => {
   const state = { kind: 'exported', manifest: { cluster: 'test', options: {}, digests: {} } } as const;
-  expect(previousExport('out', state, 'test')).toBe(state.manifest);
-  expect(() => previousExport('out', state, 'prod')).toThrow(Failure);
+  expect(previousExportManifest('out', state, 'test')).toBe(state.manifest);
+  expect(() => previousExportManifest('out', state, 'prod')).toThrow(Failure);
 });
 
 it.each([
@@ -38,5 +40,5 @@ it.each([
   { docsUrl: 'https://wiki.example/#etcd' },
   { docsUrl: 'https://wiki.example/{{ $value }}' },
 ])('rejects the invalid export option %j', (options) => {
-  expect(() => resolveOptions(options)).toThrow(Failure);
+  expect(() => resolveExportOptions(options)).toThrow(Failure);
 });

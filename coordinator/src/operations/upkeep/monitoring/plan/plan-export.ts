@@ -1,11 +1,11 @@
 /** Plans `monitoring export`. A file is replaced only if an earlier export wrote it and it has not been edited since. */
 import { nameSchema } from '@etcd-agent/protocol';
-import { sameCommand, sameCommandWith } from '../../../../base/advice/coordinator.js';
-import { shellWord } from '../../../../base/advice/shell-word.js';
+import { rerunCommand, rerunCommandWithArgument } from '../../../../base/advice/coordinator.js';
+import { shellQuote } from '../../../../base/advice/shell-word.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
 
-export interface ExportOptions {
+export interface MonitoringExportOptions {
   /** The name of the monitor certificate. */
   readonly name?: string | undefined;
   /** The directory's path on the Prometheus host, or `.` for relative paths. */
@@ -14,18 +14,18 @@ export interface ExportOptions {
 }
 
 /** Records what was exported to a directory. */
-export interface Manifest {
+export interface ExportManifest {
   readonly cluster: string;
-  readonly options: ExportOptions;
+  readonly options: MonitoringExportOptions;
   /** The SHA-256 digests that an unedited file can have: the new one and, in case of an interruption, the previous one. */
   readonly digests: Readonly<Record<string, readonly string[]>>;
 }
 
-export type DirectoryState =
+export type ExportDirectoryState =
   | { readonly kind: 'missing' | 'empty' | 'noParent' | 'notDirectory' | 'foreign' }
-  | { readonly kind: 'exported'; readonly manifest: Manifest };
+  | { readonly kind: 'exported'; readonly manifest: ExportManifest };
 
-export interface FileFacts {
+export interface ExportFileFacts {
   readonly name: string;
   readonly text: string;
   readonly digest: string;
@@ -34,19 +34,23 @@ export interface FileFacts {
 }
 
 /** `edited`: the file is kept, and the current version is written next to it. */
-export type FileAction = 'created' | 'updated' | 'unchanged' | 'edited';
+export type ExportFileAction = 'created' | 'updated' | 'unchanged' | 'edited';
 
-export interface FilesPlan {
-  readonly files: readonly { readonly name: string; readonly text: string; readonly action: FileAction }[];
-  readonly digests: Manifest['digests'];
+export interface ExportFilesPlan {
+  readonly files: readonly {
+    readonly name: string;
+    readonly text: string;
+    readonly action: ExportFileAction;
+  }[];
+  readonly digests: ExportManifest['digests'];
 }
 
 /** Checks that the cluster can be exported to `directory`, as it was typed. Returns the previous export's manifest. */
-export function previousExport(
+export function previousExportManifest(
   directory: string,
-  state: DirectoryState,
+  state: ExportDirectoryState,
   cluster: string,
-): Manifest | undefined {
+): ExportManifest | undefined {
   switch (state.kind) {
     case 'missing':
     case 'empty':
@@ -55,7 +59,7 @@ export function previousExport(
       throw new Failure({
         exit: 'usage',
         what: `the parent directory of ${directory} does not exist`,
-        next: `check the path; if it is correct: mkdir -p ${shellWord(directory)} && ${sameCommand()}`,
+        next: `check the path; if it is correct: mkdir -p ${shellQuote(directory)} && ${rerunCommand()}`,
       });
     case 'notDirectory':
       throw usage(`${directory} is not a directory`);
@@ -79,7 +83,10 @@ export function previousExport(
 }
 
 /** Validates the options. An omitted option keeps its value from the previous export. */
-export function resolveOptions(given: ExportOptions, previous: ExportOptions = {}): ExportOptions {
+export function resolveExportOptions(
+  given: MonitoringExportOptions,
+  previous: MonitoringExportOptions = {},
+): MonitoringExportOptions {
   const { name = previous.name, path = previous.path, docsUrl = previous.docsUrl } = given;
   const parsed = nameSchema.optional().safeParse(name);
   if (!parsed.success) throw usage(`--name ${JSON.stringify(name)} ${parsed.error.issues[0]!.message}`);
@@ -94,7 +101,10 @@ export function resolveOptions(given: ExportOptions, previous: ExportOptions = {
   return { name, path, docsUrl };
 }
 
-export function planFiles(facts: readonly FileFacts[], known: Manifest['digests'] = {}): FilesPlan {
+export function planExportFiles(
+  facts: readonly ExportFileFacts[],
+  known: ExportManifest['digests'] = {},
+): ExportFilesPlan {
   const planned = facts.map((file) => ({ ...file, action: actionFor(file, known[file.name] ?? []) }));
   const digests = planned.map(({ name, digest, existing, action }) => [
     name,
@@ -106,7 +116,7 @@ export function planFiles(facts: readonly FileFacts[], known: Manifest['digests'
   };
 }
 
-function actionFor({ digest, existing }: FileFacts, known: readonly string[]): FileAction {
+function actionFor({ digest, existing }: ExportFileFacts, known: readonly string[]): ExportFileAction {
   if (existing === undefined) return 'created';
   if (existing.digest === digest) return 'unchanged';
   return known.includes(existing.digest) && !existing.isLink ? 'updated' : 'edited';
@@ -118,5 +128,5 @@ function usage(what: string): Failure {
 
 /** `dir` is the directory as it was typed, and `path` is the one to use instead. */
 function exportElsewhereAdvice({ dir, path }: { readonly dir: string; readonly path: string }): Remedy {
-  return { cause: 'each cluster needs a directory of its own', next: sameCommandWith(dir, path) };
+  return { cause: 'each cluster needs a directory of its own', next: rerunCommandWithArgument(dir, path) };
 }

@@ -1,14 +1,14 @@
 /** Assembles the Prometheus rule file. Its rules select one cluster, so several clusters' files can be loaded together. */
-import { selectorsOf } from './alert.js';
+import { metricSelectorsFor } from './alert.js';
 import { availabilityAlerts } from './availability-alerts.js';
-import { jobsOf, scrapeInterval } from './scrape-config.js';
+import { scrapeInterval, scrapeJobNames } from './scrape-config.js';
 import { expiryAlerts, healingAlerts, resourceAlerts } from './upkeep-alerts.js';
 
 /** Where the coordinator's package installs docs/alerts.md. */
 const installedDocs = 'file:///usr/share/doc/etcd-coordinator/alerts.md';
 
-export function ruleFile(cluster: string, docsUrl = installedDocs) {
-  const selectors = selectorsOf(cluster);
+export function prometheusRuleFile(cluster: string, docsUrl = installedDocs) {
+  const selectors = metricSelectorsFor(cluster);
   const alerts = [availabilityAlerts, healingAlerts, expiryAlerts, resourceAlerts].flatMap((define) =>
     define(selectors),
   );
@@ -24,5 +24,5 @@ export function ruleFile(cluster: string, docsUrl = installedDocs) {
       runbook_url: `${docsUrl}#${alert.name.toLowerCase()}`,
     },
   }));
-  return { groups: [{ name: jobsOf(cluster).agent, interval: scrapeInterval, rules }] };
+  return { groups: [{ name: scrapeJobNames(cluster).agent, interval: scrapeInterval, rules }] };
 }

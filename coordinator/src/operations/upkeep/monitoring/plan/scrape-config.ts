@@ -2,7 +2,7 @@
 import { agentServerName } from '../../../../store/ca/plan/server-name.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 
-export const fileNames = {
+export const monitoringFileNames = {
   ca: 'ca.pem',
   key: 'monitor-key.pem',
   certificate: 'monitor.pem',
@@ -17,7 +17,7 @@ export const fileNames = {
 export const scrapeInterval = '15s';
 
 /** A cluster name cannot contain a slash, so the jobs of two clusters never have the same name. */
-export function jobsOf(cluster: string): { readonly agent: string; readonly etcd: string } {
+export function scrapeJobNames(cluster: string): { readonly agent: string; readonly etcd: string } {
   return { agent: `etcd-agent/${cluster}`, etcd: `etcd/${cluster}` };
 }
 
@@ -25,8 +25,8 @@ export function jobsOf(cluster: string): { readonly agent: string; readonly etcd
  * By default, etcd's own rules select every job with `etcd` in its name and treat each `node` as a separate cluster, so
  * they report a lost quorum when one target is down.
  */
-export const mixinSettings = [
-  `etcd_selector: 'job=~".*etcd.*", job!~"${jobsOf('.+').agent}"',`,
+export const etcdMixinSettings = [
+  `etcd_selector: 'job=~".*etcd.*", job!~"${scrapeJobNames('.+').agent}"',`,
   `etcd_instance_labels: 'instance, node',`,
 ] as const;
 
@@ -34,7 +34,7 @@ export const mixinSettings = [
  * Returns the `file_sd` target groups. The label is `etcd_cluster` because many sites already use `cluster` for their
  * Kubernetes cluster.
  */
-export function targetGroups(
+export function scrapeTargetGroups(
   cluster: string,
   nodes: readonly Pick<NodeAddress, 'name' | 'address' | 'agentPort'>[],
 ) {
@@ -57,18 +57,18 @@ export function scrapeConfig(cluster: string, hostDirectory: string | undefined)
     scheme: 'https',
     metrics_path: path,
     tls_config: {
-      ca_file: at(fileNames.ca),
-      cert_file: at(fileNames.certificate),
-      key_file: at(fileNames.key),
+      ca_file: at(monitoringFileNames.ca),
+      cert_file: at(monitoringFileNames.certificate),
+      key_file: at(monitoringFileNames.key),
       server_name: agentServerName,
     },
-    file_sd_configs: [{ files: [at(fileNames.targets)] }],
+    file_sd_configs: [{ files: [at(monitoringFileNames.targets)] }],
   });
-  const { agent, etcd } = jobsOf(cluster);
+  const { agent, etcd } = scrapeJobNames(cluster);
   return { scrape_configs: [job(agent, '/metrics'), job(etcd, '/metrics/etcd')] };
 }
 
 /** Returns a complete configuration. It repeats the jobs because `scrape_config_files` requires Prometheus 2.43. */
-export function standaloneConfig(cluster: string) {
-  return { rule_files: [fileNames.rules], ...scrapeConfig(cluster, undefined) };
+export function standalonePrometheusConfig(cluster: string) {
+  return { rule_files: [monitoringFileNames.rules], ...scrapeConfig(cluster, undefined) };
 }

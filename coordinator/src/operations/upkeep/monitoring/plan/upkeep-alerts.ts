@@ -1,18 +1,18 @@
 /** Alerts on conditions that lead to an outage or to data loss if they are ignored. */
 import { timers } from '@etcd-agent/protocol';
-import { type Alert, latest, lines, type Selectors } from './alert.js';
+import { type AlertRule, joinLines, latestSampleExpr, type MetricSelectors } from './alert.js';
 
 /** These waits have their own alerts. */
 const reportedElsewhere = 'quorumLost|hostSilent|noSpace|corruptAlarm|rolledBack|slowMember';
 
-export function healingAlerts({ agent }: Selectors): Alert[] {
+export function healingAlerts({ agent }: MetricSelectors): AlertRule[] {
   return [
     {
       name: 'EtcdRepairBlocked',
       severity: 'warning',
       for: '10m',
       summary: 'the agent on {{ $labels.node }} needs an operator ({{ $labels.rule }})',
-      expr: lines(
+      expr: joinLines(
         `max by (etcd_cluster, node, rule) (${agent('repair_blocked', 'needs_person="true"', `rule!~"${reportedElsewhere}"`)}) == 1`,
         `unless on (etcd_cluster, node) ${agent('healing_paused')} == 1`,
       ),
@@ -30,28 +30,28 @@ export function healingAlerts({ agent }: Selectors): Alert[] {
       severity: 'warning',
       for: '4h',
       summary: 'automatic repair has been paused for more than 4 hours',
-      expr: `max by (etcd_cluster) (${latest(agent('healing_paused'))}) == 1`,
+      expr: `max by (etcd_cluster) (${latestSampleExpr(agent('healing_paused'))}) == 1`,
     },
     {
       name: 'EtcdChangeRolledBack',
       severity: 'warning',
       for: '10m',
       summary: 'the agent on {{ $labels.node }} rolled back a configuration change',
-      expr: `${latest(agent('rolled_back'))} == 1`,
+      expr: `${latestSampleExpr(agent('rolled_back'))} == 1`,
     },
     {
       name: 'EtcdRestartPending',
       severity: 'warning',
       for: '24h',
       summary: 'the member on {{ $labels.node }} has needed a restart for more than 24 hours',
-      expr: `${latest(agent('restart_pending'))} == 1`,
+      expr: `${latestSampleExpr(agent('restart_pending'))} == 1`,
     },
   ];
 }
 
-export function expiryAlerts({ agent }: Selectors): Alert[] {
-  const expiry = latest(agent('certificate_expiry_timestamp_seconds'));
-  const urgent = latest(agent('certificate_renewal_timestamp_seconds'));
+export function expiryAlerts({ agent }: MetricSelectors): AlertRule[] {
+  const expiry = latestSampleExpr(agent('certificate_expiry_timestamp_seconds'));
+  const urgent = latestSampleExpr(agent('certificate_renewal_timestamp_seconds'));
   const overdue = (location: string) =>
     `max by (etcd_cluster) (${agent('snapshot_overdue', `location="${location}"`)}) == 1`;
   return [
@@ -89,7 +89,7 @@ export function expiryAlerts({ agent }: Selectors): Alert[] {
       severity: 'warning',
       for: '5m',
       summary: 'the log archive on {{ $labels.node }} is lagging or cannot be restored',
-      expr: lines(
+      expr: joinLines(
         `max by (etcd_cluster, node) (${agent('archive_lag_seconds')}) > ${timers.archiveLagMsMax / 1_000}`,
         `or max by (etcd_cluster, node) (${agent('archive_unrestorable')}) == 1`,
       ),
@@ -97,7 +97,7 @@ export function expiryAlerts({ agent }: Selectors): Alert[] {
   ];
 }
 
-export function resourceAlerts({ agent, etcd, inCluster }: Selectors): Alert[] {
+export function resourceAlerts({ agent, etcd, inCluster }: MetricSelectors): AlertRule[] {
   // As a label, a change of the cause would restart the alert's delay and send a second notification.
   const cause = `{{ range printf \`etcd_agent_member_slow{${inCluster}, node="%s"} == 1\` $labels.node | query }} (cause: {{ .Labels.cause }}){{ end }}`;
   return [
@@ -144,7 +144,7 @@ export function resourceAlerts({ agent, etcd, inCluster }: Selectors): Alert[] {
       for: '15m',
       summary: '1% of the WAL syncs on {{ $labels.node }} take longer than {{ $value | humanizeDuration }}',
       // The agent's verdict uses medians, so it misses occasional stalls. A steadily slow member has its own alert.
-      expr: lines(
+      expr: joinLines(
         `histogram_quantile(0.99, rate(${etcd('etcd_disk_wal_fsync_duration_seconds_bucket')}[5m])) > 0.25`,
         `unless on (etcd_cluster, node) min_over_time(max by (etcd_cluster, node) (${agent('member_slow')})[5m:15s]) == 1`,
       ),
@@ -155,7 +155,7 @@ export function resourceAlerts({ agent, etcd, inCluster }: Selectors): Alert[] {
       for: '5m',
       summary: 'the leader changed {{ $value }} times in 15 minutes',
       // A rolling change transfers leadership, and those transfers stay in the 15-minute window after it ends.
-      expr: lines(
+      expr: joinLines(
         `round(max by (etcd_cluster) (increase(${etcd('etcd_server_leader_changes_seen_total')}[15m]))) >= 5`,
         `unless on (etcd_cluster) max_over_time(${agent('planned_change_in_progress')}[16m]) == 1`,
       ),

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { type Backup, chooseHistory, type RecordedLineage } from './choose-history.js';
+import { type BackupObject, chooseBackupHistory, type RecordedLineage } from './choose-history.js';
 
 /** `B5` is a snapshot of history B at time 5 and revision 5, and `b5` is such a log segment. */
-function backup(text: string, more: Partial<Backup> = {}): Backup {
+function backup(text: string, more: Partial<BackupObject> = {}): BackupObject {
   const incarnationId = text[0]!.toUpperCase();
   const at = Number(text.slice(1));
   const name = text[0] === incarnationId && { snapshot: text };
@@ -10,9 +10,9 @@ function backup(text: string, more: Partial<Backup> = {}): Backup {
 }
 
 /** `BA` is a state from time 3 in which B has replaced A. */
-function state([bootstrapId, ...previous]: string): RecordedLineage {
+function state([incarnationId, ...previous]: string): RecordedLineage {
   return {
-    bootstrapId: bootstrapId!,
+    bootstrapId: incarnationId!,
     previous: previous.map((id) => ({ bootstrapId: id, clusterId: id })),
     recordedMs: 3,
   };
@@ -20,8 +20,8 @@ function state([bootstrapId, ...previous]: string): RecordedLineage {
 
 const bucket = (text: string) => text.split(' ').map((each) => backup(each));
 
-function choose(backups: Backup[], record: RecordedLineage, isLost = true): string {
-  const choice = chooseHistory(backups, record, isLost);
+function choose(backups: BackupObject[], record: RecordedLineage, isLost = true): string {
+  const choice = chooseBackupHistory(backups, record, isLost);
   if (choice.kind === 'recorded') return choice.incarnationId;
   if (choice.kind === 'successor') return choice.history.incarnationId;
   return `ask ${choice.candidates.map(({ incarnationId }) => incarnationId).join(' ')}`;

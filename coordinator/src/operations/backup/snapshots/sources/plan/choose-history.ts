@@ -5,7 +5,7 @@
 import type { ClusterRecord } from '../../../../../store/state/records.js';
 
 /** A snapshot or a log segment in the bucket. */
-export interface Backup {
+export interface BackupObject {
   readonly incarnationId: string;
   readonly revision: number;
   /** By the host's clock. */
@@ -20,10 +20,10 @@ export interface BucketHistory {
   readonly incarnationId: string;
   /** The history's status in the coordinator state. */
   readonly status: 'current' | 'discarded' | 'unknown';
-  readonly first: Backup;
-  readonly last: Backup;
+  readonly first: BackupObject;
+  readonly last: BackupObject;
   /** Newest first. */
-  readonly snapshots: readonly Backup[];
+  readonly snapshots: readonly BackupObject[];
 }
 
 export type HistoryChoice =
@@ -44,8 +44,8 @@ export interface RecordedLineage extends Pick<ClusterRecord, 'bootstrapId' | 'pr
  * - it began after every other candidate's last backup, unlike a copy that ran alongside the cluster
  * - it began at a higher revision, as a restore does and a new, empty cluster does not
  */
-export function chooseHistory(
-  backups: readonly Backup[],
+export function chooseBackupHistory(
+  backups: readonly BackupObject[],
   record: RecordedLineage,
   isLost: boolean,
 ): HistoryChoice {
@@ -65,7 +65,7 @@ export function chooseHistory(
 
 /** An unfinished restore has discarded nothing, unless a backup shows that it did finish. */
 function currentIncarnation(
-  backups: readonly Backup[],
+  backups: readonly BackupObject[],
   { bootstrapId, previous, underWay }: RecordedLineage,
 ): string {
   const hasStarted = underWay === undefined || backups.some((each) => each.incarnationId === bootstrapId);
@@ -73,7 +73,7 @@ function currentIncarnation(
 }
 
 function historiesOf(
-  backups: readonly Backup[],
+  backups: readonly BackupObject[],
   currentId: string,
   { previous }: RecordedLineage,
 ): BucketHistory[] {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isFromOtherCluster, selectRemote } from './remote-snapshot.js';
+import { isFromOtherCluster, selectRemoteSnapshot } from './remote-snapshot.js';
 
 const time = (day: number) => `2026-01-0${day}T00:00:00.000Z`;
 const snapshot = (day: number, complete = true) => ({
@@ -9,17 +9,21 @@ const snapshot = (day: number, complete = true) => ({
 const listed = [snapshot(4, false), snapshot(3), snapshot(2, false), snapshot(1)];
 
 test('selecting the latest snapshot in the bucket, and the one before it as a fallback, skips incomplete uploads', () => {
-  expect(selectRemote(listed, 'latest')).toEqual({
+  expect(selectRemoteSnapshot(listed, 'latest')).toEqual({
     snapshot: listed[1],
     previous: listed[3],
     skipped: [listed[0]],
   });
-  expect(selectRemote([snapshot(4, false)], 'latest')).toBeUndefined();
+  expect(selectRemoteSnapshot([snapshot(4, false)], 'latest')).toBeUndefined();
 });
 
 test('a snapshot name selects only an exact match, even if that upload is incomplete', () => {
-  expect(selectRemote(listed, 'day4')).toEqual({ snapshot: listed[0], previous: listed[1], skipped: [] });
-  expect(selectRemote(listed, 'day')).toBeUndefined();
+  expect(selectRemoteSnapshot(listed, 'day4')).toEqual({
+    snapshot: listed[0],
+    previous: listed[1],
+    skipped: [],
+  });
+  expect(selectRemoteSnapshot(listed, 'day')).toBeUndefined();
 });
 
 test.each([
@@ -31,7 +35,7 @@ test.each([
 ])(
   'a snapshot with the cluster name %s and incarnation ID "%s" is treated as another cluster\'s: %s',
   (cluster, incarnationId, other) => {
-    const ours = { name: 'prod', incarnationIds: ['current', 'before a restore'] };
-    expect(isFromOtherCluster({ cluster, incarnationId }, ours)).toBe(other);
+    const identity = { name: 'prod', incarnationIds: ['current', 'before a restore'] };
+    expect(isFromOtherCluster({ cluster, incarnationId }, identity)).toBe(other);
   },
 );

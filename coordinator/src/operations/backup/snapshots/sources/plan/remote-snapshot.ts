@@ -2,7 +2,7 @@
 import type { RemoteSnapshot, SnapshotDescription } from '@etcd-agent/offsite';
 import type { ClusterRecord } from '../../../../../store/state/records.js';
 
-export interface Selection {
+export interface RemoteSnapshotSelection {
   readonly snapshot: RemoteSnapshot;
   /** The next older complete snapshot, to suggest if this one is unusable. */
   readonly previous: RemoteSnapshot | undefined;
@@ -11,7 +11,10 @@ export interface Selection {
 }
 
 /** `listed` must be sorted newest first. */
-export function selectRemote(listed: readonly RemoteSnapshot[], name: string): Selection | undefined {
+export function selectRemoteSnapshot(
+  listed: readonly RemoteSnapshot[],
+  name: string,
+): RemoteSnapshotSelection | undefined {
   const at = listed.findIndex((each) => (name === 'latest' ? each.complete : each.name === name));
   if (at === -1) return undefined;
   return {
@@ -41,9 +44,10 @@ export function predatesRestore(
 
 export function isFromOtherCluster(
   { cluster, incarnationId }: Pick<SnapshotDescription, 'cluster' | 'incarnationId'>,
-  ours: ClusterIdentity,
+  identity: ClusterIdentity,
 ): boolean {
   return (
-    cluster !== ours.name || (incarnationId !== undefined && !ours.incarnationIds.includes(incarnationId))
+    cluster !== identity.name ||
+    (incarnationId !== undefined && !identity.incarnationIds.includes(incarnationId))
   );
 }

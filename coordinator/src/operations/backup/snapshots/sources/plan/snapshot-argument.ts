@@ -8,7 +8,7 @@ export interface SnapshotRequest {
   readonly credentialsFile?: string | undefined;
 }
 
-export interface OnAgent {
+export interface AgentSnapshotRef {
   readonly kind: 'agent';
   readonly node: string | undefined;
   /** A snapshot name or `latest`. */
@@ -18,7 +18,7 @@ export interface OnAgent {
 type ParsedArgument =
   | { readonly kind: 'file' }
   | { readonly kind: 'bucket'; readonly name: string }
-  | OnAgent;
+  | AgentSnapshotRef;
 
 export const bucketScheme = 's3:';
 
