@@ -19,7 +19,7 @@ const unitExclusions = listed.filter((file) => !filesOf('unit').includes(file));
 /** Excluded from `npm run test:unit`, which must finish within a minute. */
 const slowUnitTests = [
   '{test,scripts,packaging}/**',
-  '**/{interop*,*.properties,sealed,round-trip,bootstrap/plan/plan}.test.ts',
+  '**/{interop*,*.properties,state-encryption,round-trip,bootstrap/plan/plan}.test.ts',
 ];
 const isQuick = process.env.npm_lifecycle_event === 'test:unit';
 

@@ -10,7 +10,7 @@ import {
   isInstallSourceChange,
   needsRestart,
   unsupportedChanges,
-} from '../coordinator/dist/store/topology/changes/may-apply.js';
+} from '../coordinator/dist/store/topology/changes/change-rules.js';
 import { topologyJsonSchema } from '../coordinator/dist/store/topology/schema/schema.js';
 import { commandsOf, flattened } from './commands.mjs';
 import { commandsPage } from './commands-page.mjs';

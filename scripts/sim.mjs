@@ -47,12 +47,12 @@ await runScript(async () => {
   const [seeds, from, workers] = ['seeds', 'from', 'jobs'].map(whole);
   await prepare();
   const worlds = join(root, 'test/dist/worlds/simulated');
-  const { runJobsInWorkers } = await import(join(worlds, 'run-many.js'));
+  const { runJobsInWorkers } = await import(join(worlds, 'worker-pool.js'));
   const { faultPairJobs, scenarioJobs, seedJobs } = await import(join(worlds, 'jobs.js'));
-  const { plantedBugs } = await import(join(worlds, 'plants.js'));
-  const { plantedChangeBugs } = await import(join(worlds, 'change-plants.js'));
-  const { plantedMaintenanceBugs } = await import(join(worlds, 'maintenance-plants.js'));
-  const { plantedSlownessBugs } = await import(join(worlds, 'slowness-plants.js'));
+  const { plantedBugs } = await import(join(worlds, 'planted-bugs.js'));
+  const { plantedChangeBugs } = await import(join(worlds, 'change-bugs.js'));
+  const { plantedMaintenanceBugs } = await import(join(worlds, 'maintenance-bugs.js'));
+  const { plantedSlownessBugs } = await import(join(worlds, 'slowness-bugs.js'));
   const plantNames = Object.keys({
     ...plantedBugs,
     ...plantedChangeBugs,

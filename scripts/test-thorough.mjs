@@ -6,7 +6,7 @@ import { cachedEtcds } from './setup/etcd.mjs';
 import { runScript } from './setup/failure.mjs';
 import { prepare } from './setup/prepare.mjs';
 
-const onEachVersion = ['heal-', 'restore', 'recover', 'data-room', 'rotate-ca', 'clients'];
+const onEachVersion = ['heal-', 'restore', 'recover', 'data-maintenance', 'rotate-ca', 'clients'];
 
 await runScript(async () => {
   await prepare({ forTests: true });

@@ -5,13 +5,13 @@
 
 export type { RestoreDataDirRequest } from './backup/snapshots/snapshots.js';
 export { healExecutors } from './heal/execute/execute-heal.js';
-export { defaultHealerDependencies, type HealerDependencies } from './heal/heal-parts.js';
+export { defaultHealerDependencies, type HealerDependencies } from './heal/healer-dependencies.js';
 export * as guards from './heal/plan/guards/guards.js';
 export { healRules, planHeal } from './heal/plan/plan-heal.js';
 export { peerView } from './heal/views.js';
 export type { AgentHost, AgentSpecEntry, PeerLinks, RandomSource, SystemInfo } from './host/agent-host.js';
 export { agentPaths, configSchema } from './host/config.js';
-export { HealStore } from './host/state/memory.js';
+export { HealStore } from './host/state/heal-store.js';
 export { AgentStore, type StoredIdentity } from './host/state/store.js';
 export { startEtcd } from './member/service/start-etcd.js';
 export { type Reconciler, startReconciler } from './reconciler/reconciler.js';

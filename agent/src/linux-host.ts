@@ -35,10 +35,10 @@ import {
 } from '@etcd-agent/platform';
 import type { AgentHost, SystemInfo } from './host/agent-host.js';
 import { type AgentConfig, agentPaths } from './host/config.js';
-import { HealStore } from './host/state/memory.js';
+import { HealStore } from './host/state/heal-store.js';
 import { ensureReservedSpace, withReservedSpace } from './host/state/reserved-space.js';
 import { AgentStore } from './host/state/store.js';
-import { installedVersionReader } from './member/binary/etcd-program.js';
+import { installedVersionReader } from './member/binary/etcd-binary.js';
 import { scanLargestPrefixes } from './member/data/largest-prefixes.js';
 import { linuxDatabaseFile } from './member/data/replace-database.js';
 import { DependentTracker } from './member/dependents/dependent-tracker.js';

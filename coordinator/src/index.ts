@@ -16,7 +16,7 @@ export const loadCoordinatorCore = () => import('./cli/core.js');
 /** Lazily loads the code that decides what an archive can restore. Used by the simulation of the log archive. */
 export const loadRecoveryWindows = async () => ({
   ...(await import('./operations/backup/history/bucket-log.js')),
-  ...(await import('./operations/backup/history/plan/windows.js')),
+  ...(await import('./operations/backup/history/plan/recovery-windows.js')),
 });
 
 /** Lazily loads the code that evaluates backups and certificates, for the simulated decade. */

@@ -7,7 +7,7 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { listDirectory } from '../support/names-in.js';
+import { listDirectory } from '../support/list-directory.js';
 import { rotatingVariant } from '../support/rotation.js';
 import { sleep } from '../support/wait.js';
 import { fastHealing } from '../worlds/hosts/hosts-world.js';

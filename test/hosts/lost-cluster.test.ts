@@ -6,7 +6,7 @@ import { Bucket, listSnapshots } from '@etcd-agent/offsite';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type EtcdArchive, etcdArchive } from '../support/etcd-archive.js';
 import { rotatingSample } from '../support/rotation.js';
-import { startS3FaultProxy } from '../support/s3-front.js';
+import { startS3FaultProxy } from '../support/s3-fault-proxy.js';
 import { credentialsText, startS3Server } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
 import { ClientApplication } from './lab/application.js';

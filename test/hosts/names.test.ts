@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { ClientApplication } from './lab/application.js';
 import { mustRun, pollUntil } from './lab/commands.js';
+import { type DnsRecords, setClientRecords, setHostRecords } from './lab/dns-records.js';
 import { installEtcdctl } from './lab/etcd-packages.js';
 import { agentFromPackage, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { type DnsRecords, setClientRecords, setHostRecords } from './lab/names.js';
 import {
   eventsSince,
   healStatus,

@@ -7,8 +7,8 @@ import { expect, test } from 'vitest';
 import { mustRun, runCommand } from './lab/commands.js';
 import { hostSuite } from './lab/host-suite.js';
 import { isKilledRun, runUntilKilled, startAndKillRun } from './lab/killed-run.js';
+import { labProcesses, leakedResources } from './lab/leaked-resources.js';
 import { fiveHostNames, labNamespace, networkNamespaceOf } from './lab/paths.js';
-import { labProcesses, leakedResources } from './lab/traces.js';
 
 /** Addresses reserved for documentation. No machine has them, and a route lookup sends no packet. */
 const outsideAddresses = ['192.0.2.1', '2001:db8::1'];

@@ -10,7 +10,7 @@ import { json } from 'node:stream/consumers';
 import { Bucket } from '@etcd-agent/offsite';
 import { afterAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
-import { listenOnFreePort } from '../support/s3-front.js';
+import { listenOnFreePort } from '../support/s3-fault-proxy.js';
 import { startS3Server } from '../support/s3-server.js';
 import { readTutorial } from '../support/tutorial.js';
 import { needs } from '../tools/needs.js';

@@ -92,7 +92,7 @@ test('a move resumes if the agent missed its rollback and the member started at 
   const maintenance = await (await load('cluster/record/open-maintenance')).openMaintenanceContext(
     cluster.stateDir,
   );
-  const connections = await (await load('cluster/agents/ask-agents')).connectToAgents(
+  const connections = await (await load('cluster/agents/query-agents')).connectToAgents(
     maintenance.cluster,
     maintenance.nodeAddresses,
   );

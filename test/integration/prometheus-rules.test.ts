@@ -15,7 +15,7 @@ import {
   plannedWorkScenarios,
   warningScenarios,
 } from '../worlds/prometheus/alert-scenarios.js';
-import { promtool } from '../worlds/prometheus/programs.js';
+import { promtool } from '../worlds/prometheus/binaries.js';
 import { alertRuleTest } from '../worlds/prometheus/rule-test.js';
 import { ClusterMetricSamples } from '../worlds/prometheus/sampled-cluster.js';
 

@@ -16,7 +16,7 @@ import {
   waitFor,
 } from '../support/index.js';
 import { needs } from '../tools/needs.js';
-import { promtool } from '../worlds/prometheus/programs.js';
+import { promtool } from '../worlds/prometheus/binaries.js';
 import { type Prometheus, startPrometheus } from '../worlds/prometheus/server.js';
 
 interface Rule {

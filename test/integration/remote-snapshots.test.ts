@@ -23,7 +23,7 @@ import {
 import { freePorts } from '../support/ports.js';
 import { repoRoot, runProgram, startProgram } from '../support/programs.js';
 import { rotatingSample } from '../support/rotation.js';
-import { type S3FaultProxy, startS3FaultProxy } from '../support/s3-front.js';
+import { type S3FaultProxy, startS3FaultProxy } from '../support/s3-fault-proxy.js';
 import { ageBinary, credentialsText, startS3Server } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
 

@@ -1,6 +1,6 @@
 /**
  * A full cluster restore and its undo. etcd 3.4.23 cannot raise the revision, so undo moves the previous data
- * directories back. restore-away.test.ts covers the versions that can. The tests run in order.
+ * directories back. restore-unreachable.test.ts covers the versions that can. The tests run in order.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -9,7 +9,7 @@ import * as offsite from '@etcd-agent/offsite';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../support/ports.js';
 import { describeOutcome, runProgram } from '../support/programs.js';
-import { startConnectProxy, startS3FaultProxy } from '../support/s3-front.js';
+import { startConnectProxy, startS3FaultProxy } from '../support/s3-fault-proxy.js';
 import {
   ageBinary,
   rcloneBinary,

@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { isRunning, waitFor } from '../support/index.js';
-import { startConnectProxy } from '../support/s3-front.js';
+import { startConnectProxy } from '../support/s3-fault-proxy.js';
 import { needs } from '../tools/needs.js';
 import { waitMs, workerPid } from '../worlds/history/archived-cluster.js';
 import { bucketWorld } from '../worlds/history/bucket-world.js';

@@ -19,7 +19,7 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { type S3FaultProxy, startS3FaultProxy } from '../support/s3-front.js';
+import { type S3FaultProxy, startS3FaultProxy } from '../support/s3-fault-proxy.js';
 import { ageBinary, credentialsText, type S3Server, startS3Server } from '../support/s3-server.js';
 import type { TestNode } from '../support/test-node.js';
 import { needs } from '../tools/needs.js';

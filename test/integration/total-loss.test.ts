@@ -33,7 +33,7 @@ import {
   waitFor,
 } from '../support/index.js';
 import { rotatingVariant } from '../support/rotation.js';
-import { startS3FaultProxy } from '../support/s3-front.js';
+import { startS3FaultProxy } from '../support/s3-fault-proxy.js';
 import { credentialsText, startS3Server } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
 

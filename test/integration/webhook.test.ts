@@ -7,7 +7,7 @@ import { json } from 'node:stream/consumers';
 import { beforeAll, expect, test } from 'vitest';
 import { type BotRequest, chatBotPaths, mockChatBotResponse } from '../support/chat-bots.js';
 import { describeOutcome, type TestNode, waitFor } from '../support/index.js';
-import { listenOnFreePort, selfSignedCertificate, startConnectProxy } from '../support/s3-front.js';
+import { listenOnFreePort, selfSignedCertificate, startConnectProxy } from '../support/s3-fault-proxy.js';
 import { testSampler } from '../support/test-sampler.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { powerOff, suspendEtcd, wipeDataDir } from '../worlds/loopback/faults.js';

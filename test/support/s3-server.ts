@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Bucket, type Credentials, type S3Destination } from '@etcd-agent/offsite';
 import { AwsClient } from 'aws4fetch';
-import { type S3Tool, s3Packages, s3ToolBinary } from '../worlds/s3/programs.js';
+import { type S3Tool, s3Packages, s3ToolBinary } from '../worlds/s3/binaries.js';
 import { freePorts } from './ports.js';
 import { waitFor } from './wait.js';
 

@@ -16,8 +16,8 @@ import {
   kubernetesVersion,
 } from '../worlds/kubernetes/binary.js';
 import { legacyEtcd, legacyVersion } from '../worlds/legacy/binary.js';
-import { prometheusBinary } from '../worlds/prometheus/programs.js';
-import { s3ToolBinary } from '../worlds/s3/programs.js';
+import { prometheusBinary } from '../worlds/prometheus/binaries.js';
+import { s3ToolBinary } from '../worlds/s3/binaries.js';
 import { busybox, elReleases, installElLibraries } from '../worlds/userland/parts.js';
 
 interface Installable {

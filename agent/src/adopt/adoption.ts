@@ -19,13 +19,13 @@ import {
   type TakeoverJournal,
 } from './journal.js';
 import { currentTakeover, previousSpec } from './managed-member.js';
-import { savePath } from './saved-paths.js';
 import {
   boundUnitProblem,
   removeEtcdCredentials,
   rollBackTakeover,
   takeoverRollbackBlocker,
-} from './switch-back.js';
+} from './roll-back-takeover.js';
+import { savePath } from './saved-paths.js';
 import { beginTakeover, blockLauncher, maskReplacedUnits, switchToManagedEtcd } from './switch-over.js';
 import { type AdoptionSystem, linuxAdoptionSystem } from './system.js';
 import { waitUntilServing } from './wait-until-serving.js';

@@ -9,10 +9,10 @@ import {
   etcdBinaryPath,
   etcdVersionsDirectory,
   packagedEtcdPath,
-} from '../member/binary/etcd-program.js';
+} from '../member/binary/etcd-binary.js';
+import { selectEtcdBinary } from '../member/install/activate-binary.js';
 import { findInstalledEtcd, installUnpackedEtcd } from '../member/install/install-file.js';
 import { incomingDirectory, makeReadable } from '../member/install/upload-etcd.js';
-import { selectEtcdBinary } from '../member/install/use-etcd.js';
 
 type Previous = Pick<RunningEtcd, 'program' | 'launcher'>;
 

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { firstForbiddenDirectory, unitRelations } from '@etcd-agent/platform';
 import { Fault, type RunningEtcd, type TakeoverCheck } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../host/agent-host.js';
-import { binaryVersionAt } from '../member/binary/etcd-program.js';
+import { binaryVersionAt } from '../member/binary/etcd-binary.js';
 import { unmountedWalDisk } from '../member/data/file-systems.js';
 import { walPathOf } from '../member/data/wal-links.js';
 import { inspectHost } from '../member/inspect/inspect-host.js';

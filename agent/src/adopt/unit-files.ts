@@ -1,7 +1,7 @@
 /** Finds the systemd files that a takeover changes, and keeps a previous unit from starting. */
 import { basename, dirname, join } from 'node:path';
 import type { Files } from '@etcd-agent/platform';
-import { readOptionalText } from '../host/optional-text.js';
+import { readOptionalText } from '../host/read-optional-text.js';
 import type { PreviousLauncher } from './journal.js';
 import { managedUnitName } from './system.js';
 

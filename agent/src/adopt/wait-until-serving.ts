@@ -4,9 +4,9 @@ import { connectMemberClient, EtcdError } from '@etcd-agent/etcd';
 import { observeUntil, openGrpcClient, redactForSharing } from '@etcd-agent/platform';
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import { clientCredentials } from '../certificates/client-certificate.js';
-import { BusyEtcdDetector } from '../heal/observe/local/silent-work.js';
+import { BusyEtcdDetector } from '../heal/observe/local/busy-etcd-detector.js';
 import type { AgentHost } from '../host/agent-host.js';
-import { localEndpoint } from '../member/own-endpoint.js';
+import { localEndpoint } from '../member/local-endpoint.js';
 
 /** How long the member may go without progress before it serves requests. */
 const serveMsMax = 120_000;

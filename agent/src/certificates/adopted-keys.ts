@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { certificateSha256, splitCertificates } from '@etcd-agent/pki';
 import type { AgentHost } from '../host/agent-host.js';
 import { memoizeByText } from '../host/memoize-by-text.js';
-import { readOptionalText } from '../host/optional-text.js';
+import { readOptionalText } from '../host/read-optional-text.js';
 
 type Purpose = 'etcd' | 'peer';
 const purposes = ['etcd', 'peer'] as const;

@@ -8,7 +8,7 @@ import { type Login, parseLogin } from '@etcd-agent/etcd';
 import { createCsr, keyMatches, verifyChain } from '@etcd-agent/pki';
 import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
-import { readOptionalText } from '../host/optional-text.js';
+import { readOptionalText } from '../host/read-optional-text.js';
 import { ensureNodeKey, keyPath, readCertificateFile, readKey } from './stored-pems.js';
 
 export interface ClientCredentials {

@@ -28,7 +28,7 @@ import { backUpForeignPems, installPems, type NodePems } from '../member/config/
 import { extendRevocationLists } from '../member/config/revocation-files.js';
 import { adoptedKeyOf } from './adopted-keys.js';
 import { createAgentClientCsr, installAgentClientCertificate } from './client-certificate.js';
-import { loadedCaBundles, saveLoadedCaBundles } from './running-authorities.js';
+import { loadedCaBundles, saveLoadedCaBundles } from './loaded-ca-bundles.js';
 import { ensureNodeKey, keyForCertificate, readCertificateFile, readCompletePems } from './stored-pems.js';
 
 const purposes = ['etcd', 'peer'] as const;

@@ -11,7 +11,7 @@ import {
 } from '@etcd-agent/pki';
 import type { AgentHost } from '../host/agent-host.js';
 import { memoizeByText } from '../host/memoize-by-text.js';
-import { readOptionalText } from '../host/optional-text.js';
+import { readOptionalText } from '../host/read-optional-text.js';
 import type { NodePems } from '../member/config/etcd-files.js';
 import { adoptedKeyOf } from './adopted-keys.js';
 

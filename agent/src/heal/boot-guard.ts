@@ -5,7 +5,7 @@
 import { bootFilePaths, bootPermitText, FileError, startVerdictText } from '@etcd-agent/platform';
 import type { AgentHost } from '../host/agent-host.js';
 import type { Mutex } from '../host/mutex.js';
-import { readOptionalText } from '../host/optional-text.js';
+import { readOptionalText } from '../host/read-optional-text.js';
 import { bootPermitFile, revokeBootPermit } from '../host/state/boot-permit.js';
 import type { EventLog } from '../host/state/events.js';
 import type { HealAssessment } from './assessment.js';

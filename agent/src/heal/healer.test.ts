@@ -9,8 +9,8 @@ import type { AgentHost } from '../host/agent-host.js';
 import { Mutex } from '../host/mutex.js';
 import type { WalTracker } from '../member/data/wal-tracker.js';
 import type { HealAssessment } from './assessment.js';
-import { defaultHealerDependencies, type HealerDependencies } from './heal-parts.js';
 import { Healer } from './healer.js';
+import { defaultHealerDependencies, type HealerDependencies } from './healer-dependencies.js';
 import type { HealStep } from './plan/step.js';
 import { member, observed, testMemberId } from './plan/testdata/observed-states.js';
 

@@ -16,7 +16,7 @@ import type { WalTracker } from '../member/data/wal-tracker.js';
 import type { HealAssessment } from './assessment.js';
 import { BootGuard } from './boot-guard.js';
 import { OfflineDefrag } from './execute/offline-defrag.js';
-import { defaultHealerDependencies, type HealerDependencies } from './heal-parts.js';
+import { defaultHealerDependencies, type HealerDependencies } from './healer-dependencies.js';
 import type { Credentials } from './observe/cluster/etcd-clients.js';
 import { ObservationHistory } from './observe/cluster/observation-history.js';
 import { ServedReadTracker } from './observe/cluster/served-reads.js';

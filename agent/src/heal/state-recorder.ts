@@ -4,8 +4,8 @@
  */
 import type { AgentHost } from '../host/agent-host.js';
 import type { EventLog } from '../host/state/events.js';
-import type { StoredHealState } from '../host/state/memory.js';
-import { pendingReplaceRequest } from '../host/state/memory.js';
+import type { StoredHealState } from '../host/state/heal-store.js';
+import { pendingReplaceRequest } from '../host/state/heal-store.js';
 import { recordFileSystems } from '../member/data/file-systems.js';
 import type { HealAssessment } from './assessment.js';
 import type { ObservationHistory } from './observe/cluster/observation-history.js';

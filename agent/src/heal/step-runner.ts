@@ -14,7 +14,7 @@ import { executeHeal, type HealStepContext, stepsRequiringLock } from './execute
 import { backgroundSteps } from './execute/execute-maintenance.js';
 import { votersForLock } from './execute/membership-calls.js';
 import type { OfflineDefrag } from './execute/offline-defrag.js';
-import type { HealerDependencies } from './heal-parts.js';
+import type { HealerDependencies } from './healer-dependencies.js';
 import type { Observer } from './observe/observer.js';
 import type { StopClaim } from './plan/guards/precedence.js';
 import { guardPrecedence } from './plan/guards/precedence.js';

@@ -29,7 +29,7 @@ import type {
 } from '@etcd-agent/protocol';
 import type { AgentConfig, AgentPaths } from './config.js';
 import type { EventLog } from './state/events.js';
-import type { HealStore } from './state/memory.js';
+import type { HealStore } from './state/heal-store.js';
 import type { AgentStore, StoredIdentity } from './state/store.js';
 
 /** Source of randomness for names and jitter. */

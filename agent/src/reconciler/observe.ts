@@ -18,10 +18,10 @@ import type { AgentHost } from '../host/agent-host.js';
 import { effectiveSpec } from '../member/config/effective-spec.js';
 import { summarizeEtcdConf } from '../member/config/etcd-files.js';
 import { classifyDataDir } from '../member/data/data-dir.js';
-import { localEndpoint } from '../member/own-endpoint.js';
+import { localEndpoint } from '../member/local-endpoint.js';
 import type { ReconcileInput } from '../member/plan/plan.js';
 import { pendingRestart } from '../member/service/pending-restart.js';
-import { summarizeService } from '../member/service/view-service.js';
+import { summarizeService } from '../member/service/summarize-service.js';
 
 /** Request timeout for the local etcd, which responds in milliseconds when healthy. */
 const etcdResponseMsMax = 1_500;

@@ -4,8 +4,8 @@
  */
 
 import type { MemberId } from '@etcd-agent/etcd';
-import { defaultHealerDependencies, type HealerDependencies } from '../heal/heal-parts.js';
 import { Healer } from '../heal/healer.js';
+import { defaultHealerDependencies, type HealerDependencies } from '../heal/healer-dependencies.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { type ReadCache, withReadCache, withSingleStat } from '../host/cached-files.js';
 import { Loop } from '../host/loop.js';

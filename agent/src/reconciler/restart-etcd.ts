@@ -3,11 +3,11 @@ import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { requireWalDisk } from '../member/data/file-systems.js';
 import { isWalMisplaced, moveWal } from '../member/data/move-wal.js';
-import { activateEtcdBinary, type BinarySelector } from '../member/install/use-etcd.js';
+import { activateEtcdBinary, type BinarySelector } from '../member/install/activate-binary.js';
 import { etcdUnit } from '../member/service/etcd-unit.js';
 import { etcdFileOwner, startEtcd } from '../member/service/start-etcd.js';
 import { gracefulStopMsMax } from '../member/service/stop-deadlines.js';
-import { summarizeService } from '../member/service/view-service.js';
+import { summarizeService } from '../member/service/summarize-service.js';
 import type { Reconciler } from './reconciler.js';
 
 export async function restartEtcd(

@@ -14,7 +14,7 @@ import { guardPrecedence, noStopClaim } from '../heal/plan/guards/precedence.js'
 import type { ObservedState } from '../heal/plan/observed-state.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { lockFailureReason, membershipLock, withClusterLock } from '../member/cluster-lock.js';
-import { resolveBinarySelector } from '../member/install/use-etcd.js';
+import { resolveBinarySelector } from '../member/install/activate-binary.js';
 import { gracefulStopMsMax } from '../member/service/stop-deadlines.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
 import { restartEtcd } from '../reconciler/restart-etcd.js';

@@ -2,10 +2,10 @@
 import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
-import { formatFailure } from '../cli/output/show-failure.js';
+import { formatFailure } from '../cli/output/format-failure.js';
 import { combineNodeFailures } from '../cluster/link/connect.js';
 import { toNodeFailure } from '../cluster/link/dial-error.js';
-import { nodeAddresses } from '../testing/situations.js';
+import { nodeAddresses } from '../testing/bootstrap-scenarios.js';
 import { exitCodes, Failure } from './failure.js';
 
 const [n0, n1] = nodeAddresses(2) as [

@@ -1,5 +1,5 @@
 /** `REVISION@INDEX`, a form of `--until` that also fixes the changes without a revision, such as users and leases. */
-import type { PointInTime } from './moments.js';
+import type { PointInTime } from './point-in-time.js';
 
 export interface LogPosition {
   readonly revision: number;

@@ -15,7 +15,7 @@ import type { ClusterRecord } from '../store/state/records.js';
 import { StateDir } from '../store/state/state-dir.js';
 import { type NodeAddress, nodeAddressesOf } from '../store/topology/node-addresses.js';
 import { parseTopology } from '../store/topology/read.js';
-import { clusterRecordOf } from './situations.js';
+import { clusterRecordOf } from './bootstrap-scenarios.js';
 import { threeNodeTopology } from './topologies.js';
 
 type Handlers = {

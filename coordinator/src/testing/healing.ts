@@ -6,7 +6,7 @@ import {
   type PeerView,
   type SlowCause,
 } from '@etcd-agent/protocol';
-import { ownIncarnationId } from './situations.js';
+import { ownIncarnationId } from './bootstrap-scenarios.js';
 
 /** Builds the peer view of a healthy node that has not observed any other nodes. */
 export function peerView(node: string, change: Partial<PeerView> = {}): PeerView {

@@ -1,7 +1,7 @@
 /** Test fixtures for `status`. */
 import type { ClusterStatusInputs } from '../cluster/status/gather.js';
 import type { AgentReport, AgentStatusRow } from '../cluster/status/gather-agents.js';
-import { nodeAddresses } from './situations.js';
+import { nodeAddresses } from './bootstrap-scenarios.js';
 
 interface Changes {
   readonly removed?: readonly string[];

@@ -18,9 +18,9 @@ export { preloadEtcd3 } from './client/etcd3-client.js';
 export { isConnectFailure } from './client/etcd3-errors.js';
 export { connectKeyClient } from './client/etcd3-keys.js';
 export { connectForeignEtcd, type ForeignEtcdClient } from './client/foreign-client.js';
-export { hashAtRevision } from './client/hash-at.js';
+export { hashAtRevision } from './client/hash-at-revision.js';
 export { clearAuthTokens, formatLogin, type Login, parseLogin } from './client/login-session.js';
-export { connectMemberClient, type EtcdReader, healthKey } from './client/member-reader.js';
+export { connectMemberClient, type EtcdReader, healthKey } from './client/member-client.js';
 export type { RangePage } from './client/read-range.js';
 export type { EtcdConnection } from './client/rpc.js';
 export {
@@ -61,9 +61,9 @@ export {
   reservedVariables,
 } from './config/options.js';
 export { optionsForVersion } from './config/renamed-options.js';
+export { splitUnitCommand } from './config/unit-command.js';
 export type { EtcdUnit, UnitStyle } from './config/unit-style.js';
 export { classifyUnit, parseUnit } from './config/unit-style.js';
-export { splitUnitCommand } from './config/unit-words.js';
 export type { Backend } from './disk/backend.js';
 export { isMemberRemoved, readBackend } from './disk/backend.js';
 export type { ReadAt } from './disk/bolt.js';
@@ -109,7 +109,7 @@ export {
   revisionSamplesAround,
   sampleAgeMsMax,
   type TimeResolution,
-} from './history/samples.js';
+} from './history/revision-samples.js';
 export {
   decodeSegment,
   encodeSegment,
@@ -165,6 +165,7 @@ export {
 } from './keys/key-range.js';
 export { decodeLatin1, decodeUtf8, formatKey } from './keys/key-text.js';
 export * as kubernetes from './kubernetes/index.js';
+export { type HistogramTotals, type LatencyMetrics, parseLatencyMetrics } from './latency-metrics.js';
 export type { ProcessExit } from './logs/classify-exits.js';
 export { classifyExits } from './logs/classify-exits.js';
 export type { CorruptionCode, ExitCause, OtherExitCause } from './logs/exit-patterns.js';
@@ -213,4 +214,3 @@ export {
   parseEtcdVersion,
   skipsMinor,
 } from './versions/versions.js';
-export { type HistogramTotals, type LatencyMetrics, parseLatencyMetrics } from './vitals.js';

@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto';
 import { type FileHandle, open, rm, writeFile } from 'node:fs/promises';
 import { damagedDataError, decrypt, encrypt } from './age/streams.js';
-import { type SnapshotDescription, snapshotDescriptionSchema } from './formats/description.js';
 import {
   parseSnapshotName,
   type SnapshotNameParts,
@@ -11,6 +10,7 @@ import {
   snapshotsPrefix,
 } from './formats/layout.js';
 import { OffsiteError } from './formats/offsite-error.js';
+import { type SnapshotDescription, snapshotDescriptionSchema } from './formats/snapshot-description.js';
 import type { Bucket } from './s3/bucket.js';
 
 export interface RemoteSnapshot extends SnapshotNameParts {

@@ -22,7 +22,7 @@ export {
   withSymlinkSafeTarget,
 } from './files/symlink-guard.js';
 export { createUnnamedFile } from './files/temporary-file.js';
-export { openGrpcClient } from './grpc/grpc-calls.js';
+export { openGrpcClient } from './grpc/grpc-client.js';
 export { type GrpcCall, grpcStream } from './grpc/grpc-stream.js';
 export { GrpcError, grpcStatus, ResponseTooLarge } from './grpc/grpc-wire.js';
 export { openReconnectingGrpc } from './grpc/reconnecting-grpc.js';
@@ -97,9 +97,9 @@ export {
   type ServiceState,
 } from './services/service-manager.js';
 export { diskVerifiedText, readDiskVerified, startCondition } from './services/start-condition.js';
-export { nextStartupConfig, readStartupConfig, recordStartupConfig } from './services/started-with.js';
+export { nextStartupConfig, readStartupConfig, recordStartupConfig } from './services/startup-config.js';
 export { contradictsStopMark, stopMarkPaths } from './services/stop-mark.js';
-export type { TemporaryEtcdProcess, TemporaryEtcdUnit } from './services/throwaway.js';
+export type { TemporaryEtcdProcess, TemporaryEtcdUnit } from './services/temporary-unit.js';
 export { WalChecksum } from './services/wal-checksum.js';
 export {
   dataDirMatchesMark,
@@ -110,7 +110,7 @@ export {
 } from './services/wal-mark.js';
 export { openProcessServices } from './supervisor/services-process.js';
 export { findSupervisedProcess } from './supervisor/supervision-record.js';
-export { startTemporaryEtcdProcess } from './supervisor/throwaway-process.js';
+export { startTemporaryEtcdProcess } from './supervisor/temporary-etcd-process.js';
 export { type DependentUnit, type DependentUnits, dependentUnits } from './systemd/dependent-units.js';
 export { etcdUnitPaths } from './systemd/install-unit.js';
 export {
@@ -125,25 +125,25 @@ export {
   systemdServices,
 } from './systemd/services-systemd.js';
 export { rebootHost } from './systemd/systemctl.js';
-export { removeRuntimeUnit, startTemporaryEtcdUnit } from './systemd/throwaway-unit.js';
+export { removeRuntimeUnit, startTemporaryEtcdUnit } from './systemd/temporary-etcd-unit.js';
 export {
   type TransientUnit,
   type TransientUnitResult,
   type TransientUnits,
   transientUnits,
 } from './systemd/transient-unit.js';
+export type { LoadedUnitConfig } from './systemd/unit-config.js';
+export { reloadSystemd, type UnitSources, unitRelations, unitSources } from './systemd/unit-config.js';
 export { renderBaseUnit, renderDropIn, unitFileHeader } from './systemd/unit-file.js';
 export { readUnitLog, recentUnitLines } from './systemd/unit-journal.js';
-export type { LoadedUnitConfig } from './systemd/unit-reading.js';
-export { reloadSystemd, type UnitSources, unitRelations, unitSources } from './systemd/unit-reading.js';
 export { runTemporaryProgram, runWithStallTimeout } from './temporary/run-temporary.js';
 export type { LauncherConfig, ProcessPriority, SharedPaths } from './temporary/temporary-program.js';
 export { removeAbandonedUnits } from './temporary/temporary-unit.js';
+export { startChainTestServer } from './tls/chain-test-server.js';
 export {
   mutualTlsRequestError,
   opensslHandshakeError,
   type TlsIdentity,
   type TlsRole,
 } from './tls/handshake.js';
-export { startChainTestServer } from './tls/present-chains.js';
 export { handshakeError, probeAnonymousTls, probeTls } from './tls/probe-tls.js';

@@ -4,7 +4,7 @@ export {
   etcdReserveBytes,
   replayMinFreeBytes,
   snapshotReserveBytes,
-} from './disk-needs.js';
+} from './disk-reserves.js';
 export {
   type CallerRole,
   caGeneration,
@@ -83,6 +83,7 @@ export {
   revocationsSchema,
   serialSchema,
 } from './schemas/certificates.js';
+export { type BinaryChunk, type FileChunk, fileChunkBytesMax } from './schemas/chunks.js';
 export { type DependentUnitView, dependentStartMsMax } from './schemas/host/dependent-units.js';
 export {
   type EtcdInstallation,
@@ -148,7 +149,7 @@ export {
   slowCauses,
   sortSlowMembersLast,
 } from './schemas/member/latency.js';
-export { needsOperator } from './schemas/member/needs-person.js';
+export { needsOperator } from './schemas/member/needs-operator.js';
 export type {
   ConfigFilesView,
   DataDirView,
@@ -164,7 +165,6 @@ export {
   waitCauses,
   waitRules,
 } from './schemas/member/waits.js';
-export { type BinaryChunk, type FileChunk, fileChunkBytesMax } from './schemas/pieces.js';
 export {
   hexIdSchema,
   instantSchema,
@@ -260,6 +260,6 @@ export {
   refusedRequestMessage,
   withoutGuardNames,
 } from './text/event-messages.js';
-export { selinuxFileContextPattern } from './text/file-context.js';
 export { formatBytes, formatDuration } from './text/quantities.js';
+export { selinuxFileContextPattern } from './text/selinux-file-context.js';
 export { timers } from './timers.js';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { agentMethods, enrolmentMethods } from './methods.js';
 import { rpcLimits } from './rpc/limits.js';
 import { defineMethods, type MethodTable, pemSchema } from './rpc/method-table.js';
-import { fileChunkBytesMax, fileChunkSchema } from './schemas/pieces.js';
+import { fileChunkBytesMax, fileChunkSchema } from './schemas/chunks.js';
 
 const rolesOf = (table: MethodTable) =>
   Object.fromEntries(

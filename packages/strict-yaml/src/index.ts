@@ -5,17 +5,17 @@
 import { type Document, isMap, isNode, LineCounter, type ParsedNode, parseDocument } from 'yaml';
 import type { z } from 'zod';
 import { normalizeLineEndings } from './decode-text.js';
+import { type AlternativeSpellings, normalizeDocument } from './normalize.js';
 import {
   diagnoseSyntaxError,
   findUnicodeSpace,
   quoteWithEscapes,
   type SyntaxErrorCause,
-} from './mistyped.js';
-import { type AlternativeSpellings, normalizeDocument } from './respell.js';
+} from './syntax-errors.js';
 
 export { type DecodeTextResult, decodeText } from './decode-text.js';
 export { readLenientYaml } from './lenient.js';
-export type { AlternativeSpellings } from './respell.js';
+export type { AlternativeSpellings } from './normalize.js';
 
 /** An error or warning in a file. */
 export interface YamlProblem {
@@ -44,7 +44,7 @@ export const yamlFileBytesMax = 256 * 1024;
 /**
  * Parses YAML text and validates it against `schema`. `label` is the file name to show in messages. Messages never quote
  * a value at or below a `concealed` path, where a user might have written a secret by mistake. `spellings` adds to
- * the generic spellings in respell.ts.
+ * the generic spellings in normalize.ts.
  */
 export function readStrictYaml<T>(
   written: string,

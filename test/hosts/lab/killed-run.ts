@@ -6,8 +6,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { whileFrozen } from './cgroups.js';
 import { openLab } from './lab.js';
+import { labProcesses, leakedResources } from './leaked-resources.js';
 import { checkoutDir, currentSlot, labNamespace, slotEnvVariable } from './paths.js';
-import { labProcesses, leakedResources } from './traces.js';
 
 /** Set in the run that is to be killed. */
 const killedRunVariable = 'ETCD_AGENT_TEST_KILLED_RUN';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { listenOnFreePort, selfSignedCertificate } from '../../support/s3-front.js';
+import { listenOnFreePort, selfSignedCertificate } from '../../support/s3-fault-proxy.js';
 import { runDir, subnet } from './paths.js';
 import { relayIntoLab } from './relay.js';
 

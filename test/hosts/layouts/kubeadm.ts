@@ -6,7 +6,7 @@ import { copyFileSync, cpSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { kubeadmBinary, kubernetesVersion } from '../../worlds/kubernetes/binary.js';
 import type { LabHost } from '../lab/host.js';
-import { fakeKubeletUnit, imageRoot, installFakeKubelet } from './kubelet-stand-in.js';
+import { fakeKubeletUnit, imageRoot, installFakeKubelet } from './fake-kubelet.js';
 import {
   type ClusterLayout,
   clientUrls,

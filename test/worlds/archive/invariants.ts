@@ -10,7 +10,7 @@ import {
   recoverableRangesInBucket,
   recoverableRangesOnHost,
   replayRange,
-} from './advertised.js';
+} from './advertised-ranges.js';
 import { type ArchiveWorld, type ArchivingHost, hostPaths } from './archiving-host.js';
 import { agentModules, coordinatorModules } from './product.js';
 import type { RaftHistory } from './raft-history.js';

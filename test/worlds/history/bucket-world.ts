@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseSegmentName, type SegmentName } from '@etcd-agent/etcd';
 import { Bucket, logPrefix } from '@etcd-agent/offsite';
-import { startS3FaultProxy } from '../../support/s3-front.js';
+import { startS3FaultProxy } from '../../support/s3-fault-proxy.js';
 import { credentialsText, startS3Server } from '../../support/s3-server.js';
 import { testCluster } from '../../support/test-cluster.js';
 import { waitFor } from '../../support/wait.js';

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { closeWorkspaces, createWorkspace } from '../../support/workspace.js';
 import { copyBuild } from '../careless/build-copy.js';
-import { hasPrivateHostsFile, rerunWithPrivateHostsFile } from './private-names.js';
+import { hasPrivateHostsFile, rerunWithPrivateHostsFile } from './private-hosts-file.js';
 import { faultPairsMatching } from './tables.js';
 
 const { values, positionals } = parseArgs({

@@ -15,7 +15,7 @@ import {
 import { withEtcdAdmin } from '../loopback/etcd-access.js';
 import { powerOff, suspendEtcd } from '../loopback/faults.js';
 import { type ClearFault, slowDisk } from '../loopback/slowness.js';
-import { privateHostsFile } from './private-names.js';
+import { privateHostsFile } from './private-hosts-file.js';
 import type { FaultConditionName, FaultPair, OutageName } from './tables.js';
 
 export interface FaultContext {

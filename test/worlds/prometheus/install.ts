@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { repoRoot } from '../../support/programs.js';
-import { prometheusBinary, prometheusHome, prometheusUnavailable } from './programs.js';
+import { prometheusBinary, prometheusHome, prometheusUnavailable } from './binaries.js';
 
 /** Debian 12's Prometheus 2.42 lacks `scrape_config_files`. */
 const suite = 'trixie';

@@ -1,6 +1,6 @@
 /** A real Prometheus on loopback. It is stopped with the workspace that contains its storage. */
 import { freePorts, startProgram, waitFor } from '../../support/index.js';
-import { prometheusBinary } from './programs.js';
+import { prometheusBinary } from './binaries.js';
 
 interface Sample {
   readonly metric: Readonly<Record<string, string>>;

@@ -3,7 +3,7 @@
  * action. In every case the node must be repaired and no data may be lost.
  */
 import { it } from 'vitest';
-import { expectNoFailures } from './expect-none.js';
+import { expectNoFailures } from './expect-no-failures.js';
 import { faultSweepJob } from './jobs.js';
 import type { RepairTestCase } from './run-repair.js';
 

@@ -1,6 +1,6 @@
-/** Builds the job lists for run-many.ts. */
+/** Builds the job lists for worker-pool.ts. */
 import { scenarios } from '../../scenarios/index.js';
-import { plantedScenarioBugs } from './plants.js';
+import { plantedScenarioBugs } from './planted-bugs.js';
 import { simulatedFaultPairs } from './run-pair.js';
 import type { SimulationJob } from './seed-worker.js';
 import type { FaultSweep } from './step-sweeps.js';

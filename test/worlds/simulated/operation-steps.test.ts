@@ -4,7 +4,7 @@
  * resumed command must complete the requested change without data loss.
  */
 import { describe, it } from 'vitest';
-import { expectNoFailures } from './expect-none.js';
+import { expectNoFailures } from './expect-no-failures.js';
 import { faultSweepJob } from './jobs.js';
 import type { OperationTestCase } from './run-operation.js';
 

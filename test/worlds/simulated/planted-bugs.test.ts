@@ -1,12 +1,12 @@
 /** Checks that the simulation detects planted bugs. Otherwise, passing seeds would prove nothing. */
 import { describe, expect, it } from 'vitest';
-import { plantedChangeBugs } from './change-plants.js';
-import { collectFailedJobs } from './expect-none.js';
+import { plantedChangeBugs } from './change-bugs.js';
+import { collectFailedJobs } from './expect-no-failures.js';
 import { faultSweepJob, plantedBugJobs, seedJobs } from './jobs.js';
-import { plantedMaintenanceBugs } from './maintenance-plants.js';
-import { plantedBugs, plantedScenarioBugs } from './plants.js';
+import { plantedMaintenanceBugs } from './maintenance-bugs.js';
+import { plantedBugs, plantedScenarioBugs } from './planted-bugs.js';
 import { maintenanceSeedPrefix, operatorSeedPrefixes, slownessSeedPrefix } from './run-seed.js';
-import { plantedSlownessBugs } from './slowness-plants.js';
+import { plantedSlownessBugs } from './slowness-bugs.js';
 
 interface Pin {
   readonly seed: number;

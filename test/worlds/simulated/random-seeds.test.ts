@@ -1,7 +1,7 @@
 /** Runs different seeds in each rotation. A failure prints the command that reproduces it exactly. */
 import { it } from 'vitest';
 import { testRotation } from '../../support/rotation.js';
-import { expectNoFailures } from './expect-none.js';
+import { expectNoFailures } from './expect-no-failures.js';
 import { seedJobs } from './jobs.js';
 import { operatorSeedPrefixes } from './run-seed.js';
 

@@ -3,7 +3,7 @@
  * that way.
  */
 import { it } from 'vitest';
-import { expectNoFailures } from './expect-none.js';
+import { expectNoFailures } from './expect-no-failures.js';
 import { scenarioJobs } from './jobs.js';
 
 it('scenarios reach their expected outcome on an etcd without learners', { timeout: 2_400_000 }, async () => {

@@ -1,18 +1,18 @@
 /**
- * A child process that runs seeds and scenarios for run-many.ts. Jobs can request a second run to check determinism,
+ * A child process that runs seeds and scenarios for worker-pool.ts. Jobs can request a second run to check determinism,
  * because a run that cannot be reproduced proves nothing and cannot be debugged.
  */
 import { scenarios } from '../../scenarios/index.js';
-import { type PlantedBugOptions, plantedChangeBugs } from './change-plants.js';
-import { plantedMaintenanceBugs } from './maintenance-plants.js';
-import { forgottenMemberEntryBug, plantedBugs, plantedScenarioBugs } from './plants.js';
+import { type PlantedBugOptions, plantedChangeBugs } from './change-bugs.js';
+import { plantedMaintenanceBugs } from './maintenance-bugs.js';
+import { forgottenMemberEntryBug, plantedBugs, plantedScenarioBugs } from './planted-bugs.js';
 import { runMaintenance } from './run-maintenance.js';
 import { runFaultPair } from './run-pair.js';
 import { runScenario } from './run-scenario.js';
 import { maintenanceSeedPrefix, runSeed, type SimulationResult, slownessSeedPrefix } from './run-seed.js';
 import { runSlownessSeed } from './run-slowness.js';
 import type { ServiceManagerKind } from './sim-services.js';
-import { plantedSlownessBugs } from './slowness-plants.js';
+import { plantedSlownessBugs } from './slowness-bugs.js';
 import { type FaultSweep, runFaultSweep } from './step-sweeps.js';
 
 /** If `twice` is set, a second run must produce the same log. */

@@ -5,7 +5,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { scenarios } from '../../scenarios/index.js';
-import { expectNoFailures } from './expect-none.js';
+import { expectNoFailures } from './expect-no-failures.js';
 import { faultPairJobs, scenarioJobs, seedJobs } from './jobs.js';
 import { maintenanceSeedPrefix, operatorSeedPrefixes, slownessSeedPrefix } from './run-seed.js';
 

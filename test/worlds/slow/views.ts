@@ -9,7 +9,7 @@ import { json, text } from 'node:stream/consumers';
 import type { LiveStatusDocument } from '@etcd-agent/coordinator';
 import type { MemberLatency, SlownessDiagnosis } from '@etcd-agent/protocol';
 import { sleep, type TestCluster, type TestNode, waitFor } from '../../support/index.js';
-import { listenOnFreePort } from '../../support/s3-front.js';
+import { listenOnFreePort } from '../../support/s3-fault-proxy.js';
 
 export const monitoringViewNames = ['status', 'page', 'metrics', 'webhook', 'explain'] as const;
 export type MonitoringViewName = (typeof monitoringViewNames)[number];

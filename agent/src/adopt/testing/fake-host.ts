@@ -14,7 +14,7 @@ import {
 import { healingPolicySchema, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { agentPaths, configSchema } from '../../host/config.js';
-import { HealStore } from '../../host/state/memory.js';
+import { HealStore } from '../../host/state/heal-store.js';
 import { AgentStore } from '../../host/state/store.js';
 import type { PreviousLauncher } from '../journal.js';
 import { type AdoptionSystem, managedUnitName } from '../system.js';

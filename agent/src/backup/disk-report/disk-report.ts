@@ -28,8 +28,8 @@ import { quarantinePaths, readWal } from '../../member/data/data-dir.js';
 import { unmountedWalDisk } from '../../member/data/file-systems.js';
 import { databasePath, databaseReadAttempts, readDatabase } from '../../member/data/read-database.js';
 import { usedBytesWithWal } from '../../member/data/wal-links.js';
-import { localEndpoint } from '../../member/own-endpoint.js';
-import { summarizeService } from '../../member/service/view-service.js';
+import { localEndpoint } from '../../member/local-endpoint.js';
+import { summarizeService } from '../../member/service/summarize-service.js';
 import { summarizeSpec } from '../../reconciler/observe.js';
 import { membersOnDisk } from './members-on-disk.js';
 

@@ -21,9 +21,9 @@ import type { Snapshots } from '../snapshots/snapshots.js';
 import { uploadWorkerConfig } from '../uploads/credentials.js';
 import { UploadStore, uploadDestination } from '../uploads/upload-store.js';
 import type { BaseSnapshot } from './archive/layout.js';
-import { uploadDelayMs } from './archive/plan/upload-turn.js';
+import { uploadDelayMs } from './archive/plan/upload-precedence.js';
 import type { ArchiveRound, ArchiveRoundResult, UploadRound } from './archive/round.js';
-import { listBaseSnapshots } from './bases.js';
+import { listBaseSnapshots } from './base-snapshots.js';
 import type { RevisionTimeline, TimelinePosition } from './timeline.js';
 
 /** An idle archive still checks the disk space and its snapshots this often. */

@@ -4,6 +4,6 @@ export { WalArchive } from './archive/archive.js';
 export type { LogBucket } from './archive/archive-host.js';
 export { listSegments, readTimeline, segmentPath } from './archive/layout.js';
 export { Archiver, type ArchiveWorker } from './archiver.js';
-export { listBaseSnapshots, pruneBaseSnapshots, writeBaseMarker } from './bases.js';
+export { listBaseSnapshots, pruneBaseSnapshots, writeBaseMarker } from './base-snapshots.js';
 export { feedLogEntries } from './replay/feed.js';
 export { RevisionTimeline } from './timeline.js';

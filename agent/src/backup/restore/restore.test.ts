@@ -8,8 +8,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Mutex } from '../../host/mutex.js';
 import { stageRestoredData } from './install-restored-data.js';
-import { restoreQuarantinedData } from './put-back-quarantine.js';
 import { quarantineForOperation } from './quarantine.js';
+import { restoreQuarantinedData } from './restore-quarantined-data.js';
 
 /** A WAL segment header written by a real etcd, and the cluster that it belongs to. */
 const walHeader = Buffer.from(

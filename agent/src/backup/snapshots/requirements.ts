@@ -6,7 +6,7 @@
 import { Fault, type PreflightFacts } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { explainInaccessible } from '../../host/inaccessible-path.js';
-import { findRestoreTool } from '../../member/binary/restore-program.js';
+import { findRestoreTool } from '../../member/binary/restore-tool.js';
 
 type Host = Pick<AgentHost, 'config' | 'paths' | 'services' | 'accounts' | 'files'>;
 

@@ -19,11 +19,7 @@ import {
 import { Fault, formatBytes } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { createLauncher } from '../../host/launcher.js';
-import {
-  findRestoreTool,
-  type RestoreTool,
-  restoreEnvironment,
-} from '../../member/binary/restore-program.js';
+import { findRestoreTool, type RestoreTool, restoreEnvironment } from '../../member/binary/restore-tool.js';
 import { isExitCausedByData } from './plan/exit-cause.js';
 
 /** Disk space needed in addition to the database: one preallocated WAL segment, plus headroom for other programs. */

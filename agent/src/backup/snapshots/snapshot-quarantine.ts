@@ -13,7 +13,7 @@ import { type Files, withSymlinkSafeTarget } from '@etcd-agent/platform';
 import { Fault, formatBytes, type StoredSnapshot } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { createLauncher } from '../../host/launcher.js';
-import { inspectActiveBinary } from '../../member/binary/etcd-program.js';
+import { inspectActiveBinary } from '../../member/binary/etcd-binary.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { databasePath } from '../../member/data/read-database.js';
 import { walParentName } from '../../member/data/wal-links.js';

@@ -9,7 +9,7 @@ import { collectGarbage } from '@etcd-agent/platform';
 import { Fault, type MemberSpec, type StoredSnapshot } from '@etcd-agent/protocol';
 import { clientCredentials } from '../../certificates/client-certificate.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { localEndpoint } from '../../member/own-endpoint.js';
+import { localEndpoint } from '../../member/local-endpoint.js';
 import { supersededSnapshots } from './plan/plan-snapshot.js';
 import { assertRestorable } from './requirements.js';
 import type { SnapshotStore } from './snapshot-store.js';

@@ -27,7 +27,7 @@ import {
   type WriteOptions,
 } from '@etcd-agent/platform';
 import { formatDuration } from '@etcd-agent/protocol';
-import { etcdEnvironment } from '../../member/binary/etcd-program.js';
+import { etcdEnvironment } from '../../member/binary/etcd-binary.js';
 import { isExitCausedByData } from './plan/exit-cause.js';
 
 const key = { algo: 'ecdsa', size: 256 } as const;

@@ -13,7 +13,7 @@ import {
 import { Fault, type SnapshotContent } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { createLauncher } from '../../host/launcher.js';
-import { findRestoreTool } from '../../member/binary/restore-program.js';
+import { findRestoreTool } from '../../member/binary/restore-tool.js';
 import { runRestoreTool } from './restore-snapshot.js';
 import { startServingEtcd } from './start-serving-etcd.js';
 import {

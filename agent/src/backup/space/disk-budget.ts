@@ -27,7 +27,7 @@ import {
   TemporaryFiles,
 } from './inventory.js';
 import { type FreeSpaceRequirements, planDiskCleanup, totalBytes } from './plan/plan-disk.js';
-import { retentionShortfall } from './plan/short-retention.js';
+import { retentionShortfall } from './plan/retention-shortfall.js';
 
 const intervalMs = 60_000;
 

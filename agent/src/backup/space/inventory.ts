@@ -4,7 +4,7 @@ import type { MemberSpec, StoredSnapshot } from '@etcd-agent/protocol';
 import { listRepairQuarantines, removeQuarantine } from '../../heal/execute/quarantines.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { listDirectory, listHistories, listSegments, segmentPath } from '../history/archive/layout.js';
-import { listBaseSnapshots } from '../history/bases.js';
+import { listBaseSnapshots } from '../history/base-snapshots.js';
 import { snapshotAges } from '../snapshots/snapshot-order.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { fileBytes } from './file-systems.js';

@@ -7,7 +7,7 @@ import { parseEnvFile, parseUnit, requiredConfVariables } from '@etcd-agent/etcd
 import { conflictingVariables, type LoadedUnitConfig, proxyVariablesIn } from '@etcd-agent/platform';
 import type { PreflightFacts } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { readOptionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/read-optional-text.js';
 import { confHeader } from '../../member/config/etcd-files.js';
 
 type EnvironmentFacts = NonNullable<PreflightFacts['environment']>;

@@ -3,7 +3,7 @@ import { lookup } from 'node:dns/promises';
 import { networkInterfaces } from 'node:os';
 import { describeProgramResult, type Files, runProgram } from '@etcd-agent/platform';
 import type { FirewallPort, HostSecurityFacts, HostSecurityQuery } from '@etcd-agent/protocol';
-import { readOptionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/read-optional-text.js';
 import {
   isPortInRange,
   parseZones,

@@ -24,11 +24,11 @@ import type {
 } from '@etcd-agent/protocol';
 import { snapshotFacts } from '../../backup/snapshots/requirements.js';
 import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
-import { readOptionalText } from '../../host/optional-text.js';
-import { etcdBinaryPath, inspectActiveBinary } from '../../member/binary/etcd-program.js';
+import { readOptionalText } from '../../host/read-optional-text.js';
+import { etcdBinaryPath, inspectActiveBinary } from '../../member/binary/etcd-binary.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { classifyDataDir } from '../../member/data/data-dir.js';
-import { summarizeService } from '../../member/service/view-service.js';
+import { summarizeService } from '../../member/service/summarize-service.js';
 import { diskFacts } from './disk-facts.js';
 import { environmentFacts } from './environment-facts.js';
 

@@ -6,7 +6,7 @@ import { allocatedBytes, parseEnvFile } from '@etcd-agent/etcd';
 import { acceptsConnections, probeListen, readStartupConfig } from '@etcd-agent/platform';
 import type { EndpointAddress, HostCheckResult, PortState, RehearsedSettings } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { readOptionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/read-optional-text.js';
 import { databasePath } from '../../member/data/read-database.js';
 import {
   endpointsOverlap,

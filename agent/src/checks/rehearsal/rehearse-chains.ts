@@ -10,18 +10,18 @@ import type { TlsIdentity, TlsRole } from '@etcd-agent/platform';
 import { mutualTlsRequestError, opensslHandshakeError, startChainTestServer } from '@etcd-agent/platform';
 import type { AgentMethods, RehearsalResult, RehearsedSettings, RpcParams } from '@etcd-agent/protocol';
 import { adoptedKeyOf } from '../../certificates/adopted-keys.js';
+import type { TrustedCaBundles } from '../../certificates/loaded-ca-bundles.js';
+import { hasLoadedCaExpired, loadedCaBundles } from '../../certificates/loaded-ca-bundles.js';
 import type { IssuedCertificates } from '../../certificates/node-keys.js';
 import { checkCertificates } from '../../certificates/node-keys.js';
-import type { TrustedCaBundles } from '../../certificates/running-authorities.js';
-import { hasLoadedCaExpired, loadedCaBundles } from '../../certificates/running-authorities.js';
 import type { KeyName } from '../../certificates/stored-pems.js';
 import { readKey } from '../../certificates/stored-pems.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { binaryVersionAt } from '../../member/binary/etcd-program.js';
-import type { SmokeTestRequests } from './exercise.js';
-import { runSmokeTest } from './exercise.js';
-import type { RehearsalEtcd } from './throwaway-etcd.js';
-import { checkWithRehearsalEtcd, rehearseIfSpaceAllows } from './throwaway-etcd.js';
+import { binaryVersionAt } from '../../member/binary/etcd-binary.js';
+import type { RehearsalEtcd } from './rehearsal-etcd.js';
+import { checkWithRehearsalEtcd, rehearseIfSpaceAllows } from './rehearsal-etcd.js';
+import type { SmokeTestRequests } from './smoke-test.js';
+import { runSmokeTest } from './smoke-test.js';
 
 interface Chain extends TlsIdentity {
   readonly name: string;

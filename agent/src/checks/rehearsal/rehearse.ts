@@ -3,11 +3,11 @@ import { EtcdConfError, effectiveQuota, isOptionEnabled, parseEtcdVersion } from
 import { memlockLimitBytes } from '@etcd-agent/platform';
 import { formatBytes, type RehearsalResult, type RehearsedSettings } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { binaryVersionAt } from '../../member/binary/etcd-program.js';
+import { binaryVersionAt } from '../../member/binary/etcd-binary.js';
 import { etcdOptionProblems } from '../../member/binary/option-problems.js';
-import { defaultSmokeTestRequests, runSmokeTest } from './exercise.js';
-import type { RehearsalEtcd } from './throwaway-etcd.js';
-import { checkWithRehearsalEtcd, rehearseIfSpaceAllows } from './throwaway-etcd.js';
+import type { RehearsalEtcd } from './rehearsal-etcd.js';
+import { checkWithRehearsalEtcd, rehearseIfSpaceAllows } from './rehearsal-etcd.js';
+import { defaultSmokeTestRequests, runSmokeTest } from './smoke-test.js';
 
 export async function rehearse(
   host: AgentHost,

@@ -27,8 +27,8 @@ import {
 } from '../../host/config.js';
 import { lostSpecText } from '../../host/state/lost-spec.js';
 import { StateError } from '../../host/state/state-file.js';
-import { etcdBinaryPath } from '../../member/binary/etcd-program.js';
-import { summarizeService } from '../../member/service/view-service.js';
+import { etcdBinaryPath } from '../../member/binary/etcd-binary.js';
+import { summarizeService } from '../../member/service/summarize-service.js';
 import { activityFile } from '../../reconciler/watchdog/activity-report.js';
 import type { EtcdctlFacts, StatusFacts } from './facts.js';
 import { queryMembers } from './query-members.js';

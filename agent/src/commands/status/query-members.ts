@@ -4,7 +4,7 @@ import { openGrpcClient } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { ClientCredentials } from '../../certificates/client-certificate.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { localEndpoint } from '../../member/own-endpoint.js';
+import { localEndpoint } from '../../member/local-endpoint.js';
 import type { MemberProbe } from './facts.js';
 
 type Host = Pick<AgentHost, 'files' | 'paths'>;

@@ -15,7 +15,7 @@ import type { WalTracker } from '../../member/data/wal-tracker.js';
 import { pendingRestart } from '../../member/service/pending-restart.js';
 import { markDiskVerified, waitForStartJob } from '../../member/service/start-etcd.js';
 import { gracefulStopMsMax } from '../../member/service/stop-deadlines.js';
-import { summarizeService } from '../../member/service/view-service.js';
+import { summarizeService } from '../../member/service/summarize-service.js';
 import type { HealAssessment } from '../assessment.js';
 import type { MaintenanceState } from '../observe/maintenance-state.js';
 import { asStoppedForDefrag, restartBlocker } from '../plan/maintenance/offline-defrag.js';

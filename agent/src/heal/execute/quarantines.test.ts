@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createLogger, linuxFiles, systemClock } from '@etcd-agent/platform';
 import { healingPolicySchema, type MemberSpec } from '@etcd-agent/protocol';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { HealStore } from '../../host/state/memory.js';
+import type { HealStore } from '../../host/state/heal-store.js';
 import { pruneQuarantines } from './quarantines.js';
 
 const kib = 1024;

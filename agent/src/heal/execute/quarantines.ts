@@ -8,7 +8,7 @@
 import type { Files } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { HealStore } from '../../host/state/memory.js';
+import type { HealStore } from '../../host/state/heal-store.js';
 import {
   isWalParentDir,
   modifiableWalParentDir,

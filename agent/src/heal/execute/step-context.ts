@@ -2,7 +2,7 @@
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { EventLog } from '../../host/state/events.js';
-import type { HealStore } from '../../host/state/memory.js';
+import type { HealStore } from '../../host/state/heal-store.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 import type { Credentials } from '../observe/cluster/etcd-clients.js';
 import type { ClusterObservation } from '../observe/cluster/observe-cluster.js';

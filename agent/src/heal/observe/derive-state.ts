@@ -14,7 +14,7 @@ import {
 } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { memoizeByText } from '../../host/memoize-by-text.js';
-import type { StoredRaftPosition } from '../../host/state/memory.js';
+import type { StoredRaftPosition } from '../../host/state/heal-store.js';
 import type {
   ClusterFacts,
   ClusterMember,

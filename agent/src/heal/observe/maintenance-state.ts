@@ -6,7 +6,7 @@ import { effectiveQuota, parseEnvFile } from '@etcd-agent/etcd';
 import { readStartupConfig } from '@etcd-agent/platform';
 import { type MemberSpec, type PeerView, timers } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { readOptionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/read-optional-text.js';
 import {
   dataBytes,
   type MaintenanceFacts,

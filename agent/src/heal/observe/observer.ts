@@ -9,11 +9,11 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import { withoutPeerPins } from '../../certificates/current-certificate.js';
 import { awaitsCoordinatorTakeover } from '../../certificates/replaced-coordinator.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { pendingReplaceRequest } from '../../host/state/memory.js';
+import { pendingReplaceRequest } from '../../host/state/heal-store.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 import { hasLocalAddress } from '../../member/addresses.js';
 import type { WalTracker } from '../../member/data/wal-tracker.js';
-import { localEndpoint } from '../../member/own-endpoint.js';
+import { localEndpoint } from '../../member/local-endpoint.js';
 import { activeConditions } from '../plan/conditions.js';
 import { dnsFacts, type NodeDnsLookup } from '../plan/guards/dns-rules.js';
 import { isDefragDue } from '../plan/maintenance/defrag-rules.js';
@@ -26,14 +26,14 @@ import { DivergenceWatch } from './checks/divergence-watch.js';
 import { DnsWatch } from './checks/dns-watch.js';
 import { KeyComparison } from './checks/key-comparison.js';
 import { type LatencyPoll, LatencyWatch } from './checks/latency-watch.js';
-import { type CheckedWalEnd, WalCheck } from './checks/log-check.js';
-import { MemberRecordCheck } from './checks/member-rows.js';
+import { MemberRecordCheck } from './checks/member-record-check.js';
 import { NodeFilesReader } from './checks/node-files.js';
+import { type CheckedWalEnd, WalCheck } from './checks/wal-check.js';
 import { BackgroundProbe } from './cluster/background-probe.js';
 import { type Credentials, EtcdClients } from './cluster/etcd-clients.js';
+import { HostReadCache } from './cluster/host-read-cache.js';
 import type { ObservationHistory } from './cluster/observation-history.js';
 import { type ClusterObservation, observeCluster, observePeers } from './cluster/observe-cluster.js';
-import { HostReadCache } from './cluster/poll-hosts.js';
 import type { ServedReadTracker } from './cluster/served-reads.js';
 import { LastServedVersion } from './cluster/served-version.js';
 import {
@@ -44,6 +44,7 @@ import {
   deriveQuorumProbes,
   type HostFacts,
 } from './derive-state.js';
+import { BusyEtcdDetector, busyEtcdText } from './local/busy-etcd-detector.js';
 import {
   certificateFacts,
   dataDirFacts,
@@ -51,7 +52,6 @@ import {
   snapshotContainsOwnName,
 } from './local/local-facts.js';
 import { ServiceHistory } from './local/service-history.js';
-import { BusyEtcdDetector, busyEtcdText } from './local/silent-work.js';
 import { MaintenanceState } from './maintenance-state.js';
 import { RepairProgress } from './repair-progress.js';
 import { TransferHistory } from './transfer-history.js';

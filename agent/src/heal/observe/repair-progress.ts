@@ -2,7 +2,7 @@
 
 import type { AgentHost } from '../../host/agent-host.js';
 import type { ObservedState } from '../plan/observed-state.js';
-import { busyEtcdText } from './local/silent-work.js';
+import { busyEtcdText } from './local/busy-etcd-detector.js';
 
 export class RepairProgress {
   private last = { mark: '', atMs: 0 };

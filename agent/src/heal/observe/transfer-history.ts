@@ -7,7 +7,7 @@
  */
 import type { LeaderTransferClaim, MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { readOptionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/read-optional-text.js';
 import { transferIntervalMs } from '../plan/latency/move-slow-leader.js';
 import type { LeaderTransferFacts } from '../plan/observed-state.js';
 import type { ClusterObservation } from './cluster/observe-cluster.js';

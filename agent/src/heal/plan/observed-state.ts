@@ -12,7 +12,7 @@ import type {
   PeerView,
   RaftPositionView,
 } from '@etcd-agent/protocol';
-import type { RepairJournal } from '../../host/state/journal.js';
+import type { RepairJournal } from '../../host/state/repair-journal.js';
 import type { MaintenanceFacts } from './maintenance-facts.js';
 
 export interface ObservedState {

@@ -30,7 +30,6 @@ import type { ObservedState } from './observed-state.js';
 import { continueRepair } from './repair/continue-repair.js';
 import { lowDiskSpaceRule } from './repair/disk-rules.js';
 import { membersDivergedRule } from './repair/divergence-rules.js';
-import { fenceRule, operationInProgressRule, stopPreviousClusterRule } from './repair/operation-rules.js';
 import {
   adoptMemberRule,
   etcdCrashesRule,
@@ -40,9 +39,10 @@ import {
   restoreFilesRule,
   startEtcdRule,
   wrongAddressRule,
-} from './repair/own-rules.js';
+} from './repair/local-member-rules.js';
+import { memberRecordsRule } from './repair/member-record-rules.js';
+import { fenceRule, operationInProgressRule, stopPreviousClusterRule } from './repair/operation-rules.js';
 import { type RejoinEvidence, rejoinRules } from './repair/rejoin-evidence.js';
-import { memberRecordsRule } from './repair/row-rules.js';
 import {
   blockOutcome,
   type HealDecision,

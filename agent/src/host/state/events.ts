@@ -5,7 +5,7 @@
  */
 import type { Clock, Files, Logger } from '@etcd-agent/platform';
 import { type AgentEvent, agentEventSchema, type DecisionEvidence } from '@etcd-agent/protocol';
-import { readOptionalText } from '../optional-text.js';
+import { readOptionalText } from '../read-optional-text.js';
 
 /**
  * File size at which the event log is rotated (roughly 3,000 events). One old file is kept, so disk usage is at most

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FileError, linuxFiles } from '@etcd-agent/platform';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { HealStore } from './memory.js';
+import { HealStore } from './heal-store.js';
 import { ensureReservedSpace, withReservedSpace } from './reserved-space.js';
 
 let directory: string;

@@ -1,7 +1,7 @@
 /** Reads and writes the agent's JSON state files. Reads are validated, and writes are atomic and durable. */
 import type { Files } from '@etcd-agent/platform';
 import type * as z from 'zod';
-import { readOptionalText } from '../optional-text.js';
+import { readOptionalText } from '../read-optional-text.js';
 
 /** Thrown if a state file exists but is invalid. */
 export class StateError extends Error {

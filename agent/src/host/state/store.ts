@@ -14,7 +14,7 @@ import {
 } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentPaths } from '../config.js';
-import { readOptionalText } from '../optional-text.js';
+import { readOptionalText } from '../read-optional-text.js';
 import { revokeBootPermit } from './boot-permit.js';
 import { CachedStateFile, StateError, StateFile } from './state-file.js';
 

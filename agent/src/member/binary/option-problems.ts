@@ -5,7 +5,7 @@
 import { formatEtcdFlag, optionsForVersion, parseEtcdVersion } from '@etcd-agent/etcd';
 import { describeProgramResult, type ProgramResult, runTemporaryProgram } from '@etcd-agent/platform';
 import { createLauncher, type LauncherHost } from '../../host/launcher.js';
-import { binaryVersionAt, etcdEnvironment } from './etcd-program.js';
+import { binaryVersionAt, etcdEnvironment } from './etcd-binary.js';
 
 const responseMsMax = 30_000;
 

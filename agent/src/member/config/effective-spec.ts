@@ -6,7 +6,7 @@
  */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { RepairJournal } from '../../host/state/journal.js';
+import type { RepairJournal } from '../../host/state/repair-journal.js';
 import type { ConfigTrial } from '../../host/state/store.js';
 
 /**

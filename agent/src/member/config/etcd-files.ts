@@ -16,7 +16,7 @@ import { Fault, type MemberSpec, type NodeObservation } from '@etcd-agent/protoc
 import type { AgentHost } from '../../host/agent-host.js';
 import type { AgentPaths } from '../../host/config.js';
 import { memoizeByText } from '../../host/memoize-by-text.js';
-import { readOptionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/read-optional-text.js';
 import { etcdWalSetting, linkExistingWal } from '../data/wal-links.js';
 import { etcdFilePermissions } from './etcd-access.js';
 import { damagedRevocationLists, hasRevocationLists, installRevocationFiles } from './revocation-files.js';

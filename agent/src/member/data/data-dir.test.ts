@@ -21,7 +21,7 @@ import { healingPolicySchema, type MemberSpec } from '@etcd-agent/protocol';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
 import { agentPaths, configSchema } from '../../host/config.js';
-import { HealStore } from '../../host/state/memory.js';
+import { HealStore } from '../../host/state/heal-store.js';
 import { AgentStore } from '../../host/state/store.js';
 import { linuxSystemPorts } from '../../linux-host.js';
 import { quarantine, startEtcd } from '../service/start-etcd.js';

@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Files } from '@etcd-agent/platform';
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { StoredHealState } from '../../host/state/memory.js';
+import type { StoredHealState } from '../../host/state/heal-store.js';
 import { type MemberDirectories, modifiableWalParentDir, walPathOf } from './wal-links.js';
 
 /** Compares the file systems with the recorded ones. An unmounted `walDir` always counts as `other`. */

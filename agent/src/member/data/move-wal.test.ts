@@ -16,7 +16,7 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { pruneQuarantines } from '../../heal/execute/quarantines.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { HealStore } from '../../host/state/memory.js';
+import type { HealStore } from '../../host/state/heal-store.js';
 import { moveToQuarantine, readWal } from './data-dir.js';
 import { cleanUpWalMove, isWalMisplaced, moveWal } from './move-wal.js';
 import { etcdWalSetting, linkExistingWal, linkNewWal, walParentDirOf, walPathOf } from './wal-links.js';

@@ -19,7 +19,7 @@ import {
 } from '@etcd-agent/platform';
 import type { DatabaseFileOperations } from '../../host/agent-host.js';
 import { createLauncher } from '../../host/launcher.js';
-import { findRestoreTool, restoreEnvironment } from '../binary/restore-program.js';
+import { findRestoreTool, restoreEnvironment } from '../binary/restore-tool.js';
 import { databasePath } from './read-database.js';
 
 export const linuxDatabaseFile: DatabaseFileOperations = {

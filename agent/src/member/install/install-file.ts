@@ -22,9 +22,9 @@ import {
 import { Fault, type InstalledReleaseFile, installedReleaseFileSchema } from '@etcd-agent/protocol';
 import { partialUploadPath } from '../../host/file-upload.js';
 import type { LauncherHost } from '../../host/launcher.js';
-import { readOptionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/read-optional-text.js';
 import { StateFile } from '../../host/state/state-file.js';
-import { inspectEtcdBinary } from '../binary/etcd-program.js';
+import { inspectEtcdBinary } from '../binary/etcd-binary.js';
 import { UnpackError, unpackEtcd } from './unpack.js';
 import { incomingDirectory } from './upload-etcd.js';
 

@@ -16,9 +16,9 @@ import {
 import { type EtcdPackageChoice, Fault } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentHost } from '../../host/agent-host.js';
-import { readOptionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/read-optional-text.js';
 import { StateFile } from '../../host/state/state-file.js';
-import { inspectActiveBinary } from '../binary/etcd-program.js';
+import { inspectActiveBinary } from '../binary/etcd-binary.js';
 import {
   aptConfigureEtcd,
   explainPackageFailure,

@@ -6,7 +6,7 @@ import type { AgentHost } from '../../host/agent-host.js';
 import { receiveUploadChunk, type UploadMetadata } from '../../host/file-upload.js';
 import type { Mutex } from '../../host/mutex.js';
 import { SingleTask } from '../../host/single-task.js';
-import { currentEtcdLink, etcdVersionsDirectory, inspectActiveBinary } from '../binary/etcd-program.js';
+import { currentEtcdLink, etcdVersionsDirectory, inspectActiveBinary } from '../binary/etcd-binary.js';
 import { effectiveSpec } from '../config/effective-spec.js';
 import { classifyDataDir } from '../data/data-dir.js';
 import { ensureAccount } from './account.js';

@@ -10,7 +10,7 @@ import { realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { describeProgramResult, type Files, runProgram } from '@etcd-agent/platform';
 import type { SelinuxLabel } from '@etcd-agent/protocol';
-import { readOptionalText } from '../../host/optional-text.js';
+import { readOptionalText } from '../../host/read-optional-text.js';
 
 export type SelinuxPathRole = SelinuxLabel['role'];
 export type CommandRunner = typeof runProgram;

@@ -1,8 +1,8 @@
 /** Collects the SELinux facts for `coordinator check`. */
 import type { HostSecurityQuery, SelinuxFacts } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { readOptionalText } from '../../host/optional-text.js';
-import { etcdBinaryPath } from '../binary/etcd-program.js';
+import { readOptionalText } from '../../host/read-optional-text.js';
+import { etcdBinaryPath } from '../binary/etcd-binary.js';
 import { readSelinuxLabel, selinuxMode, selinuxTypeOf } from './labels.js';
 
 /** Node.js needs executable memory. Enterprise Linux has the first boolean, and Debian has the second. */

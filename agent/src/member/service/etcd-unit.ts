@@ -4,7 +4,7 @@ import { type EtcdUnit, recordStartupConfig } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { bootPermitFile } from '../../host/state/boot-permit.js';
-import { etcdBinaryPath } from '../binary/etcd-program.js';
+import { etcdBinaryPath } from '../binary/etcd-binary.js';
 import { etcdWalSetting, walParentDirOf } from '../data/wal-links.js';
 
 export async function etcdUnit(host: AgentHost, spec: MemberSpec): Promise<EtcdUnit> {

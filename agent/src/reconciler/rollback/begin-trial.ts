@@ -6,9 +6,9 @@ import { isDeepStrictEqual } from 'node:util';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { ConfigTrial } from '../../host/state/store.js';
-import { etcdVersionsDirectory } from '../../member/binary/etcd-program.js';
+import { etcdVersionsDirectory } from '../../member/binary/etcd-binary.js';
+import type { BinarySelector } from '../../member/install/activate-binary.js';
 import { installedEtcdFile } from '../../member/install/install-file.js';
-import type { BinarySelector } from '../../member/install/use-etcd.js';
 
 type Settings = MemberSpec['etcd'];
 

@@ -11,7 +11,7 @@ import type { Healer } from '../../heal/healer.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { ConfigTrial } from '../../host/state/store.js';
 import { installConf } from '../../member/config/etcd-files.js';
-import { activateEtcdBinary } from '../../member/install/use-etcd.js';
+import { activateEtcdBinary } from '../../member/install/activate-binary.js';
 import { startEtcd } from '../../member/service/start-etcd.js';
 import { gracefulStopMsMax } from '../../member/service/stop-deadlines.js';
 import { sameSettings } from './begin-trial.js';

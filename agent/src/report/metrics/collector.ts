@@ -12,13 +12,13 @@ import type { HealAssessment } from '../../heal/assessment.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { withReadCache } from '../../host/cached-files.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
+import { localEndpoint } from '../../member/local-endpoint.js';
 import type { MetricsTarget } from '../../member/metrics-connection.js';
-import { localEndpoint } from '../../member/own-endpoint.js';
 import { pendingRestart } from '../../member/service/pending-restart.js';
 import type { Reconciler } from '../../reconciler/reconciler.js';
 import { version } from '../../version.js';
 import { boundedRead } from './bounded-read.js';
-import { type MetricInputs, monitoredVolumes } from './families/facts.js';
+import { type MetricInputs, monitoredVolumes } from './families/metric-inputs.js';
 import type { PlannedChanges } from './planned-changes.js';
 import { renderMetrics } from './render.js';
 

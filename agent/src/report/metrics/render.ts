@@ -2,8 +2,8 @@
 import Counter from 'prom-client/lib/counter.js';
 import Gauge from 'prom-client/lib/gauge.js';
 import Registry from 'prom-client/lib/registry.js';
-import type { MetricInputs } from './families/facts.js';
 import { metricFamilies } from './families/families.js';
+import type { MetricInputs } from './families/metric-inputs.js';
 
 /** Each scrape gets its own registry, so that no series outlives its cause and concurrent scrapes do not mix. */
 export async function renderMetrics(facts: MetricInputs): Promise<{ contentType: string; text: string }> {

@@ -14,7 +14,7 @@ import { changedSettings } from '../../member/service/pending-restart.js';
 import { etcdConfDigest, isClusterStateSwitch } from './conf-versions.js';
 import { saveForeignCopy } from './foreign-copies.js';
 import type { FileChange } from './plan/rewrite-events.js';
-import { type WrittenFile, WrittenFilesRecord } from './written-record.js';
+import { type WrittenFile, WrittenFilesRecord } from './written-files-record.js';
 
 /** The largest managed file is a revocation list of up to 4 MiB. Only this much of a larger file is compared. */
 const readBytesMax = 4 * 1024 * 1024 + 1;

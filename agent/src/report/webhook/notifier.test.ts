@@ -7,7 +7,7 @@ import { linuxFiles, systemClock } from '@etcd-agent/platform';
 import type { WebhookConfig, WebhookDeliveryResult } from '@etcd-agent/protocol';
 import { assert, expect, onTestFinished, test, vi } from 'vitest';
 import type { PeerDeliveries } from '../../host/agent-host.js';
-import type { WebhookDeliveryJob } from './job.js';
+import type { WebhookDeliveryJob } from './delivery-job.js';
 import { type NotifierHost, WebhookNotifier } from './notifier.js';
 import { type ProblemChecks, problemTypes } from './plan/problems.js';
 

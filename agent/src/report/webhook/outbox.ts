@@ -10,10 +10,10 @@ import { Loop } from '../../host/loop.js';
 import { Mutex } from '../../host/mutex.js';
 import type { EventLog } from '../../host/state/events.js';
 import type { StateFile } from '../../host/state/state-file.js';
-import type { deliverWebhook } from './job.js';
+import { DeliveryClaims, type QueryPeerDeliveries } from './delivery-claims.js';
+import type { deliverWebhook } from './delivery-job.js';
 import { buildWebhookMessage, type WebhookNotice, type WebhookSender } from './plan/notice.js';
 import { noticeAgeMsMax, retryDelayMs, trimNoticeQueue } from './plan/queue.js';
-import { DeliveryClaims, type QueryPeerDeliveries } from './turns.js';
 
 const rule = 'webhook';
 

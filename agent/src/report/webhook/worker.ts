@@ -5,7 +5,7 @@ import type { WebhookDeliveryProblem, WebhookDeliveryResult } from '@etcd-agent/
 import { serveJob } from '../../host/worker-process.js';
 import { version } from '../../version.js';
 import { chatBotForUrl, formatChatBotText, parseChatBotResponse } from './chat-bots.js';
-import type { WebhookDeliveryJob } from './job.js';
+import type { WebhookDeliveryJob } from './delivery-job.js';
 import { postJson } from './post-json.js';
 
 const requestMsMax = 20_000;

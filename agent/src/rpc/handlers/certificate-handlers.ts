@@ -4,17 +4,17 @@ import { handshakeError, mutualTlsRequestError, observeUntil } from '@etcd-agent
 import type { AgentMethods, Revocations, RpcHandlers } from '@etcd-agent/protocol';
 import { dropReplacedKeys } from '../../certificates/adopted-keys.js';
 import { clientCredentials, readLogin, storeLogin } from '../../certificates/client-certificate.js';
+import { hasLoadedCaExpired } from '../../certificates/loaded-ca-bundles.js';
 import {
   fingerprints,
   type IssuedCertificates,
   installCertificates,
   installedCertificates,
 } from '../../certificates/node-keys.js';
-import { hasLoadedCaExpired } from '../../certificates/running-authorities.js';
 import { readCompletePems } from '../../certificates/stored-pems.js';
 import { rehearseCertificateChains } from '../../checks/rehearsal/rehearse-chains.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { etcdBinaryPath } from '../../member/binary/etcd-program.js';
+import { etcdBinaryPath } from '../../member/binary/etcd-binary.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { installConf, summarizeEtcdConf } from '../../member/config/etcd-files.js';
 import {
@@ -23,7 +23,7 @@ import {
   readRevocations,
   readSignedRevocationLists,
 } from '../../member/config/revocation-files.js';
-import { localEndpoint } from '../../member/own-endpoint.js';
+import { localEndpoint } from '../../member/local-endpoint.js';
 import { restartEtcd } from '../../reconciler/restart-etcd.js';
 import type { RpcCallContext } from '../call-context.js';
 

@@ -10,7 +10,7 @@ import type { Healer } from '../../heal/healer.js';
 import { localMemberId } from '../../heal/plan/conditions.js';
 import { failedGuards, repairStartGuards } from '../../heal/plan/guards/guards.js';
 import { healStatus, peerView } from '../../heal/views.js';
-import type { RepairJournal } from '../../host/state/journal.js';
+import type { RepairJournal } from '../../host/state/repair-journal.js';
 import { recordFileSystems, requireWalDisk } from '../../member/data/file-systems.js';
 import { waitForSafetyChecks } from '../await-guards.js';
 import type { RpcCallContext } from '../call-context.js';

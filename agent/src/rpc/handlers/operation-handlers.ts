@@ -7,12 +7,12 @@ import { clearAuthTokens } from '@etcd-agent/etcd';
 import { type AgentMethods, Fault, type RpcHandlers } from '@etcd-agent/protocol';
 import { installRestoredData, stageRestoredData } from '../../backup/restore/install-restored-data.js';
 import { requireOperationSpec } from '../../backup/restore/operation-spec.js';
-import { restoreQuarantinedData } from '../../backup/restore/put-back-quarantine.js';
 import { observeOperation, quarantineForOperation } from '../../backup/restore/quarantine.js';
+import { restoreQuarantinedData } from '../../backup/restore/restore-quarantined-data.js';
 import { startForOperation } from '../../backup/restore/start.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Mutex } from '../../host/mutex.js';
-import { activateEtcdBinary, resolveBinarySelector } from '../../member/install/use-etcd.js';
+import { activateEtcdBinary, resolveBinarySelector } from '../../member/install/activate-binary.js';
 import type { RpcCallContext } from '../call-context.js';
 
 type OperationMethods = Pick<AgentMethods, Extract<keyof AgentMethods, `operation.${string}`>>;

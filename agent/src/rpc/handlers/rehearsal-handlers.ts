@@ -5,8 +5,8 @@
 import type { AgentMethods, RpcHandlers } from '@etcd-agent/protocol';
 import { checkHost } from '../../checks/rehearsal/check-host.js';
 import { rehearse } from '../../checks/rehearsal/rehearse.js';
-import { etcdBinaryPath } from '../../member/binary/etcd-program.js';
-import { resolveBinarySelector } from '../../member/install/use-etcd.js';
+import { etcdBinaryPath } from '../../member/binary/etcd-binary.js';
+import { resolveBinarySelector } from '../../member/install/activate-binary.js';
 import type { RpcCallContext } from '../call-context.js';
 
 /** Long enough for the resolver to time out on the first DNS server and ask the second. */

@@ -6,7 +6,7 @@ import { snapshotMember } from '../../backup/snapshots/snapshot-quarantine.js';
 import { readDiskCapacity } from '../../backup/space/file-systems.js';
 import { uploadWorkerConfig } from '../../backup/uploads/credentials.js';
 import { runUploadJob } from '../../backup/uploads/job.js';
-import { resolveBinarySelector } from '../../member/install/use-etcd.js';
+import { resolveBinarySelector } from '../../member/install/activate-binary.js';
 import { disconnectSignal, type RpcCallContext } from '../call-context.js';
 
 type SnapshotMethods = Pick<

@@ -4,6 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { commandsUsingState, program } from '../../cli/program/program.js';
 import { commandLinePattern, commandUsageError } from '../../testing/named-commands.js';
 import { adviceForBlockedHealing, adviceForSituation, adviceStepTexts } from './advice.js';
+import { situationAdvice } from './situations.js';
 import {
   addStateFlag,
   coordinator,
@@ -11,8 +12,7 @@ import {
   rerunCommandWithoutDryRun,
   setCommandArgs,
   setStateFlag,
-} from './coordinator.js';
-import { situationAdvice } from './situations.js';
+} from './suggested-commands.js';
 
 const about = { node: 'etcd1' };
 const names = [

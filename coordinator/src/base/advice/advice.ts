@@ -17,9 +17,9 @@
  * Always identify a problem by its name, never by matching message text.
  */
 import { type WaitCause, type WaitReason, type WaitRule, waitCauses, waitRules } from '@etcd-agent/protocol';
+import type { AdviceContext, AdviceEntry, AdviceStep, DiagnosticCommand } from './advice-entry.js';
 import { adviceByWaitCause } from './healing/cause-advice.js';
 import { adviceByHealingRule } from './healing/rule-advice.js';
-import type { AdviceContext, AdviceEntry, AdviceStep, DiagnosticCommand } from './row.js';
 import { type ClusterSituation, situationAdvice } from './situations.js';
 
 export interface Advice {

@@ -1,6 +1,6 @@
 /** The `quota set` command that advice about a full database suggests. */
 import { exactSizeText, quotaBytesMax } from '../sizes.js';
-import { coordinator } from './coordinator.js';
+import { coordinator } from './suggested-commands.js';
 
 /** Returns the command that doubles the quota, up to the largest size that `quota set` accepts. */
 export function doubleQuotaCommand(bytes: number): string {

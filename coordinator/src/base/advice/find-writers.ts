@@ -1,4 +1,4 @@
-import { coordinator } from './coordinator.js';
+import { coordinator } from './suggested-commands.js';
 
 /** The sizes of prefixes exclude history, so they do not reveal a key that is rewritten often. */
 export function findWritersAdvice(): string {

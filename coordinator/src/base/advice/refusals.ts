@@ -7,13 +7,13 @@
  */
 
 import { adviceForSituation, adviceStepTexts } from './advice.js';
-import { coordinator, rerunCommand } from './coordinator.js';
+import type { AdviceContext } from './advice-entry.js';
+import { suggestedApplyCommand, suggestedStageCommand } from './apply-commands.js';
 import { doubleQuotaCommand } from './double-quota.js';
 import { rerunAdvice } from './retry.js';
-import { suggestedApplyCommand, suggestedStageCommand } from './route.js';
-import type { AdviceContext } from './row.js';
-import { shellQuote } from './shell-word.js';
+import { shellQuote } from './shell-quote.js';
 import { hostReinstalledAdvice } from './situations.js';
+import { coordinator, rerunCommand } from './suggested-commands.js';
 
 /** An application that loses access to etcd when authentication is enabled. */
 export interface LockedOutApplication {

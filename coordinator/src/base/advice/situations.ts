@@ -3,9 +3,9 @@
  * see healing/.
  */
 
-import { coordinator } from './coordinator.js';
-import { suggestedApplyCommand, suggestedStageCommand } from './route.js';
-import type { AdviceEntry } from './row.js';
+import type { AdviceEntry } from './advice-entry.js';
+import { suggestedApplyCommand, suggestedStageCommand } from './apply-commands.js';
+import { coordinator } from './suggested-commands.js';
 
 export type ClusterSituation = 'notBootstrapped' | 'specLost' | 'agentSilent' | 'tlsFailure' | 'isolated';
 

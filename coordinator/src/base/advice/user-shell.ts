@@ -5,7 +5,7 @@
  */
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { shellQuote } from './shell-word.js';
+import { shellQuote } from './shell-quote.js';
 
 const { COORDINATOR_CHECKOUT: named, PATH: path = '', npm_lifecycle_event: npmScript } = process.env;
 const checkout = named === '' ? undefined : named;

@@ -2,7 +2,7 @@
 import { InvalidArgumentError } from 'commander';
 import { parseDuration } from '../../base/durations.js';
 import { logPositionToPointInTime, parseLogPosition } from '../../base/log-position.js';
-import { type PointInTime, parsePointInTime } from '../../base/moments.js';
+import { type PointInTime, parsePointInTime } from '../../base/point-in-time.js';
 import type { OutputFormat } from '../../base/view.js';
 import { type CliParameter, flagOption, hiddenOption, parsedOption, stringOption } from './parameters.js';
 

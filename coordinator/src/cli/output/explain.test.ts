@@ -1,9 +1,9 @@
 /** Tests the output of `explain`: node state, next step, blockers and advice. */
 import { type DecisionEvidence, type HealStatus, type Reachability, slowCauses } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
+import { nodeAddresses } from '../../testing/bootstrap-scenarios.js';
 import { fakeConnections } from '../../testing/fake-agents.js';
 import { healStatusOf, latencyOf, peerView } from '../../testing/healing.js';
-import { nodeAddresses } from '../../testing/situations.js';
 import { type ExplainInputs, explainSections } from './explain.js';
 import { healingTable, safetyCheckTable } from './healing.js';
 

@@ -1,8 +1,8 @@
 /** Pure functions that describe a node's state, the agent's next step, any blockers and suggested actions. */
 import { formatSlowness, type HealStatus, type MemberLatency, type PeerView } from '@etcd-agent/protocol';
 import { type Advice, adviceForSituation, adviceStepTexts } from '../../base/advice/advice.js';
-import { slowMemberSituations } from '../../base/advice/slow.js';
-import { followEventsCommand } from '../../base/advice/waits.js';
+import { followEventsCommand } from '../../base/advice/healing-steps.js';
+import { slowMemberSituations } from '../../base/advice/slow-member.js';
 import { ageText } from '../../base/durations.js';
 import { adviceForNode, withoutHungMemberWait } from '../../cluster/agents/node-advice.js';
 import { postponedHealingText, repairProgressText } from '../../cluster/status/healing-text.js';

@@ -1,6 +1,6 @@
 /** Pure functions that format the healing status reported by the agents. */
 import type { GuardResultView, HealStatus } from '@etcd-agent/protocol';
-import type { AgentResponses } from '../../cluster/agents/ask-agents.js';
+import type { AgentResponses } from '../../cluster/agents/query-agents.js';
 import { postponedHealingText, repairProgressText } from '../../cluster/status/healing-text.js';
 import { localEtcdState } from '../../cluster/status/reachability.js';
 import { renderTable } from './table.js';

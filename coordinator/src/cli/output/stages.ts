@@ -2,7 +2,7 @@
 import type { OutputNote } from '../../base/advice/next-step.js';
 import { type ExitCodeName, Failure } from '../../base/failure.js';
 import type { StagedOutcome } from '../../operations/runner/run-stages.js';
-import { formatFailure } from './show-failure.js';
+import { formatFailure } from './format-failure.js';
 
 interface ShownStage {
   readonly name: string;

@@ -1,6 +1,6 @@
 /** Causes and next steps that several files of this folder share. */
 
-import { shellQuote } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinatorExecutable } from '../../base/advice/user-shell.js';
 import type { Remedy } from '../../base/failure.js';
 

@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { nodeAddresses } from '../../testing/situations.js';
+import { nodeAddresses } from '../../testing/bootstrap-scenarios.js';
 import { middleWalRecordOffset, playgroundEtcdProcess } from './break-node.js';
 import { playgroundPaths } from './layout.js';
 

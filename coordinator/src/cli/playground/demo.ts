@@ -19,8 +19,14 @@ import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { CliOptions } from '../definitions/index.js';
 import { endpointHealthLine, memberTable } from '../output/members.js';
 import { printView } from '../output/render.js';
+import {
+  type BackgroundWriterResult,
+  findMissingWrites,
+  startBackgroundWriter,
+} from './background-writer.js';
 import { breakNode, faultDescriptions } from './break-node.js';
 import { findEtcdBinary } from './etcd-binary.js';
+import { findFaultTarget } from './fault-target.js';
 import {
   followHealing,
   latestEventSequence,
@@ -30,9 +36,7 @@ import {
 import { abortableProgress, trapInterruptSignals, waitUntilSettled } from './interruption.js';
 import { playgroundPaths } from './layout.js';
 import { startPlayground, stopPlayground } from './playground.js';
-import { type BackgroundWriterResult, findMissingWrites, startBackgroundWriter } from './steady-writer.js';
 import { demoDeleteAndUndo } from './undo-delete.js';
-import { findFaultTarget } from './victim.js';
 
 /** The smallest cluster that keeps its quorum when the demo wipes one member. */
 const demoNodesMin = 3;

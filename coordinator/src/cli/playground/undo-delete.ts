@@ -1,7 +1,7 @@
 /** The last part of the demo: deletes a few keys, finds the delete with `data log`, and runs the undo that it prints. */
 import { connectEtcd, connectKeyClient, prefixRange } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
-import { coordinator } from '../../base/advice/coordinator.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { CommandView } from '../../base/view.js';
@@ -10,7 +10,7 @@ import type { RevisionRange } from '../../operations/upkeep/keys/restore-request
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { dataLogHandler } from '../commands/upkeep/data-log.js';
 import { dataRestoreHandler } from '../commands/upkeep/data-restore.js';
-import { findMissingWrites } from './steady-writer.js';
+import { findMissingWrites } from './background-writer.js';
 
 const prefix = '/app/';
 const settings = new Map(['config', 'routes', 'users'].map((name) => [prefix + name, `the ${name}`]));

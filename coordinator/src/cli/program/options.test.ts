@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { setStateFlag } from '../../base/advice/coordinator.js';
+import { setStateFlag } from '../../base/advice/suggested-commands.js';
 import { splitFileAndNodeArgs } from '../commands/recovery/restore.js';
 import { program } from './program.js';
 

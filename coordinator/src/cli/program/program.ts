@@ -4,7 +4,7 @@
  */
 
 import { Argument, Command, Help, type HelpContext, Option } from 'commander';
-import { setCommandArgs, setCommandsUsingState, setStateFlag } from '../../base/advice/coordinator.js';
+import { setCommandArgs, setCommandsUsingState, setStateFlag } from '../../base/advice/suggested-commands.js';
 import { durationText } from '../../base/durations.js';
 import { exitCodes } from '../../base/failure.js';
 import { outputFormats } from '../../base/view.js';

@@ -1,6 +1,6 @@
 /** Checks the values that a command line passes to its handler. No real handler runs. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { setCommandArgs, setStateFlag } from '../../base/advice/coordinator.js';
+import { setCommandArgs, setStateFlag } from '../../base/advice/suggested-commands.js';
 import * as stateDirectory from '../../store/state/state-dir.js';
 import { commandHandlers } from './handlers.js';
 import { program } from './program.js';

@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { setConvergeFile } from '../../base/advice/apply-commands.js';
 import { rerunToResumeAdvice } from '../../base/advice/retry.js';
-import { setConvergeFile } from '../../base/advice/route.js';
 import { Cancellation } from '../../base/cancellation.js';
 import type { CommandContext } from '../../base/context.js';
 import { exitCodes } from '../../base/failure.js';
@@ -42,7 +42,7 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
     (await import('../output/render.js')).printView(view, outputFormatOption.read(parsed));
     process.exitCode = exitCodes[view.exit ?? 'ok'];
   } catch (error) {
-    const shown = (await import('../output/show-failure.js')).formatFailure(error);
+    const shown = (await import('../output/format-failure.js')).formatFailure(error);
     process.stderr.write(shown.text);
     process.exitCode = shown.exitCode;
   }

@@ -12,7 +12,7 @@ import type {
   LiveNode,
 } from '../../cluster/live/document.js';
 import { findNetworkPartition, linkState } from '../../cluster/live/network.js';
-import { isRestartPending, pendingRestartText } from '../../cluster/specs/plan/pending.js';
+import { isRestartPending, pendingRestartText } from '../../cluster/specs/plan/pending-restart.js';
 import { repairProgressText } from '../../cluster/status/healing-text.js';
 import { latencyFigureTexts, millisecondText } from '../../cluster/status/latency.js';
 import { headlineText } from '../../cluster/status/verdict.js';

@@ -3,7 +3,7 @@ import { adviceForSituation, adviceStepTexts } from '../../base/advice/advice.js
 import { nextStep, type OutputNote, withNextStep } from '../../base/advice/next-step.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { CommandView } from '../../base/view.js';
-import { readLostClusterRecord } from '../../cluster/record/finished-record.js';
+import { readLostClusterRecord } from '../../cluster/record/bootstrapped-record.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
 import {
   type StateBackupStatus,

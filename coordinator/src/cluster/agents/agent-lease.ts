@@ -9,7 +9,7 @@ import { hasMonitorCertificates } from '../../store/ca/monitor.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { type Cluster, openCluster } from '../record/open-cluster.js';
-import { withAgents } from './ask-agents.js';
+import { withAgents } from './query-agents.js';
 
 const leaseMs = 30_000;
 const renewMs = 10_000;

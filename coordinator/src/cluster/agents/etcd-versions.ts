@@ -5,8 +5,8 @@
 import { type EtcdVersion, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { AgentConnections } from '../link/connect.js';
-import { queryAgents } from './ask-agents.js';
 import { oldestVersion, versionToRecord } from './plan/versions.js';
+import { queryAgents } from './query-agents.js';
 
 type Links = Pick<AgentConnections, 'links'>;
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { adviceStepTexts } from '../../base/advice/advice.js';
+import { nodeAddresses } from '../../testing/bootstrap-scenarios.js';
 import { healStatusOf } from '../../testing/healing.js';
-import { nodeAddresses } from '../../testing/situations.js';
 import { adviceForNodes, adviceGivenQuorum } from './node-advice.js';
 
 test('an isolated node in a cluster that has quorum gets no recovery advice', () => {

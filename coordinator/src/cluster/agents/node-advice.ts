@@ -6,7 +6,7 @@ import {
   adviceForBlockedHealing,
   adviceForSituation,
 } from '../../base/advice/advice.js';
-import type { AdviceContext } from '../../base/advice/row.js';
+import type { AdviceContext } from '../../base/advice/advice-entry.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
 const tlsSymptoms: readonly AdviceSituation[] = ['quorumLost', 'quorum', 'certificate'];

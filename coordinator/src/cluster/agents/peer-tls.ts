@@ -6,7 +6,7 @@
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import type { AgentConnections } from '../link/connect.js';
 import type { ClusterView } from '../members/probe-members.js';
-import { queryAgents } from './ask-agents.js';
+import { queryAgents } from './query-agents.js';
 
 /** If no member is healthy, asks the agents for TLS handshake errors on the peer ports and adds them to `view`. */
 export async function withPeerTlsErrors(

@@ -5,13 +5,13 @@
  * `auth disable`.
  */
 import * as z from 'zod';
-import { coordinator } from '../../base/advice/coordinator.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { Cluster } from '../record/open-cluster.js';
+import { tryReadAuthState } from './auth-state.js';
 import { authChanges, type KnownAuthSettings } from './plan/authentication.js';
-import { tryReadAuthState } from './with-access.js';
 
 const file = ['admin', 'auth.json'] as const;
 

@@ -14,7 +14,7 @@ import {
 } from '@etcd-agent/etcd';
 import { grpcStream, openGrpcClient } from '@etcd-agent/platform';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { coordinator } from '../../base/advice/coordinator.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { loginFile, readLogin } from '../../store/ca/etcd-login-file.js';
 import type { StateDir } from '../../store/state/state-dir.js';

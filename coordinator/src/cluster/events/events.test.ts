@@ -2,8 +2,8 @@
 import type { AgentEvent } from '@etcd-agent/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { nodeAddresses } from '../../testing/bootstrap-scenarios.js';
 import { fakeLink } from '../../testing/fake-agents.js';
-import { nodeAddresses } from '../../testing/situations.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { followAgentEvents } from './query-events.js';
 import { mergeEventsByTime, type NodeEvent, readEventsAfter, readNewestEvents } from './read-events.js';

@@ -1,10 +1,10 @@
 /** Reads or streams events from all agents and merges them in chronological order. */
 
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { queryAgents, withAgents } from '../agents/ask-agents.js';
+import { queryAgents, withAgents } from '../agents/query-agents.js';
+import { connectToNode } from '../link/connect-node.js';
 import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
-import { connectToNode } from '../link/reach-node.js';
 import { type Cluster, clusterLinkCredentials, nodeAddressOf, openCluster } from '../record/open-cluster.js';
 import {
   type EventFilter,

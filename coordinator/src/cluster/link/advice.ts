@@ -1,6 +1,7 @@
 /** Causes and next steps that several files of this folder share. */
-import { coordinator } from '../../base/advice/coordinator.js';
-import type { AdviceContext } from '../../base/advice/row.js';
+
+import type { AdviceContext } from '../../base/advice/advice-entry.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../base/failure.js';
 
 export function newIdentityAdvice(node: string): string {

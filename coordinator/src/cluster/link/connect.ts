@@ -1,10 +1,10 @@
 /** Connects to all nodes in parallel and combines any failures into a single error. */
 import { Failure } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { connectToNode, type NodeConnectOptions } from './connect-node.js';
 import { toNodeFailure } from './dial-error.js';
 import type { NodeLink } from './dial-node.js';
 import { diagnoseMissedCaRotation } from './missed-rotation.js';
-import { connectToNode, type NodeConnectOptions } from './reach-node.js';
 
 export interface AgentConnections {
   readonly links: readonly NodeLink[];

@@ -2,7 +2,7 @@
 import { DialError } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
-import { nodeAddresses } from '../../testing/situations.js';
+import { nodeAddresses } from '../../testing/bootstrap-scenarios.js';
 import { toNodeFailure } from './dial-error.js';
 
 const [nodeAddress] = nodeAddresses(1);

@@ -2,10 +2,10 @@
 
 import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError } from '@etcd-agent/protocol';
-import { addStateFlag, coordinator } from '../../base/advice/coordinator.js';
+import { suggestedStageCommand } from '../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { rerunAdvice, rerunToResumeAdvice } from '../../base/advice/retry.js';
-import { suggestedStageCommand } from '../../base/advice/route.js';
+import { addStateFlag, coordinator } from '../../base/advice/suggested-commands.js';
 import { ageText } from '../../base/durations.js';
 import { Failure, type FailureDetails } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { LinkChannel } from '@etcd-agent/platform';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { nodeAddresses } from '../../testing/situations.js';
+import { nodeAddresses } from '../../testing/bootstrap-scenarios.js';
 import { SlowAgentFailure, toNodeFailure } from './dial-error.js';
 import { agentClient } from './dial-node.js';
 

@@ -18,7 +18,7 @@ import {
   rpcLimits,
   subprotocols,
 } from '@etcd-agent/protocol';
-import { addStateFlag } from '../../base/advice/coordinator.js';
+import { addStateFlag } from '../../base/advice/suggested-commands.js';
 import { system } from '../../base/system.js';
 import type { LinkCredentials } from '../../store/ca/authority.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';

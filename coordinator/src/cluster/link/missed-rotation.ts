@@ -10,8 +10,8 @@ import type { Remedy } from '../../base/failure.js';
 import { Failure } from '../../base/failure.js';
 import { clusterRecordSchema } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import type { NodeConnectOptions } from './connect-node.js';
 import { isCaMismatch, reenrolAdvice } from './dial-error.js';
-import type { NodeConnectOptions } from './reach-node.js';
 
 /**
  * Thrown if the state directory predates a rotation of the agent CA. Refreshing the state from the agents cannot fix

@@ -1,10 +1,10 @@
 import { LinkError } from '@etcd-agent/protocol';
 import { expect, test, vi } from 'vitest';
 import { Failure } from '../../base/failure.js';
-import { nodeAddresses } from '../../testing/situations.js';
+import { nodeAddresses } from '../../testing/bootstrap-scenarios.js';
 import type { AgentConnections } from '../link/connect.js';
+import type { NodeConnectOptions } from '../link/connect-node.js';
 import type { NodeLink } from '../link/dial-node.js';
-import type { NodeConnectOptions } from '../link/reach-node.js';
 import { AgentLinkPool } from './agent-links.js';
 import { liveStatusLimits } from './limits.js';
 

@@ -7,10 +7,10 @@ import { DialError } from '@etcd-agent/platform';
 import { LinkError } from '@etcd-agent/protocol';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { type AgentConnections, connectToNodes } from '../link/connect.js';
+import type { NodeConnectOptions } from '../link/connect-node.js';
 import { toNodeFailure } from '../link/dial-error.js';
 import { callAgentHello, type NodeLink } from '../link/dial-node.js';
 import { readNodeRecord } from '../link/node-records.js';
-import type { NodeConnectOptions } from '../link/reach-node.js';
 import { liveStatusLimits } from './limits.js';
 
 export class AgentLinkPool {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { StateDir } from '../../store/state/state-dir.js';
-import { nodeAddresses } from '../../testing/situations.js';
+import { nodeAddresses } from '../../testing/bootstrap-scenarios.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { liveStatusLimits } from './limits.js';
 import { EventTimeline } from './timeline.js';

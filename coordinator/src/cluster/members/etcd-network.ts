@@ -8,7 +8,7 @@ import {
   connectSnapshotClient,
 } from '@etcd-agent/etcd';
 import { acceptsConnections, handshakeError } from '@etcd-agent/platform';
-import { httpGetText } from './get-text.js';
+import { httpGetText } from './http-get-text.js';
 
 export const etcdNetwork = {
   connectEtcd,

@@ -1,6 +1,6 @@
 /** Causes and next steps that several files of this folder share. */
 
-import { shellQuote } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-quote.js';
 import type { Remedy } from '../../base/failure.js';
 
 export function directoryInaccessibleAdvice({ node, path }: { node: string; path: string }): Remedy {

@@ -1,7 +1,7 @@
 /** Checks the agent.yaml that is on a host's disk now. A mistake in it has no effect until the agent's next start. */
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { Failure } from '../../base/failure.js';
-import { queryAgents } from '../agents/ask-agents.js';
+import { queryAgents } from '../agents/query-agents.js';
 import type { AgentConnections } from '../link/connect.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { type PreflightFinding, preflightFinding } from './findings.js';

@@ -2,8 +2,8 @@
 import type { EtcdStatusView } from '@etcd-agent/protocol';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { runningVersions } from '../agents/plan/versions.js';
+import { tryReadAuthState } from '../auth/auth-state.js';
 import { authRisks } from '../auth/plan/authentication.js';
-import { tryReadAuthState } from '../auth/with-access.js';
 import type { Cluster } from '../record/open-cluster.js';
 import { type PreflightFinding, preflightFinding } from './findings.js';
 

@@ -4,7 +4,7 @@ import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { dnsNamesOf, type NodeAddress } from '../../store/topology/node-addresses.js';
 import { runOnAllAgents } from '../link/connect.js';
 import type { NodeLink } from '../link/dial-node.js';
-import type { HostDnsLookups } from './judge-dns.js';
+import type { HostDnsLookups } from './check-dns.js';
 
 /** Resolves the names of `nodes` on every host in `links`. Returns an empty list if the nodes use only IP addresses. */
 export async function resolveNodeHostnames(

@@ -6,13 +6,13 @@ import { randomBytes } from 'node:crypto';
 import { type KeyRequest, readCertificate } from '@etcd-agent/pki';
 import type { HostSecurityFacts, ProbeTarget } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { retainedCertificateAddresses } from '../../store/ca/ledger/kept-addresses.js';
+import { retainedCertificateAddresses } from '../../store/ca/ledger/retained-addresses.js';
 import { bindAddress } from '../../store/topology/addresses.js';
 import type { Topology } from '../../store/topology/read.js';
 import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
+import { checkSourceAddress } from './check-network.js';
 import type { PreflightReport } from './findings.js';
-import { checkSourceAddress } from './judge-network.js';
 import { resolveNodeHostnames } from './resolve-names.js';
 import { checkWalDir } from './wal-dir.js';
 

@@ -2,13 +2,13 @@
 import { walDiskBytesMin } from '@etcd-agent/etcd';
 import { type AgentMethods, formatBytes, ignoreUnknownMethod, type RpcResult } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../base/advice/refusals.js';
-import { shellQuote } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-quote.js';
 import type { Remedy } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { dataDirUnreadableAdvice, directoryInaccessibleAdvice } from './advice.js';
+import { diskSlowAdvice, fsyncWarnMs } from './check-host.js';
 import { type PreflightFinding, preflightFinding } from './findings.js';
-import { diskSlowAdvice, fsyncWarnMs } from './judge-host.js';
 
 /** etcd keeps at least five segments, and a quarantined WAL stays on the same disk. */
 const freeWarnBytes = 1024 ** 3;

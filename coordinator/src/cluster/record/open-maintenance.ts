@@ -1,5 +1,5 @@
 /** Loads the cluster configuration and credentials that maintenance commands need. */
-import { coordinator } from '../../base/advice/coordinator.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -8,7 +8,7 @@ import { observeMembers } from '../members/observe-members.js';
 import type { ClusterState, MemberState } from '../members/plan/member-states.js';
 import { refuseApparentQuorumLoss } from '../members/plan/tls-failure.js';
 import type { AdminCredentials } from '../members/probe-members.js';
-import { desiredNodes, requireBootstrappedRecord } from './finished-record.js';
+import { desiredNodes, requireBootstrappedRecord } from './bootstrapped-record.js';
 import { type Cluster, openCluster } from './open-cluster.js';
 
 export interface MaintenanceContext {

@@ -17,7 +17,7 @@ import {
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { LedgerRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { queryAgents } from '../agents/ask-agents.js';
+import { queryAgents } from '../agents/query-agents.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { openCluster, readClusterRecord } from '../record/open-cluster.js';
 

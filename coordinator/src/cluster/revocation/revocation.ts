@@ -4,15 +4,15 @@
  */
 import type { Revocations } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { coordinator } from '../../base/advice/coordinator.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import { revokeAbandonedCrossCertificates } from '../../store/ca/ledger/abandoned.js';
 import { addRevocations, readLedger } from '../../store/ca/ledger/ledger.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { type FailedAgent, queryAgents } from '../agents/ask-agents.js';
+import { type FailedAgent, queryAgents } from '../agents/query-agents.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { isNodeInLedger, recordInstalledCertificates, revokeRemovedNodeCertificates } from './node-ledger.js';
-import { sendSignedCrls } from './signed-lists.js';
+import { sendSignedCrls } from './signed-crls.js';
 
 /**
  * Syncs the CRLs with the agents and returns the agents that could not be updated. Writes nothing if the CRLs already

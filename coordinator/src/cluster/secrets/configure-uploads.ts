@@ -1,7 +1,7 @@
 /** Assembles the agents' upload configuration, which includes the S3 credentials. */
 import { type S3Settings, serializeUploadConfig, type UploadConfig } from '@etcd-agent/protocol';
-import { coordinator } from '../../base/advice/coordinator.js';
-import { shellQuote } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-quote.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import { readBackupKey } from '../../store/state/backup-key.js';
 import type { StateDir } from '../../store/state/state-dir.js';

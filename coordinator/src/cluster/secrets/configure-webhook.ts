@@ -8,7 +8,7 @@ import {
 import { Failure } from '../../base/failure.js';
 import { webhookSettings } from '../../store/topology/schema/webhook-settings.js';
 import type { AgentSecret } from './agent-secrets.js';
-import { readCaFile, readSmallFile, referencedFileUnusableAdvice } from './named-files.js';
+import { readCaFile, readSmallFile, referencedFileUnusableAdvice } from './referenced-files.js';
 
 export const webhookSecret: AgentSecret<WebhookConfig> = {
   label: 'webhook configuration',

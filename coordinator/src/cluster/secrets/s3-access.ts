@@ -10,9 +10,9 @@ import {
 } from '@etcd-agent/offsite/formats';
 import { runProgram } from '@etcd-agent/platform';
 import type { S3Settings, UploadConfig } from '@etcd-agent/protocol';
-import { shellQuote } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-quote.js';
 import { Failure } from '../../base/failure.js';
-import { readCaFile, readSmallFile } from './named-files.js';
+import { readCaFile, readSmallFile } from './referenced-files.js';
 
 /** Throws Failure if `caFile` is unreadable or has no certificate. */
 export async function readS3Destination(settings: S3Settings): Promise<S3Destination> {

@@ -5,17 +5,17 @@
  */
 
 import { ignoreUnknownMethod, type MemberSpec } from '@etcd-agent/protocol';
+import { suggestedApplyCommand, suggestedStageCommand } from '../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
-import { suggestedApplyCommand, suggestedStageCommand } from '../../base/advice/route.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { type AgentResponses, type FailedAgent, queryAgents } from '../agents/ask-agents.js';
 import { currentEtcdVersion } from '../agents/etcd-versions.js';
+import { type AgentResponses, type FailedAgent, queryAgents } from '../agents/query-agents.js';
 import type { AgentConnections } from '../link/connect.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { enrolledNodes } from '../link/node-records.js';
+import { desiredNodes } from '../record/bootstrapped-record.js';
 import { saveClusterRecord } from '../record/cluster-record.js';
-import { desiredNodes } from '../record/finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../record/open-cluster.js';
 import { syncRevocations } from '../revocation/revocation.js';
 import { sendMissingSecrets } from '../secrets/send-missing-secrets.js';

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { expectedEtcdIds, nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { topologySchema } from '../../store/topology/schema/schema.js';
-import { ownIncarnationId } from '../../testing/situations.js';
+import { ownIncarnationId } from '../../testing/bootstrap-scenarios.js';
 import { validTopology } from '../../testing/topologies.js';
 import { memberSpecs, type SpecInputs, specDigests } from './specs.js';
 

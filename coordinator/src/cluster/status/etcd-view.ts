@@ -1,8 +1,8 @@
 /** Reads the member list and endpoint health directly from etcd. */
 
 import { countVoters, evaluateHealth, type HealthVerdict } from '@etcd-agent/etcd';
-import { coordinator } from '../../base/advice/coordinator.js';
-import { suggestedStageCommand } from '../../base/advice/route.js';
+import { suggestedStageCommand } from '../../base/advice/apply-commands.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -10,7 +10,7 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { findMemberEntry } from '../members/plan/member-states.js';
 import { isQuorumMaskedByTlsErrors, refuseApparentQuorumLoss } from '../members/plan/tls-failure.js';
 import { type ClusterView, memberConnectivity, probeCluster } from '../members/probe-members.js';
-import { desiredNodes } from '../record/finished-record.js';
+import { desiredNodes } from '../record/bootstrapped-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../record/open-cluster.js';
 import { parseStatusAlarms, withAlarmHealth } from './alarms.js';
 

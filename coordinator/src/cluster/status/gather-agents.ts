@@ -6,7 +6,7 @@ import { distinctNotes, NextStep } from '../../base/advice/next-step.js';
 import { readAdoptedPki } from '../../store/ca/adopted.js';
 import type { CertificateRow } from '../../store/ca/ledger/certificate-row.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { connectToAgents } from '../agents/ask-agents.js';
+import { connectToAgents } from '../agents/query-agents.js';
 import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { OutdatedCaFailure } from '../link/missed-rotation.js';

@@ -1,8 +1,8 @@
 /** Detects an interrupted change that the operator still needs to finish. */
 
-import { coordinator, formatStoredCommand } from '../../base/advice/coordinator.js';
-import { suggestedStageCommand } from '../../base/advice/route.js';
-import { shellQuote } from '../../base/advice/shell-word.js';
+import { suggestedStageCommand } from '../../base/advice/apply-commands.js';
+import { shellQuote } from '../../base/advice/shell-quote.js';
+import { coordinator, formatStoredCommand } from '../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../base/failure.js';
 import { interruptedChange, runningCommand } from '../../store/audit/audit-log.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';

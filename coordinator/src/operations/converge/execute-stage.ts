@@ -6,7 +6,7 @@ import { Cancellation } from '../../base/cancellation.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { combineNodeFailures } from '../../cluster/link/connect.js';
-import { desiredNodes, readEditedTopology } from '../../cluster/record/finished-record.js';
+import { desiredNodes, readEditedTopology } from '../../cluster/record/bootstrapped-record.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
 import { rememberConvergeFile } from '../../store/state/converge-file.js';
 import { initBackup } from '../backup/bucket/init-backup.js';

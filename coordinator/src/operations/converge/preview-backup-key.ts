@@ -1,5 +1,5 @@
 /** Validates the `backup-key` stage before any stage runs. Works without a state directory. */
-import { rerunCommand } from '../../base/advice/coordinator.js';
+import { rerunCommand } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { readS3Credentials } from '../../cluster/secrets/s3-access.js';

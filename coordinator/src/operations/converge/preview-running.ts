@@ -3,12 +3,13 @@
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { queryDependentUnits } from '../../cluster/agents/ask-dependents.js';
 import { dependentUnitWarnings } from '../../cluster/agents/plan/dependents.js';
+import { queryDependentUnits } from '../../cluster/agents/query-dependents.js';
 import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js';
 import { areSpecsPublished } from '../../cluster/specs/publish-specs.js';
 import { interruptedChange } from '../../store/audit/audit-log.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
+import { isInstallSourceChange } from '../../store/topology/changes/change-rules.js';
 import {
   addedNodes,
   diffTopologiesByNodeName,
@@ -19,7 +20,6 @@ import {
   preserveRetentionNotation,
   removeNodesFromYaml,
 } from '../../store/topology/changes/edit.js';
-import { isInstallSourceChange } from '../../store/topology/changes/may-apply.js';
 import { dnsNamesOf, nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { type ParsedTopology, parseTopology } from '../../store/topology/read.js';
 import { applyChange } from '../change/apply/apply-change.js';

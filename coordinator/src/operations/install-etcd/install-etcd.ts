@@ -1,8 +1,8 @@
 /** Installs etcd from the source specified in the topology, without starting it. Skips hosts that already have etcd. */
 
-import { coordinator } from '../../base/advice/coordinator.js';
 import { addInstallSourceAdvice } from '../../base/advice/refusals.js';
-import { shellQuote } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-quote.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { type AgentConnections, combineNodeFailures, connectToNodes } from '../../cluster/link/connect.js';

@@ -10,7 +10,7 @@ import { createStateFromFiles } from '../backup/state/transfer-state.js';
 import { applyTopology, bootstrapNodes, installAgents } from '../converge/execute-stage.js';
 import { storeEtcdFile } from '../install-etcd/etcd-file.js';
 import type { RestorePlan } from '../recovery/from-snapshot/plan/plan-restore.js';
-import { readRestorableSnapshot } from '../recovery/from-snapshot/restorable-file.js';
+import { readRestorableSnapshot } from '../recovery/from-snapshot/restorable-snapshot.js';
 import { RestoreChange, type RestoreObservation } from '../recovery/from-snapshot/restore-change.js';
 import { resumeRestoreChange } from '../recovery/from-snapshot/resume-change.js';
 import type { ClusterOperationResult } from '../recovery/from-snapshot/run-operation.js';
@@ -21,7 +21,7 @@ import { type StageGuard, stageRunOptions } from '../runner/run-stages.js';
 import { recreateLostFile } from './lost-files.js';
 import { describeForgetHostsEffect, type RebuildStage, type RecoveryPoint } from './plan/plan-rebuild.js';
 import { bucketRestoreRequest, refuseChangedRecoveryPoint } from './recovery-point.js';
-import { rebuildAuditAliases } from './refuse-other-point.js';
+import { rebuildAuditAliases } from './refuse-other-recovery-point.js';
 import type { RebuildRequest } from './request.js';
 
 export interface RebuildRestoreResult {

@@ -1,13 +1,13 @@
 /** Reads the state directory of a lost cluster, or its newest backup if the directory was lost too. */
 import type { S3Destination } from '@etcd-agent/offsite/formats';
-import { coordinator } from '../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
-import { shellQuote } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-quote.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { leftoverStateFiles } from '../../store/state/leftovers.js';
-import type { StateFiles } from '../../store/state/sealed.js';
 import { MissingStateFailure, StateDir } from '../../store/state/state-dir.js';
+import type { StateFiles } from '../../store/state/state-encryption.js';
 import { readStateFiles } from '../../store/state/state-files.js';
 import {
   downloadStateBackup,

@@ -1,14 +1,14 @@
 /** Reads and validates the topology of the new hosts. */
 import { isDeepStrictEqual } from 'node:util';
 import { describeDestination, type S3Destination } from '@etcd-agent/offsite/formats';
-import { coordinator } from '../../base/advice/coordinator.js';
-import { shellQuote } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-quote.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import { storedCfsslFileName } from '../../cluster/record/open-cluster.js';
 import { destinationDigest } from '../../store/state/backup-key.js';
-import type { StateFiles } from '../../store/state/sealed.js';
+import type { StateFiles } from '../../store/state/state-encryption.js';
+import { changesMembers } from '../../store/topology/changes/change-rules.js';
 import { preserveRetentionNotation } from '../../store/topology/changes/edit.js';
-import { changesMembers } from '../../store/topology/changes/may-apply.js';
 import { type ParsedTopology, readTopology, type Topology } from '../../store/topology/read.js';
 import { planApply } from '../change/apply/plan/plan-apply.js';
 import type { StoredCluster } from '../converge/inspect-hosts.js';

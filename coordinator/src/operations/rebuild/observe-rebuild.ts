@@ -6,9 +6,9 @@
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { withAgents } from '../../cluster/agents/ask-agents.js';
+import { withAgents } from '../../cluster/agents/query-agents.js';
+import { readLostClusterRecord } from '../../cluster/record/bootstrapped-record.js';
 import { isOnNewHosts } from '../../cluster/record/cluster-record.js';
-import { readLostClusterRecord } from '../../cluster/record/finished-record.js';
 import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { MemoryStateDir } from '../../store/state/memory-state.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -29,7 +29,7 @@ import { observeLostFiles } from './lost-files.js';
 import { previewTopology, refuseOtherBucket } from './new-topology.js';
 import type { LostClusterFacts, RebuildFacts } from './plan/plan-rebuild.js';
 import { findRecoveryPoint } from './recovery-point.js';
-import { refuseOtherRecoveryPoint } from './refuse-other-point.js';
+import { refuseOtherRecoveryPoint } from './refuse-other-recovery-point.js';
 import type { RebuildRequest } from './request.js';
 
 export async function observeRebuild(

@@ -9,7 +9,7 @@ import {
   olderBaseSnapshotAdvice,
 } from '../backup/history/bucket-source.js';
 import type { PointInTimeRequest } from '../backup/history/failures.js';
-import { concatLogSegments, openBucketSearch } from '../backup/history/from-bucket.js';
+import { concatLogSegments, openBucketSearch } from '../backup/history/replay-from-bucket.js';
 import { readDecryptionKeys } from '../backup/snapshots/sources/decryption-keys.js';
 import { locateSnapshotInBucket } from '../backup/snapshots/sources/locate-in-bucket.js';
 import { checkSnapshotReadable } from '../backup/snapshots/sources/located-snapshot.js';

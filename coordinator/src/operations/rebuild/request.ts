@@ -1,5 +1,5 @@
 /** The input of `rebuild --recovery-file`. */
-import type { PointInTime } from '../../base/moments.js';
+import type { PointInTime } from '../../base/point-in-time.js';
 import type { SshAccess } from '../converge/request.js';
 
 export interface RebuildRequest extends SshAccess {

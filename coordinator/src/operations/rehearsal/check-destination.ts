@@ -3,15 +3,15 @@ import type { Bucket } from '@etcd-agent/offsite';
 import { isOffsiteError, stateBackupPrefix } from '@etcd-agent/offsite/formats';
 import type { S3DestinationCheck, S3Settings, UploadConfig } from '@etcd-agent/protocol';
 import { Failure } from '../../base/failure.js';
-import { agentFeatureLevels, queryAgents } from '../../cluster/agents/ask-agents.js';
 import { requireAgentFeatureLevel } from '../../cluster/agents/plan/require-agents.js';
+import { agentFeatureLevels, queryAgents } from '../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { claimBucketPrefix } from '../../cluster/secrets/claim-prefix.js';
 import { readS3Credentials, readS3Destination } from '../../cluster/secrets/s3-access.js';
 import { readBackupKey } from '../../store/state/backup-key.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { Topology } from '../../store/topology/read.js';
-import { evaluateDestinationChecks } from './plan/judge-destination.js';
+import { evaluateDestinationChecks } from './plan/evaluate-destination.js';
 
 /** Longer than the agent's own limit for a check. */
 const checkMsMax = 120_000;

@@ -1,7 +1,7 @@
 /** Verifies that the DNS names in a target topology resolve correctly before any member depends on them. */
 import { Failure } from '../../base/failure.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
-import { dnsProblems, type HostDnsLookups } from '../../cluster/preflight/judge-dns.js';
+import { dnsProblems, type HostDnsLookups } from '../../cluster/preflight/check-dns.js';
 import { resolveNodeHostnames } from '../../cluster/preflight/resolve-names.js';
 import { openCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { dnsNamesOf, type NodeAddress } from '../../store/topology/node-addresses.js';

@@ -4,23 +4,23 @@
  */
 import { cipherSuitesOption, effectiveQuota, harmfulSettings, typicalValueBytes } from '@etcd-agent/etcd';
 import { formatBytes, ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { coordinator } from '../../base/advice/coordinator.js';
 import { changeThenApplyAdvice, editTopologyAdvice } from '../../base/advice/refusals.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure, type Remedy } from '../../base/failure.js';
-import { agentFeatureLevels } from '../../cluster/agents/ask-agents.js';
 import {
   requireAgentFeatureLevel,
   requireAgentPolicySupport,
 } from '../../cluster/agents/plan/require-agents.js';
+import { agentFeatureLevels } from '../../cluster/agents/query-agents.js';
 import { type AgentConnections, combineNodeFailures, runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
-import type { HostDnsLookups } from '../../cluster/preflight/judge-dns.js';
-import { checkSourceAddress } from '../../cluster/preflight/judge-network.js';
+import type { HostDnsLookups } from '../../cluster/preflight/check-dns.js';
+import { checkSourceAddress } from '../../cluster/preflight/check-network.js';
 import { openCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { etcdSettingsOf } from '../../cluster/specs/plan/tuning.js';
 import { isHttp, isLoopback } from '../../store/topology/addresses.js';
-import { withOldAndNewAddresses } from '../../store/topology/changes/moves.js';
+import { withOldAndNewAddresses } from '../../store/topology/changes/address-moves.js';
 import { type NodeAddress, nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { usesPlaintext } from '../../store/topology/plaintext.js';
 import type { Topology } from '../../store/topology/read.js';

@@ -7,9 +7,9 @@ import { type DependentUnitView, dependentStartMsMax } from '@etcd-agent/protoco
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { system } from '../../base/system.js';
-import { withAgent } from '../../cluster/agents/ask-agents.js';
-import { dependentUnitsOn, queryDependentUnits } from '../../cluster/agents/ask-dependents.js';
 import { describeFailedUnitRestart } from '../../cluster/agents/plan/dependents.js';
+import { withAgent } from '../../cluster/agents/query-agents.js';
+import { dependentUnitsOn, queryDependentUnits } from '../../cluster/agents/query-dependents.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { openCluster } from '../../cluster/record/open-cluster.js';
 

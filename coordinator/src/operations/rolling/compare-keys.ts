@@ -1,10 +1,10 @@
 /** Checks that the members have consistent data. Runs after each restart, before the next member is restarted. */
 import { compareRevisions } from '@etcd-agent/etcd';
 import { type Clock, openGrpcClient } from '@etcd-agent/platform';
-import { coordinator } from '../../base/advice/coordinator.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import { etcdNetwork } from '../../cluster/members/etcd-network.js';
-import { MemberClients } from '../../cluster/members/members.js';
+import { MemberClients } from '../../cluster/members/member-clients.js';
 import { hashDifferences } from '../../cluster/members/plan/hash-differences.js';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
 import type { AdminCredentials } from '../../cluster/members/probe-members.js';

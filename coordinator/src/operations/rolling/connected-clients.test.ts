@@ -1,6 +1,6 @@
 /** Tests how applications connected to a member are detected and reported. */
 import { expect, it } from 'vitest';
-import { nodeAddresses } from '../../testing/situations.js';
+import { nodeAddresses } from '../../testing/bootstrap-scenarios.js';
 import { applicationConnections, connectedClientNotes, nonAgentConnections } from './connected-clients.js';
 
 const nodes = nodeAddresses(3);

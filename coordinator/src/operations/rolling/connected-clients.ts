@@ -4,9 +4,9 @@
  */
 import type { DnsReport, PlaintextConnections } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { queryAgents } from '../../cluster/agents/ask-agents.js';
+import { queryAgents } from '../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
-import { resolvedAddresses } from '../../cluster/preflight/judge-dns.js';
+import { resolvedAddresses } from '../../cluster/preflight/check-dns.js';
 import { resolveNodeHostnames } from '../../cluster/preflight/resolve-names.js';
 import { isLoopback, isWildcard, urlHost } from '../../store/topology/addresses.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';

@@ -4,7 +4,7 @@
  * updated, so that the rollout can be resumed and other commands do not revert it.
  */
 
-import { queryAgents } from '../../cluster/agents/ask-agents.js';
+import { queryAgents } from '../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import type { MemberState } from '../../cluster/members/plan/member-states.js';
 import { saveClusterRecord } from '../../cluster/record/cluster-record.js';
@@ -13,7 +13,7 @@ import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js
 import { recordWithPeerURLs, withoutPendingAddressChanges } from '../../cluster/record/plan/record-nodes.js';
 import { isSameEtcdTuning } from '../../cluster/specs/plan/tuning.js';
 import { publishSpecs, publishSpecsToAll } from '../../cluster/specs/publish-specs.js';
-import { addressMovesOf, withNodeAddress } from '../../store/topology/changes/moves.js';
+import { addressMovesOf, withNodeAddress } from '../../store/topology/changes/address-moves.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
 import { etcdTuningOf } from '../../store/topology/schema/etcd-settings.js';

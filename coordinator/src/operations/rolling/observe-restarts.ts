@@ -3,7 +3,7 @@
 import { quotaFullRatio } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
 import { system } from '../../base/system.js';
-import { agentFeatureLevels, queryAgents } from '../../cluster/agents/ask-agents.js';
+import { agentFeatureLevels, queryAgents } from '../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { observeMembers } from '../../cluster/members/observe-members.js';

@@ -2,7 +2,7 @@
 import { observeUntil } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { withAgent, withAgents } from '../../cluster/agents/ask-agents.js';
+import { withAgent, withAgents } from '../../cluster/agents/query-agents.js';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
 import { type RestartMemberOptions, requestMemberRestart, waitUntilServing } from './restart-member.js';

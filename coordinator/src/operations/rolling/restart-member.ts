@@ -9,7 +9,7 @@ import { Failure } from '../../base/failure.js';
 import { toNodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { ClusterState, MemberState } from '../../cluster/members/plan/member-states.js';
-import { isRestartPending, pendingRestartText } from '../../cluster/specs/plan/pending.js';
+import { isRestartPending, pendingRestartText } from '../../cluster/specs/plan/pending-restart.js';
 import { operatorName } from '../../store/audit/operator.js';
 
 /** Timeout for a restart request. Covers stopping etcd, verifying the data and starting etcd again. */

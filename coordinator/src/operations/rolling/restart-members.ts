@@ -8,13 +8,13 @@
 import { effectiveQuota, restartDuringAlarmRisk } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
 import { formatDuration, hashCheckDbBytesMax } from '@etcd-agent/protocol';
-import { coordinator } from '../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { system } from '../../base/system.js';
-import { agentFeatureLevel, agentFeatureLevels } from '../../cluster/agents/ask-agents.js';
-import { queryLatencies } from '../../cluster/agents/ask-latencies.js';
+import { agentFeatureLevel, agentFeatureLevels } from '../../cluster/agents/query-agents.js';
+import { queryLatencies } from '../../cluster/agents/query-latencies.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import { toNodeFailure } from '../../cluster/link/dial-error.js';
 import { etcdNetwork } from '../../cluster/members/etcd-network.js';
@@ -23,7 +23,7 @@ import { findMemberEntry } from '../../cluster/members/plan/member-states.js';
 import type { MaintenanceContext } from '../../cluster/record/open-maintenance.js';
 import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js';
 import { syncRevocations } from '../../cluster/revocation/revocation.js';
-import { isMinorVersionChange } from '../../cluster/specs/plan/pending.js';
+import { isMinorVersionChange } from '../../cluster/specs/plan/pending-restart.js';
 import type { AuditedOperation } from '../../store/audit/operation.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
@@ -36,7 +36,6 @@ import {
   rollBackMemberUpdate,
 } from './member-update.js';
 import { observeForQuota } from './observe-restarts.js';
-import { runRollingChange } from './one-member-at-a-time.js';
 import { withoutDownNodes } from './plan/next-member.js';
 import { isAlarmFromSmallerQuota, refuseInsufficientQuota } from './plan/quota-rules.js';
 import { rebootHost } from './reboot-host.js';
@@ -46,6 +45,7 @@ import {
   restartMember,
   waitUntilServing,
 } from './restart-member.js';
+import { runRollingChange } from './rolling-change.js';
 import { monitorSoakPeriod, watchCanary } from './soak.js';
 import { createMemberConnector } from './transfer-leadership.js';
 import { updateMemberPeerURL } from './update-peer-url.js';

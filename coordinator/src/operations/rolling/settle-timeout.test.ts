@@ -1,7 +1,7 @@
 import { systemClock } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
-import { runRollingChange } from './one-member-at-a-time.js';
+import { runRollingChange } from './rolling-change.js';
 
 test('if a changed member stays unhealthy, the operation fails after a minute and changes no other member', async () => {
   const nodes = ['n0', 'n1', 'n2'];

@@ -1,6 +1,7 @@
 /** Gets confirmation from the operator, through either command-line flags or a prompt. */
-import { rerunCommand } from '../../base/advice/coordinator.js';
-import { shellQuote } from '../../base/advice/shell-word.js';
+
+import { shellQuote } from '../../base/advice/shell-quote.js';
+import { rerunCommand } from '../../base/advice/suggested-commands.js';
 import type { Terminal } from '../../base/context.js';
 import type { Remedy } from '../../base/failure.js';
 import { Failure } from '../../base/failure.js';

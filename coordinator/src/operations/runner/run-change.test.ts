@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
-import { setCommandArgs } from '../../base/advice/coordinator.js';
+import { setCommandArgs } from '../../base/advice/suggested-commands.js';
 import type { Terminal } from '../../base/context.js';
 import { silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';

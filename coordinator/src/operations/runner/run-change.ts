@@ -4,14 +4,14 @@
  * Changes marked `urgent` do not take the lock.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { rerunCommand } from '../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
+import { rerunCommand } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { withAlertsSuppressed, withMaintenancePaused } from '../../cluster/agents/agent-lease.js';
-import { connectToAgents, withAgents } from '../../cluster/agents/ask-agents.js';
-import { queryDependentUnits } from '../../cluster/agents/ask-dependents.js';
 import { dependentUnitWarnings } from '../../cluster/agents/plan/dependents.js';
+import { connectToAgents, withAgents } from '../../cluster/agents/query-agents.js';
+import { queryDependentUnits } from '../../cluster/agents/query-dependents.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { refuseStaleState } from '../../cluster/specs/publish-specs.js';

@@ -1,5 +1,5 @@
 /** Creates a state directory: the CAs, the operator and coordinator certificates, and a copy of the topology. */
-import { rerunCommand } from '../../base/advice/coordinator.js';
+import { rerunCommand } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { saveTopology } from '../../cluster/record/cluster-record.js';

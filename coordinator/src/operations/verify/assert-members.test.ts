@@ -5,7 +5,7 @@
 import type { Member } from '@etcd-agent/etcd';
 import { describe, expect, it } from 'vitest';
 import type { ClusterView } from '../../cluster/members/probe-members.js';
-import { clusterRecordOf, nodeAddresses } from '../../testing/situations.js';
+import { clusterRecordOf, nodeAddresses } from '../../testing/bootstrap-scenarios.js';
 import { assertMembers } from './assert-members.js';
 
 const three = nodeAddresses(3);

@@ -1,5 +1,5 @@
 /** Checks that the running cluster has the expected cluster ID and members. Performs no I/O. */
-import { coordinator } from '../../base/advice/coordinator.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../base/failure.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterView } from '../../cluster/members/probe-members.js';

@@ -3,7 +3,7 @@
  * written by a newer version) are counted and skipped.
  */
 import * as z from 'zod';
-import { formatStoredCommand } from '../../base/advice/coordinator.js';
+import { formatStoredCommand } from '../../base/advice/suggested-commands.js';
 import { localDisk } from '../../base/local-disk.js';
 import type { AuditSpan } from '../state/audit-files.js';
 import type { StateDir } from '../state/state-dir.js';

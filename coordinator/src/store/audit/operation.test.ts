@@ -1,6 +1,6 @@
 /** Tests how completed, refused and interrupted operations are read back from the audit log. */
 import { expect, it } from 'vitest';
-import { coordinator } from '../../base/advice/coordinator.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import { silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { auditListHandler, auditShowHandler } from '../../cli/commands/inspect/audit.js';

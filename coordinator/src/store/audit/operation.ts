@@ -2,7 +2,7 @@
  * Writes a multi-step command's plan, step outcomes and final result to the audit log. Each line is synced to disk
  * before the command continues, so the log shows how far an interrupted command got. See audit-log.ts for the parser.
  */
-import { stripStateFlag } from '../../base/advice/coordinator.js';
+import { stripStateFlag } from '../../base/advice/suggested-commands.js';
 import { system } from '../../base/system.js';
 import type { StateDir } from '../state/state-dir.js';
 import { auditOutcomeOf, auditUserName } from './audit.js';

@@ -9,9 +9,9 @@ import {
   verifyChain,
 } from '@etcd-agent/pki';
 import { linuxFiles } from '@etcd-agent/platform';
-import { coordinator } from '../../base/advice/coordinator.js';
 import { importStateAdvice, refusalAdvice } from '../../base/advice/refusals.js';
-import { shellQuote } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-quote.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import type { StateDir } from '../state/state-dir.js';
 import type { PkiSettings } from '../topology/schema/pki-settings.js';

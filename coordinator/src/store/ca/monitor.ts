@@ -15,7 +15,7 @@ import {
 } from '@etcd-agent/pki';
 import { nameSchema, pemSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
-import { shellQuote } from '../../base/advice/shell-word.js';
+import { shellQuote } from '../../base/advice/shell-quote.js';
 import type { StateDir } from '../state/state-dir.js';
 import type { NodeAddress } from '../topology/node-addresses.js';
 import { linkKeyRequest, publicKeyOf } from './authority.js';

@@ -13,8 +13,8 @@ import {
   splitCertificates,
 } from '@etcd-agent/pki';
 import * as z from 'zod';
-import { coordinator } from '../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../base/failure.js';
 import { Failure } from '../../base/failure.js';
 import type { StateDir } from '../state/state-dir.js';

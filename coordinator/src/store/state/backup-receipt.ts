@@ -6,8 +6,8 @@ import { createHash } from 'node:crypto';
 import { instantSchema, sha256Schema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { Failure } from '../../base/failure.js';
-import type { StateFiles } from './sealed.js';
 import type { StateDir } from './state-dir.js';
+import type { StateFiles } from './state-encryption.js';
 
 const fileName = 'backup-receipt.json';
 

@@ -1,7 +1,7 @@
 /** Detects files left behind by an interrupted `init`. */
 
 import { linuxFiles } from '@etcd-agent/platform';
-import { suggestedApplyCommand } from '../../base/advice/route.js';
+import { suggestedApplyCommand } from '../../base/advice/apply-commands.js';
 import { Failure } from '../../base/failure.js';
 
 const unfinishedName =

@@ -1,7 +1,7 @@
 /** A copy of a state directory that exists only in memory, for planning without writing its keys to disk. */
 import { auditFile } from './audit-files.js';
-import type { StateFiles } from './sealed.js';
 import { StateDir } from './state-dir.js';
+import type { StateFiles } from './state-encryption.js';
 
 export class MemoryStateDir extends StateDir {
   private readonly files: Map<string, string>;

@@ -1,7 +1,7 @@
 /** Selects the files of the state directory that exports and backups contain. */
 import { auditFile } from './audit-files.js';
-import type { StateFiles } from './sealed.js';
 import type { StateDir } from './state-dir.js';
+import type { StateFiles } from './state-encryption.js';
 
 const topLevel =
   /^(cluster\.yaml|audit\.jsonl|(snapshots|bootstrap.*|before-adoption|backup-key|s3-owner)\.json)$/;

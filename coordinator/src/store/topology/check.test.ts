@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { withNodeAddress } from './changes/moves.js';
+import { withNodeAddress } from './changes/address-moves.js';
 import { walDirConflicts } from './check.js';
 import { nodeAddressesOf } from './node-addresses.js';
 import type { Topology } from './read.js';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { changesMembers, unsupportedChanges } from './changes/change-rules.js';
 import { diffTopologies } from './changes/differences.js';
-import { changesMembers, unsupportedChanges } from './changes/may-apply.js';
 import { parseTopology } from './read.js';
 
 const read = (more: string) =>

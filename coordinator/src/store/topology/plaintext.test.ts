@@ -1,7 +1,7 @@
 import { etcdSettingsSchema } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import { etcdSettingsOf } from '../../cluster/specs/plan/tuning.js';
-import { addressMovesOf, moveAffectsEtcd, withNodeAddress } from './changes/moves.js';
+import { addressMovesOf, moveAffectsEtcd, withNodeAddress } from './changes/address-moves.js';
 import { nodeAddressesOf } from './node-addresses.js';
 import { parseTopology } from './read.js';
 import { etcdTuningOf } from './schema/etcd-settings.js';

@@ -1,7 +1,7 @@
 /** Tests that topology errors report the file, line, key and offending value. */
 import { describe, expect, it } from 'vitest';
 import { Failure } from '../../base/failure.js';
-import { formatFailure } from '../../cli/output/show-failure.js';
+import { formatFailure } from '../../cli/output/format-failure.js';
 import { threeNodeTopology } from '../../testing/topologies.js';
 import { parseTopology, readTopology } from './read.js';
 import { topologyTemplate } from './template.js';

@@ -1,6 +1,6 @@
 /**
  * Defines the client interface for a single etcd member, along with its result and error types. Results are plain
- * values with hexadecimal IDs. member-reader.ts and etcd3-admin.ts implement the interface, and so does the simulator.
+ * values with hexadecimal IDs. member-client.ts and etcd3-admin.ts implement the interface, and so does the simulator.
  *
  * An EtcdAdmin never fails over to another endpoint and never retries a membership change. After a `deadline` error,
  * the caller must reread the member list to find out whether the change was applied.

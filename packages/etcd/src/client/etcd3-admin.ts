@@ -1,6 +1,6 @@
 /**
  * Completes {@link EtcdAdmin} with the calls that use the etcd3 library: membership changes, keys and locks. The other
- * calls are in member-reader.ts.
+ * calls are in member-client.ts.
  */
 import type { IMember, IRequestOp } from 'etcd3';
 import { memberIdFromUint64, uint64Of } from '../ids.js';
@@ -8,7 +8,7 @@ import { featuresOf, parseEtcdVersion } from '../versions/versions.js';
 import { type EtcdAdmin, EtcdError, type LockOutcome, type Member } from './admin.js';
 import { probeAuth } from './auth-client.js';
 import { etcd3Transport, withEtcd3 } from './etcd3-client.js';
-import { createMemberClient, type EtcdReader } from './member-reader.js';
+import { createMemberClient, type EtcdReader } from './member-client.js';
 import { type EtcdConnection, openRpc, type Rpc, type RpcChannelFactory } from './rpc.js';
 
 /**

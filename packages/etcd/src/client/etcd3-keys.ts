@@ -14,7 +14,7 @@ import type { KeyRange } from '../keys/key-range.js';
 import { featuresOf, parseEtcdVersion } from '../versions/versions.js';
 import { EtcdError } from './admin.js';
 import { bufferOf, etcd3Transport, withEtcd3 } from './etcd3-client.js';
-import { createMemberClient } from './member-reader.js';
+import { createMemberClient } from './member-client.js';
 import { type EtcdConnection, openRpc, type Rpc } from './rpc.js';
 
 const leasesAtOnce = 32;

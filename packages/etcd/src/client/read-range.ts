@@ -5,7 +5,7 @@
 import type { KeyValue } from '../keys/key-client.js';
 import type { KeyRange } from '../keys/key-range.js';
 import { encodeMessage } from '../protobuf.js';
-import { decodeResponseHeader } from './member-reader.js';
+import { decodeResponseHeader } from './member-client.js';
 import type { Rpc } from './rpc.js';
 
 export interface RangeQuery extends KeyRange {

@@ -6,7 +6,7 @@
  * These functions are pure. Other modules read the unit from systemd and override ExecStart with a drop-in.
  */
 import { parseEnvFile } from './env-file.js';
-import { splitUnitCommand } from './unit-words.js';
+import { splitUnitCommand } from './unit-command.js';
 
 /** The unit settings that affect etcd's configuration. */
 export interface EtcdUnit {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { changesData } from '../disk/raft-request.js';
 import { encodeMessage } from '../protobuf.js';
-import { decodeRevisionSamples, encodeRevisionSamples, resolveTimeToRevision } from './samples.js';
+import { decodeRevisionSamples, encodeRevisionSamples, resolveTimeToRevision } from './revision-samples.js';
 import { decodeSegment, encodeSegment } from './segment.js';
 import { contiguousSegmentsAfter, logExtent, parseSegmentName, segmentName } from './segment-names.js';
 

@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { MalformedDataError } from '../protobuf.js';
-import { decodeRevisionSamples, encodeRevisionSamples, type RevisionSample } from './samples.js';
+import { decodeRevisionSamples, encodeRevisionSamples, type RevisionSample } from './revision-samples.js';
 import type { IndexRange } from './segment-names.js';
 
 export interface LogEntry {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { encryptedObject, storedObject } from '../testing/kubernetes-objects.js';
 import { DeletionCascades } from './cascades.js';
-import { parseObjectPath } from './layout.js';
+import { parseObjectPath } from './key-layout.js';
 import { ObjectRemovals } from './removals.js';
 
 /** A step without a value is a delete. Revisions count from 1. */

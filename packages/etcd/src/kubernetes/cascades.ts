@@ -7,7 +7,7 @@ import {
   keyDirectoryOf,
   namespaceAndCrdOf,
   type ObjectPath,
-} from './layout.js';
+} from './key-layout.js';
 import type { ObjectRemoval, ObjectRemovals } from './removals.js';
 
 export interface DeletionCascade {

@@ -1,6 +1,5 @@
 /** What etcd-agent knows about the way Kubernetes stores and deletes objects. */
 export type { DeletionCascade } from './cascades.js';
-export { isRestored, type RestoreDecision } from './decisions.js';
 export { indexBy } from './index-by.js';
 export {
   type CascadeTarget,
@@ -13,10 +12,11 @@ export {
   overlapsPrefixes,
   registryPrefixesOf,
   resetPrefixPresets,
-} from './layout.js';
+} from './key-layout.js';
 export { findRegistryRoots, type LiveKeyReader, readControllerLease, readLiveState } from './live-state.js';
 export { LogFilter } from './log-filter.js';
 export { deletionTimestampMsOf, isTerminating } from './objects.js';
+export { isRestored, type RestoreDecision } from './restore-decisions.js';
 export {
   type PlannedObject,
   planRestore,

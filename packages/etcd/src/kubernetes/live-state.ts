@@ -9,7 +9,7 @@ import {
   parseObjectPath,
   registryPrefixesOf,
   resourceNames,
-} from './layout.js';
+} from './key-layout.js';
 import {
   encryptionKeyOf,
   identityEncryptionProvider,

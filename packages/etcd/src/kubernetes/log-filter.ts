@@ -10,7 +10,7 @@ import {
   parseObjectPath,
   registryPrefixesOf,
   registryRootOf,
-} from './layout.js';
+} from './key-layout.js';
 import { type ObjectRemoval, ObjectRemovals } from './removals.js';
 
 /** An API server renews a Lease every few seconds, so the newest records reveal its root. */

@@ -2,7 +2,7 @@
 import { decodeLatin1, formatKey } from '../keys/key-text.js';
 import { MalformedDataError } from '../protobuf.js';
 import { decodeObjectEnvelope, type ObjectFields } from './fields.js';
-import { type ObjectPath, resourceNames } from './layout.js';
+import { type ObjectPath, resourceNames } from './key-layout.js';
 
 export interface OwnerReference {
   readonly kind: string;

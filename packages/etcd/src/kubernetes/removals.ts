@@ -1,6 +1,6 @@
 /** Follows the history backward from each delete to the update that marked the object, and on to its last intact value. */
 import type { StoredChange } from '../history/stored-changes.js';
-import { cascadeTargetAt, isRoutineChange, type ObjectPath } from './layout.js';
+import { cascadeTargetAt, isRoutineChange, type ObjectPath } from './key-layout.js';
 import { deletionTimestampMsOf, readObjectContent } from './objects.js';
 
 export interface ObjectRemoval {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { encryptedObject, storedObject } from '../testing/kubernetes-objects.js';
-import type { CascadeTarget } from './layout.js';
+import type { CascadeTarget } from './key-layout.js';
 import { findRegistryRoots, readLiveState } from './live-state.js';
 import { planRestore } from './restore-plan.js';
 import { selectObjects } from './selection.js';

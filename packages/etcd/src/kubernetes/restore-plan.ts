@@ -1,9 +1,10 @@
 /** Plans the restore of a Namespace or CRD, and describes what it cannot bring back. Its descriptions are escaped. */
-import { decideRestoreActions, isRestored, type RestoreDecision } from './decisions.js';
+
 import { indexBy } from './index-by.js';
-import { type CascadeTarget, cascadeTargetKey, resourceNames } from './layout.js';
+import { type CascadeTarget, cascadeTargetKey, resourceNames } from './key-layout.js';
 import type { LiveState } from './live-state.js';
 import { formatObjectKind, isTerminating, printableText } from './objects.js';
+import { decideRestoreActions, isRestored, type RestoreDecision } from './restore-decisions.js';
 import type { SourceObject } from './selection.js';
 import { type FitsTransaction, orderWrites, type WriteOrder } from './write-order.js';
 

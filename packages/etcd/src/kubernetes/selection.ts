@@ -8,7 +8,7 @@ import {
   cascadeTargetKey,
   namespaceAndCrdOf,
   parseObjectPath,
-} from './layout.js';
+} from './key-layout.js';
 import { type KubernetesObject, readObject } from './objects.js';
 
 export interface SourceObject extends KubernetesObject {

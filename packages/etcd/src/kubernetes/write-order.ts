@@ -6,9 +6,10 @@
  * - A controller replaces missing dependents with empty ones. Admission prevents that while the Namespace is missing.
  *   Otherwise, owners and dependents share a transaction.
  */
-import { isRestored, type RestoreDecision } from './decisions.js';
+
 import { indexBy } from './index-by.js';
-import { type CascadeTarget, cascadeTargetKey, resourceNames } from './layout.js';
+import { type CascadeTarget, cascadeTargetKey, resourceNames } from './key-layout.js';
+import { isRestored, type RestoreDecision } from './restore-decisions.js';
 
 interface WriteGroup {
   readonly decisions: readonly RestoreDecision[];

@@ -1,8 +1,8 @@
 /** Gets short-lived credentials from a program that prints AWS's `credential_process` JSON. No error quotes its output. */
 import * as z from 'zod';
-import { splitCommandLine } from './command-words.js';
 import { type Credentials, credentialsSchema } from './credentials.js';
 import { OffsiteError } from './offsite-error.js';
+import { splitCommandLine } from './split-command-line.js';
 
 const limits = { timeoutMs: 20_000, maxBytes: 64 * 1024 } as const;
 /** Also applies to credentials without an expiration, so that rotated keys are picked up. */

@@ -1,8 +1,8 @@
 /** Reads the AWS shared credentials format and environment files. Errors name lines and keys, never values. */
 
 import * as z from 'zod';
-import { splitCommandLine } from './command-words.js';
 import { OffsiteError } from './offsite-error.js';
+import { splitCommandLine } from './split-command-line.js';
 import { trimmedLines } from './text-lines.js';
 
 const token = z.string().regex(/^[!-~]{1,8192}$/);

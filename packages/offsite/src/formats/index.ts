@@ -1,6 +1,5 @@
 /** Names, schemas and file formats of off-site backups. This entry point does no I/O and loads no cryptography. */
 export { ageRecipientProblem, parseAgeIdentities } from './age-keys.js';
-export { splitCommandLine } from './command-words.js';
 export {
   CredentialProcess,
   type CredentialRenewal,
@@ -13,7 +12,6 @@ export {
   credentialsSchema,
   parseCredentials,
 } from './credentials.js';
-export { type SnapshotDescription, snapshotDescriptionSchema } from './description.js';
 export {
   bucketProblem,
   describeDestination,
@@ -41,3 +39,5 @@ export {
   parseRecoveryFile,
   type RecoveryFile,
 } from './recovery-file.js';
+export { type SnapshotDescription, snapshotDescriptionSchema } from './snapshot-description.js';
+export { splitCommandLine } from './split-command-line.js';

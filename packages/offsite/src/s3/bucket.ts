@@ -4,7 +4,7 @@ import type { Credentials } from '../formats/credentials.js';
 import type { S3Destination } from '../formats/destination.js';
 import { isOffsiteError, OffsiteError } from '../formats/offsite-error.js';
 import { S3Client, type S3ClientOptions } from './client.js';
-import { readUpTo } from './exchange.js';
+import { readUpTo } from './http-request.js';
 import {
   type ListBounds,
   listObjects,

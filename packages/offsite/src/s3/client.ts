@@ -10,7 +10,7 @@ import type { Credentials } from '../formats/credentials.js';
 import type { S3Destination } from '../formats/destination.js';
 import { isOffsiteError, OffsiteError } from '../formats/offsite-error.js';
 import { HttpRouteAgent } from './connection.js';
-import { type HttpResponse, type HttpTimeouts, readUpTo, sendHttpRequest } from './exchange.js';
+import { type HttpResponse, type HttpTimeouts, readUpTo, sendHttpRequest } from './http-request.js';
 import { notS3EndpointAdvice, responseError } from './response-error.js';
 import { isXmlDocument } from './xml.js';
 

@@ -5,13 +5,13 @@ import { verdictStates } from '../model/states.js';
 import { Advice } from './advice.js';
 import { Backups } from './backups.js';
 import { Certificates } from './certificates.js';
-import { NetworkDiagram } from './drawing.js';
+import { NetworkDiagram } from './network-diagram.js';
 import { Header, StaleBanner } from './header.js';
 import { Icon } from './icon.js';
 import { Members } from './members.js';
 import { Summary } from './summary.js';
 import { Timeline } from './timeline.js';
-import { useLiveStatus } from './use-live.js';
+import { useLiveStatus } from './use-live-status.js';
 
 export function App() {
   // Without this, an exception would leave old data on the screen, still marked as live.

@@ -1,7 +1,7 @@
 /** A unary gRPC client for long-running processes. It replaces a lost connection, but never repeats a call. */
 
 import { type Clock, systemClock } from '../host/clock.js';
-import { type GrpcClient, type GrpcTarget, openGrpcConnection } from './grpc-calls.js';
+import { type GrpcClient, type GrpcTarget, openGrpcConnection } from './grpc-client.js';
 import { GrpcError, grpcStatus } from './grpc-wire.js';
 
 /**

@@ -38,7 +38,7 @@ export interface EtcdUnit {
    */
   readonly bootPermitFile?: string;
   /**
-   * The file that records which configuration etcd was started with (see started-with.ts). If omitted, nothing is
+   * The file that records which configuration etcd was started with (see startup-config.ts). If omitted, nothing is
    * recorded.
    */
   readonly startedWithFile?: string;

@@ -16,7 +16,7 @@ import {
 } from '../process/processes.js';
 import { minimalEnvironment } from '../process/run-program.js';
 import { type EtcdUnit, type ExitCause, ServiceError } from '../services/service-manager.js';
-import { recordStartupConfig } from '../services/started-with.js';
+import { recordStartupConfig } from '../services/startup-config.js';
 import { parseEnvironmentFile } from './environment-file.js';
 
 /**

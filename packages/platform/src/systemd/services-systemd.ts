@@ -40,8 +40,8 @@ import {
   type UnitProperties,
   unitStateProperties,
 } from './systemctl-show.js';
+import { type LoadedUnitConfig, readUnitConfig } from './unit-config.js';
 import { callJournalctl, UnitJournal } from './unit-journal.js';
-import { type LoadedUnitConfig, readUnitConfig } from './unit-reading.js';
 
 const pollMs = 100;
 /** A process that has not exited this long after SIGKILL is considered stuck. The usual cause is a failed disk. */

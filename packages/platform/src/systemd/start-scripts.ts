@@ -82,7 +82,7 @@ configuration() {
 `;
 }
 
-/** The formats are defined in started-with.ts, stop-mark.ts, wal-mark.ts and boot-files.ts. */
+/** The formats are defined in startup-config.ts, stop-mark.ts, wal-mark.ts and boot-files.ts. */
 const queries = `agent_runs() {
     systemctl show -p ActiveState -p Job etcd-agent.service | grep -qE '^(ActiveState=activ|Job=[1-9])'
 }

@@ -2,7 +2,7 @@
 
 import { StallWatchdog } from '../host/process-progress.js';
 import type { ProgramResult } from '../process/run-program.js';
-import { grantPathAccess, type PathAccessGrant } from './lend-paths.js';
+import { grantPathAccess, type PathAccessGrant } from './grant-path-access.js';
 import { runAsProcess } from './temporary-process.js';
 import type { LauncherConfig, TemporaryProgram } from './temporary-program.js';
 import { runAsUnit } from './temporary-unit.js';

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type FileHandle, open, realpath } from 'node:fs/promises';
 import { killProcessGroup, type ProgramResult } from '../process/run-program.js';
-import { raiseOomScoreCommand } from '../services/throwaway.js';
+import { raiseOomScoreCommand } from '../services/temporary-unit.js';
 import {
   type LauncherConfig,
   lowPriority,

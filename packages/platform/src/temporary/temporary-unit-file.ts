@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import type { ProgramResult } from '../process/run-program.js';
 import { proxyVariables } from '../services/excluded-variables.js';
-import { oomScoreAdjust } from '../services/throwaway.js';
-import { runtimeUnitPath } from '../systemd/throwaway-unit.js';
+import { oomScoreAdjust } from '../services/temporary-unit.js';
+import { runtimeUnitPath } from '../systemd/temporary-etcd-unit.js';
 import { escapeUnitPath } from '../systemd/unit-file.js';
 import { baseSandboxSettings } from '../systemd/unit-sandbox.js';
 import { type LauncherConfig, lowPriority, type TemporaryProgram } from './temporary-program.js';

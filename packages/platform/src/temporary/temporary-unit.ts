@@ -10,7 +10,7 @@ import { linuxFiles as files } from '../files/linux-files.js';
 import { processesWithArgument } from '../process/processes.js';
 import { describeProgramResult, type ProgramResult } from '../process/run-program.js';
 import { callSystemctl, reloadTimeoutMs } from '../systemd/systemctl.js';
-import { removeRuntimeUnit, runtimeUnitPath } from '../systemd/throwaway-unit.js';
+import { removeRuntimeUnit, runtimeUnitPath } from '../systemd/temporary-etcd-unit.js';
 import { type LauncherConfig, outputBytesMax, type TemporaryProgram } from './temporary-program.js';
 import {
   parseExitStatus,

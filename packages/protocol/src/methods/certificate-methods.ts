@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { defineMethods, pemSchema } from '../rpc/method-table.js';
 import { revocationsSchema } from '../schemas/certificates.js';
-import { fileChunkSchema } from '../schemas/pieces.js';
+import { fileChunkSchema } from '../schemas/chunks.js';
 import { sha256Schema } from '../schemas/scalars.js';
 import { existingMemberSchema, existingTlsSchema } from '../schemas/spec/adoption.js';
 import { rehearsalResultSchema } from '../schemas/spec/rehearsal.js';

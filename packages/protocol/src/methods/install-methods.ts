@@ -1,12 +1,12 @@
 /** RPC methods for installing etcd. */
 import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
+import { bytesReceivedSchema, fileChunkSchema } from '../schemas/chunks.js';
 import {
   etcdFileBytesMax,
   etcdInstallationSchema,
   installResultSchema,
 } from '../schemas/host/etcd-install.js';
-import { bytesReceivedSchema, fileChunkSchema } from '../schemas/pieces.js';
 import { sha256Schema } from '../schemas/scalars.js';
 
 /** If set, the uploaded etcd is installed alongside the running one and is activated only by a later `etcd.restart`. */

@@ -1,8 +1,8 @@
 /** RPC methods for snapshots and their uploads. */
 import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
+import { binaryChunkSchema, bytesReceivedSchema, fileChunkSchema } from '../schemas/chunks.js';
 import { etcdBinarySelectorSchema } from '../schemas/host/etcd-install.js';
-import { binaryChunkSchema, bytesReceivedSchema, fileChunkSchema } from '../schemas/pieces.js';
 import { sha256Schema } from '../schemas/scalars.js';
 import {
   s3DestinationCheckSchema,

@@ -5,7 +5,7 @@ import { TestSite } from '../site.js';
 import { pickWeighted } from '../values.js';
 import { describeHierarchySpec, randomHierarchySpec, unusualTraitOf } from './hierarchy.js';
 import { CertificateOperator } from './operator.js';
-import { type CaWorkflowResult, caWorkflows } from './routes.js';
+import { type CaWorkflowResult, caWorkflows } from './workflows.js';
 
 export interface CaHierarchyResult {
   readonly description: string;

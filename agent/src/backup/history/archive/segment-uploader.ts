@@ -6,7 +6,7 @@ import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import * as z from 'zod';
 import { StateFile } from '../../../host/state/state-file.js';
 import type { ArchiveHost } from './archive-host.js';
-import { mergeUploadedRanges } from './plan/upload-turn.js';
+import { mergeUploadedRanges } from './plan/upload-precedence.js';
 import type { ArchiveRound, ArchiveRoundResult, UploadRound } from './round.js';
 import type { SegmentStore, StoredSegment } from './segment-store.js';
 

@@ -1,7 +1,7 @@
 /** Shrinks a replayed database. A replay outruns its compactions, so the file can be far larger than the live one was. */
 import { timeoutMsForSize } from '@etcd-agent/etcd';
 import { describeProgramResult, linuxFiles, runWithStallTimeout } from '@etcd-agent/platform';
-import { restoreEnvironment } from '../../../member/binary/restore-program.js';
+import { restoreEnvironment } from '../../../member/binary/restore-tool.js';
 import { temporaryDataDir } from '../../snapshots/temporary-etcd.js';
 import type { ReplayFollowerOptions } from './follower.js';
 

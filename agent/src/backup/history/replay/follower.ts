@@ -24,7 +24,7 @@ import {
   replayMemberName,
 } from '@etcd-agent/etcd';
 import { freeLoopbackPorts, type LauncherConfig, linuxFiles, systemClock } from '@etcd-agent/platform';
-import type { RestoreTool } from '../../../member/binary/restore-program.js';
+import type { RestoreTool } from '../../../member/binary/restore-tool.js';
 import { runRestoreTool } from '../../snapshots/restore-snapshot.js';
 import {
   createCredentials,

@@ -10,7 +10,7 @@ import {
   type MemberStatus,
 } from '@etcd-agent/etcd';
 import type { AgentHost } from '../../../host/agent-host.js';
-import { readOptionalText } from '../../../host/optional-text.js';
+import { readOptionalText } from '../../../host/read-optional-text.js';
 import type { DivergenceFacts, ObservedState } from '../../plan/observed-state.js';
 import type { ClusterObservation } from '../cluster/observe-cluster.js';
 

@@ -9,8 +9,8 @@
 import type { EtcdAdmin, MemberId } from '@etcd-agent/etcd';
 import { extraTimeoutMsForSize } from '@etcd-agent/etcd';
 import type { AgentHost } from '../../../host/agent-host.js';
+import { type HashComparisonInput, hashComparisonPair } from '../../plan/hash-comparison-pair.js';
 import type { HashFacts } from '../../plan/observed-state.js';
-import { type HashComparisonInput, hashComparisonPair } from '../../plan/pair-to-compare.js';
 import type { Credentials } from '../cluster/etcd-clients.js';
 import { type ClusterObservation, type MemberHash, readHashes } from '../cluster/observe-cluster.js';
 import { deriveHashFacts } from '../derive-state.js';

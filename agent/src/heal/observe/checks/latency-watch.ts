@@ -11,7 +11,7 @@ import {
   latestLatencyFigures,
   localDelayMs,
   type SlowMemberVerdict,
-} from '../../plan/latency/judge-latency.js';
+} from '../../plan/latency/evaluate-latency.js';
 import {
   causesSlowReads,
   defaultSlowThresholdMs,

@@ -3,7 +3,7 @@
  * long each condition has been true, and each member's highest raft position. The healing loop also saves the raft
  * positions to disk.
  */
-import type { StoredRaftPosition } from '../../../host/state/memory.js';
+import type { StoredRaftPosition } from '../../../host/state/heal-store.js';
 import type { ClusterObservation, EndpointObservation } from './observe-cluster.js';
 
 type AgentState = 'up' | 'silent' | 'unknown';

@@ -5,7 +5,7 @@
 import { parseEtcdVersion, skipsMinor } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
-import { readOptionalText } from '../../../host/optional-text.js';
+import { readOptionalText } from '../../../host/read-optional-text.js';
 
 export class LastServedVersion {
   private known: string | undefined;

@@ -18,13 +18,13 @@ import { FileError, type Files, ignoreErrors, type ServiceState } from '@etcd-ag
 import type { MemberSpec, RaftPositionView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { memoizeByText } from '../../../host/memoize-by-text.js';
-import type { StoredHealState } from '../../../host/state/memory.js';
+import type { StoredHealState } from '../../../host/state/heal-store.js';
 import type { DataDirRecord } from '../../../host/state/store.js';
 import { damagedFiles, type NodePems } from '../../../member/config/etcd-files.js';
 import { isDataEntry, readWal } from '../../../member/data/data-dir.js';
 import { compareFileSystems, unmountedWalDisk } from '../../../member/data/file-systems.js';
 import { readDatabase } from '../../../member/data/read-database.js';
-import { summarizeService } from '../../../member/service/view-service.js';
+import { summarizeService } from '../../../member/service/summarize-service.js';
 import type {
   ConfigFileFacts,
   CrashFacts,

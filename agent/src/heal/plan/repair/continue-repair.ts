@@ -8,7 +8,7 @@
  */
 import type { MemberId } from '@etcd-agent/etcd';
 import { formatDuration, formatGuardReasons, sortSlowMembersLast } from '@etcd-agent/protocol';
-import type { RepairJournal } from '../../../host/state/journal.js';
+import type { RepairJournal } from '../../../host/state/repair-journal.js';
 import { hasCorruptAlarm, hasPreviousClusterData, isEtcdRunning, isStopped } from '../conditions.js';
 import { guardAccess } from '../guards/access-rules.js';
 import { guardDns } from '../guards/dns-rules.js';
@@ -26,7 +26,7 @@ import {
 } from '../guards/guards.js';
 import type { ObservedState } from '../observed-state.js';
 import { blockOutcome, type GuardResult, type HealOutcome, type HealStep, stepOutcome } from '../step.js';
-import { startAfterChecks } from './own-rules.js';
+import { startAfterChecks } from './local-member-rules.js';
 
 /** If a repair is blocked for this long, the agent restarts the old member, provided that its data is still usable. */
 const blockedMsMax = 10_000;

@@ -1,7 +1,7 @@
 /** Observed state fixtures. The default is three healthy etcd 3.5 voters, as seen by the agent on etcd2. */
 import type { MemberId } from '@etcd-agent/etcd';
 import { healingPolicySchema, type MemberLatency, type PeerView } from '@etcd-agent/protocol';
-import type { RepairJournal } from '../../../host/state/journal.js';
+import type { RepairJournal } from '../../../host/state/repair-journal.js';
 import type { ClusterFacts, ClusterMember, ObservedState, PeerFacts } from '../observed-state.js';
 
 export const testMemberId = (digit: number) => `000000000000000${digit}` as MemberId;

@@ -9,7 +9,7 @@ import {
   type MetricTable,
   type MetricValue,
   msToSeconds,
-} from './facts.js';
+} from './metric-inputs.js';
 
 export function backupMetrics(facts: MetricInputs): MetricTable {
   const { spec, snapshot, uploads, now } = facts;

@@ -9,7 +9,7 @@ import {
   type MetricInputs,
   type MetricTable,
   msToSeconds,
-} from './facts.js';
+} from './metric-inputs.js';
 import { certificateLifetimes } from './node-metrics.js';
 
 type Current = NonNullable<MetricInputs['assessment']>;

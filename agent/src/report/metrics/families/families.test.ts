@@ -14,8 +14,8 @@ import {
   unreachablePeer,
 } from '../../../heal/plan/testdata/observed-states.js';
 import { renderMetrics } from '../render.js';
-import type { MetricInputs } from './facts.js';
 import { allMetrics, metricFamilies } from './families.js';
+import type { MetricInputs } from './metric-inputs.js';
 
 const hourMs = 3_600_000;
 const now = new Date('2030-01-01T00:00:00Z');

@@ -1,9 +1,9 @@
 /** Computes all metrics from the facts. Label values come from closed sets or are node names. */
 import { backupMetrics } from './backup-metrics.js';
 import { clusterMetrics } from './cluster-metrics.js';
-import type { MetricInputs, MetricSeries, MetricTable } from './facts.js';
 import { healingMetrics } from './healing-metrics.js';
 import { latencyMetrics } from './latency-metrics.js';
+import type { MetricInputs, MetricSeries, MetricTable } from './metric-inputs.js';
 import { nodeMetrics } from './node-metrics.js';
 
 interface Family {

@@ -1,7 +1,7 @@
 /** Metrics about repairs, rollbacks and planned changes on this node. */
 import { needsOperator, waitCauses, waitRules } from '@etcd-agent/protocol';
 import { rejoinRules } from '../../../heal/plan/repair/rejoin-evidence.js';
-import { isMemberExpected, type MetricInputs, type MetricTable, msToSeconds } from './facts.js';
+import { isMemberExpected, type MetricInputs, type MetricTable, msToSeconds } from './metric-inputs.js';
 
 export function healingMetrics(facts: MetricInputs): MetricTable {
   const { spec, assessment, counters, pause, restart, now } = facts;

@@ -1,6 +1,6 @@
 /** Metrics about the local member's latency, and the agent's verdict that it is slow. */
 import { slowCauses } from '@etcd-agent/protocol';
-import { currentAssessment, type MetricInputs, type MetricTable } from './facts.js';
+import { currentAssessment, type MetricInputs, type MetricTable } from './metric-inputs.js';
 
 export function latencyMetrics(facts: MetricInputs): MetricTable {
   const { figures, delayMs, slow } = currentAssessment(facts)?.observed.latency.own ?? {};

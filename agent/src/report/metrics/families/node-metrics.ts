@@ -2,7 +2,7 @@
 
 import { type CertificateLifetime, expiryUrgentFromMs } from '@etcd-agent/pki';
 import { caNames, clientCertificateName, currentCertificateName } from '@etcd-agent/protocol';
-import { type MetricInputs, type MetricTable, msToSeconds } from './facts.js';
+import { type MetricInputs, type MetricTable, msToSeconds } from './metric-inputs.js';
 
 const certificateLabels: Readonly<Record<string, string>> = {
   agent: 'agent',

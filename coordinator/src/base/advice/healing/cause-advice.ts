@@ -3,8 +3,8 @@
  * packages/protocol/src/schemas/member/waits.ts.
  */
 import type { WaitCause } from '@etcd-agent/protocol';
-import type { AdviceEntry } from '../row.js';
-import { slowMemberAdvice } from '../slow.js';
+import type { AdviceEntry } from '../advice-entry.js';
+import { slowMemberAdvice } from '../slow-member.js';
 import { maintenanceCauseAdvice } from './maintenance-causes.js';
 import { repairCauseAdvice } from './repair-causes.js';
 import { startCauseAdvice } from './start-causes.js';

@@ -1,9 +1,8 @@
 /** Advice for postponed automatic compaction and defragmentation. */
 import type { WaitCause } from '@etcd-agent/protocol';
-import { coordinator } from '../coordinator.js';
+import type { AdviceEntry } from '../advice-entry.js';
+import { suggestedApplyCommand } from '../apply-commands.js';
 import { findWritersAdvice } from '../find-writers.js';
-import { suggestedApplyCommand } from '../route.js';
-import type { AdviceEntry } from '../row.js';
 import {
   editTopology,
   largestPrefixes,
@@ -11,7 +10,8 @@ import {
   raiseQuota,
   seeStatus,
   watchEvents,
-} from '../waits.js';
+} from '../healing-steps.js';
+import { coordinator } from '../suggested-commands.js';
 
 export const maintenanceCauseAdvice = {
   window: {

@@ -1,7 +1,6 @@
 /** Advice for an unmet precondition of a member repair. */
 import type { WaitCause } from '@etcd-agent/protocol';
-import { coordinator } from '../coordinator.js';
-import type { AdviceEntry } from '../row.js';
+import type { AdviceEntry } from '../advice-entry.js';
 import {
   accessCause,
   dnsAdvice,
@@ -14,7 +13,8 @@ import {
   seeStatus,
   slowReadsAdvice,
   watchEvents,
-} from '../waits.js';
+} from '../healing-steps.js';
+import { coordinator } from '../suggested-commands.js';
 
 export const repairCauseAdvice = {
   mode: {

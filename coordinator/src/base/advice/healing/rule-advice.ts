@@ -4,11 +4,9 @@
  */
 import { minVersionsForUpgrade } from '@etcd-agent/etcd';
 import type { WaitRule } from '@etcd-agent/protocol';
-import { coordinator } from '../coordinator.js';
+import type { AdviceContext, AdviceEntry } from '../advice-entry.js';
+import { suggestedApplyCommand } from '../apply-commands.js';
 import { findWritersAdvice } from '../find-writers.js';
-import { suggestedApplyCommand } from '../route.js';
-import type { AdviceContext, AdviceEntry } from '../row.js';
-import { slowMemberAdvice } from '../slow.js';
 import {
   accessCause,
   checkEtcdLog,
@@ -24,7 +22,9 @@ import {
   seeStatus,
   slowReadsAdvice,
   watchEvents,
-} from '../waits.js';
+} from '../healing-steps.js';
+import { slowMemberAdvice } from '../slow-member.js';
+import { coordinator } from '../suggested-commands.js';
 
 const moveDataDirAside = (context: AdviceContext) =>
   `on ${context.node}: mv ${quotedDataDir(context)} ${quotedDataDir(context)}.old`;

@@ -1,9 +1,7 @@
 /** Advice for an etcd that cannot start, or that the agent refuses to start. */
 import { minVersionsForUpgrade } from '@etcd-agent/etcd';
 import type { WaitCause } from '@etcd-agent/protocol';
-import { coordinator } from '../coordinator.js';
-import type { AdviceContext, AdviceEntry } from '../row.js';
-import { shellQuote } from '../shell-word.js';
+import type { AdviceContext, AdviceEntry } from '../advice-entry.js';
 import {
   checkEtcdLog,
   quotedDataDir,
@@ -12,7 +10,9 @@ import {
   seeExplain,
   seeStatus,
   watchEvents,
-} from '../waits.js';
+} from '../healing-steps.js';
+import { shellQuote } from '../shell-quote.js';
+import { coordinator } from '../suggested-commands.js';
 
 export const startCauseAdvice = {
   masked: {

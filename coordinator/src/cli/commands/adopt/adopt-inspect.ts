@@ -1,17 +1,20 @@
 /** Implements `coordinator adopt inspect`. */
 
 import { formatBytes } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import { observeCluster } from '../../../operations/adopt/inspect/observe-cluster.js';
 import { observeHosts } from '../../../operations/adopt/inspect/observe-hosts.js';
-import { findingSeverities, type InspectionFinding } from '../../../operations/adopt/inspect/plan/catalog.js';
 import { draftTopology } from '../../../operations/adopt/inspect/plan/draft-topology.js';
 import type { EtcdFacts, InspectionFacts } from '../../../operations/adopt/inspect/plan/facts.js';
+import {
+  findingSeverities,
+  type InspectionFinding,
+} from '../../../operations/adopt/inspect/plan/finding-catalog.js';
 import type { MatchedMember } from '../../../operations/adopt/inspect/plan/match-members.js';
 import {
   type AdoptionInspection,

@@ -2,8 +2,8 @@
 
 import type { AuthSettings } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { MigrationResult } from '../../../operations/adopt/migrate/finish-migration.js';

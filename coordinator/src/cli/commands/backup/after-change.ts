@@ -1,5 +1,5 @@
 /** Backs up the state after a command that may have changed it, whether or not that command succeeded. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';

@@ -1,10 +1,10 @@
 /** `coordinator backup init`, `backup state` and `backup verify`. */
 
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { suggestedApplyCommand } from '../../../base/advice/route.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';

@@ -4,7 +4,7 @@ import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { ageText } from '../../../base/durations.js';
 import type { CommandView } from '../../../base/view.js';
-import { failedAgentNotes, failedAgentsDocument } from '../../../cluster/agents/ask-agents.js';
+import { failedAgentNotes, failedAgentsDocument } from '../../../cluster/agents/query-agents.js';
 import {
   type FetchedSnapshot,
   fetchNewestSnapshot,

@@ -1,28 +1,28 @@
 /** `coordinator snapshot list`: lists local snapshots, those stored by each agent and those in the bucket. */
 
 import type { StoredSnapshot } from '@etcd-agent/protocol';
-import { coordinator, rerunCommand } from '../../../base/advice/coordinator.js';
 import { nextStep, type OutputNote, withNextStep } from '../../../base/advice/next-step.js';
+import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { localTimeText } from '../../../base/moments.js';
+import { localTimeText } from '../../../base/point-in-time.js';
 import type { CommandView } from '../../../base/view.js';
 import {
   exitCodeForResponses,
   failedAgentNotes,
   queryAgents,
   withAgents,
-} from '../../../cluster/agents/ask-agents.js';
+} from '../../../cluster/agents/query-agents.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
 import { BucketLogArchive } from '../../../operations/backup/history/bucket-log.js';
 import { formatWindowStart } from '../../../operations/backup/history/failures.js';
-import { queryRecoverableRanges } from '../../../operations/backup/history/from-hosts.js';
 import {
   type ArchiveRange,
   type RecoveryWindow,
   recoveryWindowsOf,
-} from '../../../operations/backup/history/plan/windows.js';
-import { currentHistoryId } from '../../../operations/backup/history/resolve-point.js';
+} from '../../../operations/backup/history/plan/recovery-windows.js';
+import { queryRecoverableRanges } from '../../../operations/backup/history/replay-on-hosts.js';
+import { currentHistoryId } from '../../../operations/backup/history/resolve-recovery-target.js';
 import {
   type BucketOverview,
   bucketOverview,

@@ -1,7 +1,7 @@
 /** Implements `coordinator snapshot prune`. */
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
-import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
+import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import { pruneSnapshotsChange } from '../../../operations/backup/snapshots/prune.js';
 import { runChange } from '../../../operations/runner/run-change.js';
 import type { CliOptions } from '../../definitions/index.js';

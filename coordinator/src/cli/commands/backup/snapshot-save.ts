@@ -1,7 +1,8 @@
 /** `coordinator snapshot save`: saves an etcd snapshot to a local file. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+
 import { nextStep } from '../../../base/advice/next-step.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { saveOnDemandSnapshot } from '../../../operations/backup/snapshots/save-on-demand.js';

@@ -1,13 +1,13 @@
 /** `coordinator snapshot upload`: makes one agent take, verify and upload a snapshot now. */
 
 import { formatBytes } from '@etcd-agent/protocol';
+import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { suggestedApplyCommand } from '../../../base/advice/route.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
-import { withAgent } from '../../../cluster/agents/ask-agents.js';
-import { requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
+import { withAgent } from '../../../cluster/agents/query-agents.js';
+import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { findSnapshotSourceMember } from '../../../operations/backup/snapshots/find-source.js';
 import type { CliOptions } from '../../definitions/index.js';

@@ -1,5 +1,5 @@
 /** `coordinator snapshot verify`: checks a snapshot by running a test restore. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { Progress } from '../../../base/progress.js';

@@ -1,12 +1,12 @@
 /** Formats the plan and result of `apply`. */
 import { failureTolerance } from '@etcd-agent/etcd';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandView } from '../../../base/view.js';
-import { exitCodeForResponses, failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
-import { isRestartPending, pendingRestartText } from '../../../cluster/specs/plan/pending.js';
+import { exitCodeForResponses, failedAgentNotes } from '../../../cluster/agents/query-agents.js';
+import { isRestartPending, pendingRestartText } from '../../../cluster/specs/plan/pending-restart.js';
 import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
 import type { ApplyObservation } from '../../../operations/change/apply/apply-change.js';
 import type {
@@ -16,12 +16,12 @@ import type {
 } from '../../../operations/change/apply/plan/apply-facts.js';
 import { describeApplySteps } from '../../../operations/change/apply/plan/plan-apply.js';
 import { formatNumberedSteps } from '../../../operations/runner/run-change.js';
+import { changesMembers, isInstallSourceChange } from '../../../store/topology/changes/change-rules.js';
 import {
   addedNodes,
   formatDifference,
   type TopologyDifference,
 } from '../../../store/topology/changes/differences.js';
-import { changesMembers, isInstallSourceChange } from '../../../store/topology/changes/may-apply.js';
 
 export function applyPlanView(
   plan: ApplyPlan,

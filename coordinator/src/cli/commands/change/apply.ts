@@ -1,13 +1,13 @@
 /** Implements `coordinator apply -f FILE`. */
 
 import { resolve } from 'node:path';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { setConvergeFile } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { setConvergeFile } from '../../../base/advice/route.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
-import { readEditedTopology, readLostClusterRecord } from '../../../cluster/record/finished-record.js';
+import { readEditedTopology, readLostClusterRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { applyChange } from '../../../operations/change/apply/apply-change.js';
 import {

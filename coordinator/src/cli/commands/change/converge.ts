@@ -1,14 +1,14 @@
 /** `coordinator apply -f FILE --converge`. */
 
 import { resolve } from 'node:path';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { setConvergeFile, suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { setConvergeFile, suggestedApplyCommand } from '../../../base/advice/route.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { durationText } from '../../../base/durations.js';
 import type { CommandView } from '../../../base/view.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
-import { readEditedTopology } from '../../../cluster/record/finished-record.js';
+import { readEditedTopology } from '../../../cluster/record/bootstrapped-record.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { recoveryFileNotes } from '../../../operations/backup/bucket/recovery-file.js';
 import { executeConvergeStage } from '../../../operations/converge/execute-stage.js';

@@ -1,6 +1,7 @@
 /** `coordinator member move-leader [NODE]` */
-import { rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
+
 import { nextStep } from '../../../base/advice/next-step.js';
+import { rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { moveLeaderChange } from '../../../operations/change/move-leader/move-leader-change.js';

@@ -1,10 +1,11 @@
 /** `coordinator member remove NODE`: removes a member after confirmation and reports the outcome. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { ExitCodeName } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
-import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
+import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
 import { removeMemberChange } from '../../../operations/change/members/remove-change.js';
 import type {

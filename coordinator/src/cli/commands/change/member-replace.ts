@@ -2,9 +2,9 @@
 import { systemClock } from '@etcd-agent/platform';
 import { formatSlowness, type SlownessDiagnosis } from '@etcd-agent/protocol';
 import { adviceForSituation, adviceStepTexts } from '../../../base/advice/advice.js';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';

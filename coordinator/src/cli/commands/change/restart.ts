@@ -1,9 +1,10 @@
 /** `coordinator restart [NODE...]` */
-import { rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
+
 import { nextStep } from '../../../base/advice/next-step.js';
+import { rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
-import { pendingRestartText } from '../../../cluster/specs/plan/pending.js';
+import { pendingRestartText } from '../../../cluster/specs/plan/pending-restart.js';
 import { restartChange } from '../../../operations/change/restart/restart-change.js';
 import { sortLeaderLast } from '../../../operations/rolling/plan/next-member.js';
 import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';

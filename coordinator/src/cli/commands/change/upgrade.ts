@@ -1,6 +1,7 @@
 /** `coordinator upgrade`. */
-import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
+
 import { nextStep } from '../../../base/advice/next-step.js';
+import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { upgradeChange } from '../../../operations/change/upgrade/upgrade.js';

@@ -10,7 +10,7 @@ import {
   exitCodeForResponses,
   failedAgentNotes,
   failedAgentsDocument,
-} from '../../../cluster/agents/ask-agents.js';
+} from '../../../cluster/agents/query-agents.js';
 import { type EventQuery, queryEvents, streamEvents } from '../../../cluster/events/query-events.js';
 import type { NodeEvent } from '../../../cluster/events/read-events.js';
 import type { CliOptions } from '../../definitions/index.js';

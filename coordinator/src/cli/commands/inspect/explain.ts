@@ -1,7 +1,7 @@
 /** `coordinator explain NODE`: shows a node's state, the agent's next step, any blockers and suggested actions. */
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
-import { queryAgents, withAgents } from '../../../cluster/agents/ask-agents.js';
+import { queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
 import { OutdatedCaFailure } from '../../../cluster/link/missed-rotation.js';
 import { nodeAddressOf, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { queryLatency } from '../../../cluster/status/latency.js';

@@ -1,6 +1,7 @@
 /** `coordinator member list` and `coordinator health`. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+
 import { nextStep } from '../../../base/advice/next-step.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { readHealth, readMemberList } from '../../../cluster/status/etcd-view.js';

@@ -15,7 +15,7 @@ import {
   failedAgentNotes,
   queryAgents,
   withAgents,
-} from '../../../cluster/agents/ask-agents.js';
+} from '../../../cluster/agents/query-agents.js';
 import { readNewestEvents } from '../../../cluster/events/read-events.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { stringify } from 'yaml';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { apiVersion, type CommandView, type OutputFormat } from '../../../base/view.js';

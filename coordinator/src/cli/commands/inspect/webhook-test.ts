@@ -1,8 +1,8 @@
 /** `coordinator webhook test`: makes every agent post a test message. */
 
+import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { suggestedApplyCommand } from '../../../base/advice/route.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
@@ -12,8 +12,8 @@ import {
   failedAgentsDocument,
   queryAgents,
   withAgents,
-} from '../../../cluster/agents/ask-agents.js';
-import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
+} from '../../../cluster/agents/query-agents.js';
+import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { queryWebhookStatus, webhookDeliveries } from '../../../cluster/status/webhook-deliveries.js';
 import { renderTable } from '../../output/table.js';

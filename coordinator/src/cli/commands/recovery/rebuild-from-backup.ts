@@ -1,13 +1,18 @@
 /** `coordinator rebuild --recovery-file`: restores a lost cluster on new hosts, under one plan. */
-import { coordinator, pinRerunOption, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
+
+import { setConvergeFile } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { setConvergeFile } from '../../../base/advice/route.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import {
+  coordinator,
+  pinRerunOption,
+  rerunCommandWithoutDryRun,
+} from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { ageText } from '../../../base/durations.js';
 import { Failure } from '../../../base/failure.js';
-import { localTimeText } from '../../../base/moments.js';
+import { localTimeText } from '../../../base/point-in-time.js';
 import type { CommandView } from '../../../base/view.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';

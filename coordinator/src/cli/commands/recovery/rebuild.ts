@@ -1,8 +1,8 @@
 /** `coordinator rebuild`: prepares the state directory for restoring a lost cluster on new hosts. */
 import { existsSync } from 'node:fs';
-import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';

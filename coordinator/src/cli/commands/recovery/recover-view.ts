@@ -1,6 +1,6 @@
 /** Formats a recovery plan: a comparison of the surviving members, the potential data loss and the steps to run. */
-import { coordinator } from '../../../base/advice/coordinator.js';
-import { describeDataLoss } from '../../../operations/recovery/lost-quorum/plan/losses.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { describeDataLoss } from '../../../operations/recovery/lost-quorum/plan/data-loss.js';
 import type {
   ObservedDisks,
   QuorumRecoveryPlan,

@@ -2,8 +2,9 @@
  * `coordinator recover`: rebuilds the cluster from one surviving member after quorum loss, or suggests a safer
  * alternative.
  */
-import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
+
 import { nextStep } from '../../../base/advice/next-step.js';
+import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { stopWatchersWarning } from '../../../operations/recovery/from-snapshot/plan/revisions.js';

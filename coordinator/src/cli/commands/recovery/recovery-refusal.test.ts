@@ -1,5 +1,5 @@
 import { afterEach, expect, it } from 'vitest';
-import { setCommandArgs } from '../../../base/advice/coordinator.js';
+import { setCommandArgs } from '../../../base/advice/suggested-commands.js';
 import {
   planQuorumRecovery,
   type QuorumRecoveryPlan,

@@ -1,10 +1,11 @@
 /** Explains why `recover` refused to run. Also formats the recovery plan for JSON and YAML output. */
-import { coordinator, rerunCommand } from '../../../base/advice/coordinator.js';
+
+import { readdressAdvice } from '../../../base/advice/healing-steps.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice, restoreDataCopyAdvice } from '../../../base/advice/refusals.js';
-import { readdressAdvice } from '../../../base/advice/waits.js';
+import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandView } from '../../../base/view.js';
-import { describeDataLoss } from '../../../operations/recovery/lost-quorum/plan/losses.js';
+import { describeDataLoss } from '../../../operations/recovery/lost-quorum/plan/data-loss.js';
 import type {
   ObservedDisks,
   QuorumRecoveryDecision,

@@ -1,11 +1,11 @@
 /** Formats the plans and results of `restore`, `restore undo` and `restore --resume`. */
 
-import { coordinator, formatStoredCommand } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
+import { coordinator, formatStoredCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandView } from '../../../base/view.js';
-import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
+import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
 import { memberRows } from '../../../cluster/status/members.js';
@@ -16,7 +16,7 @@ import {
 import type { RestorePlan } from '../../../operations/recovery/from-snapshot/plan/plan-restore.js';
 import type { RestoreUndoPlan } from '../../../operations/recovery/from-snapshot/plan/plan-undo.js';
 import { watchingClientsText } from '../../../operations/recovery/from-snapshot/plan/revisions.js';
-import type { RestorableSnapshot } from '../../../operations/recovery/from-snapshot/restorable-file.js';
+import type { RestorableSnapshot } from '../../../operations/recovery/from-snapshot/restorable-snapshot.js';
 import type { RestoreObservation } from '../../../operations/recovery/from-snapshot/restore-change.js';
 import type { ClusterOperationResult } from '../../../operations/recovery/from-snapshot/run-operation.js';
 import { canUndoOperation } from '../../../operations/recovery/from-snapshot/run-operation.js';

@@ -1,29 +1,29 @@
 /** `coordinator restore` replaces the cluster's data with a snapshot, and `restore undo` moves the previous data back. */
 
 import { existsSync } from 'node:fs';
+import { nextStep } from '../../../base/advice/next-step.js';
 import {
   coordinator,
   formatStoredCommand,
   pinRerunArgument,
   rerunCommandWithoutDryRun,
-} from '../../../base/advice/coordinator.js';
-import { nextStep } from '../../../base/advice/next-step.js';
+} from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
+import { isUndoing } from '../../../cluster/record/bootstrapped-record.js';
 import { isOnNewHosts } from '../../../cluster/record/cluster-record.js';
-import { isUndoing } from '../../../cluster/record/finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
-import {
-  findWritesAfterSnapshot,
-  type WritesAfterSnapshot,
-} from '../../../operations/backup/history/after-snapshot.js';
 import type { PointInTimeRequest } from '../../../operations/backup/history/failures.js';
 import {
   pointInTimeAuditAliases,
   type ResolvedPointInTime,
   withPointInTimeSnapshot,
 } from '../../../operations/backup/history/point-in-time.js';
+import {
+  findWritesAfterSnapshot,
+  type WritesAfterSnapshot,
+} from '../../../operations/backup/history/writes-after-snapshot.js';
 import type { SnapshotRequest } from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
 import { withSnapshotArgument } from '../../../operations/backup/snapshots/sources/resolve-snapshot.js';
 import type { RestorePlan } from '../../../operations/recovery/from-snapshot/plan/plan-restore.js';
@@ -39,7 +39,7 @@ import {
 import {
   type RestorableSnapshot,
   readRestorableSnapshot,
-} from '../../../operations/recovery/from-snapshot/restorable-file.js';
+} from '../../../operations/recovery/from-snapshot/restorable-snapshot.js';
 import {
   RestoreChange,
   type RestoreObservation,

@@ -1,5 +1,5 @@
 /** `coordinator auth status|enable|disable`. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { declinedFailure, formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';

@@ -1,12 +1,12 @@
 /** `coordinator certs check` and `certs renew`, and the automatic renewal that follows some other commands. */
 
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
-import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
+import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { gatherCertificates } from '../../../cluster/status/gather-certificates.js';
 import {

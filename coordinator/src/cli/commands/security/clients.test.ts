@@ -16,7 +16,7 @@ import {
   clientCertificateRows,
   readIssuedCertificates,
   saveIssuedCertificates,
-} from '../../../store/ca/ledger/issued.js';
+} from '../../../store/ca/ledger/issued-certificates.js';
 import { saveRotation } from '../../../store/ca/rotation-record.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import type { CliOptions } from '../../definitions/index.js';

@@ -1,8 +1,8 @@
 /** Implements `coordinator certs client` and `coordinator certs list`. */
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { goDurationText } from '../../../base/durations.js';
 import type { CommandView } from '../../../base/view.js';

@@ -1,9 +1,9 @@
 /** Implements `coordinator certs revoke`. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
-import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
+import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import { formatNumberedSteps, resultOfChange, runChange } from '../../../operations/runner/run-change.js';
 import { revokeCertificatesChange } from '../../../operations/security/revoke/revoke-change.js';
 import type { CliOptions } from '../../definitions/index.js';

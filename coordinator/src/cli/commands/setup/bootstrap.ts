@@ -1,8 +1,8 @@
 /** `coordinator bootstrap`: creates the cluster, or resumes an interrupted bootstrap. */
 
-import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';

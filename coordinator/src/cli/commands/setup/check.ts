@@ -1,10 +1,11 @@
 /** Implements `coordinator check`. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+
 import { nextStep } from '../../../base/advice/next-step.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { PreflightFinding } from '../../../cluster/preflight/findings.js';
-import { preflightNextSteps } from '../../../cluster/preflight/next-lines.js';
+import { preflightNextSteps } from '../../../cluster/preflight/next-steps.js';
 import { checkCluster } from '../../../operations/setup/check/check-cluster.js';
 import { renderTable } from '../../output/table.js';
 

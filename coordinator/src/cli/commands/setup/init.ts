@@ -1,8 +1,9 @@
 /** `coordinator init`. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { initStateDirectory } from '../../../operations/setup/init-state.js';

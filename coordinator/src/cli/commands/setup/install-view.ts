@@ -1,8 +1,8 @@
 /** Formats the plan and result of `coordinator install` for each host. */
 
-import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
 import { failureStepLine, nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
+import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { ExitCodeName, Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import type { AgentInstallContext } from '../../../operations/setup/install-agent/context.js';

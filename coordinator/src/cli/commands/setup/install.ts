@@ -1,8 +1,8 @@
 /** `coordinator install [NODE...]`. */
 import { resolve } from 'node:path';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';

@@ -1,6 +1,7 @@
 /** `coordinator token NODE`: prints a one-time join token on stdout. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+
 import { nextStep } from '../../../base/advice/next-step.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { ReplacedMember } from '../../../operations/change/members/issue-token.js';

@@ -3,8 +3,8 @@
  * applying an outdated copy would revert later changes.
  */
 
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';

@@ -1,6 +1,7 @@
 /** `coordinator compact`. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+
 import { withNextStep } from '../../../base/advice/next-step.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { memberSizes } from '../../../cluster/members/plan/member-states.js';

@@ -1,9 +1,9 @@
 /** `coordinator data delete PREFIX...`. */
 
 import { kubernetes } from '@etcd-agent/etcd';
-import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { runChange } from '../../../operations/runner/run-change.js';

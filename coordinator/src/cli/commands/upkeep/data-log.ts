@@ -1,16 +1,16 @@
 /** `coordinator data log PREFIX`. */
 
+import { dataRestoreCommand } from '../../../base/advice/refusals.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
 import {
   coordinator,
   pinRerunOption,
   rerunCommand,
   rerunCommandWithOption,
-} from '../../../base/advice/coordinator.js';
-import { dataRestoreCommand } from '../../../base/advice/refusals.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+} from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { localTimeText } from '../../../base/moments.js';
+import { localTimeText } from '../../../base/point-in-time.js';
 import type { CommandView } from '../../../base/view.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import {

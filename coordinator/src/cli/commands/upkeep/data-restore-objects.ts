@@ -1,6 +1,6 @@
 /** `coordinator data restore --namespace NAME` and `--crd NAME`. */
 import { EtcdError, kubernetes, pageBytesMax } from '@etcd-agent/etcd';
-import { pinRerunOption } from '../../../base/advice/coordinator.js';
+import { pinRerunOption } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';

@@ -1,10 +1,10 @@
 /** `coordinator data restore PREFIX`. */
 
 import { setFlagsFromString } from 'node:v8';
-import { rerunCommand, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
+import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { suggestedApplyCommand } from '../../../base/advice/route.js';
+import { rerunCommand, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';

@@ -8,7 +8,7 @@ import {
 } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
-import { failedAgentNotes, failedAgentsDocument } from '../../../cluster/agents/ask-agents.js';
+import { failedAgentNotes, failedAgentsDocument } from '../../../cluster/agents/query-agents.js';
 import { type ClusterLoad, measureLoad } from '../../../operations/upkeep/load/measure-load.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';

@@ -2,10 +2,10 @@
 
 import { effectiveQuota, quotaFullRatio } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { doubleQuotaCommand } from '../../../base/advice/double-quota.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { ClusterState, MemberAlarm, MemberState } from '../../../cluster/members/plan/member-states.js';
 import type { Topology } from '../../../store/topology/read.js';
 import { renderTable } from '../../output/table.js';

@@ -1,7 +1,8 @@
 /** Implements `coordinator defrag [NODE...]`. */
-import { rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
+
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';

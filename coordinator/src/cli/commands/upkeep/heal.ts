@@ -1,6 +1,7 @@
 /** `coordinator heal status|pause|resume` and `node accept-disk`, which monitor and control self-healing. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+
 import { nextStep } from '../../../base/advice/next-step.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import {
@@ -10,7 +11,7 @@ import {
   failedAgentsDocument,
   queryAgents,
   withAgents,
-} from '../../../cluster/agents/ask-agents.js';
+} from '../../../cluster/agents/query-agents.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';
 import { acceptDiskChange, formatDataDirectories } from '../../../operations/upkeep/healing/accept-disk.js';

@@ -1,9 +1,9 @@
 /** Implements `coordinator monitoring export`. */
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';

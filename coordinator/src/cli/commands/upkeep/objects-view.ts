@@ -1,10 +1,10 @@
 /** Shows the plan and the result of restoring a Namespace or CRD. Values are never printed. */
 
 import { kubernetes } from '@etcd-agent/etcd';
-import { rerunCommand, rerunCommandWithoutDryRun } from '../../../base/advice/coordinator.js';
+import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { type NextStep, nextStep } from '../../../base/advice/next-step.js';
-import { suggestedApplyCommand } from '../../../base/advice/route.js';
-import { localTimeText } from '../../../base/moments.js';
+import { rerunCommand, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
+import { localTimeText } from '../../../base/point-in-time.js';
 import type { CommandView } from '../../../base/view.js';
 import { formatPointInTime } from '../../../operations/backup/history/point-in-time.js';
 import type { ChangeOutcome } from '../../../operations/runner/change.js';

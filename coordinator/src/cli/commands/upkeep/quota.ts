@@ -1,7 +1,8 @@
 /** `coordinator quota` shows database usage per member. `quota set SIZE` changes the quota of a running cluster. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { ClusterState } from '../../../cluster/members/plan/member-states.js';

@@ -1,7 +1,8 @@
 /** `coordinator playground break NODE`: injects a fault and shows the progress of the repair. */
-import { coordinator, setStateFlag } from '../../../base/advice/coordinator.js';
+
+import { followEventsCommand } from '../../../base/advice/healing-steps.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { followEventsCommand } from '../../../base/advice/waits.js';
+import { coordinator, setStateFlag } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
@@ -20,6 +21,7 @@ import {
   type PlaygroundFault,
   playgroundFaults,
 } from '../break-node.js';
+import { findFaultTarget } from '../fault-target.js';
 import {
   followHealing,
   latestEventSequence,
@@ -28,7 +30,6 @@ import {
 } from '../follow-healing.js';
 import { trapInterruptSignals } from '../interruption.js';
 import { playgroundDir, playgroundPaths, readPlaygroundMarker, runningAgents } from '../layout.js';
-import { findFaultTarget } from '../victim.js';
 
 /**
  * Injects the fault and reports the repair's progress on stderr. Throws Failure if the member does not recover in

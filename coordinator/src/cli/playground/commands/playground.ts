@@ -1,9 +1,9 @@
 /** `coordinator playground up|status|down`. */
 import { rm } from 'node:fs/promises';
 import { systemClock } from '@etcd-agent/platform';
-import { coordinator, setStateFlag } from '../../../base/advice/coordinator.js';
 import { nextStep, withNextStep } from '../../../base/advice/next-step.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator, setStateFlag } from '../../../base/advice/suggested-commands.js';
 import { coordinatorExecutable } from '../../../base/advice/user-shell.js';
 import { type CommandContext, silentContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';

@@ -1,6 +1,6 @@
 /** Describes the systemd units that depend on etcd, for plans, `check` and rolling changes. */
 import type { DependentUnitView } from '@etcd-agent/protocol';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
 
 export interface NodeDependentUnits {
   readonly node: string;

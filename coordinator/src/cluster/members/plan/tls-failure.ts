@@ -3,8 +3,8 @@
  * and may be serving other clients.
  */
 import { quorum } from '@etcd-agent/etcd';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import type { MemberState } from './member-states.js';
 

@@ -1,11 +1,12 @@
 /** Determines whether the bucket has the current state, from local files only. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { destinationDigest, readBackupKey } from '../../../store/state/backup-key.js';
 import { readBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
 import { readStateFiles } from '../../../store/state/state-files.js';
-import { readLostClusterRecord } from '../../record/finished-record.js';
+import { readLostClusterRecord } from '../../record/bootstrapped-record.js';
 import type { Cluster } from '../../record/open-cluster.js';
 
 export interface StateBackupStatus {

@@ -2,8 +2,8 @@
 
 import { formatSlowness } from '@etcd-agent/protocol';
 import { adviceForSituation, adviceStepTexts } from '../../../base/advice/advice.js';
-import { suggestedApplyCommand } from '../../../base/advice/route.js';
-import { readdressAdvice } from '../../../base/advice/waits.js';
+import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
+import { readdressAdvice } from '../../../base/advice/healing-steps.js';
 import { findMemberEntry } from '../../members/plan/member-states.js';
 import { type ClusterSummary, isDesired } from '../cluster-summary.js';
 import { reachabilityProblems } from '../reachability.js';

@@ -1,7 +1,7 @@
 /** Findings about scheduled snapshots, their uploads and the log archive. */
 
+import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { suggestedApplyCommand } from '../../../base/advice/route.js';
 import { archiveAdvice, archiveProblems, logArchiveLines } from '../backups/archived-log.js';
 import { scheduledSnapshotLines } from '../backups/scheduled-snapshots.js';
 import { type UploadedSnapshots, uploadStatusLines } from '../backups/uploaded-snapshots.js';

@@ -1,10 +1,14 @@
 /** Findings about changes that are in progress or were interrupted. */
 
-import { coordinator, formatStoredCommand } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator, formatStoredCommand } from '../../../base/advice/suggested-commands.js';
 import { runningVersions } from '../../agents/plan/versions.js';
-import { isUndoing } from '../../record/finished-record.js';
-import { isMinorVersionChange, isRestartPending, pendingRestartText } from '../../specs/plan/pending.js';
+import { isUndoing } from '../../record/bootstrapped-record.js';
+import {
+  isMinorVersionChange,
+  isRestartPending,
+  pendingRestartText,
+} from '../../specs/plan/pending-restart.js';
 import type { ClusterSummary } from '../cluster-summary.js';
 import { resumeCaRotationAdvice } from '../security/rotation.js';
 import { isPartlyApplied } from '../unfinished-change.js';

@@ -1,8 +1,8 @@
 /** Findings that the operator must resolve first, because they make all other advice misleading. */
 
+import { suggestedStageCommand } from '../../../base/advice/apply-commands.js';
 import { distinctNotes, nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { suggestedStageCommand } from '../../../base/advice/route.js';
 import type { ClusterSummary } from '../cluster-summary.js';
 import type { Finding } from './finding.js';
 

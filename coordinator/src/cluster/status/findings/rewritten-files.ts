@@ -1,9 +1,9 @@
 /** The finding about managed files that another program has changed. */
 
 import type { RewrittenFile } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
-import { suggestedApplyCommand } from '../../../base/advice/route.js';
-import { isRestartPending } from '../../specs/plan/pending.js';
+import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { isRestartPending } from '../../specs/plan/pending-restart.js';
 import type { ClusterSummary } from '../cluster-summary.js';
 import { hasChangeToResume } from './changes.js';
 import type { Finding } from './finding.js';

@@ -1,7 +1,7 @@
 /** Findings about authentication, certificates and CAs. */
 
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { rotationAdvice } from '../../../store/ca/rotation-record.js';
 import { type ClusterSummary, isPartlyAdopted } from '../cluster-summary.js';
 import {

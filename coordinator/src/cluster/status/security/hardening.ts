@@ -1,8 +1,8 @@
 /** Lists what is weaker in an adopted cluster than in a bootstrapped one. This module has no side effects. */
 
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { refusalAdvice, removeSettingAdvice } from '../../../base/advice/refusals.js';
-import { suggestedApplyCommand } from '../../../base/advice/route.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { AdoptedPki } from '../../../store/ca/adopted.js';
 import { isHttp } from '../../../store/topology/addresses.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nodeAddresses } from '../../../testing/situations.js';
+import { nodeAddresses } from '../../../testing/bootstrap-scenarios.js';
 import { refuseApparentQuorumLoss } from '../../members/plan/tls-failure.js';
 import { clusterStatus } from '../cluster-status.js';
 import type { ClusterStatusInputs } from '../gather.js';

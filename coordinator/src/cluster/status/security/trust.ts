@@ -1,9 +1,9 @@
 /** Diagnoses TLS failures and mismatched CAs, and selects the remedy. This module has no side effects. */
 
 import { caNames } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { suggestedApplyCommand } from '../../../base/advice/route.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CertificateRow } from '../../../store/ca/ledger/certificate-row.js';
 import type { RotationRecord } from '../../../store/state/records.js';
 import { isQuorumMaskedByTlsErrors, type MemberConnectivity } from '../../members/plan/tls-failure.js';

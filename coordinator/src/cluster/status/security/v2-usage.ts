@@ -2,7 +2,7 @@
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { servesV2Api } from '../../auth/plan/authentication.js';
-import { httpGetText } from '../../members/get-text.js';
+import { httpGetText } from '../../members/http-get-text.js';
 import type { ClusterView } from '../../members/probe-members.js';
 import type { Cluster } from '../../record/open-cluster.js';
 import type { HardeningFacts } from './hardening.js';

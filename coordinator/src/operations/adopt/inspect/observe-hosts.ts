@@ -5,7 +5,7 @@ import type { HostInspection } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { type AgentConnections, connectToNodes } from '../../../cluster/link/connect.js';
 import { readJoinToken } from '../../../cluster/link/join-tokens.js';
 import { readNodeRecord } from '../../../cluster/link/node-records.js';

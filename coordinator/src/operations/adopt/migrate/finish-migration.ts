@@ -1,7 +1,7 @@
 /** The steps of a migration that follow the restore: compare every key, and check that the source is still unchanged. */
 import { connectEtcd, EtcdError } from '@etcd-agent/etcd';
-import { coordinator, rerunCommandWithFlag } from '../../../base/advice/coordinator.js';
 import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
+import { coordinator, rerunCommandWithFlag } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';

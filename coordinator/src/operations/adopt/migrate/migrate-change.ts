@@ -12,7 +12,7 @@ import type { RestorePlan } from '../../recovery/from-snapshot/plan/plan-restore
 import {
   type RestorableSnapshot,
   readRestorableSnapshot,
-} from '../../recovery/from-snapshot/restorable-file.js';
+} from '../../recovery/from-snapshot/restorable-snapshot.js';
 import { RestoreChange, type RestoreObservation } from '../../recovery/from-snapshot/restore-change.js';
 import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
 import type { ForeignConnection } from '../connect/connection.js';

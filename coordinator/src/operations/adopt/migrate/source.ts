@@ -2,9 +2,9 @@
 import { randomUUID } from 'node:crypto';
 import { EtcdError, type ForeignEtcdClient, type KeyRange, parseEtcdVersion } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import { type PhaseReporter, throttleByPercent } from '../../../base/progress.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';

@@ -2,9 +2,9 @@
 
 import { applicationKeyRanges, EtcdError, effectiveQuota, prefixRange } from '@etcd-agent/etcd';
 import { clientCertificateName } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
-import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { oldestRunningVersion } from '../../../cluster/agents/plan/versions.js';
+import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { type AgentConnections, combineNodeFailures } from '../../../cluster/link/connect.js';
 import { rethrowAsEtcdFailure } from '../../../cluster/members/etcd-failure.js';
 import { type MaintenanceContext, pickHealthyMember } from '../../../cluster/record/open-maintenance.js';

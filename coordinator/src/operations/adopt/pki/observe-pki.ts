@@ -1,7 +1,7 @@
 /** Asks the agents for the TLS files of the members that are about to be adopted. Changes nothing. */
 import { chainToRoot } from '@etcd-agent/pki';
 import type { ExistingMember } from '@etcd-agent/protocol';
-import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';

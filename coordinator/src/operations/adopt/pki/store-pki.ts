@@ -10,7 +10,7 @@ import { caKeyId, readAuthority, saveAuthority, saveCaBundle } from '../../../st
 import {
   type IssuedNodeCertificates,
   issueCertificatesForNodes,
-} from '../../security/certificates/certify-nodes.js';
+} from '../../security/certificates/issue-node-certificates.js';
 import { syncLocalCertificates } from '../../security/certificates/renew-local.js';
 import { existingMemberOf } from './observe-pki.js';
 import type { AdoptedPkiPlan } from './plan/pki-facts.js';

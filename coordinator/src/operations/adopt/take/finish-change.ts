@@ -1,9 +1,10 @@
 /** Implements `coordinator adopt finish`. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
+import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
 import { type AgentConnections, runOnAllAgents } from '../../../cluster/link/connect.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { areSpecsPublished, publishSpecs } from '../../../cluster/specs/publish-specs.js';
@@ -11,7 +12,7 @@ import type { ClusterRecord } from '../../../store/state/records.js';
 import type { Change } from '../../runner/change.js';
 import { AdoptionState } from './adoption-state.js';
 import { observeAdoptionAgents } from './observe-agents.js';
-import type { AdoptionStatuses } from './plan/taken-nodes.js';
+import type { AdoptionStatuses } from './plan/adopted-nodes.js';
 
 interface Observed {
   readonly cluster: Cluster;

@@ -2,10 +2,10 @@
 
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { ignoreUnknownMethod, rpcLimits as linkLimits } from '@etcd-agent/protocol';
-import { type FailedAgent, queryAgents } from '../../../cluster/agents/ask-agents.js';
 import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import { type FailedAgent, queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
-import type { AdoptionStatuses } from './plan/taken-nodes.js';
+import type { AdoptionStatuses } from './plan/adopted-nodes.js';
 
 /** The agent waits while etcd loads its database, and switches the member back if that stalls. */
 export const memberSwitchMsMax: number = linkLimits.dataRequestMsMax;

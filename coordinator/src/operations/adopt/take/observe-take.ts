@@ -1,14 +1,14 @@
 /** Observes the cluster and its hosts for `adopt take`. Before the first node is taken, also derives the topology. */
 import { stringify } from 'yaml';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
-import { agentFeatureLevels } from '../../../cluster/agents/ask-agents.js';
 import {
   requireAgentFeatureLevel,
   requireAgentPolicySupport,
 } from '../../../cluster/agents/plan/require-agents.js';
+import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
 import { connectToNodes, runOnAllAgents } from '../../../cluster/link/connect.js';
 import { SlowAgentFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
@@ -33,11 +33,11 @@ import type { AdoptedPkiPlan } from '../pki/plan/pki-facts.js';
 import { planAdoptedPki } from '../pki/plan/plan-pki.js';
 import { originalTopology } from './adoption-state.js';
 import { observeAdoptionAgents } from './observe-agents.js';
+import { adoptedNodes, refuseUnfinishedTakeover } from './plan/adopted-nodes.js';
 import { deriveTopology, type StoredTopologyDocument } from './plan/derive-topology.js';
 import type { TakeoverFacts } from './plan/plan-take.js';
 import { withPreviousSpecs } from './plan/previous-specs.js';
 import { requireAdoptableMembers } from './plan/refuse-take.js';
-import { adoptedNodes, refuseUnfinishedTakeover } from './plan/taken-nodes.js';
 
 const etcdMsMax = 10_000;
 

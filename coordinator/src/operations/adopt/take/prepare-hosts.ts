@@ -4,8 +4,8 @@
  */
 
 import { formatBytes } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { type Progress, throttleByPercent } from '../../../base/progress.js';

@@ -1,6 +1,6 @@
 /** Implements `coordinator adopt take`. */
 import { systemClock } from '@etcd-agent/platform';
-import { rerunCommand } from '../../../base/advice/coordinator.js';
+import { rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { ensureEtcdLogin } from '../../../cluster/auth/etcd-login.js';
 import { newClusterRecord } from '../../../cluster/record/cluster-record.js';
@@ -8,16 +8,16 @@ import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import { recordInstalledCertificates } from '../../../cluster/revocation/node-ledger.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { createDependentUnitGate } from '../../rolling/await-dependents.js';
-import { runRollingChange } from '../../rolling/one-member-at-a-time.js';
 import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
+import { runRollingChange } from '../../rolling/rolling-change.js';
 import type { AuditedSteps, Change } from '../../runner/change.js';
-import { awaitAllIssued } from '../../security/certificates/certify-nodes.js';
+import { awaitAllIssued } from '../../security/certificates/issue-node-certificates.js';
 import type { ForeignConnection } from '../connect/connection.js';
 import { writeTopology } from '../inspect/topology-file.js';
 import { issueTakeoverCertificates, storeAdoptedPki } from '../pki/store-pki.js';
 import { AdoptionState } from './adoption-state.js';
 import { observeTakeover, type TakeoverObservation } from './observe-take.js';
-import { OriginalClusterAccess } from './old-access.js';
+import { OriginalClusterAccess } from './original-cluster-access.js';
 import { planTakeover, type TakeoverPlan, type TakeoverRequest } from './plan/plan-take.js';
 import { installEtcd, rehearseTakeover, saveVerifiedSnapshot } from './prepare-hosts.js';
 import { takeOverNode } from './take-node.js';

@@ -7,10 +7,10 @@ import { observeMembers } from '../../../cluster/members/observe-members.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
-import type { IssuedNodeCertificates } from '../../security/certificates/certify-nodes.js';
+import type { IssuedNodeCertificates } from '../../security/certificates/issue-node-certificates.js';
 import type { AdoptionState } from './adoption-state.js';
 import { memberSwitchMsMax } from './observe-agents.js';
-import type { OriginalClusterAccess } from './old-access.js';
+import type { OriginalClusterAccess } from './original-cluster-access.js';
 
 /** The agent has already seen the member serve requests, so this only has to outlast an election. */
 const verifyMsMax = 20_000;

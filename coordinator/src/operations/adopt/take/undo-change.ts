@@ -1,6 +1,6 @@
 /** Implements `coordinator adopt undo`. */
 import { systemClock } from '@etcd-agent/platform';
-import { coordinator, rerunCommand } from '../../../base/advice/coordinator.js';
+import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
@@ -15,19 +15,19 @@ import {
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { createDependentUnitGate } from '../../rolling/await-dependents.js';
-import { runRollingChange } from '../../rolling/one-member-at-a-time.js';
+import { runRollingChange } from '../../rolling/rolling-change.js';
 import type { Change, ResourceScope } from '../../runner/change.js';
 import type { ForeignConnection } from '../connect/connection.js';
 import { AdoptionState } from './adoption-state.js';
 import { observeAdoptionAgents } from './observe-agents.js';
-import { OriginalClusterAccess } from './old-access.js';
+import { OriginalClusterAccess } from './original-cluster-access.js';
+import { adoptedNodes, refuseUnfinishedTakeover } from './plan/adopted-nodes.js';
 import {
   type AdoptionUndoFacts,
   type AdoptionUndoPlan,
   type AdoptionUndoRequest,
   planAdoptionUndo,
 } from './plan/plan-undo.js';
-import { adoptedNodes, refuseUnfinishedTakeover } from './plan/taken-nodes.js';
 import { rollBackNodeTakeover } from './take-node.js';
 
 interface UndoOptions extends AdoptionUndoRequest {

@@ -10,12 +10,12 @@ import {
   type RecoveryFile,
   stateBackupPrefix,
 } from '@etcd-agent/offsite/formats';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
 import { offsiteFailure, readS3Credentials } from '../../../cluster/secrets/s3-access.js';
-import { decryptStateFiles, type StateFiles } from '../../../store/state/sealed.js';
+import { decryptStateFiles, type StateFiles } from '../../../store/state/state-encryption.js';
 
 export interface StateBackup {
   /** As `state import` accepts it: `s3:NAME`. */

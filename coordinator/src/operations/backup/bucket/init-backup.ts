@@ -7,7 +7,7 @@ import type { S3Settings } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { readEditedTopology } from '../../../cluster/record/finished-record.js';
+import { readEditedTopology } from '../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
 import { claimBucketPrefix } from '../../../cluster/secrets/claim-prefix.js';
 import { offsiteFailure, readS3Credentials, readS3Destination } from '../../../cluster/secrets/s3-access.js';

@@ -6,7 +6,7 @@ import { claimBucketPrefix } from '../../../cluster/secrets/claim-prefix.js';
 import { offsiteFailure, readS3Credentials, readS3Destination } from '../../../cluster/secrets/s3-access.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
 import { readBackupReceipt, saveBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
-import { encryptStateFiles } from '../../../store/state/sealed.js';
+import { encryptStateFiles } from '../../../store/state/state-encryption.js';
 import { readStateFiles } from '../../../store/state/state-files.js';
 
 const uploadsKept = 50;

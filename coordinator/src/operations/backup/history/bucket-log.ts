@@ -17,7 +17,7 @@ import { rerunAdvice } from '../../../base/advice/retry.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
 import { type DescribedSnapshot, describeSnapshot } from '../snapshots/sources/bucket-backups.js';
 import { backupReadFailure } from '../snapshots/sources/read-failure.js';
-import type { ArchiveRange } from './plan/windows.js';
+import type { ArchiveRange } from './plan/recovery-windows.js';
 
 export type BucketBaseSnapshot = Omit<ArchiveRange, 'until' | 'afterGap'> & { readonly index: number };
 export type RemoteLogSegment = SegmentName & StoredObject & { readonly history: string };

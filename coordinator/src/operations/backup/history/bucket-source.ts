@@ -8,10 +8,10 @@ import {
 } from '@etcd-agent/etcd';
 import type { RemoteSnapshot } from '@etcd-agent/offsite';
 import { formatDuration } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
-import { localTimeText } from '../../../base/moments.js';
+import { localTimeText } from '../../../base/point-in-time.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { type LatestHistory, latestHistory } from '../snapshots/sources/latest-history.js';
 import { predatesRestoreText } from '../snapshots/sources/plan/remote-snapshot.js';
@@ -32,13 +32,13 @@ import {
   rangeReachesTarget,
   rangeStartsByTarget,
   recoveryWindowsOf,
-} from './plan/windows.js';
+} from './plan/recovery-windows.js';
 import {
   clockSkewMsMax,
   currentHistoryId,
   recoveryTargetAtRevision,
   recoveryTargetAtTime,
-} from './resolve-point.js';
+} from './resolve-recovery-target.js';
 
 /** If no segment reached the bucket sooner than this after its last sample, the uploader's clock may be behind. */
 const uploadMsMax = 60_000;

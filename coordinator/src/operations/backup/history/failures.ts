@@ -1,16 +1,16 @@
 /** Explains why a point in time cannot be recovered, and suggests the nearest one that can. */
 import { sampleAgeMsMax, type TimeResolution } from '@etcd-agent/etcd';
+import { editTopologyAdvice } from '../../../base/advice/refusals.js';
 import {
   coordinator,
   rerunCommand,
   rerunCommandWithArgument,
   rerunCommandWithOption,
-} from '../../../base/advice/coordinator.js';
-import { editTopologyAdvice } from '../../../base/advice/refusals.js';
+} from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
-import { localTimeText, type PointInTime } from '../../../base/moments.js';
+import { localTimeText, type PointInTime } from '../../../base/point-in-time.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import type { RecoveryTarget, RecoveryWindow } from './plan/windows.js';
+import type { RecoveryTarget, RecoveryWindow } from './plan/recovery-windows.js';
 
 export interface PointInTimeRequest {
   readonly until: PointInTime;

@@ -2,23 +2,23 @@
 
 import { ignoreErrors } from '@etcd-agent/platform';
 import { Fault, LinkError } from '@etcd-agent/protocol';
-import { pinRerunArgument, pinRerunOption } from '../../../base/advice/coordinator.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
+import { pinRerunArgument, pinRerunOption } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { logPositionToPointInTime } from '../../../base/log-position.js';
-import { localTimeText, type PointInTime } from '../../../base/moments.js';
+import { localTimeText, type PointInTime } from '../../../base/point-in-time.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { locatedAgentSnapshot } from '../snapshots/sources/locate-on-agent.js';
 import { withPlaintextSnapshot } from '../snapshots/sources/located-snapshot.js';
 import { parseSnapshotArgument } from '../snapshots/sources/plan/snapshot-argument.js';
 import { type PointInTimeRequest, withAdvice } from './failures.js';
-import { resolveLogEnd } from './fixed-end.js';
-import { replayFromBucket } from './from-bucket.js';
-import { type ReplayedSnapshot, replayOnHosts } from './from-hosts.js';
-import type { RecoveryTarget } from './plan/windows.js';
-import { withHistoryAgents } from './resolve-point.js';
+import type { RecoveryTarget } from './plan/recovery-windows.js';
+import { replayFromBucket } from './replay-from-bucket.js';
+import { type ReplayedSnapshot, replayOnHosts } from './replay-on-hosts.js';
+import { resolveLogEnd } from './resolve-log-end.js';
+import { withHistoryAgents } from './resolve-recovery-target.js';
 
 /** The `until` field in JSON output. */
 export interface ResolvedPointInTime {

@@ -1,6 +1,7 @@
 /** Queries the members to decide which one to take a snapshot from. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import { refuseApparentQuorumLoss } from '../../../cluster/members/plan/tls-failure.js';
 import {
@@ -8,7 +9,7 @@ import {
   memberConnectivity,
   probeCluster,
 } from '../../../cluster/members/probe-members.js';
-import { desiredNodes } from '../../../cluster/record/finished-record.js';
+import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, nodeAddressOf, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { pickSnapshotSourceMember, type SnapshotSourceMember } from './plan/pick-source.js';

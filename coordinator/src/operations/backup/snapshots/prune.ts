@@ -5,11 +5,11 @@
 import { unlink } from 'node:fs/promises';
 import { type StoredSnapshot, snapshotsToPrune } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
-import type { AgentResponses } from '../../../cluster/agents/ask-agents.js';
-import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import type { AgentResponses } from '../../../cluster/agents/query-agents.js';
+import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { refuseDuringRestore } from '../../../cluster/record/finished-record.js';
+import { refuseDuringRestore } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import {
   type SavedSnapshotEntry,

@@ -5,7 +5,7 @@
 import { FileError } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
 import { withMaintenancePaused } from '../../../cluster/agents/agent-lease.js';
-import { requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
+import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { runAudited } from '../../../store/audit/operation.js';
 import type { TakeSnapshotRequest } from './take-snapshot.js';

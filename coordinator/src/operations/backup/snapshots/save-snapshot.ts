@@ -5,8 +5,8 @@
 import { join } from 'node:path';
 import { EtcdError, type SnapshotClient, SnapshotDigest } from '@etcd-agent/etcd';
 import { FileError, grpcStream } from '@etcd-agent/platform';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
 import { type AppendableFile, localDisk } from '../../../base/local-disk.js';

@@ -16,9 +16,9 @@ import {
 } from '@etcd-agent/etcd';
 import { allocatePage } from '@etcd-agent/platform';
 import { snapshotBytesMax } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import { localDisk } from '../../../base/local-disk.js';
 import { system } from '../../../base/system.js';

@@ -1,5 +1,5 @@
 import { missingAsUndefined } from '@etcd-agent/platform';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { Failure } from '../../../base/failure.js';
 import { localDisk } from '../../../base/local-disk.js';
 

@@ -12,12 +12,12 @@ import {
   type SnapshotContent,
   type StoredSnapshot,
 } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import { type Progress, throttleByPercent } from '../../../base/progress.js';
-import { withAgent, withAgents } from '../../../cluster/agents/ask-agents.js';
 import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
 import { newestVersion } from '../../../cluster/agents/plan/versions.js';
+import { withAgent, withAgents } from '../../../cluster/agents/query-agents.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { followTaskProgress } from '../../../cluster/link/follow-task.js';

@@ -5,7 +5,7 @@
 import { readCertificate } from '@etcd-agent/pki';
 import type { AdoptionStatus, MemberSpec, Revocations } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { connectToAgents, type FailedAgent } from '../../../cluster/agents/ask-agents.js';
+import { connectToAgents, type FailedAgent } from '../../../cluster/agents/query-agents.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import { dialNode, matchesCertificatePin, type NodeLink } from '../../../cluster/link/dial-node.js';
 import { type Cluster, clusterLinkCredentials } from '../../../cluster/record/open-cluster.js';

@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
-import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
+import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
 import { deleteJoinToken } from '../../../cluster/link/join-tokens.js';
 import { enrolledNodes, readNodeRecord, saveNodeRecord } from '../../../cluster/link/node-records.js';
 import { saveClusterRecord } from '../../../cluster/record/cluster-record.js';

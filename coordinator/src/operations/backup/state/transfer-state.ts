@@ -8,13 +8,13 @@ import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { appendAuditEntry } from '../../../store/audit/audit.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { saveBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
+import { StateDir } from '../../../store/state/state-dir.js';
 import {
   decryptStateFiles,
   encryptStateFiles,
   passphraseCharsMin,
   type StateFiles,
-} from '../../../store/state/sealed.js';
-import { StateDir } from '../../../store/state/state-dir.js';
+} from '../../../store/state/state-encryption.js';
 import { readStateFiles, writeStateFiles } from '../../../store/state/state-files.js';
 
 /** Exports the state directory to an encrypted file, and returns the cluster name. */

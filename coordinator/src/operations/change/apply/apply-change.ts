@@ -5,8 +5,8 @@ import type { UploadConfig, WebhookConfig } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
+import { refuseDuringRestore } from '../../../cluster/record/bootstrapped-record.js';
 import { saveTopology } from '../../../cluster/record/cluster-record.js';
-import { refuseDuringRestore } from '../../../cluster/record/finished-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
@@ -14,13 +14,13 @@ import type { SecretConfig } from '../../../cluster/secrets/agent-secrets.js';
 import { nodesWithLostSpec, type PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import type { StateDraft } from '../../../store/state/state-dir.js';
-import { diffTopologies, formatDifference } from '../../../store/topology/changes/differences.js';
-import { preserveRetentionNotation } from '../../../store/topology/changes/edit.js';
 import {
   isInstallSourceChange,
   isOwnCaChange,
   needsRestart,
-} from '../../../store/topology/changes/may-apply.js';
+} from '../../../store/topology/changes/change-rules.js';
+import { diffTopologies, formatDifference } from '../../../store/topology/changes/differences.js';
+import { preserveRetentionNotation } from '../../../store/topology/changes/edit.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import { dnsNamesOf, nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { ParsedTopology } from '../../../store/topology/read.js';
@@ -33,7 +33,7 @@ import { nodesWithUndeliveredUpdate } from '../../rolling/member-update.js';
 import { observeForRestart } from '../../rolling/observe-restarts.js';
 import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
 import type { Change, Confirmation, ResourceScope } from '../../runner/change.js';
-import type { IssuedNodeCertificates } from '../../security/certificates/certify-nodes.js';
+import type { IssuedNodeCertificates } from '../../security/certificates/issue-node-certificates.js';
 import { replaceUnusedAuthorities } from '../../security/certificates/replace-unused.js';
 import {
   observeSecret,
@@ -54,7 +54,7 @@ import { describeApplySteps, planApply } from './plan/plan-apply.js';
 import { clientCertificateWarnings } from './plan/plan-hardening.js';
 import { plaintextListenerWarnings } from './plan/plan-plaintext.js';
 import { refuseInspectedTopology, refuseTinyQuota } from './plan/refuse-changes.js';
-import { unreportedCertificateWarnings } from './revoke-dropped.js';
+import { unreportedCertificateWarnings } from './revoke-removed-nodes.js';
 
 export interface ApplyObservation extends ApplyFacts {
   readonly cluster: Cluster;

@@ -7,7 +7,7 @@ import type { UploadConfig, WebhookConfig } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import {
   type AgentSecret,

@@ -5,7 +5,7 @@
 import { observeUntil } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
 import { system } from '../../../base/system.js';
-import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
+import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
 import { ensureEtcdLogin, removeEtcdLogin } from '../../../cluster/auth/etcd-login.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { saveClusterRecord, saveTopology } from '../../../cluster/record/cluster-record.js';
@@ -20,24 +20,24 @@ import {
 import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
 import { publishSpecs } from '../../../cluster/specs/publish-specs.js';
 import type { AuditedOperation } from '../../../store/audit/operation.js';
+import type { AddressMove } from '../../../store/topology/changes/address-moves.js';
+import { moveAffectsEtcd, withOldAndNewAddresses } from '../../../store/topology/changes/address-moves.js';
 import { addNodesToYaml } from '../../../store/topology/changes/edit.js';
-import type { AddressMove } from '../../../store/topology/changes/moves.js';
-import { moveAffectsEtcd, withOldAndNewAddresses } from '../../../store/topology/changes/moves.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { ParsedTopology } from '../../../store/topology/read.js';
 import type { Canary } from '../../rolling/restart-members.js';
 import { restartMembers } from '../../rolling/restart-members.js';
 import { updateMemberPeerURL } from '../../rolling/update-peer-url.js';
-import type { IssuedNodeCertificates } from '../../security/certificates/certify-nodes.js';
-import { issueCertificatesForNodes } from '../../security/certificates/certify-nodes.js';
 import { installCertificatesSequentially } from '../../security/certificates/install-certificates.js';
-import { requireNamesInRetainedCertificate } from '../../security/certificates/plan/kept-certificates.js';
+import type { IssuedNodeCertificates } from '../../security/certificates/issue-node-certificates.js';
+import { issueCertificatesForNodes } from '../../security/certificates/issue-node-certificates.js';
+import { requireNamesInRetainedCertificate } from '../../security/certificates/plan/retained-certificates.js';
 import { requireCertificatesAccepted } from '../../security/certificates/rehearse-chains.js';
 import { removeMembers } from '../members/remove-change.js';
 import { dropPreviousCas } from './harden-certificates.js';
 import type { LiveApplyPlan } from './plan/apply-facts.js';
-import { recordCertificatesBeforeRemoval, revokeRemovedNodes } from './revoke-dropped.js';
+import { recordCertificatesBeforeRemoval, revokeRemovedNodes } from './revoke-removed-nodes.js';
 
 /** Longer than the minute for which an agent waits for its peers before it starts etcd. */
 const startMsMax = 90_000;

@@ -10,16 +10,16 @@ import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { AuditedOperation } from '../../../store/audit/operation.js';
 import { readAdoptedPki, saveAdoptedPki } from '../../../store/ca/adopted.js';
-import { clientCertificateRows } from '../../../store/ca/ledger/issued.js';
+import { clientCertificateRows } from '../../../store/ca/ledger/issued-certificates.js';
 import { readAuthority, saveCaBundle } from '../../../store/ca/signing-authority.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { listConnectedClients } from '../../rolling/connected-clients.js';
+import { installCertificatesSequentially } from '../../security/certificates/install-certificates.js';
 import {
   type IssuedNodeCertificates,
   issueCertificatesForNodes,
   issueMissingCertificates,
-} from '../../security/certificates/certify-nodes.js';
-import { installCertificatesSequentially } from '../../security/certificates/install-certificates.js';
+} from '../../security/certificates/issue-node-certificates.js';
 import { requireCertificatesAccepted } from '../../security/certificates/rehearse-chains.js';
 import { restrictToNodes } from '../../security/certificates/renew-nodes.js';
 import type { PkiHardeningPlan } from './plan/plan-hardening.js';

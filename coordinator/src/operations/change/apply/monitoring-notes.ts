@@ -1,5 +1,5 @@
 /** Tells the operator how to keep Prometheus working when the nodes or their addresses change. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { currentMonitorCertificates, monitorExportCommand } from '../../../store/ca/monitor.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';

@@ -1,7 +1,7 @@
 /** Finds the applications that use an http client listener that the new topology closes. */
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { system } from '../../../base/system.js';
-import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { type AgentConnections, combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import { closesPlaintextListener, type PlaintextClient, plaintextClients } from './plan/plan-plaintext.js';

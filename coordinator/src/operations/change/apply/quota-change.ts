@@ -1,12 +1,12 @@
 /** Implements `coordinator quota set` by applying the stored topology with a new quota. */
 import { isDeepStrictEqual } from 'node:util';
 import { type EtcdTuning, formatBytes } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { quotaBytesMax } from '../../../base/sizes.js';
 import { hasNoSpaceAlarm, memberSizes } from '../../../cluster/members/plan/member-states.js';
-import { requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
+import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openMaintenanceContext, pickHealthyMember } from '../../../cluster/record/open-maintenance.js';
 import { withQuota } from '../../../store/topology/changes/edit.js';

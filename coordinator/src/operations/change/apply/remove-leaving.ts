@@ -3,7 +3,7 @@
  * `bootstrap` performs them as its last step.
  */
 import type { CommandContext } from '../../../base/context.js';
-import { withAgents } from '../../../cluster/agents/ask-agents.js';
+import { withAgents } from '../../../cluster/agents/query-agents.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import type { AuditedOperation } from '../../../store/audit/operation.js';
 import { removeNodesFromYaml } from '../../../store/topology/changes/edit.js';
@@ -11,7 +11,7 @@ import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import { connectedClientNotes, listConnectedClients } from '../../rolling/connected-clients.js';
 import { removeMembers } from '../members/remove-change.js';
 import { commitTopology } from './execute-apply.js';
-import { recordCertificatesBeforeRemoval } from './revoke-dropped.js';
+import { recordCertificatesBeforeRemoval } from './revoke-removed-nodes.js';
 
 /** Removes the members marked as `leaving`. Returns their names, along with notes about the affected clients. */
 export async function removeLeavingMembers(

@@ -1,5 +1,5 @@
 /** Issues a one-time join token. If the host was reinstalled, also marks its old member for replacement. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { createJoinToken } from '../../../cluster/link/join-tokens.js';
@@ -7,8 +7,8 @@ import { readNodeRecord } from '../../../cluster/link/node-records.js';
 import { findMemberEntry } from '../../../cluster/members/plan/member-states.js';
 import { refuseApparentQuorumLoss } from '../../../cluster/members/plan/tls-failure.js';
 import { memberConnectivity, probeCluster } from '../../../cluster/members/probe-members.js';
+import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { saveClusterRecord } from '../../../cluster/record/cluster-record.js';
-import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
 import { type Cluster, nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { readAuthority } from '../../../store/ca/signing-authority.js';

@@ -1,13 +1,13 @@
 /** Implements `coordinator member remove`. */
 import { observeUntil } from '@etcd-agent/platform';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { probeCluster } from '../../../cluster/members/probe-members.js';
-import { desiredNodes } from '../../../cluster/record/finished-record.js';
+import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import type { AuditedOperation } from '../../../store/audit/operation.js';

@@ -5,7 +5,7 @@
  */
 import type { Member } from '@etcd-agent/etcd';
 import type { GuardResultView } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';

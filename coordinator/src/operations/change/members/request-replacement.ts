@@ -10,13 +10,13 @@ import type {
   RpcResult,
   SlownessDiagnosis,
 } from '@etcd-agent/protocol';
-import { rerunCommand } from '../../../base/advice/coordinator.js';
 import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
+import { rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { withAgent, withAgents } from '../../../cluster/agents/ask-agents.js';
-import { queryLatencies } from '../../../cluster/agents/ask-latencies.js';
-import { requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
+import { withAgent, withAgents } from '../../../cluster/agents/query-agents.js';
+import { queryLatencies } from '../../../cluster/agents/query-latencies.js';
+import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { publishSpecs, refuseStaleState } from '../../../cluster/specs/publish-specs.js';
 import { operatorName } from '../../../store/audit/operator.js';

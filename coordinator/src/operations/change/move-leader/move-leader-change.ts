@@ -2,7 +2,7 @@
 import { systemClock } from '@etcd-agent/platform';
 import type { NodeLatency } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
-import { queryLatencies } from '../../../cluster/agents/ask-latencies.js';
+import { queryLatencies } from '../../../cluster/agents/query-latencies.js';
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import {
   type MaintenanceContext,

@@ -1,7 +1,7 @@
 /** Implements `coordinator restart`. */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { localAddresses } from '@etcd-agent/platform';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { requireValidAgentConfigs } from '../../../cluster/preflight/check-agent-config.js';
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';

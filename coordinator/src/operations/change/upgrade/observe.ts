@@ -11,14 +11,14 @@ import {
   parseEtcdVersion,
 } from '@etcd-agent/etcd';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { agentFeatureLevels } from '../../../cluster/agents/ask-agents.js';
 import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
 import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
-import { withAuthClient } from '../../../cluster/auth/with-access.js';
+import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
+import { withAuthClient } from '../../../cluster/auth/auth-state.js';
 import { type AgentConnections, combineNodeFailures, runOnAllAgents } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
@@ -36,7 +36,7 @@ import {
   type StoredMembers,
   type UpgradeFacts,
   type UpgradeTarget,
-} from './plan/facts.js';
+} from './plan/upgrade-facts.js';
 
 export interface UpgradeObservation extends UpgradeFacts {
   readonly maintenance: MaintenanceContext;

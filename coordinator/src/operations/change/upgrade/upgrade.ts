@@ -21,10 +21,10 @@ import { type Canary, restartMembers } from '../../rolling/restart-members.js';
 import type { AuditedSteps, Change } from '../../runner/change.js';
 import { disableDowngrade, enableDowngrade } from './downgrade.js';
 import { observeUpgrade, readUpgradeMembers, type UpgradeObservation } from './observe.js';
-import type { UpgradeTarget } from './plan/facts.js';
-import { checkUpgradePreconditions } from './plan/gates.js';
 import { describeUpgradeStep, planUpgrade, type UpgradePlan, type UpgradeStep } from './plan/plan-upgrade.js';
-import { shortenRaftLogs } from './shorten-logs.js';
+import { checkUpgradePreconditions } from './plan/preconditions.js';
+import type { UpgradeTarget } from './plan/upgrade-facts.js';
+import { shortenRaftLogs } from './shorten-raft-logs.js';
 
 export interface UpgradeRequest {
   readonly canary: Canary | undefined;

@@ -5,8 +5,8 @@
 import { formatDifference } from '../../../store/topology/changes/differences.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { ApplyPlan } from '../../change/apply/plan/apply-facts.js';
-import type { UpgradeTarget } from '../../change/upgrade/plan/facts.js';
 import type { UpgradePlan } from '../../change/upgrade/plan/plan-upgrade.js';
+import type { UpgradeTarget } from '../../change/upgrade/plan/upgrade-facts.js';
 import type { AgentInstallStep } from '../../setup/install-agent/plan/plan.js';
 import type { HostProbe } from '../../setup/install-agent/plan/probe.js';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { Failure } from '../../../base/failure.js';
 import type { DesiredHostState } from '../../setup/install-agent/plan/plan.js';
 import { parseHostProbe } from '../../setup/install-agent/plan/probe.js';

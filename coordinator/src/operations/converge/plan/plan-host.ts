@@ -1,7 +1,8 @@
 /** Decides whether a host can be part of the cluster, and what must be done on it over ssh. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
 import {
   type AgentInstallStep,

@@ -8,8 +8,8 @@ import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { ParsedTopology, Topology } from '../../../store/topology/read.js';
 import type { ApplyPlan, ApplyRequest } from '../../change/apply/plan/apply-facts.js';
 import { describeApplySteps } from '../../change/apply/plan/plan-apply.js';
-import type { UpgradeTarget } from '../../change/upgrade/plan/facts.js';
 import { describeUpgradeStep, type UpgradePlan } from '../../change/upgrade/plan/plan-upgrade.js';
+import type { UpgradeTarget } from '../../change/upgrade/plan/upgrade-facts.js';
 import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
 import type { ChangeStage, StagedPlan } from '../../runner/run-stages.js';
 import {

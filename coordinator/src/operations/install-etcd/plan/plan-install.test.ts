@@ -1,7 +1,7 @@
 import type { EtcdInstallation } from '@etcd-agent/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import {
   decideEtcdInstall,
   describeInstallDecision,

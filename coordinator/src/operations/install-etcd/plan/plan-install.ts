@@ -1,8 +1,8 @@
 /** Decides which nodes need etcd installed, by comparing the topology with each agent's report. Performs no I/O. */
 
 import type { EtcdInstallation } from '@etcd-agent/protocol';
+import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { addInstallSourceAdvice, refusalAdvice } from '../../../base/advice/refusals.js';
-import { suggestedApplyCommand } from '../../../base/advice/route.js';
 import type { Remedy } from '../../../base/failure.js';
 
 /** Where to install etcd from. Corresponds to `etcd.install` in the topology. */

@@ -2,11 +2,11 @@
  * Verifies the cluster after a restore is completed or undone. Checks that every member accepts a test write, that the
  * membership and IDs match the stored cluster record, and that all members have the same keys.
  */
-import { coordinator, formatStoredCommand } from '../../../base/advice/coordinator.js';
+import { coordinator, formatStoredCommand } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import type { PhaseReporter } from '../../../base/progress.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { MemberClients, memberEndpoints } from '../../../cluster/members/members.js';
+import { MemberClients, memberEndpoints } from '../../../cluster/members/member-clients.js';
 import { isHashKnown } from '../../../cluster/members/plan/hash-differences.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';

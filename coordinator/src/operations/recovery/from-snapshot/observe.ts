@@ -5,7 +5,7 @@ import type { SnapshotContent } from '@etcd-agent/protocol';
 import { dbLoadMsPerByte } from '@etcd-agent/protocol';
 import type { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
-import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { SlowAgentFailure, toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
@@ -18,7 +18,7 @@ import { isSnapshotFromCluster } from '../../backup/snapshots/snapshot-file.js';
 import type { RestoreFacts, RestoreNodeFacts, RestorePlan } from './plan/plan-restore.js';
 import type { RestoreUndoNode } from './plan/plan-undo.js';
 import { currentRevisionHistory, type RevisionHistory } from './plan/revisions.js';
-import type { RestorableSnapshot } from './restorable-file.js';
+import type { RestorableSnapshot } from './restorable-snapshot.js';
 
 /** Timeout for etcd status requests. It is short so that a hung member does not delay planning. */
 const responseMsMax = 3_000;

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { Fault, type OperationView } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { bootstrappedTestCluster, fakeLink } from '../../../testing/fake-agents.js';
 import { distributeLatestSnapshot, withQuarantineSnapshot } from './quarantine-snapshot.js';
 

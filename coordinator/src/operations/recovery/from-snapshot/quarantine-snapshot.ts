@@ -2,7 +2,7 @@
 
 import { compareRaftPositions } from '@etcd-agent/etcd';
 import { rpcLimits } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import { localDisk } from '../../../base/local-disk.js';
 import type { PhaseReporter } from '../../../base/progress.js';
@@ -14,9 +14,9 @@ import { followTaskProgress } from '../../../cluster/link/follow-task.js';
 import { withBusyRetry } from '../../../cluster/link/wait-while-busy.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
-import type { RestorableSnapshot } from './restorable-file.js';
-import { readRestorableSnapshot } from './restorable-file.js';
-import { uploadAndTestSnapshot } from './send-and-test.js';
+import type { RestorableSnapshot } from './restorable-snapshot.js';
+import { readRestorableSnapshot } from './restorable-snapshot.js';
+import { uploadAndTestSnapshot } from './upload-and-test.js';
 
 /** Downloads a snapshot of a node's quarantined data, passes it to `use`, and then deletes the downloaded file. */
 export async function withQuarantineSnapshot<T>(

@@ -5,7 +5,7 @@
 
 import { bootstrapMemberId, clusterIdOf } from '@etcd-agent/etcd';
 import { type ClusterOperation, type PreviousCluster, previousClustersMax } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
 import { recordBackupFileName } from '../../../cluster/record/cluster-record.js';

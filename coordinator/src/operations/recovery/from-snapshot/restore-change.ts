@@ -2,7 +2,7 @@
 
 import { type AuthSettings, effectiveQuota, readStoredAuth } from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { expectedAuth } from '../../../cluster/auth/auth-drift.js';
@@ -12,7 +12,7 @@ import {
   desiredNodes,
   readLostClusterRecord,
   requireBootstrappedRecord,
-} from '../../../cluster/record/finished-record.js';
+} from '../../../cluster/record/bootstrapped-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
@@ -34,12 +34,12 @@ import type { RestoreFacts, RestorePlan } from './plan/plan-restore.js';
 import { requireRestorable } from './plan/plan-restore.js';
 import type { OriginalRestoreOptions } from './plan/rerun.js';
 import { revisionHistoryAfterRestore, stopWatchersWarning } from './plan/revisions.js';
-import { type RestorableSnapshot, snapshotEditRecord, withSnapshotEdits } from './restorable-file.js';
+import { type RestorableSnapshot, snapshotEditRecord, withSnapshotEdits } from './restorable-snapshot.js';
 import { recordAuthSettings, restoreCluster } from './restore-cluster.js';
 import { observeRestoreEtcd, savePreviousEtcdBinaries } from './restore-etcd.js';
 import type { ClusterOperationResult } from './run-operation.js';
 import { operationAuditDetails, resumeRestoreCommand } from './run-operation.js';
-import { reuploadSnapshotIfMissing, uploadAndTestSnapshot } from './send-and-test.js';
+import { reuploadSnapshotIfMissing, uploadAndTestSnapshot } from './upload-and-test.js';
 
 export interface FileRestoreRequest extends Pick<OriginalRestoreOptions, 'alias' | 'pinnedAlias'> {
   readonly file: RestorableSnapshot;

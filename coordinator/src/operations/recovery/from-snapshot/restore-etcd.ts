@@ -2,8 +2,8 @@
 
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import type { Progress } from '../../../base/progress.js';
-import { agentFeatureLevels, queryAgents } from '../../../cluster/agents/ask-agents.js';
 import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import { agentFeatureLevels, queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { ClusterRecord, EtcdBinaries } from '../../../store/state/records.js';

@@ -5,11 +5,11 @@
 
 import { clearAuthTokens, quorum } from '@etcd-agent/etcd';
 import { type ClusterOperation, Fault, ignoreUnknownMethod, rpcLimits } from '@etcd-agent/protocol';
-import { coordinator, formatStoredCommand } from '../../../base/advice/coordinator.js';
+import { coordinator, formatStoredCommand } from '../../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
 import type { PhaseReporter, Progress } from '../../../base/progress.js';
-import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
+import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
 import type { AuthDrift } from '../../../cluster/auth/auth-drift.js';
 import { detectAuthDrift } from '../../../cluster/auth/auth-drift.js';
 import { ensureEtcdLogin } from '../../../cluster/auth/etcd-login.js';

@@ -1,14 +1,14 @@
 /** Undoes the most recent restore, using the quarantined pre-restore data. */
 
 import { featuresOf } from '@etcd-agent/etcd';
-import { rerunCommand } from '../../../base/advice/coordinator.js';
+import { rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { oldestInstalledVersion } from '../../../cluster/agents/etcd-versions.js';
 import { expectedAuth } from '../../../cluster/auth/auth-drift.js';
 import { isLoginNewerThan } from '../../../cluster/auth/etcd-login.js';
 import type { KnownAuthSettings } from '../../../cluster/auth/plan/authentication.js';
-import { desiredNodes, isUndoing, refuseDuringRestore } from '../../../cluster/record/finished-record.js';
+import { desiredNodes, isUndoing, refuseDuringRestore } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -30,9 +30,9 @@ import {
   planUndoFromSnapshot,
   preparePreRestoreData,
   type RestoreUndoTarget,
-} from './previous-data.js';
+} from './pre-restore-data.js';
 import { havePeerURLsChanged, readBootstrappedRecord, readRecordBeforeOperation } from './record.js';
-import { snapshotEditRecord } from './restorable-file.js';
+import { snapshotEditRecord } from './restorable-snapshot.js';
 import { recordAuthSettings, restoreCluster, undoRestore } from './restore-cluster.js';
 import { readPreviousEtcdBinaries } from './restore-etcd.js';
 import {
@@ -41,7 +41,7 @@ import {
   operationAuditDetails,
   resumeRestoreCommand,
 } from './run-operation.js';
-import { linksMissingSnapshot } from './send-and-test.js';
+import { linksMissingSnapshot } from './upload-and-test.js';
 
 export type RestoreUndoObservation = Awaited<ReturnType<typeof observe>> & {
   readonly previous: PreRestoreData;

@@ -11,7 +11,7 @@ import {
 } from '@etcd-agent/etcd';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readSnapshot } from '../../backup/snapshots/snapshot-file.js';
-import { LiveKeyReader, leasedKeysMax } from './current-keys.js';
+import { LiveKeyReader, leasedKeysMax } from './live-key-reader.js';
 import { canBeLockKey, compareLeasedKeys, unknownLeasedKeyComparison } from './plan/leased-keys.js';
 import type { LockReport } from './plan/lock-report.js';
 import { isPatroniInitializeKey, patroniKeys, patroniPrefix, planPatroniRestore } from './plan/patroni.js';

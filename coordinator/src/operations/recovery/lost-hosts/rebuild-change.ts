@@ -3,13 +3,13 @@
  * enrolled and restored. Only the state directory changes.
  */
 import { existsSync } from 'node:fs';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { probeCluster } from '../../../cluster/members/probe-members.js';
-import { lostClusterRecordFile, readLostClusterRecord } from '../../../cluster/record/finished-record.js';
+import { lostClusterRecordFile, readLostClusterRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { revokeLedgerEntries, updateLedger } from '../../../store/ca/ledger/ledger.js';

@@ -1,6 +1,7 @@
 /** Collects the inputs for planning a recovery: each agent's disk report, and whether any member still serves reads. */
-import { agentFeatureLevel, queryAgents } from '../../../cluster/agents/ask-agents.js';
+
 import { withPeerTlsErrors } from '../../../cluster/agents/peer-tls.js';
+import { agentFeatureLevel, queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { SlowAgentFailure } from '../../../cluster/link/dial-error.js';
 import { memberConnectivity, probeCluster } from '../../../cluster/members/probe-members.js';

@@ -3,7 +3,7 @@
 import type { CommandContext } from '../../../base/context.js';
 import { oldestInstalledVersion } from '../../../cluster/agents/etcd-versions.js';
 import { refuseApparentQuorumLoss } from '../../../cluster/members/plan/tls-failure.js';
-import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
+import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -14,8 +14,8 @@ import type { RestoreFacts } from '../from-snapshot/plan/plan-restore.js';
 import { stopWatchersWarning } from '../from-snapshot/plan/revisions.js';
 import type { ClusterOperationResult } from '../from-snapshot/run-operation.js';
 import { operationAuditDetails, resumeRecoverCommand } from '../from-snapshot/run-operation.js';
+import { describeDataLoss } from './plan/data-loss.js';
 import type { RecoveryInputs } from './plan/inputs.js';
-import { describeDataLoss } from './plan/losses.js';
 import type { QuorumRecoveryPlan } from './plan/plan-recover.js';
 import { planQuorumRecovery } from './plan/plan-recover.js';
 import type { RecoveryReport } from './plan/refuse-recovery.js';

@@ -6,8 +6,8 @@
 import { join } from 'node:path';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { formatDuration, rpcLimits } from '@etcd-agent/protocol';
-import { coordinator, rerunCommand } from '../../../base/advice/coordinator.js';
 import { restoreDataCopyAdvice } from '../../../base/advice/refusals.js';
+import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import type { PhaseReporter } from '../../../base/progress.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';

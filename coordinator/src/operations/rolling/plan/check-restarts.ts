@@ -2,13 +2,13 @@
 
 import { laggingMembers } from '@etcd-agent/etcd';
 import type { PendingRestart } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
-import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
 import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
 import type { ClusterState, MemberState } from '../../../cluster/members/plan/member-states.js';
-import { isMinorVersionChange } from '../../../cluster/specs/plan/pending.js';
+import { isMinorVersionChange } from '../../../cluster/specs/plan/pending-restart.js';
 import { disruptionBlockers, withoutNodes } from './next-member.js';
 import { refuseInsufficientQuota } from './quota-rules.js';
 

@@ -3,9 +3,9 @@
  * again on the next write or, worse, keeps serving inconsistent data. This module performs no I/O.
  */
 import { effectiveQuota, featuresOf, parseEtcdVersion, quorum, quotaFullRatio } from '@etcd-agent/etcd';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { doubleQuotaCommand } from '../../../base/advice/double-quota.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import {
   hashDifferences,
   isHashKnown,

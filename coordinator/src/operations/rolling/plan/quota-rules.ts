@@ -2,7 +2,7 @@
 
 import { type Alarm, quotaFullRatio } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
 

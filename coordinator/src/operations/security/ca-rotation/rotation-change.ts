@@ -1,10 +1,10 @@
 /** Implements `coordinator certs rotate-ca`, including `--finish` and `--abort`. */
 import { chainToRoot, isIssuedBy, readCertificate } from '@etcd-agent/pki';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { withAgents } from '../../../cluster/agents/ask-agents.js';
 import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import { withAgents } from '../../../cluster/agents/query-agents.js';
 import { type AgentConnections, combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
@@ -14,7 +14,7 @@ import {
   type IssuedCertificate,
   readIssuedCertificates,
   validCertificates,
-} from '../../../store/ca/ledger/issued.js';
+} from '../../../store/ca/ledger/issued-certificates.js';
 import { currentMonitorCertificates, monitorExportCommand } from '../../../store/ca/monitor.js';
 import { haveSameRoot, isOwnCa } from '../../../store/ca/own-ca.js';
 import type { AuthorityName } from '../../../store/ca/plan/renewal.js';
@@ -26,7 +26,7 @@ import type { OwnCa } from '../../../store/topology/schema/pki-settings.js';
 import { listConnectedClients } from '../../rolling/connected-clients.js';
 import { downtimeWarning, type RestartFacts } from '../../rolling/plan/check-restarts.js';
 import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
-import { refuseAdoptedRotation } from '../certificates/plan/kept-certificates.js';
+import { refuseAdoptedRotation } from '../certificates/plan/retained-certificates.js';
 import {
   type CaRotationFacts,
   type CaRotationPlan,

@@ -1,13 +1,13 @@
 /** Runs one stage of a CA rotation. Prepares and tests the changes in memory, then saves and applies them. */
 import { effectiveQuota } from '@etcd-agent/etcd';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { PhaseReporter } from '../../../base/progress.js';
-import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
-import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
+import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
+import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
-import { requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
+import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { MaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
@@ -24,12 +24,12 @@ import type { RestartFacts } from '../../rolling/plan/check-restarts.js';
 import { checkRestartSafety } from '../../rolling/plan/check-restarts.js';
 import { restartMembers } from '../../rolling/restart-members.js';
 import type { AuditedSteps } from '../../runner/change.js';
+import { installCertificatesSequentially } from '../certificates/install-certificates.js';
 import {
   awaitAllIssued,
   type IssuedNodeCertificates,
   issueMissingCertificates,
-} from '../certificates/certify-nodes.js';
-import { installCertificatesSequentially } from '../certificates/install-certificates.js';
+} from '../certificates/issue-node-certificates.js';
 import { rehearseOperatorCertificate, requireCertificatesAccepted } from '../certificates/rehearse-chains.js';
 import type { TrustedRoots } from '../certificates/rehearse-locally.js';
 import {

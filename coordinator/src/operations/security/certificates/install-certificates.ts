@@ -14,7 +14,7 @@ import {
   type IssuedNodeCertificates,
   linkForNode,
   readInstalledCertificates,
-} from './certify-nodes.js';
+} from './issue-node-certificates.js';
 import { requireCertificatesAccepted } from './rehearse-chains.js';
 
 /** Timeout for installing certificates. It allows time for the agent to restart etcd if the CA has expired. */

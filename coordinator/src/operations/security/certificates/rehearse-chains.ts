@@ -2,8 +2,8 @@
 import { mutualTlsRequestError } from '@etcd-agent/platform';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
-import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
+import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
 import { probeCluster } from '../../../cluster/members/probe-members.js';
@@ -12,7 +12,7 @@ import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { readAuthority } from '../../../store/ca/signing-authority.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import { type IssuedNodeCertificates, linkForNode } from './certify-nodes.js';
+import { type IssuedNodeCertificates, linkForNode } from './issue-node-certificates.js';
 import type { TrustedRoots } from './rehearse-locally.js';
 import {
   chainRejectedFailure,

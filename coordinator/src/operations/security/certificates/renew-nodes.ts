@@ -3,7 +3,7 @@
  * others.
  */
 import { caNames, certificateUse, clientCertificateName, type NodeObservation } from '@etcd-agent/protocol';
-import { type AgentResponses, queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { type AgentResponses, queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { readNodeRecord } from '../../../cluster/link/node-records.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';

@@ -4,11 +4,11 @@
  */
 import { classifyExpiry, isDueForRenewal, readCertificate } from '@etcd-agent/pki';
 import type { CommandContext } from '../../../base/context.js';
-import type { FailedAgent } from '../../../cluster/agents/ask-agents.js';
-import { ignoreRemovedNodeFailures, queryAgents } from '../../../cluster/agents/ask-agents.js';
+import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
+import { ignoreRemovedNodeFailures, queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
-import { refuseDuringRestore } from '../../../cluster/record/finished-record.js';
+import { refuseDuringRestore } from '../../../cluster/record/bootstrapped-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { nodeAddressOf, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { syncRevocations } from '../../../cluster/revocation/revocation.js';
@@ -24,8 +24,8 @@ import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDraft } from '../../../store/state/state-dir.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
-import { type IssuedNodeCertificates, issueCertificatesForNodes } from './certify-nodes.js';
 import { installCertificatesSequentially } from './install-certificates.js';
+import { type IssuedNodeCertificates, issueCertificatesForNodes } from './issue-node-certificates.js';
 import type { RenewalRequest, RenewFacts, RenewPlan } from './plan/plan-renew.js';
 import { describeRenewSteps, planRenew } from './plan/plan-renew.js';
 import { rehearseCertificatesOnNodes, rehearseOperatorCertificate } from './rehearse-chains.js';

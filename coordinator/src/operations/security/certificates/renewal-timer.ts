@@ -1,6 +1,6 @@
 /** Finds out whether the packaged timer renews the certificates of a state directory. */
 
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { localDisk } from '../../../base/local-disk.js';
 
 const timerStateDir = '/var/lib/etcd-coordinator';

@@ -1,16 +1,16 @@
 /** Reads etcd's authentication settings, and enables or disables authentication. */
 import { clientCertificateName } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
-import { queryAgents } from '../../../cluster/agents/ask-agents.js';
+import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { confirmAuth, readAuthRecord } from '../../../cluster/auth/auth-drift.js';
+import { readAuthState, withAuthClient } from '../../../cluster/auth/auth-state.js';
 import { ensureEtcdLogin } from '../../../cluster/auth/etcd-login.js';
-import { readAuthState, withAuthClient } from '../../../cluster/auth/with-access.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
-import { readIssuedCertificates, validCertificates } from '../../../store/ca/ledger/issued.js';
+import { readIssuedCertificates, validCertificates } from '../../../store/ca/ledger/issued-certificates.js';
 import { listConnectedClients } from '../../rolling/connected-clients.js';
 import type { Change, ResourceScope } from '../../runner/change.js';
 import { applicationsNeedingUsers } from './plan/access.js';

@@ -13,8 +13,8 @@ import {
 import { FileError, linuxFiles } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { tryReadAuthState } from '../../../cluster/auth/with-access.js';
-import { desiredNodes } from '../../../cluster/record/finished-record.js';
+import { tryReadAuthState } from '../../../cluster/auth/auth-state.js';
+import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { clientSubject, issueClientCertificate } from '../../../store/ca/issue.js';
@@ -23,7 +23,7 @@ import {
   readClientCertificates,
   readIssuedCertificates,
   saveIssuedCertificates,
-} from '../../../store/ca/ledger/issued.js';
+} from '../../../store/ca/ledger/issued-certificates.js';
 import { assertNotRevoked } from '../../../store/ca/ledger/ledger.js';
 import { readRotation, rotationAdvice } from '../../../store/ca/rotation-record.js';
 import { readAuthority } from '../../../store/ca/signing-authority.js';

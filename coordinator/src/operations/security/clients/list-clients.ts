@@ -1,7 +1,7 @@
 /** Lists every certificate that was issued to an application or for monitoring. */
 import { classifyExpiry, readCertificate } from '@etcd-agent/pki';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
-import { clientsOnPreviousCa, readClientCertificates } from '../../../store/ca/ledger/issued.js';
+import { clientsOnPreviousCa, readClientCertificates } from '../../../store/ca/ledger/issued-certificates.js';
 import { readMonitorCertificates } from '../../../store/ca/monitor.js';
 
 export async function listClients(stateDir: string) {

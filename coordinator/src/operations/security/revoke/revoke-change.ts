@@ -1,15 +1,15 @@
 /** Implements `coordinator certs revoke`. */
 import { serialsOf } from '@etcd-agent/pki';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import {
   type FailedAgent,
   ignoreRemovedNodeFailures,
   queryAgents,
-} from '../../../cluster/agents/ask-agents.js';
+} from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { probeCluster } from '../../../cluster/members/probe-members.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
@@ -18,9 +18,9 @@ import {
   runsWithoutCrls,
   syncRevocations,
 } from '../../../cluster/revocation/revocation.js';
-import { crlSigningBlocker } from '../../../cluster/revocation/signed-lists.js';
+import { crlSigningBlocker } from '../../../cluster/revocation/signed-crls.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
-import { readIssuedCertificates } from '../../../store/ca/ledger/issued.js';
+import { readIssuedCertificates } from '../../../store/ca/ledger/issued-certificates.js';
 import {
   addRevocations,
   assertNotRevoked,

@@ -1,23 +1,23 @@
 /** Runs the preflight checks and a rehearsal (a trial run of the etcd settings) before any member starts. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { agentFeatureLevels } from '../../../cluster/agents/ask-agents.js';
 import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
 import {
   requireAgentFeatureLevel,
   requireLogReplaySupport,
 } from '../../../cluster/agents/plan/require-agents.js';
+import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
+import { evaluatePreflight } from '../../../cluster/preflight/evaluate.js';
 import type { PreflightFinding } from '../../../cluster/preflight/findings.js';
-import { evaluatePreflight } from '../../../cluster/preflight/judge.js';
 import { runPreflight } from '../../../cluster/preflight/run.js';
 import { readUploadConfig } from '../../../cluster/secrets/configure-uploads.js';
 import { readWebhookConfig, webhookSecret } from '../../../cluster/secrets/configure-webhook.js';
 import { checkBackupDestination } from '../../rehearsal/check-destination.js';
 import { refuseHarmfulSettings, rehearseTopology } from '../../rehearsal/rehearse.js';
 import type { BootstrapObservation } from './observe-and-plan.js';
+import { desiredNodes, hasMemberData, isEtcdServiceActive } from './plan/bootstrap-facts.js';
 import type { BootstrapStep } from './plan/plan.js';
-import { desiredNodes, hasMemberData, isEtcdServiceActive } from './plan/situation.js';
 
 export class BootstrapChecks {
   private readonly rehearsed = new Set<string>();

@@ -7,14 +7,14 @@ import { observeUntil } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
 import type { PhaseReporter } from '../../../base/progress.js';
 import { system } from '../../../base/system.js';
-import { failedAgentNotes } from '../../../cluster/agents/ask-agents.js';
+import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import { distributeEtcdLogin, ensureEtcdLogin } from '../../../cluster/auth/etcd-login.js';
 import { combineNodeFailures, runOnAllAgents } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
 import type { PreflightFinding } from '../../../cluster/preflight/findings.js';
+import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { newClusterRecord, saveClusterRecord } from '../../../cluster/record/cluster-record.js';
-import { desiredNodes } from '../../../cluster/record/finished-record.js';
 import { revokePreviousHostCertificates } from '../../../cluster/revocation/node-ledger.js';
 import { syncRevocations } from '../../../cluster/revocation/revocation.js';
 import { sendSecret } from '../../../cluster/secrets/agent-secrets.js';
@@ -29,12 +29,12 @@ import {
   installRefusalFailure,
 } from '../../install-etcd/install-on-nodes.js';
 import { claimBackupDestination } from '../../rehearsal/check-destination.js';
+import { installBootstrapCertificates } from '../../security/certificates/install-certificates.js';
 import {
   type IssuedNodeCertificates,
   issueCertificatesForNodes,
-} from '../../security/certificates/certify-nodes.js';
-import { installBootstrapCertificates } from '../../security/certificates/install-certificates.js';
-import { newNodeTrustWarnings } from '../../security/certificates/plan/kept-certificates.js';
+} from '../../security/certificates/issue-node-certificates.js';
+import { newNodeTrustWarnings } from '../../security/certificates/plan/retained-certificates.js';
 import { requireCertificatesAccepted } from '../../security/certificates/rehearse-chains.js';
 import { verifyCluster } from '../../verify/verify-cluster.js';
 import type { BootstrapChecks } from './checks.js';

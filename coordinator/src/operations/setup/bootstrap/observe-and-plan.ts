@@ -4,17 +4,17 @@ import { hasQuorum } from '@etcd-agent/etcd';
 import { Failure } from '../../../base/failure.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import { probeCluster } from '../../../cluster/members/probe-members.js';
-import { readLostClusterRecord } from '../../../cluster/record/finished-record.js';
+import { readLostClusterRecord } from '../../../cluster/record/bootstrapped-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { requireArchitecture } from '../../install-etcd/architecture.js';
 import { decideEtcdInstalls, installRefusalFailure } from '../../install-etcd/install-on-nodes.js';
 import { needsEtcdInstall } from '../../install-etcd/plan/plan-install.js';
-import { refuseAdoptedBootstrap } from '../../security/certificates/plan/kept-certificates.js';
+import { refuseAdoptedBootstrap } from '../../security/certificates/plan/retained-certificates.js';
 import type { BootstrapLinks } from './links.js';
+import type { BootstrapFacts, BootstrapNodeFacts } from './plan/bootstrap-facts.js';
 import { type BootstrapStep, planBootstrap } from './plan/plan.js';
-import type { BootstrapFacts, BootstrapNodeFacts } from './plan/situation.js';
 
 interface Connected {
   readonly cluster: Cluster;

@@ -1,11 +1,11 @@
 /** Implements `coordinator bootstrap`. */
 
-import { suggestedStageCommand } from '../../../base/advice/route.js';
+import { suggestedStageCommand } from '../../../base/advice/apply-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
 import { probeCluster } from '../../../cluster/members/probe-members.js';
 import type { PreflightFinding } from '../../../cluster/preflight/findings.js';
-import { refuseDuringRestore } from '../../../cluster/record/finished-record.js';
+import { refuseDuringRestore } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';

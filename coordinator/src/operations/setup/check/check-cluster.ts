@@ -1,21 +1,21 @@
 /** Runs the preflight checks on every node. Nodes with an outstanding join token are enrolled first. */
 
 import { adviceStepTexts } from '../../../base/advice/advice.js';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { ExitCodeName } from '../../../base/failure.js';
-import { queryAgents } from '../../../cluster/agents/ask-agents.js';
-import { queryDependentUnits } from '../../../cluster/agents/ask-dependents.js';
 import { adviceForNode } from '../../../cluster/agents/node-advice.js';
+import { queryAgents } from '../../../cluster/agents/query-agents.js';
+import { queryDependentUnits } from '../../../cluster/agents/query-dependents.js';
 import { type AgentConnections, connectToNodes } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { checkAgentConfig } from '../../../cluster/preflight/check-agent-config.js';
 import { checkAuthentication } from '../../../cluster/preflight/check-authentication.js';
 import { checkDependentUnits } from '../../../cluster/preflight/check-dependents.js';
+import { keyComparisonFindings } from '../../../cluster/preflight/check-etcd.js';
+import { evaluatePreflight } from '../../../cluster/preflight/evaluate.js';
 import { type PreflightFinding, preflightFinding } from '../../../cluster/preflight/findings.js';
-import { evaluatePreflight } from '../../../cluster/preflight/judge.js';
-import { keyComparisonFindings } from '../../../cluster/preflight/judge-etcd.js';
 import { runPreflight } from '../../../cluster/preflight/run.js';
 import { type Cluster, clusterLinkCredentials, openCluster } from '../../../cluster/record/open-cluster.js';
 import { syncEtcdVersion } from '../../../cluster/specs/publish-specs.js';

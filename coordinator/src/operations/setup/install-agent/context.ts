@@ -1,6 +1,6 @@
 /** Context shared across all hosts during agent installation. */
 
-import type { NodeConnectOptions } from '../../../cluster/link/reach-node.js';
+import type { NodeConnectOptions } from '../../../cluster/link/connect-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { DesiredHostState } from './plan/plan.js';

@@ -1,6 +1,6 @@
 /** Generates the instructions for installing the agent manually, without ssh. Performs no I/O. */
 import { basename } from 'node:path';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { DesiredHostState, LocalPackage } from './plan/plan.js';
 import { quoteForDisplay } from './remote-shell.js';

@@ -6,8 +6,8 @@ import { DialError, observeUntil, systemClock } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { Failure, type FailureDetails, type Remedy } from '../../../base/failure.js';
+import { connectToNode, type NodeConnectOptions } from '../../../cluster/link/connect-node.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
-import { connectToNode, type NodeConnectOptions } from '../../../cluster/link/reach-node.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 
 /** How long to wait for the agent to start listening. Its first start can take several seconds on a slow disk. */

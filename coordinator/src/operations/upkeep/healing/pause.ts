@@ -1,13 +1,13 @@
 /** Pauses and resumes automatic repair on every reachable agent. */
 import type { AgentMethods, RpcParams } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import {
   type AgentResponses,
   failedAgentsDocument,
   queryAgents,
-} from '../../../cluster/agents/ask-agents.js';
+} from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { operatorName } from '../../../store/audit/operator.js';

@@ -1,11 +1,11 @@
 /** Finds the two states that `data restore --deleted` compares: before the first delete, and after the last one. */
 import { compactedRevision } from '@etcd-agent/etcd';
 import { linuxFiles } from '@etcd-agent/platform';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { PointInTime } from '../../../base/moments.js';
+import type { PointInTime } from '../../../base/point-in-time.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { type ReplayedSnapshotFile, withPointInTimeSnapshot } from '../../backup/history/point-in-time.js';
 import type { KeyRestoreRequest, RevisionRange } from '../keys/restore-request.js';

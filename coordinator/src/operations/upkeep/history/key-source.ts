@@ -1,6 +1,6 @@
 /** Resolves the options of `data restore` to a revision or a file. */
 import type { CommandContext } from '../../../base/context.js';
-import type { PointInTime } from '../../../base/moments.js';
+import type { PointInTime } from '../../../base/point-in-time.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { withPointInTimeSnapshot } from '../../backup/history/point-in-time.js';
 import { withSnapshotArgument } from '../../backup/snapshots/sources/resolve-snapshot.js';

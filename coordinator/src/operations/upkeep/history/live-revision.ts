@@ -2,9 +2,9 @@
 import { EtcdError, keyAfter, pageBytesMax } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { PointInTime } from '../../../base/moments.js';
+import type { PointInTime } from '../../../base/point-in-time.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import type { RecoveryTarget } from '../../backup/history/plan/windows.js';
+import type { RecoveryTarget } from '../../backup/history/plan/recovery-windows.js';
 import {
   pinUntilOption,
   type ResolvedPointInTime,
@@ -15,7 +15,7 @@ import {
   recoveryTargetAtRevision,
   resolveRecoveryTarget,
   withHistoryAgents,
-} from '../../backup/history/resolve-point.js';
+} from '../../backup/history/resolve-recovery-target.js';
 import { openKeyClient } from '../keys/failover-key-client.js';
 
 const anyKey = { from: Uint8Array.of(0), end: keyAfter(Uint8Array.of(0)) };

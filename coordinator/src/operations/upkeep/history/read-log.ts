@@ -2,12 +2,12 @@
 import { historyLimits } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { desiredNodes } from '../../../cluster/record/finished-record.js';
+import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { noArchiveFailure } from '../../backup/history/failures.js';
-import { queryRecoverableRanges, selectRecoverableRanges } from '../../backup/history/from-hosts.js';
-import type { ArchiveRange } from '../../backup/history/plan/windows.js';
-import { currentHistoryId, withHistoryAgents } from '../../backup/history/resolve-point.js';
+import type { ArchiveRange } from '../../backup/history/plan/recovery-windows.js';
+import { queryRecoverableRanges, selectRecoverableRanges } from '../../backup/history/replay-on-hosts.js';
+import { currentHistoryId, withHistoryAgents } from '../../backup/history/resolve-recovery-target.js';
 import { parseEscapedKey } from '../keys/key-text.js';
 import {
   describeSearchFailure,

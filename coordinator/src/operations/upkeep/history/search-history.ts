@@ -10,12 +10,12 @@ import {
 } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { PointInTime } from '../../../base/moments.js';
-import { agentFeatureLevel } from '../../../cluster/agents/ask-agents.js';
+import type { PointInTime } from '../../../base/point-in-time.js';
+import { agentFeatureLevel } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { tryHostsInOrder } from '../../backup/history/from-hosts.js';
-import { type ArchiveRange, recoveryWindowsOf } from '../../backup/history/plan/windows.js';
-import { clockSkewProblem } from '../../backup/history/resolve-point.js';
+import { type ArchiveRange, recoveryWindowsOf } from '../../backup/history/plan/recovery-windows.js';
+import { tryHostsInOrder } from '../../backup/history/replay-on-hosts.js';
+import { clockSkewProblem } from '../../backup/history/resolve-recovery-target.js';
 import { parseEscapedKey } from '../keys/key-text.js';
 import { type KeyUndoPlan, planKeyUndo } from './plan/undo.js';
 import {

@@ -1,8 +1,8 @@
 /** Decides how much of the archive `data log` searches. Each snapshot that the search passes costs a replay. */
 import { sampleAgeMsMax } from '@etcd-agent/etcd';
 import type { KeyChangeLog } from '@etcd-agent/protocol';
-import type { PointInTime } from '../../../base/moments.js';
-import type { ArchiveRange } from '../../backup/history/plan/windows.js';
+import type { PointInTime } from '../../../base/point-in-time.js';
+import type { ArchiveRange } from '../../backup/history/plan/recovery-windows.js';
 
 /** Without `--since`, the search covers at least this period. */
 const recentMs = 3_600_000;

@@ -5,7 +5,7 @@
 import { EtcdError, type KeyRange, keyAfter, walkKeys } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 import type { FailoverKeyClient } from './failover-key-client.js';
-import { type BatchPacing, batchKeysMax, nextBatchPacing } from './plan/pace.js';
+import { type BatchPacing, batchKeysMax, nextBatchPacing } from './plan/batch-pacing.js';
 
 /**
  * Maximum number of deletion passes. Without a limit, a client that keeps writing keys could prolong the deletion

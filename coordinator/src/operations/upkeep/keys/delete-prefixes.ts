@@ -1,9 +1,9 @@
 /** Deletes all keys under the given prefixes. A snapshot is saved first and verified with a test restore. */
 import { pageBytesMax } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { dataRestoreCommand, refusalAdvice } from '../../../base/advice/refusals.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { etcdFailure, rethrowAsEtcdFailure } from '../../../cluster/members/etcd-failure.js';
@@ -20,8 +20,8 @@ import { countKeysInRanges, DeleteKeysError, deleteKeys } from './delete-keys.js
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { openKeyClient } from './failover-key-client.js';
 import { parseEscapedKey } from './key-text.js';
-import { throttleProgress } from './once-a-second.js';
 import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
+import { throttleProgress } from './throttle-progress.js';
 
 export interface DeletePrefixesRequest {
   readonly prefixes: readonly string[];

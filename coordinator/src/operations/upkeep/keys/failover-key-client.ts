@@ -4,7 +4,7 @@
  */
 import { connectKeyClient, EtcdError, type KeyClient } from '@etcd-agent/etcd';
 import { type Clock, systemClock } from '@etcd-agent/platform';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import {
@@ -17,7 +17,7 @@ import {
   memberConnectivity,
   probeCluster,
 } from '../../../cluster/members/probe-members.js';
-import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
+import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { pickFollower } from './plan/pick-follower.js';

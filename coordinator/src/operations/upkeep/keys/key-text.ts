@@ -1,5 +1,5 @@
 /** Parses the escaped keys that `formatKey` prints. */
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 
 export { decodeUtf8, formatKey } from '@etcd-agent/etcd';

@@ -11,7 +11,7 @@ import {
   prefixRange,
   walkKeys,
 } from '@etcd-agent/etcd';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { etcdFailure, rethrowAsEtcdFailure } from '../../../cluster/members/etcd-failure.js';

@@ -1,8 +1,8 @@
 /** Explains why `data restore` cannot start or continue. */
 import { EtcdError } from '@etcd-agent/etcd';
-import { coordinator, rerunCommand } from '../../../base/advice/coordinator.js';
 import { dataRestoreCommand, refusalAdvice } from '../../../base/advice/refusals.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
 import { etcdFailure } from '../../../cluster/members/etcd-failure.js';

@@ -6,7 +6,7 @@ import { EtcdError, type GuardedPut } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { formatKey } from './key-text.js';
-import { type BatchPacing, batchKeysMax, nextWriteBatchPacing } from './plan/pace.js';
+import { type BatchPacing, batchKeysMax, nextWriteBatchPacing } from './plan/batch-pacing.js';
 import {
   type EtcdRequestLimits,
   guardedPutFor,

@@ -13,7 +13,6 @@ import { isSnapshotFromCluster } from '../../backup/snapshots/snapshot-file.js';
 import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { openKeyClient } from './failover-key-client.js';
-import { isMarkedForDeletion, SkippedObjects, withPreDeletionValues } from './intact-values.js';
 import {
   enclosingKeyRange,
   type KeyDiffSummary,
@@ -23,9 +22,9 @@ import {
   summarizeKeyDiff,
 } from './key-difference.js';
 import { parseEscapedKey } from './key-text.js';
-import { throttleProgress } from './once-a-second.js';
 import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
 import { etcdRequestLimits, type SourceAndLiveKey } from './plan/restore-plan.js';
+import { isMarkedForDeletion, SkippedObjects, withPreDeletionValues } from './pre-deletion-values.js';
 import { keyRestoreFailure, noKeysFailure, refuseFutureRevision } from './restore-failures.js';
 import { type KeyRestoreCounts, KeyWriter } from './restore-keys.js';
 import {
@@ -34,7 +33,8 @@ import {
   type KeyRestoreRequest,
   underPrefixText,
 } from './restore-request.js';
-import { SnapshotKeyReader } from './snapshot-source.js';
+import { SnapshotKeyReader } from './snapshot-key-reader.js';
+import { throttleProgress } from './throttle-progress.js';
 
 export interface PrefixComparison extends KeyDiffSummary {
   /** The cluster revision that the source was compared with. */

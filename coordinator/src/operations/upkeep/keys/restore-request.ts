@@ -1,7 +1,7 @@
 /** The arguments of `data restore`. */
 import { resolve } from 'node:path';
 import { dataRestoreCommand } from '../../../base/advice/refusals.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
 import type { ResolvedPointInTime } from '../../backup/history/point-in-time.js';
 
 interface FromSnapshot {

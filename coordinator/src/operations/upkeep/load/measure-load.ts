@@ -8,8 +8,8 @@ import {
   type ReadLoad,
   type WriteLoad,
 } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
-import { suggestedStageCommand } from '../../../base/advice/route.js';
+import { suggestedStageCommand } from '../../../base/advice/apply-commands.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import {
@@ -18,8 +18,8 @@ import {
   type FailedAgent,
   queryAgents,
   withAgents,
-} from '../../../cluster/agents/ask-agents.js';
-import { queryLatencies } from '../../../cluster/agents/ask-latencies.js';
+} from '../../../cluster/agents/query-agents.js';
+import { queryLatencies } from '../../../cluster/agents/query-latencies.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { hasNoSpaceAlarm, type MemberState } from '../../../cluster/members/plan/member-states.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';

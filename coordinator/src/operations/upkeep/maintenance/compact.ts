@@ -3,12 +3,12 @@
 import { EtcdError, timeoutMsForSize } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
 import { dbLoadMsPerByte } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
 import { etcdFailure } from '../../../cluster/members/etcd-failure.js';
-import { MemberClients } from '../../../cluster/members/members.js';
+import { MemberClients } from '../../../cluster/members/member-clients.js';
 import { withMaintenanceClient } from '../../../cluster/members/observe-members.js';
 import type { ClusterState, MemberState } from '../../../cluster/members/plan/member-states.js';
 import { memberSizes } from '../../../cluster/members/plan/member-states.js';

@@ -2,8 +2,8 @@
 import { defragMsMax, EtcdError, isDefragPauseNoticeable } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { dbLoadMsPerByte, formatBytes, ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import type { Progress } from '../../../base/progress.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';

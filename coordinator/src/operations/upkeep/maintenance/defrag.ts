@@ -1,18 +1,18 @@
 /** Defragments members one at a time, leaving the leader for last. */
 
 import { systemClock } from '@etcd-agent/platform';
-import { coordinator } from '../../../base/advice/coordinator.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
-import { connectToAgents } from '../../../cluster/agents/ask-agents.js';
-import { queryLatencies } from '../../../cluster/agents/ask-latencies.js';
+import { connectToAgents } from '../../../cluster/agents/query-agents.js';
+import { queryLatencies } from '../../../cluster/agents/query-latencies.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import type { ClusterState } from '../../../cluster/members/plan/member-states.js';
 import { hasNoSpaceAlarm, memberSizes } from '../../../cluster/members/plan/member-states.js';
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { refuseStaleState } from '../../../cluster/specs/publish-specs.js';
-import { runRollingChange } from '../../rolling/one-member-at-a-time.js';
 import { withoutNodes } from '../../rolling/plan/next-member.js';
+import { runRollingChange } from '../../rolling/rolling-change.js';
 import { createMemberConnector } from '../../rolling/transfer-leadership.js';
 import type { Change, ResourceScope } from '../../runner/change.js';
 import { defragMember, type MemberDefragResult, predictDefragMethod } from './defrag-member.js';

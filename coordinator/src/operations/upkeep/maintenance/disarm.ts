@@ -1,10 +1,10 @@
 /** Disarms alarms whose cause has been resolved, then verifies that every healthy member accepts writes. */
 import { type Alarm, agentKeyPrefix } from '@etcd-agent/etcd';
-import { coordinator } from '../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { rethrowAsEtcdFailure } from '../../../cluster/members/etcd-failure.js';
-import { MemberClients } from '../../../cluster/members/members.js';
+import { MemberClients } from '../../../cluster/members/member-clients.js';
 import { memberAlarms, memberSizes } from '../../../cluster/members/plan/member-states.js';
 import {
   type MaintenanceContext,

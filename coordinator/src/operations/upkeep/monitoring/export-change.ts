@@ -4,9 +4,9 @@ import { join, resolve } from 'node:path';
 import { keyMatches, PkiError, readCertificate } from '@etcd-agent/pki';
 import { linuxFiles } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
-import { agentFeatureLevels } from '../../../cluster/agents/ask-agents.js';
 import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
-import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/finished-record.js';
+import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
+import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import {
   defaultMonitorName,

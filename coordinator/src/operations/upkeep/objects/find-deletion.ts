@@ -1,11 +1,11 @@
 /** Finds the cluster's Kubernetes prefix, and the deletion of a Namespace or CRD in its history. */
 import { decodeLatin1, formatKey, kubernetes } from '@etcd-agent/etcd';
 import type { CascadeDeleteSummary } from '@etcd-agent/protocol';
-import { coordinator } from '../../../base/advice/coordinator.js';
-import { shellQuote } from '../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { localTimeText } from '../../../base/moments.js';
+import { localTimeText } from '../../../base/point-in-time.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readKeyHistory } from '../history/read-log.js';
 import { parseEscapedKey } from '../keys/key-text.js';

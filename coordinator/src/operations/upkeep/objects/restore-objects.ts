@@ -1,17 +1,17 @@
 /** The `data restore` operation for a Namespace or CRD. Unlike a prefix, it is compared again after the prompt. */
 import { type GuardedPut, kubernetes } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
-import { rerunCommand } from '../../../base/advice/coordinator.js';
+import { rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { PhaseReporter } from '../../../base/progress.js';
 import type { AuditedSteps, Change, ChangeOutline } from '../../runner/change.js';
-import { throttleProgress } from '../keys/once-a-second.js';
 import { type EtcdRequestLimits, etcdRequestLimits, putRequestBytes } from '../keys/plan/restore-plan.js';
 import { keyAccessFailure } from '../keys/restore-failures.js';
 import { KeyWriter } from '../keys/restore-keys.js';
 import type { KeyRestoreResult } from '../keys/restore-prefix.js';
 import { describeRestoreSource, formatRestoreSourceFlags } from '../keys/restore-request.js';
+import { throttleProgress } from '../keys/throttle-progress.js';
 import { restoreObjectsCommand } from './find-deletion.js';
 import { createLiveObjectReader } from './live-reader.js';
 import type { ObjectSelection } from './read-objects.js';

@@ -8,7 +8,7 @@ import type { StateDir } from '../../state/state-dir.js';
 import { readRotation } from '../rotation-record.js';
 import type { SigningAuthority } from '../signing-authority.js';
 import { caKeyId, rootCertificateOf } from '../signing-authority.js';
-import { readIssuedCertificates } from './issued.js';
+import { readIssuedCertificates } from './issued-certificates.js';
 import type { RevocationListName } from './ledger.js';
 import { addRevocations, readLedger, updateLedger } from './ledger.js';
 

@@ -11,7 +11,7 @@ import { type LedgerRecord, ledgerRecordSchema } from '../../state/records.js';
 import type { StateDir } from '../../state/state-dir.js';
 import { readAdoptedPki } from '../adopted.js';
 import { readAuthority } from '../signing-authority.js';
-import { readIssuedCertificates, saveIssuedCertificates } from './issued.js';
+import { readIssuedCertificates, saveIssuedCertificates } from './issued-certificates.js';
 
 export type RevocationListName = keyof Revocations;
 export type LedgerEntry = LedgerRecord['certificates'][number];

@@ -8,6 +8,7 @@ import { linuxFiles, systemClock } from '@etcd-agent/platform';
 import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
 import { Failure } from '../../../base/failure.js';
 import type { Signer } from '../../topology/schema/pki-settings.js';
+import { runSigner, signerResponseBytesMax, signingFailure } from './signer-program.js';
 import {
   type CertificateRejection,
   certificateHasHost,
@@ -15,8 +16,7 @@ import {
   type ExternalCa,
   findLeafForKey,
   type RequestedCertificate,
-} from './signer-answer.js';
-import { runSigner, signerResponseBytesMax, signingFailure } from './signer-program.js';
+} from './signer-response.js';
 
 const signerMsMax = 60_000;
 /** Allowance for clock skew between nodes, since many CAs do not backdate certificates. */

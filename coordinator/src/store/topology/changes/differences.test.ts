@@ -1,7 +1,7 @@
 /** Tests that topology changes are reported per key. */
 import { expect, it } from 'vitest';
 import { recordWithNodes, recordWithoutNodes } from '../../../cluster/record/plan/record-nodes.js';
-import { clusterRecordOf, nodeAddresses } from '../../../testing/situations.js';
+import { clusterRecordOf, nodeAddresses } from '../../../testing/bootstrap-scenarios.js';
 import { threeNodeTopology } from '../../../testing/topologies.js';
 import { parseTopology, type Topology } from '../read.js';
 import { addedNodes, diffTopologies, diffTopologiesByNodeName, droppedNodes } from './differences.js';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { Failure } from '../../../base/failure.js';
 import { threeNodeTopology } from '../../../testing/topologies.js';
+import { changesMembers } from '../changes/change-rules.js';
 import { diffTopologies } from '../changes/differences.js';
-import { changesMembers } from '../changes/may-apply.js';
 import { parseTopology } from '../read.js';
 import { topologyTemplate } from '../template.js';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Failure } from '../../../base/failure.js';
+import { needsRestart, unsupportedChanges } from '../changes/change-rules.js';
 import { diffTopologies } from '../changes/differences.js';
-import { needsRestart, unsupportedChanges } from '../changes/may-apply.js';
 import { parseTopology } from '../read.js';
 import { topologyTemplate } from '../template.js';
 

@@ -13,7 +13,7 @@ import {
   revisionSamplesAround,
 } from '@etcd-agent/etcd';
 import { loadReportLimits } from '@etcd-agent/protocol';
-import type { ChangeRow } from './row.js';
+import type { ChangeRow } from './change-row.js';
 
 export interface AttributedChangeRow extends ChangeRow {
   readonly user: string | null;

@@ -2,9 +2,9 @@
 import { formatKey, type RevisionSample, type StoredChange } from '@etcd-agent/etcd';
 import { historyLimits, type KeyChange } from '@etcd-agent/protocol';
 import { type AttributedChangeRow, type ChangeAuthors, unattributedRow } from './authors.js';
+import { type ChangeRow, displayKey, mergeChangeRows, toChangeRow } from './change-row.js';
 import { DeleteRun, type Transaction, trackedKeysMax } from './delete-run.js';
 import { joinMassDeletes } from './mass-deletes.js';
-import { type ChangeRow, displayKey, mergeChangeRows, toChangeRow } from './row.js';
 
 /** Each delete request stays in memory until its user is known. Older ones are left for the next page. */
 const deleteRequestsMax = 200_000;

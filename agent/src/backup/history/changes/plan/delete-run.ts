@@ -4,7 +4,7 @@
  * those keys. The undo relies on this.
  */
 import { type RevisionSample, revisionSamplesAround, sampleAgeMsMax } from '@etcd-agent/etcd';
-import type { ChangeRow } from './row.js';
+import type { ChangeRow } from './change-row.js';
 
 /** The changes of one revision. */
 export interface Transaction {

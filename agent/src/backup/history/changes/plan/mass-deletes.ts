@@ -1,7 +1,7 @@
 /** Decides which deletes of a run were one action. In doubt they stay separate, so that an undo restores too little. */
 import { historyLimits } from '@etcd-agent/protocol';
 import type { AttributedChangeRow } from './authors.js';
-import { type ChangeRow, displayKey, mergeChangeRows } from './row.js';
+import { type ChangeRow, displayKey, mergeChangeRows } from './change-row.js';
 
 /** This many similar deletes count as one, as when Kubernetes deletes a namespace. */
 const massRequests = 5;

@@ -9,7 +9,7 @@ import {
   isWildcard,
 } from '../../../../store/topology/addresses.js';
 import { plaintextSettingsOf } from '../../../../store/topology/plaintext.js';
-import { leafCertificates } from './judge-access.js';
+import { leafCertificates } from './evaluate-access.js';
 import { etcdSettingValue, isLocalOnlyUrl, type MatchedMember, parseHostPort } from './match-members.js';
 
 export type TopologySection = Record<string, unknown>;

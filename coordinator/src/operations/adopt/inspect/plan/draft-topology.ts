@@ -9,8 +9,8 @@ import {
 import { walDirConflicts } from '../../../../store/topology/check.js';
 import { topologySchema } from '../../../../store/topology/schema/schema.js';
 import { draftTopologyNodes, type TopologySection } from './draft-nodes.js';
+import { leafCertificates } from './evaluate-access.js';
 import type { InspectionFacts } from './facts.js';
-import { leafCertificates } from './judge-access.js';
 import { etcdSettingValue, type MatchedMember } from './match-members.js';
 
 export interface TopologyDraft {

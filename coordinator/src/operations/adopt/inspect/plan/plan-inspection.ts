@@ -1,10 +1,10 @@
 /** Turns the facts about a cluster into findings and an exit status. */
 import type { ExitCodeName } from '../../../../base/failure.js';
-import { findingSeverities, type InspectionFinding } from './catalog.js';
+import { evaluateAccessSecurity } from './evaluate-access.js';
+import { evaluateCluster, hasQuorum } from './evaluate-cluster.js';
+import { evaluateHosts } from './evaluate-hosts.js';
 import type { InspectionFacts } from './facts.js';
-import { evaluateAccessSecurity } from './judge-access.js';
-import { evaluateCluster, hasQuorum } from './judge-cluster.js';
-import { evaluateHosts } from './judge-hosts.js';
+import { findingSeverities, type InspectionFinding } from './finding-catalog.js';
 import { type MatchedMember, matchMembers } from './match-members.js';
 
 export interface AdoptionInspection {

@@ -8,9 +8,9 @@ import {
   minorOf,
 } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
-import { coordinator, rerunCommandWithFlag } from '../../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../../base/advice/retry.js';
+import { coordinator, rerunCommandWithFlag } from '../../../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
 import { authDivergenceWarning } from '../../../../cluster/auth/plan/authentication.js';

@@ -14,10 +14,10 @@ import {
   splitCertificates,
   verifyChain,
 } from '@etcd-agent/pki';
-import { rerunCommand } from '../../../../base/advice/coordinator.js';
+import { rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import type { AdoptedPki } from '../../../../store/ca/adopted.js';
-import { isCertificateReplaceable } from '../../../security/certificates/plan/kept-certificates.js';
+import { isCertificateReplaceable } from '../../../security/certificates/plan/retained-certificates.js';
 import type { AdoptedPkiFacts, AdoptedPkiPlan, NodeTls } from './pki-facts.js';
 
 const purposes = ['etcd', 'peer'] as const;

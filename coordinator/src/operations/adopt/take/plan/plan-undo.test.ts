@@ -1,8 +1,8 @@
 import type { AdoptionStatus } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
 import type { ClusterRecord } from '../../../../store/state/records.js';
+import { adoptedNodes } from './adopted-nodes.js';
 import { type AdoptionUndoFacts, planAdoptionUndo } from './plan-undo.js';
-import { adoptedNodes } from './taken-nodes.js';
 
 const nodes = ['n0', 'n1', 'n2'];
 const all = { node: undefined, allowDowntime: false };

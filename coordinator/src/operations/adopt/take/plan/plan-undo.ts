@@ -1,11 +1,12 @@
 /** Plans `adopt undo`. */
-import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
+
 import { rerunAdvice } from '../../../../base/advice/retry.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';
 import { disruptionBlockers, withoutNodes } from '../../../rolling/plan/next-member.js';
+import type { AdoptionStatuses } from './adopted-nodes.js';
 import { refuseDowntime } from './refuse-take.js';
-import type { AdoptionStatuses } from './taken-nodes.js';
 
 export interface AdoptionUndoRequest {
   /** Defaults to all taken nodes. */

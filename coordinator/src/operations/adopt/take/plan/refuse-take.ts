@@ -1,10 +1,10 @@
 /** Decides whether an existing cluster can be taken over. All problems are reported together. */
 import { checkVersionSupport, envVariableOf, knownOptions, parseEtcdVersion } from '@etcd-agent/etcd';
-import { rerunCommand } from '../../../../base/advice/coordinator.js';
 import { rerunAdvice } from '../../../../base/advice/retry.js';
+import { rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
-import type { InspectionFinding } from '../../inspect/plan/catalog.js';
 import type { InspectionFacts } from '../../inspect/plan/facts.js';
+import type { InspectionFinding } from '../../inspect/plan/finding-catalog.js';
 import type { MatchedMember } from '../../inspect/plan/match-members.js';
 import { planInspection } from '../../inspect/plan/plan-inspection.js';
 

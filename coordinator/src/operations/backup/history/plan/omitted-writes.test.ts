@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { omittedWrites } from './omitted-writes.js';
-import type { ArchiveRange } from './windows.js';
+import type { ArchiveRange } from './recovery-windows.js';
 
 function range(from: number, until: number, afterGap: number | null = null): ArchiveRange {
   const base = { where: 'etcd0', history: 'history', name: `rev${from}`, sha256: '' };

@@ -1,5 +1,5 @@
 /** Counts the archived writes that a restore without `--until` leaves out. */
-import type { ArchiveRange } from './windows.js';
+import type { ArchiveRange } from './recovery-windows.js';
 
 export interface OmittedWrites {
   readonly revisions: number;

@@ -1,8 +1,8 @@
 /** Lists the snapshots that the agents store. Needs neither etcd nor quorum. */
 
 import { clusterFromSnapshotName, type StoredSnapshot } from '@etcd-agent/protocol';
-import { coordinator } from '../../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import {
   exitCodeForResponses,
@@ -10,10 +10,10 @@ import {
   ignoreRemovedNodeFailures,
   queryAgents,
   withAgents,
-} from '../../../../cluster/agents/ask-agents.js';
+} from '../../../../cluster/agents/query-agents.js';
 import { toNodeFailure } from '../../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../../cluster/link/dial-node.js';
-import { readLostClusterRecord } from '../../../../cluster/record/finished-record.js';
+import { readLostClusterRecord } from '../../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, readClusterRecord } from '../../../../cluster/record/open-cluster.js';
 import {
   agentMissedRestore,

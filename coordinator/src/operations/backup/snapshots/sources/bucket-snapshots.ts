@@ -2,9 +2,9 @@
 import type { Bucket, BucketOptions, RemoteSnapshot, SnapshotDescription } from '@etcd-agent/offsite';
 import { describeDestination, isOffsiteError, type S3Destination } from '@etcd-agent/offsite/formats';
 import type { S3Settings } from '@etcd-agent/protocol';
-import { coordinator } from '../../../../base/advice/coordinator.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
-import { readLostClusterRecord } from '../../../../cluster/record/finished-record.js';
+import { readLostClusterRecord } from '../../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, readClusterRecord } from '../../../../cluster/record/open-cluster.js';
 import { readS3Credentials, readS3Destination } from '../../../../cluster/secrets/s3-access.js';
 import { type ClusterIdentity, isFromOtherCluster } from './plan/remote-snapshot.js';

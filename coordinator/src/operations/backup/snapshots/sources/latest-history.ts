@@ -1,10 +1,10 @@
 /** Finds the history that `s3:latest` refers to, or explains why the operator must choose one. */
 import type { Bucket, RemoteSnapshot } from '@etcd-agent/offsite';
 import { historyIdOf } from '@etcd-agent/protocol';
-import { coordinator } from '../../../../base/advice/coordinator.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
-import { localTimeText } from '../../../../base/moments.js';
-import { readLostClusterRecord } from '../../../../cluster/record/finished-record.js';
+import { localTimeText } from '../../../../base/point-in-time.js';
+import { readLostClusterRecord } from '../../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, readClusterRecord } from '../../../../cluster/record/open-cluster.js';
 import { describeSnapshots, listBackups } from './bucket-backups.js';
 import { type BackupObject, type BucketHistory, chooseBackupHistory } from './plan/choose-history.js';

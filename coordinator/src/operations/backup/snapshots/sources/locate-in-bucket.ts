@@ -2,12 +2,12 @@
 import type { RemoteSnapshot, SnapshotDescription } from '@etcd-agent/offsite';
 import { describeDestination, snapshotObjectKeys } from '@etcd-agent/offsite/formats';
 import { formatBytes } from '@etcd-agent/protocol';
-import { coordinator, rerunCommandWithArgument } from '../../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator, rerunCommandWithArgument } from '../../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../../base/context.js';
 import { ageText } from '../../../../base/durations.js';
 import { Failure } from '../../../../base/failure.js';
-import { readLostClusterRecord } from '../../../../cluster/record/finished-record.js';
+import { readLostClusterRecord } from '../../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, readClusterRecord } from '../../../../cluster/record/open-cluster.js';
 import { clusterIdentity, listBucketSnapshots } from './bucket-snapshots.js';
 import { type DecryptionKeys, readDecryptionKeys } from './decryption-keys.js';

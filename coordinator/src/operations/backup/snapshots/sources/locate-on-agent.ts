@@ -1,7 +1,7 @@
 /** Finds the snapshot on the agents that `latest`, NAME or NODE:NAME refers to. */
 import { formatBytes, type StoredSnapshot } from '@etcd-agent/protocol';
-import { coordinator, rerunCommandWithArgument } from '../../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator, rerunCommandWithArgument } from '../../../../base/advice/suggested-commands.js';
 import type { Terminal } from '../../../../base/context.js';
 import { ageText } from '../../../../base/durations.js';
 import { Failure } from '../../../../base/failure.js';

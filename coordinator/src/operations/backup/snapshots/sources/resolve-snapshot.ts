@@ -3,8 +3,8 @@
 import { resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { formatBytes } from '@etcd-agent/protocol';
-import { pinRerunArgument } from '../../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { pinRerunArgument } from '../../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../../base/context.js';
 import { Failure } from '../../../../base/failure.js';
 import { localDisk } from '../../../../base/local-disk.js';

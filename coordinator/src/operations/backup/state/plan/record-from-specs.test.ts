@@ -5,7 +5,7 @@ import type { ClusterRecord } from '../../../../store/state/records.js';
 import { topologyFromSpecs } from '../../../../store/topology/from-specs.js';
 import { nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
 import { parseTopology } from '../../../../store/topology/read.js';
-import { clusterRecordOf } from '../../../../testing/situations.js';
+import { clusterRecordOf } from '../../../../testing/bootstrap-scenarios.js';
 import { threeNodeTopology } from '../../../../testing/topologies.js';
 import { adoptionInProgress, clusterRecordFromSpecs } from './record-from-specs.js';
 

@@ -1,8 +1,8 @@
 /** Input and output types of the `apply` planner. */
 import type { Cluster } from '../../../../cluster/record/open-cluster.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
+import type { AddressMove } from '../../../../store/topology/changes/address-moves.js';
 import type { TopologyDifference } from '../../../../store/topology/changes/differences.js';
-import type { AddressMove } from '../../../../store/topology/changes/moves.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 import type { Topology } from '../../../../store/topology/read.js';
 import type { RestartFacts } from '../../../rolling/plan/check-restarts.js';

@@ -1,7 +1,7 @@
 /** Checks that members with the old and the new cipher suites can connect to each other during a rolling restart. */
 import { cipherSuitesOption, usableCipherSuites } from '@etcd-agent/etcd';
-import { coordinator } from '../../../../base/advice/coordinator.js';
 import { editTopologyAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import { nodeEtcdTuning } from '../../../../cluster/specs/plan/tuning.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';

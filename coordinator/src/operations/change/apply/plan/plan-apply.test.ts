@@ -1,7 +1,7 @@
 import type { Member, MemberId } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
-import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import type { MemberState } from '../../../../cluster/members/plan/member-states.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
@@ -9,7 +9,7 @@ import { nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
 import type { Topology } from '../../../../store/topology/read.js';
 import { parseTopology } from '../../../../store/topology/read.js';
 import { etcdTuningOf } from '../../../../store/topology/schema/etcd-settings.js';
-import { clusterRecordOf } from '../../../../testing/situations.js';
+import { clusterRecordOf } from '../../../../testing/bootstrap-scenarios.js';
 import type { AgentRestartFacts } from '../../../rolling/plan/check-restarts.js';
 import type { ApplyRequest } from './apply-facts.js';
 import { planApply } from './plan-apply.js';

@@ -1,9 +1,9 @@
 /** Validates an edited topology and plans how to apply it. Throws Failure if any part of the change cannot be applied. */
 import { checkCompactionSettings, effectiveQuota, parseEtcdVersion } from '@etcd-agent/etcd';
 import { formatDuration } from '@etcd-agent/protocol';
+import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
-import { suggestedApplyCommand } from '../../../../base/advice/route.js';
-import { shellQuote } from '../../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import { Failure } from '../../../../base/failure.js';
 import {
   requireAgentFeatureLevel,
@@ -13,12 +13,12 @@ import {
 import { hasNoSpaceAlarm } from '../../../../cluster/members/plan/member-states.js';
 import { isSameEtcdTuning, nodeEtcdTuning } from '../../../../cluster/specs/plan/tuning.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
+import { changesMembers } from '../../../../store/topology/changes/change-rules.js';
 import {
   addedNodes,
   diffTopologies,
   diffTopologiesByNodeName,
 } from '../../../../store/topology/changes/differences.js';
-import { changesMembers } from '../../../../store/topology/changes/may-apply.js';
 import { type NodeAddress, nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
 import { etcdTuningOf } from '../../../../store/topology/schema/etcd-settings.js';
 import { checkRestartSafety } from '../../../rolling/plan/check-restarts.js';
@@ -26,13 +26,13 @@ import { withoutDownNodes, withoutNodes as withoutMembers } from '../../../rolli
 import { refuseInsufficientQuota } from '../../../rolling/plan/quota-rules.js';
 import type { ApplyFacts, ApplyPlan, ApplyRequest, LiveClusterFacts } from './apply-facts.js';
 import { refuseDisjointCipherSuites } from './cipher-rollout.js';
+import { planAddressChanges } from './plan-address-changes.js';
 import {
   describeHardeningSteps,
   planPkiHardening,
   refuseAddedPkiSettings,
   refuseHardeningWithMemberChange,
 } from './plan-hardening.js';
-import { planAddressChanges } from './plan-moves.js';
 import { checkPlaintextListeners } from './plan-plaintext.js';
 import { planRemovals } from './plan-removals.js';
 import { applySettingsFirstAdvice, refuseDisallowedChanges } from './refuse-changes.js';

@@ -1,7 +1,7 @@
 /** Plans the removal of `pki.adopted` settings, and warns about stricter client certificate checks. */
 
+import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
-import { suggestedApplyCommand } from '../../../../base/advice/route.js';
 import { Failure } from '../../../../base/failure.js';
 import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
 import type { Topology } from '../../../../store/topology/read.js';

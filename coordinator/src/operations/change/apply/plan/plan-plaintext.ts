@@ -1,11 +1,11 @@
 /** Validates and describes changes to the members' http URLs. */
 import type { PlaintextConnections } from '@etcd-agent/protocol';
-import { rerunCommand } from '../../../../base/advice/coordinator.js';
+import { rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
 import { refuseSharedPort } from '../../../../cluster/agents/plan/versions.js';
 import { isHttp, isLoopback, isWildcard, urlHost, urlPort } from '../../../../store/topology/addresses.js';
-import { addressMovesOf, moveAffectsEtcd } from '../../../../store/topology/changes/moves.js';
+import { addressMovesOf, moveAffectsEtcd } from '../../../../store/topology/changes/address-moves.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 import { usesPlaintext } from '../../../../store/topology/plaintext.js';
 import type { RestartFacts } from '../../../rolling/plan/check-restarts.js';

@@ -1,7 +1,7 @@
 /** Determines the order in which to remove members, and checks in advance that each removal preserves quorum. */
 import { quorum } from '@etcd-agent/etcd';
-import { coordinator } from '../../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
 import { findMemberEntry } from '../../../../cluster/members/plan/member-states.js';

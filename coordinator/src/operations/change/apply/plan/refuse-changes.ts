@@ -2,23 +2,23 @@
 
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
-import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
 import { editTopologyAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
-import { shellQuote } from '../../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../../base/advice/shell-quote.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
+import {
+  isAddressChange,
+  isOwnCaChange,
+  needsRestart,
+  unsupportedChanges,
+} from '../../../../store/topology/changes/change-rules.js';
 import {
   addedNodes,
   droppedNodes,
   formatDifference,
   type TopologyDifference,
 } from '../../../../store/topology/changes/differences.js';
-import {
-  isAddressChange,
-  isOwnCaChange,
-  needsRestart,
-  unsupportedChanges,
-} from '../../../../store/topology/changes/may-apply.js';
 import { inspectedClusterId } from '../../../../store/topology/inspected-cluster.js';
 import type { ParsedTopology, Topology } from '../../../../store/topology/read.js';
 

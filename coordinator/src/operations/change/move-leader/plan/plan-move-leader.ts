@@ -2,8 +2,8 @@
 
 import { laggingMembers, type Member, type MemberId, type MemberStatus, quorum } from '@etcd-agent/etcd';
 import { formatSlowness, highDelayMs, type NodeLatency, sortSlowMembersLast } from '@etcd-agent/protocol';
-import { coordinator } from '../../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 
 /** A member's state. Only `readMs` depends on the leader. */

@@ -10,12 +10,12 @@
  * - The restore's own preconditions hold.
  */
 import { type EtcdVersion, minorOf, quorum } from '@etcd-agent/etcd';
-import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 import { refuseApparentQuorumLoss } from '../../../../cluster/members/plan/tls-failure.js';
+import type { AddressMove } from '../../../../store/topology/changes/address-moves.js';
+import { isAddressChange } from '../../../../store/topology/changes/change-rules.js';
 import { formatDifference, type TopologyDifference } from '../../../../store/topology/changes/differences.js';
-import { isAddressChange } from '../../../../store/topology/changes/may-apply.js';
-import type { AddressMove } from '../../../../store/topology/changes/moves.js';
 import type { RestoreFacts } from '../../../recovery/from-snapshot/plan/plan-restore.js';
 import { requireRestorable } from '../../../recovery/from-snapshot/plan/plan-restore.js';
 import type { RecoveryInputs } from '../../../recovery/lost-quorum/plan/inputs.js';

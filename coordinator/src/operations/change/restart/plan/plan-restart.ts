@@ -1,12 +1,12 @@
 /** Selects the members that `coordinator restart` will restart. */
 import { effectiveQuota } from '@etcd-agent/etcd';
-import { coordinator } from '../../../../base/advice/coordinator.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
 import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
 import type { AgentConnections } from '../../../../cluster/link/connect.js';
 import type { MaintenanceContext } from '../../../../cluster/record/open-maintenance.js';
-import { isRestartPending } from '../../../../cluster/specs/plan/pending.js';
+import { isRestartPending } from '../../../../cluster/specs/plan/pending-restart.js';
 import type { RestartFacts } from '../../../rolling/plan/check-restarts.js';
 import { checkRestartSafety } from '../../../rolling/plan/check-restarts.js';
 import type { Canary } from '../../../rolling/restart-members.js';

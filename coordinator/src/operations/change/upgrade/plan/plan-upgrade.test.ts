@@ -2,8 +2,8 @@ import { memberId, parseEtcdVersion } from '@etcd-agent/etcd';
 import { describe, expect, it } from 'vitest';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
-import type { MemberUpgradeFacts, UpgradeFacts } from './facts.js';
 import { describeUpgradeStep, planUpgrade } from './plan-upgrade.js';
+import type { MemberUpgradeFacts, UpgradeFacts } from './upgrade-facts.js';
 
 const GiB = 1024 ** 3;
 const listed = [0, 1, 2].map((at) => ({

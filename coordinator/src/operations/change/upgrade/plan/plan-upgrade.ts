@@ -18,14 +18,14 @@ import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/requir
 import { refuseApparentQuorumLoss } from '../../../../cluster/members/plan/tls-failure.js';
 import { disruptionBlockers } from '../../../rolling/plan/next-member.js';
 import { refuseInsufficientQuota } from '../../../rolling/plan/quota-rules.js';
+import { checkUpgradePreconditions } from './preconditions.js';
 import {
   crossesVersion,
   type MemberUpgradeFacts,
   membersToUpgrade,
   type UpgradeFacts,
   type UpgradeTarget,
-} from './facts.js';
-import { checkUpgradePreconditions } from './gates.js';
+} from './upgrade-facts.js';
 
 interface Canary {
   readonly node: string;

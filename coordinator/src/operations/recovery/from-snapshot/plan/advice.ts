@@ -1,8 +1,8 @@
 /** Causes and next steps that several files of this folder share. */
 
 import { adviceForSituation, adviceStepTexts } from '../../../../base/advice/advice.js';
-import { suggestedApplyCommand } from '../../../../base/advice/route.js';
-import type { AdviceContext } from '../../../../base/advice/row.js';
+import type { AdviceContext } from '../../../../base/advice/advice-entry.js';
+import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
 import type { Remedy } from '../../../../base/failure.js';
 
 /**

@@ -3,8 +3,8 @@
  * repair do not count toward that quorum.
  */
 import { compareRaftPositions, quorum, type RaftPosition } from '@etcd-agent/etcd';
-import { coordinator } from '../../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import { nodeUnreachableAdvice, otherFileSystemAdvice } from './advice.js';
 import { combineRefusals, type RestoreRefusal } from './plan-restore.js';

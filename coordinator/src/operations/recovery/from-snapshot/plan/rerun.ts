@@ -1,5 +1,5 @@
 /** Compares a repeated command with the one that started a restore, whose data can no longer be changed. */
-import { coordinator } from '../../../../base/advice/coordinator.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 
 /** The choices that a restore stores in its audit record. Earlier releases stored only `alias`. */

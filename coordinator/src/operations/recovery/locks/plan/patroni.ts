@@ -4,7 +4,7 @@
  * its role, and only a running primary takes the key. Keys and values are latin1 strings here.
  */
 import { formatKey, type KeyEdit } from '@etcd-agent/etcd';
-import { shellQuote } from '../../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../../base/advice/shell-quote.js';
 
 /** Each of these names servers that may become the primary. The leader recreates the ones that it needs. */
 const electionKeys = ['leader', 'sync', 'failover', 'failsafe'];

@@ -9,8 +9,8 @@ import {
   recoveryInputs,
   unreachableNode,
 } from '../testing/reports.js';
+import { describeDataLoss } from './data-loss.js';
 import type { RecoveryInputs } from './inputs.js';
-import { describeDataLoss } from './losses.js';
 import { isRecoveryPlanStillValid, planQuorumRecovery, type QuorumRecoveryDecision } from './plan-recover.js';
 
 function recovery(inputs: RecoveryInputs): Extract<QuorumRecoveryDecision, { kind: 'recover' }> {

@@ -10,10 +10,10 @@
  */
 import { quorum } from '@etcd-agent/etcd';
 import type { DiskReport, ReportedMember } from '@etcd-agent/protocol';
-import { coordinator } from '../../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
+import { type DataLossEstimate, estimateDataLoss } from './data-loss.js';
 import type { RecoveryInputs } from './inputs.js';
-import { type DataLossEstimate, estimateDataLoss } from './losses.js';
 import {
   compareDecimalStrings,
   compareRecoverableLogs,

@@ -1,6 +1,7 @@
 /** Refuses a recovery if it is unnecessary, its options are invalid, or the confirmed plan is out of date. */
-import { coordinator } from '../../../../base/advice/coordinator.js';
+
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import type { RecoveryInputs } from './inputs.js';
 import type { ObservedDisks, QuorumRecoveryDecision, QuorumRecoveryPlan } from './plan-recover.js';

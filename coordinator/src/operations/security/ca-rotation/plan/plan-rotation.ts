@@ -1,8 +1,8 @@
 /** Decides which stages of a CA rotation to run. */
 
-import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
+import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
-import { suggestedApplyCommand } from '../../../../base/advice/route.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
 import type { AuthorityName } from '../../../../store/ca/plan/renewal.js';

@@ -1,8 +1,8 @@
 /** Determines which applications can use etcd while authentication is enabled. Performs no I/O. */
 import { readCertificate } from '@etcd-agent/pki';
 import type { LockedOutApplication } from '../../../../base/advice/refusals.js';
-import type { EtcdAuthState } from '../../../../cluster/auth/with-access.js';
-import type { IssuedCertificate } from '../../../../store/ca/ledger/issued.js';
+import type { EtcdAuthState } from '../../../../cluster/auth/auth-state.js';
+import type { IssuedCertificate } from '../../../../store/ca/ledger/issued-certificates.js';
 import { type ClientProgram, clientPrograms } from './settings.js';
 
 export interface ClientApplication {

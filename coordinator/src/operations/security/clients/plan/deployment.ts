@@ -1,7 +1,8 @@
 /** Builds the instructions for deploying a client certificate and its CA. Performs no I/O. */
-import { coordinator } from '../../../../base/advice/coordinator.js';
-import { shellQuote } from '../../../../base/advice/shell-word.js';
-import type { IssuedCertificate } from '../../../../store/ca/ledger/issued.js';
+
+import { shellQuote } from '../../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
+import type { IssuedCertificate } from '../../../../store/ca/ledger/issued-certificates.js';
 import { type ClientProgram, clientTlsDirectories } from './settings.js';
 
 /**

@@ -1,11 +1,11 @@
 /** Plans `auth enable` and `auth disable`. Refuses to enable authentication if a known client would lose access. */
 import { minorOf } from '@etcd-agent/etcd';
-import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
 import { grantAccessAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 import { runningVersions } from '../../../../cluster/agents/plan/versions.js';
+import type { EtcdAuthState } from '../../../../cluster/auth/auth-state.js';
 import { type AuthTopology, authRisks } from '../../../../cluster/auth/plan/authentication.js';
-import type { EtcdAuthState } from '../../../../cluster/auth/with-access.js';
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';
 import { disruptionBlockers } from '../../../rolling/plan/next-member.js';
 import { type ClientApplication, describeLockedOutClient, findLockedOutClients } from './access.js';

@@ -1,9 +1,9 @@
 /** Plans `certs client`. On renewal, any omitted option defaults to the value used for the previous certificate. */
 import { PkiError, parseExpiry, readCertificate } from '@etcd-agent/pki';
 import { nameSchema } from '@etcd-agent/protocol';
-import { coordinator } from '../../../../base/advice/coordinator.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
-import type { IssuedCertificate } from '../../../../store/ca/ledger/issued.js';
+import type { IssuedCertificate } from '../../../../store/ca/ledger/issued-certificates.js';
 import type { ClientProgram } from './settings.js';
 
 export interface ClientCertificateRequest {

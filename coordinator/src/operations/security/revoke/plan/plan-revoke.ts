@@ -3,9 +3,9 @@
  * another client.
  */
 
-import { coordinator } from '../../../../base/advice/coordinator.js';
+import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
-import { suggestedApplyCommand } from '../../../../base/advice/route.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 
 /** The certificates to revoke. `which` is an application name, or at least the first six digits of a serial number. */

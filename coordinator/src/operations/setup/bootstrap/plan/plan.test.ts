@@ -11,9 +11,9 @@ import {
   observationOf,
   otherIncarnationId,
   ownIncarnationId,
-} from '../../../../testing/situations.js';
+} from '../../../../testing/bootstrap-scenarios.js';
+import type { BootstrapFacts, BootstrapNodeFacts } from './bootstrap-facts.js';
 import { type BootstrapStep, planBootstrap } from './plan.js';
-import type { BootstrapFacts, BootstrapNodeFacts } from './situation.js';
 
 const runs = { numRuns: 1_000 };
 

@@ -3,7 +3,7 @@
  * nodes. The planner is a pure function that returns plain JSON. An interrupted bootstrap is resumed by running the
  * planner again.
  */
-import { bootstrapRefusals } from './refusals.js';
+
 import {
   type BootstrapFacts,
   type BootstrapNodeFacts,
@@ -11,7 +11,8 @@ import {
   desiredNodes,
   isAwaitingRejoin,
   isEtcdServiceActive,
-} from './situation.js';
+} from './bootstrap-facts.js';
+import { bootstrapRefusals } from './refusals.js';
 
 export type BootstrapStep =
   | { readonly kind: 'enrol'; readonly nodes: readonly string[] }

@@ -4,9 +4,9 @@
  */
 import { quorum } from '@etcd-agent/etcd';
 import { adviceForSituation, adviceStepTexts } from '../../../../base/advice/advice.js';
-import { coordinator } from '../../../../base/advice/coordinator.js';
+import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
-import { suggestedApplyCommand } from '../../../../base/advice/route.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import {
   type BootstrapFacts,
@@ -16,7 +16,7 @@ import {
   hasMemberData,
   isAwaitingRejoin,
   isEtcdServiceActive,
-} from './situation.js';
+} from './bootstrap-facts.js';
 
 /** Checks all nodes and returns the reasons why the bootstrap cannot proceed, or an empty list if there are none. */
 export function bootstrapRefusals({

@@ -3,8 +3,9 @@
  * options. The planner is a pure function that returns plain JSON. An interrupted installation is resumed by running
  * the planner again.
  */
-import { coordinator } from '../../../../base/advice/coordinator.js';
+
 import { manualInstallAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import type { PackageKind, PackageName } from './package-name.js';
 import { comparePackageVersions, sortPackagesNewestFirst } from './package-name.js';
 import type { HostProbe } from './probe.js';

@@ -1,6 +1,6 @@
 /** Decides whether a change can be undone, and from which source. */
 import type { KeyChange } from '@etcd-agent/protocol';
-import type { ArchiveRange } from '../../../backup/history/plan/windows.js';
+import type { ArchiveRange } from '../../../backup/history/plan/recovery-windows.js';
 
 export type KeyUndoPlan =
   /** `from` selects a history that a restore has abandoned. */

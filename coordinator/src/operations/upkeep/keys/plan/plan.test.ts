@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { nextBatchPacing } from './batch-pacing.js';
 import { countPathSegments, KeyGroupCounter, keyGroupOf } from './group-counts.js';
-import { nextBatchPacing } from './pace.js';
 import { pickFollower } from './pick-follower.js';
 
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { planDefrag } from './plan-defrag.js';
 
 const members = ['n0', 'n1', 'n2'].map((node) => ({

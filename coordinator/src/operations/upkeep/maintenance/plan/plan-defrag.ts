@@ -1,6 +1,7 @@
 /** Selects the members to defragment. Refuses to proceed if it is unsafe to take a member out of service. */
-import { coordinator, rerunCommand } from '../../../../base/advice/coordinator.js';
+
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import { type ClusterState, hasNoSpaceAlarm } from '../../../../cluster/members/plan/member-states.js';
 import { disruptionBlockers, withoutNodes } from '../../../rolling/plan/next-member.js';

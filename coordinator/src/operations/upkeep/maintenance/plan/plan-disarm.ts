@@ -1,7 +1,7 @@
 /** Selects the alarms to disarm. Refuses to disarm an alarm whose cause has not been resolved. */
 import type { Alarm } from '@etcd-agent/etcd';
-import { coordinator } from '../../../../base/advice/coordinator.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import type { MemberHash } from '../../../../cluster/members/plan/hash-differences.js';
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';

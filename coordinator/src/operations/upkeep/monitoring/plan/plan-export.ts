@@ -1,7 +1,7 @@
 /** Plans `monitoring export`. A file is replaced only if an earlier export wrote it and it has not been edited since. */
 import { nameSchema } from '@etcd-agent/protocol';
-import { rerunCommand, rerunCommandWithArgument } from '../../../../base/advice/coordinator.js';
-import { shellQuote } from '../../../../base/advice/shell-word.js';
+import { shellQuote } from '../../../../base/advice/shell-quote.js';
+import { rerunCommand, rerunCommandWithArgument } from '../../../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
 

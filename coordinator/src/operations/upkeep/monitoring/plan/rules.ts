@@ -1,8 +1,8 @@
 /** Assembles the Prometheus rule file. Its rules select one cluster, so several clusters' files can be loaded together. */
 import { metricSelectorsFor } from './alert.js';
 import { availabilityAlerts } from './availability-alerts.js';
+import { expiryAlerts, healingAlerts, resourceAlerts } from './maintenance-alerts.js';
 import { scrapeInterval, scrapeJobNames } from './scrape-config.js';
-import { expiryAlerts, healingAlerts, resourceAlerts } from './upkeep-alerts.js';
 
 /** Where the coordinator's package installs docs/alerts.md. */
 const installedDocs = 'file:///usr/share/doc/etcd-coordinator/alerts.md';

@@ -1,0 +1,44 @@
+import { describe, expect, it } from 'vitest';
+import { type HashComparisonInput, hashComparisonPair } from './hash-comparison-pair.js';
+import { journal, observed, peer, testMemberId, unreachablePeer } from './testdata/observed-states.js';
+
+const hourMs = 3_600_000;
+const statuses = (version: string, dbSizeBytes = 20_480) =>
+  [0, 1, 2].map((at) => ({
+    memberId: testMemberId(at),
+    version: at === 2 ? '3.5.30' : version,
+    dbSizeBytes,
+  }));
+const due = (change: Partial<HashComparisonInput>, sinceMs: number, memberStatuses = statuses('3.5.30')) =>
+  hashComparisonPair(observed(change), memberStatuses, sinceMs);
+
+describe("without a CORRUPT alarm, the local member's key hashes", () => {
+  it('are compared once with those of the most recently started member', () => {
+    const peers = [peer(0, { etcdForMs: 40_000 }), peer(1)];
+    expect(due({ peers }, 100_000)).toEqual([testMemberId(2), testMemberId(0)]);
+    expect(due({ peers }, 30_000)).toBeUndefined();
+  });
+
+  it('are compared after every local start and once an hour', () => {
+    const service = { ...observed().service, upMs: 31_000 };
+    expect(due({ service }, Number.POSITIVE_INFINITY)).toEqual([testMemberId(2), testMemberId(0)]);
+    expect(due({ service }, 1_000)).toBeUndefined();
+    expect(due({}, hourMs)).toEqual([testMemberId(2), testMemberId(0)]);
+  });
+
+  it('are compared on a staggered schedule, in which the third agent waits 30 seconds', () => {
+    const peers = [peer(0, { etcdForMs: 20_000 }), peer(1)];
+    expect(due({ peers }, hourMs)).toBeUndefined();
+    expect(due({ peers, me: { ...observed().me, node: 'a' } }, hourMs)).toEqual([
+      testMemberId(2),
+      testMemberId(0),
+    ]);
+  });
+
+  it('are not compared if the database is large, etcd versions differ, a repair is in progress or no peer is reachable', () => {
+    expect(due({}, hourMs, statuses('3.5.30', 2 * 1024 ** 3))).toBeUndefined();
+    expect(due({}, hourMs, statuses('3.5.15'))).toBeUndefined();
+    expect(due({ journal: journal() }, hourMs)).toBeUndefined();
+    expect(due({ peers: [unreachablePeer(0), unreachablePeer(1)] }, hourMs)).toBeUndefined();
+  });
+});

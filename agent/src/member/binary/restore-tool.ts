@@ -1,0 +1,62 @@
+/**
+ * Finds the etcdutl or etcdctl binary used to restore snapshots. It must have the same minor version as this host's
+ * etcd, because the data layout differs between versions.
+ */
+import { dirname, join } from 'node:path';
+import { type EtcdVersion, featuresOf, minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
+import { describeProgramResult, minimalEnvironment, type ProgramResult } from '@etcd-agent/platform';
+import { Fault } from '@etcd-agent/protocol';
+import type { AgentHost } from '../../host/agent-host.js';
+import { inspectActiveBinary, queryVersion } from './etcd-binary.js';
+
+/** Environment for the restore tool. etcdctl 3.3 needs ETCDCTL_API=3 for its `snapshot` command. */
+export const restoreEnvironment = { ...minimalEnvironment, ETCDCTL_API: '3' };
+
+export interface RestoreTool {
+  readonly path: string;
+  readonly version: EtcdVersion;
+  readonly etcd: { readonly path: string; readonly version: EtcdVersion };
+}
+
+type Host = Pick<AgentHost, 'config' | 'paths' | 'services' | 'accounts' | 'files'>;
+
+/**
+ * Finds an etcdutl or etcdctl binary that matches the etcd version. Searches the directory that contains etcd and the
+ * default PATH. Throws a Fault with a suggested fix if there is no match.
+ */
+export async function findRestoreTool(host: Host): Promise<RestoreTool> {
+  const etcd = await inspectActiveBinary(host);
+  const version = etcd.kind === 'found' ? parseEtcdVersion(etcd.version) : undefined;
+  if (version === undefined) {
+    const why = etcd.kind === 'broken' ? etcd.why : `${etcd.path} does not exist`;
+    throw new Fault('failed', why, 'coordinator etcd install');
+  }
+  const { restorePrograms } = featuresOf(version);
+  const directories = [dirname(etcd.path), ...minimalEnvironment.PATH!.split(':')];
+  const others: string[] = [];
+  for (const directory of new Set(directories)) {
+    for (const name of restorePrograms) {
+      const path = join(directory, name);
+      if (!(await host.files.exists(path))) continue;
+      const result = await queryVersion(host, path, 'version', restoreEnvironment);
+      if (result.kind !== 'exited') {
+        others.push(describeProgramResult(path, result));
+        continue;
+      }
+      const found = versionIn(result);
+      if (found !== undefined && minorOf(found) === minorOf(version))
+        return { path, version: found, etcd: { path: etcd.path, version } };
+      others.push(`${path} is ${found === undefined ? 'not an etcd tool' : found.text}`);
+    }
+  }
+  throw new Fault(
+    'failed',
+    `this host has no snapshot restore tool for etcd ${version.text}${others.length === 0 ? '' : ` (${others.join(', ')})`}`,
+    `install ${restorePrograms[0]} ${minorOf(version)} next to ${etcd.path}, using coordinator etcd install or the distribution's etcd-client package`,
+  );
+}
+
+function versionIn(result: ProgramResult): EtcdVersion | undefined {
+  if (result.kind !== 'exited' || result.code !== 0) return undefined;
+  return parseEtcdVersion(/^etcd(?:ctl|utl) version:[ \t]*(\S+)/m.exec(result.stdout)?.[1] ?? '');
+}

@@ -1,0 +1,18 @@
+/** Queries the agents for the systemd units that depend on etcd. */
+import { type DependentUnitView, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import type { NodeLink } from '../link/dial-node.js';
+import type { NodeDependentUnits } from './plan/dependents.js';
+import { queryAgents } from './query-agents.js';
+
+/** Returns only the nodes that have such units. Agents that do not respond are omitted. */
+export async function queryDependentUnits(links: readonly NodeLink[]): Promise<NodeDependentUnits[]> {
+  const { answered } = await queryAgents({ links, failures: [] }, dependentUnitsOn);
+  return answered
+    .map(({ nodeAddress, value }) => ({ node: nodeAddress.name, units: value }))
+    .filter(({ units }) => units.length > 0);
+}
+
+/** Older agents report none. */
+export async function dependentUnitsOn(link: NodeLink): Promise<readonly DependentUnitView[]> {
+  return (await ignoreUnknownMethod(link.call('node.dependents', {})))?.units ?? [];
+}

@@ -1,0 +1,53 @@
+/** Tests the check of DNS names across hosts. */
+import { expect, it } from 'vitest';
+import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import { topologySchema } from '../../store/topology/schema/schema.js';
+import { dnsProblems } from './check-dns.js';
+
+const names = ['a', 'b'];
+const nodes = nodeAddressesOf(
+  topologySchema.parse({ name: 'c', nodes: names.map((name) => ({ name, address: `${name}.test` })) }),
+);
+const right = { 'a.test': ['10.0.0.1'], 'b.test': ['10.0.0.2'] };
+
+/** Returns the problems if host a resolves names as `onA` says, and host b as `onB` says. */
+function problems(onA: object, onB: object, local = [['10.0.0.1'], ['10.0.0.2']]) {
+  const hosts = [onA, onB].map((records, at) => ({
+    nodeAddress: nodes[at]!,
+    report: {
+      local: local[at]!,
+      lookups: Object.entries({ ...right, ...records }).map(([name, addresses]) => ({
+        name,
+        addresses,
+        ...(addresses.length === 0 ? { error: 'no such name' } : {}),
+      })),
+    },
+  }));
+  return dnsProblems(hosts).map(({ node, name, kind }) => `${node} ${name} ${kind}`);
+}
+
+it('accepts names that resolve to their hosts, even to different addresses of those hosts', () => {
+  expect(problems({}, {})).toEqual([]);
+  expect(problems({ 'b.test': ['10.1.0.2'] }, {}, [['10.0.0.1'], ['10.0.0.2', '10.1.0.2']])).toEqual([]);
+});
+
+it("reports the host on which a node's DNS name does not resolve, resolves to loopback or resolves to a different address", () => {
+  expect(problems({ 'b.test': [] }, {})).toEqual(['a b.test unresolved']);
+  expect(problems({ 'a.test': ['127.0.1.1'] }, {})).toEqual(['a a.test loopback']);
+  expect(problems({ 'b.test': ['10.0.0.9'] }, {})).toEqual(['a b.test differs']);
+});
+
+it('rejects a name that also resolves to another host', () => {
+  const shared = { 'a.test': ['10.0.0.1', '10.0.0.2'] };
+  expect(problems(shared, shared)).toEqual(['a a.test notLocal', 'b a.test notLocal']);
+});
+
+it('accepts loopback only if all nodes run on one machine', () => {
+  const loopback = { 'a.test': ['127.0.0.1'], 'b.test': ['127.0.0.1'] };
+  expect(problems(loopback, loopback, [['10.0.0.1'], ['10.0.0.1']])).toEqual([]);
+  expect(problems(loopback, loopback)).toHaveLength(4);
+});
+
+it('reports an agent that is too old to check DNS names', () => {
+  expect(dnsProblems([{ nodeAddress: nodes[0]!, report: undefined }])).toMatchObject([{ kind: 'oldAgent' }]);
+});

@@ -1,0 +1,332 @@
+/**
+ * Pure functions that evaluate the preflight checks for etcd's binary, version, systemd unit, user account and data
+ * directory.
+ */
+import {
+  checkVersionSupport,
+  compareVersions,
+  featuresOf,
+  isOlderMinor,
+  minorOf,
+  parseEtcdVersion,
+  skipsMinor,
+} from '@etcd-agent/etcd';
+import { type EtcdStatusView, hashCheckDbBytesMax } from '@etcd-agent/protocol';
+import type { AdviceContext } from '../../base/advice/advice-entry.js';
+import {
+  changeThenApplyAdvice,
+  keepClusterAdvice,
+  refusalAdvice,
+  stopOtherEtcdAdvice,
+} from '../../base/advice/refusals.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
+import type { Remedy } from '../../base/failure.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { newestVersion } from '../agents/plan/versions.js';
+import { dataDirUnreadableAdvice, directoryInaccessibleAdvice } from './advice.js';
+import {
+  type PreflightExpectation,
+  type PreflightFinding,
+  type PreflightReport,
+  preflightFinding,
+} from './findings.js';
+
+export function checkEtcdBinary({ nodeAddress, facts: { etcd } }: PreflightReport): PreflightFinding {
+  switch (etcd.kind) {
+    case 'found':
+      return preflightFinding(nodeAddress, 'etcd', 'ok', `${etcd.path} ${etcd.version}`);
+    case 'missing':
+      return preflightFinding(
+        nodeAddress,
+        'etcd',
+        'fail',
+        `${etcd.path} does not exist`,
+        refusalAdvice.noEtcd(),
+      );
+    case 'broken':
+      return preflightFinding(
+        nodeAddress,
+        'etcd',
+        'fail',
+        etcd.why,
+        refusalAdvice.etcdBroken({ node: nodeAddress.name, path: etcd.path }),
+      );
+  }
+}
+
+// A new cluster needs the same etcd version on every node. Otherwise, the cluster would silently run at the oldest
+// member's version. An existing cluster may have mixed versions during a rolling upgrade.
+export function checkEtcdVersion(
+  { nodeAddress, facts }: PreflightReport,
+  reports: readonly PreflightReport[],
+  expected: PreflightExpectation | undefined,
+): PreflightFinding {
+  const check = 'etcd-version';
+  if (facts.etcd.kind !== 'found')
+    return preflightFinding(
+      nodeAddress,
+      check,
+      'fail',
+      'cannot determine the version without a working etcd binary',
+      {
+        next: 'see the result of the "etcd" check',
+      },
+    );
+  const version = parseEtcdVersion(facts.etcd.version)!;
+  const verdict = checkVersionSupport(version);
+  if (verdict.kind === 'refuse')
+    return preflightFinding(nodeAddress, check, 'fail', verdict.why, refusalAdvice.etcdVersionsDiffer());
+  const recorded = expected === undefined ? undefined : parseEtcdVersion(expected.etcdVersion);
+  if (recorded !== undefined && isOlderMinor(version, recorded))
+    return preflightFinding(
+      nodeAddress,
+      check,
+      'fail',
+      `${version.text}, but the members of this cluster run ${minorOf(recorded)} or newer`,
+      { next: `install etcd ${minorOf(recorded)} or newer` },
+    );
+  if (recorded !== undefined && expected?.completedAt !== undefined && skipsMinor(recorded, version))
+    return preflightFinding(
+      nodeAddress,
+      check,
+      'fail',
+      `${version.text} is installed, but the members run ${recorded.text}; the agent will not start etcd because this upgrade skips a minor version`,
+      {
+        next: `before the host reboots or etcd restarts, install etcd ${recorded.major}.${recorded.minor + 1}, and keep the package manager from upgrading it (apt-mark hold, dnf versionlock)`,
+      },
+    );
+  const others = reports.flatMap(({ facts: { etcd }, nodeAddress: other }) => {
+    const found = etcd.kind === 'found' ? parseEtcdVersion(etcd.version)! : version;
+    return compareVersions(found, version) === 0 ? [] : [{ name: other.name, found }];
+  });
+  const newest = newestVersion([version, ...others.map(({ found }) => found)])!;
+  const differs = `${version.text}, but ${others.map(({ name, found }) => `${name} has ${found.text}`).join(', ')}`;
+  if (others.length > 0 && expected?.completedAt === undefined)
+    return preflightFinding(nodeAddress, check, 'fail', differs, refusalAdvice.etcdVersionsDiffer());
+  if (compareVersions(version, newest) < 0)
+    return preflightFinding(nodeAddress, check, 'warn', differs, {
+      next: `an etcd upgrade is in progress: once all members are healthy, upgrade this node to ${newest.text} too`,
+    });
+  return verdict.kind === 'warn'
+    ? preflightFinding(
+        nodeAddress,
+        check,
+        'warn',
+        verdict.why,
+        expected?.completedAt === undefined
+          ? { next: 'try this etcd version on a test cluster, or install a tested version' }
+          : { next: `keep a verified snapshot: ${coordinator()} snapshot save --verify` },
+      )
+    : preflightFinding(nodeAddress, check, 'ok', version.text);
+}
+
+/** Returns a failed check for each problem that etcd found in `etcd.options`. */
+export function checkEtcdOptions({ nodeAddress, optionProblems = [] }: PreflightReport): PreflightFinding[] {
+  return optionProblems.map((problem) =>
+    preflightFinding(nodeAddress, 'etcd-options', 'fail', problem, {
+      next: 'correct etcd.options; run etcd --help on a host to list the supported options',
+    }),
+  );
+}
+
+/**
+ * Warns if the database is too large for the agents' automatic consistency check, which compares keys across members.
+ * One warning covers the whole cluster, because all members have about the same database size. No warning is needed for
+ * etcd 3.6 and later, which runs its own consistency check on compaction.
+ */
+export function keyComparisonFindings(
+  members: readonly { nodeAddress: NodeAddress; etcd: EtcdStatusView }[],
+): PreflightFinding[] {
+  const large = members.flatMap(({ nodeAddress, etcd }) => {
+    const version = etcd.kind === 'answering' ? parseEtcdVersion(etcd.version) : undefined;
+    const isCompared =
+      etcd.kind !== 'answering' ||
+      etcd.dbSize <= hashCheckDbBytesMax ||
+      (version !== undefined && featuresOf(version).compactHashCheck);
+    return isCompared ? [] : [{ nodeAddress, bytes: etcd.dbSize }];
+  })[0];
+  if (large === undefined) return [];
+  const size = (large.bytes / 1024 ** 3).toFixed(1);
+  const message = `the database is ${size} GiB; above 1 GiB, agents compare keys across members only while a CORRUPT alarm is active`;
+  return [preflightFinding(large.nodeAddress, 'keys', 'warn', message, keysNotComparedAdvice())];
+}
+
+function runsOtherEtcd({ manager, unit: { style }, state }: PreflightReport['facts']['service']): boolean {
+  return (
+    manager === 'systemd' && style !== 'ours' && ['active', 'activating', 'restarting'].includes(state.kind)
+  );
+}
+
+export function checkSystemdUnit(
+  { nodeAddress, facts: { service } }: PreflightReport,
+  expected: PreflightExpectation | undefined,
+): PreflightFinding {
+  const { unit: found } = service;
+  const message = found.detail === '' ? found.style : `${service.manager}: ${found.detail}`;
+  // Fail if an unmanaged etcd is already running (the Debian package, for example, starts one on installation). That
+  // instance would continue to occupy etcd.service with its own data and configuration, so our member would never
+  // start.
+  if (runsOtherEtcd(service)) {
+    const advice = expected === undefined ? otherEtcdRunsBeforeBootstrapAdvice : refusalAdvice.otherEtcdRuns;
+    return preflightFinding(
+      nodeAddress,
+      'unit',
+      'fail',
+      `etcd.service is already running but does not belong to this cluster (${found.detail})`,
+      advice({ node: nodeAddress.name }),
+    );
+  }
+  switch (found.style) {
+    case 'none':
+    case 'environment':
+    case 'ours':
+      return preflightFinding(nodeAddress, 'unit', 'ok', message);
+    case 'flags':
+      return preflightFinding(
+        nodeAddress,
+        'unit',
+        'warn',
+        `${message}; the etcd-agent drop-in replaces the unit's command line`,
+        settingsIgnoredAdvice(),
+      );
+    case 'configFile':
+      return preflightFinding(
+        nodeAddress,
+        'unit',
+        'warn',
+        `${message}; the etcd-agent drop-in replaces the unit's command line, and etcd will no longer read that file`,
+        settingsIgnoredAdvice(),
+      );
+    case 'unknown':
+      return preflightFinding(nodeAddress, 'unit', 'fail', message, {
+        next: `on ${nodeAddress.name}: systemctl status etcd; systemctl unmask etcd`,
+      });
+  }
+}
+
+/** Reports host environment variables that the agent overrides, and proxy settings that etcd will not use. */
+export function checkEnvironment({
+  nodeAddress,
+  facts: { environment: found },
+}: PreflightReport): PreflightFinding[] {
+  const check = 'environment';
+  const { proxies = [], overridden = [] } = found ?? {};
+  if (overridden.length > 0) {
+    const files = [...new Set(overridden.map(({ file }) => file))];
+    const named = files.map((each) => {
+      const names = overridden.filter(({ file }) => file === each).map(({ name }) => name);
+      return `${names.join(', ')} in ${each}`;
+    });
+    return [
+      preflightFinding(
+        nodeAddress,
+        check,
+        'warn',
+        `the agent's configuration overrides ${named.join('; ')}; other variables still apply`,
+        settingsIgnoredAdvice(),
+      ),
+    ];
+  }
+  if (proxies.length === 0) return [];
+  return [
+    preflightFinding(nodeAddress, check, 'ok', `etcd does not use the proxy set by ${proxies.join(', ')}`),
+  ];
+}
+
+export function checkEtcdAccount({
+  nodeAddress,
+  facts: { account: found },
+}: PreflightReport): PreflightFinding {
+  switch (found.kind) {
+    case 'present':
+      if (found.closed !== undefined)
+        return preflightFinding(
+          nodeAddress,
+          'account',
+          'fail',
+          `user ${found.name} cannot access ${found.closed}, which etcd requires`,
+          directoryInaccessibleAdvice({ node: nodeAddress.name, path: found.closed }),
+        );
+      return preflightFinding(nodeAddress, 'account', 'ok', `${found.name} (${found.uid})`);
+    case 'notUsed':
+      return preflightFinding(nodeAddress, 'account', 'ok', "etcd runs as the agent's own user");
+    case 'missing':
+      return preflightFinding(nodeAddress, 'account', 'fail', `user ${found.name} does not exist`, {
+        next: `on ${nodeAddress.name}: useradd --system --user-group etcd; or set etcdUser in agent.yaml`,
+      });
+  }
+}
+
+export function checkDataDir(
+  { nodeAddress, facts: { dataDir: found, service } }: PreflightReport,
+  expected: PreflightExpectation | undefined,
+): PreflightFinding {
+  const check = 'data-dir';
+  const where = { node: nodeAddress.name, dataDir: nodeAddress.dataDir };
+  switch (found.kind) {
+    case 'missing':
+    case 'empty':
+      return preflightFinding(
+        nodeAddress,
+        check,
+        'ok',
+        `${nodeAddress.dataDir} ${found.kind === 'missing' ? 'does not exist yet' : 'is empty'}`,
+      );
+    case 'ours': {
+      const same = expected !== undefined && found.bootstrapId === expected.bootstrapId;
+      if (same)
+        return preflightFinding(nodeAddress, check, 'ok', `${nodeAddress.dataDir} belongs to this cluster`);
+      return preflightFinding(
+        nodeAddress,
+        check,
+        'fail',
+        `${nodeAddress.dataDir} contains data from a different bootstrap (${found.bootstrapId ?? 'unknown'})`,
+        expected === undefined
+          ? refusalAdvice.otherState()
+          : { next: `${coordinator()} bootstrap --reset   # moves the data aside` },
+      );
+    }
+    case 'foreign':
+      return preflightFinding(
+        nodeAddress,
+        check,
+        'fail',
+        `${nodeAddress.dataDir}: ${found.why}`,
+        runsOtherEtcd(service)
+          ? {
+              next: `only if that etcd is no longer needed, and after you have stopped it, on ${where.node}: mv ${where.dataDir} ${where.dataDir}.old`,
+            }
+          : refusalAdvice.foreignData(where),
+      );
+    case 'unknown':
+      return preflightFinding(
+        nodeAddress,
+        check,
+        'fail',
+        `${nodeAddress.dataDir}: ${found.why}`,
+        dataDirUnreadableAdvice(where),
+      );
+  }
+}
+
+function otherEtcdRunsBeforeBootstrapAdvice({ node }: AdviceContext): Remedy {
+  return { next: `${keepClusterAdvice()}\n${stopOtherEtcdAdvice(node)}` };
+}
+
+function settingsIgnoredAdvice(): Remedy {
+  return {
+    next: changeThenApplyAdvice(
+      'before bootstrapping, copy any etcd settings you need into the topology file',
+    ),
+  };
+}
+
+/**
+ * Explains how to compare keyspace hashes manually. All members must compute the hash at the same revision. The
+ * command reads the revision with `etcdctl get`, whose output format is stable across versions.
+ */
+function keysNotComparedAdvice(): Remedy {
+  return {
+    next: `compare the keys during a quiet period (blocks writes on each member for 1 to 2 s per GiB): eval "$(${coordinator()} env)"; etcdctl endpoint hashkv --cluster --rev "$(etcdctl get / -w fields | sed -n 's/^"Revision" : //p')"   # all hashes must be equal`,
+  };
+}

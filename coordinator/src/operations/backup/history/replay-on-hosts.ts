@@ -1,0 +1,175 @@
+/** Replays the log that a host has archived. If one host's archive is unusable, the next one is tried. */
+
+import { existsSync } from 'node:fs';
+import {
+  type AgentMethods,
+  historyLimits,
+  ignoreUnknownMethod,
+  type RpcParams,
+  type RpcResult,
+} from '@etcd-agent/protocol';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
+import type { CommandContext } from '../../../base/context.js';
+import { Failure } from '../../../base/failure.js';
+import { queryAgents } from '../../../cluster/agents/query-agents.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
+import type { NodeLink } from '../../../cluster/link/dial-node.js';
+import { followTaskProgress } from '../../../cluster/link/follow-task.js';
+import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { checkSnapshotFile } from '../snapshots/snapshot-file.js';
+import { parseSnapshotArgument } from '../snapshots/sources/plan/snapshot-argument.js';
+import {
+  abandonedHistoryAdvice,
+  noArchiveFailure,
+  outsideRecoveryWindowFailure,
+  type PointInTimeRequest,
+  withAdvice,
+} from './failures.js';
+import {
+  type ArchiveRange,
+  candidateReplayRanges,
+  newestRevision,
+  type RecoveryTarget,
+  recoveryWindowsOf,
+} from './plan/recovery-windows.js';
+import { currentHistoryId, historyQueryMsMax, resolveRecoveryTarget } from './resolve-recovery-target.js';
+
+type HostRange = ArchiveRange & { readonly link: NodeLink };
+
+/** A replayed snapshot, which the agent keeps until `link` is closed. */
+export interface ReplayedSnapshot extends RpcResult<AgentMethods, 'history.replay'> {
+  readonly link: NodeLink;
+  /** The argument that selects the base snapshot. */
+  readonly base: string;
+  readonly point: RecoveryTarget;
+}
+
+/** `problems` names the agents that could not be queried. */
+export async function queryRecoverableRanges(
+  connections: AgentConnections,
+): Promise<{ ranges: HostRange[]; problems: string[] }> {
+  const { answered, silent } = await queryAgents(connections, async (link) => {
+    const { ranges = [] } =
+      (await ignoreUnknownMethod(link.call('history.ranges', {}, historyQueryMsMax))) ?? {};
+    return ranges.map((range) => ({ ...range, link, where: link.nodeAddress.name }));
+  });
+  return {
+    ranges: answered.flatMap(({ value }) => value),
+    problems: silent.map(({ failure }) => failure.parts.what),
+  };
+}
+
+export async function replayOnHosts(
+  context: CommandContext,
+  cluster: Cluster,
+  connections: AgentConnections,
+  request: PointInTimeRequest,
+): Promise<ReplayedSnapshot> {
+  const { progress, terminal } = context;
+  const current = await currentHistoryId(cluster);
+  const { point, candidates, revisionMin } = await progress.phase('Find the archived log', async () => {
+    const { ranges: all, problems } = await queryRecoverableRanges(connections);
+    try {
+      const ranges = await selectRecoverableRanges(cluster, all, current, request.argument);
+      if (ranges[0] === undefined)
+        throw noArchiveFailure(
+          cluster,
+          `no reachable agent has an archived log${request.argument === undefined ? '' : ` that continues ${request.argument}`}`,
+          problems,
+        );
+      if (!cluster.topology.snapshots?.continuous)
+        terminal.show('warning: snapshots.continuous is disabled, so the newest writes are not archived');
+      const point = await resolveRecoveryTarget(connections, ranges[0].history, request.until);
+      const candidates = candidateReplayRanges(ranges, point);
+      if (candidates.length === 0)
+        throw outsideRecoveryWindowFailure(point, recoveryWindowsOf(ranges, current), problems);
+      if (point.target === 'end')
+        for (const why of problems) terminal.show(`warning: newer writes may be archived elsewhere: ${why}`);
+      return { point, candidates, revisionMin: point.target === 'end' ? newestRevision(ranges) : 0 };
+    } catch (error) {
+      throw withAdvice(error, abandonedHistoryAdvice(request, recoveryWindowsOf(all, current)));
+    }
+  });
+  return tryHostsInOrder(context, candidates, async ({ link, where, name, sha256, from, until }) => {
+    const { target } = point;
+    const replayed = await progress.phase(
+      `Replay revisions ${from.revision} to ${(target === 'end' ? until : target).revision} on ${where}`,
+      (report) => followTaskProgress(link, report, requestReplay(link, { sha256, target }, request)),
+    );
+    if (replayed.revision < revisionMin)
+      throw new Failure({
+        exit: 'failed',
+        what: `the log on ${where} ends at revision ${replayed.revision}, but the cluster reached ${revisionMin}`,
+      });
+    return {
+      ...replayed,
+      link,
+      base: `${where}:${name}`,
+      point: { resolvedMs: target === 'end' ? Date.parse(until.at) : undefined, ...point },
+    };
+  });
+}
+
+/** An older agent cannot select keys, and returns the whole database instead. */
+export async function requestReplay(
+  link: NodeLink,
+  params: RpcParams<AgentMethods, 'history.replay'>,
+  request: Pick<PointInTimeRequest, 'prefix' | 'deletedAfter'>,
+): Promise<RpcResult<AgentMethods, 'history.replay'>> {
+  const { keyBytesMax, replayMsMax } = historyLimits;
+  const prefix = Buffer.from(request.prefix ?? []).toString('base64', 0, keyBytesMax);
+  const keys = { prefix, deletedAfter: request.deletedAfter };
+  const selected =
+    prefix === '' && keys.deletedAfter === undefined
+      ? undefined
+      : await ignoreUnknownMethod(link.call('history.replayKeys', { ...params, keys }, replayMsMax));
+  return selected ?? link.call('history.replay', params, replayMsMax);
+}
+
+/** Prints a warning for each host that failed, or throws Failure if all of them did. */
+export async function tryHostsInOrder<Candidate extends { readonly link: NodeLink }, T>(
+  { terminal }: CommandContext,
+  candidates: readonly Candidate[],
+  act: (candidate: Candidate) => Promise<T>,
+): Promise<T> {
+  const where: string[] = [];
+  for (const candidate of candidates) {
+    try {
+      const result = await act(candidate);
+      for (const why of where) terminal.show(`warning: ${why}`);
+      return result;
+    } catch (error) {
+      const failure = error instanceof Failure ? error : toNodeFailure(candidate.link.nodeAddress, error);
+      if (failure.parts.exit === 'interrupted') throw failure;
+      where.push(failure.parts.what);
+    }
+  }
+  throw new Failure({
+    exit: 'failed',
+    what: 'no agent could read the history',
+    where,
+    next: `${coordinator()} snapshot list   # an earlier point or a snapshot may still be usable`,
+  });
+}
+
+/** A file is accepted if it is a copy of a scheduled snapshot, as `snapshot fetch` makes. */
+export async function selectRecoverableRanges(
+  cluster: Cluster,
+  ranges: readonly HostRange[],
+  current: string | undefined,
+  argument = 'latest',
+): Promise<HostRange[]> {
+  if (argument === 'latest') return ranges.filter(({ history }) => history === current);
+  const parsed = parseSnapshotArgument(
+    argument,
+    cluster.nodeAddresses.map(({ name }) => name),
+  );
+  const named =
+    parsed.kind === 'agent'
+      ? ranges.filter(({ name, where }) => name === parsed.name && where === (parsed.node ?? where))
+      : [];
+  if (named.length > 0 || (parsed.kind === 'agent' && !existsSync(argument))) return named;
+  const { sha256 } = await checkSnapshotFile(argument);
+  return ranges.filter((range) => range.sha256 === sha256);
+}

@@ -1,0 +1,92 @@
+/** Revokes a node's certificates when the node is removed from the topology. */
+
+import type { OutputNote } from '../../../base/advice/next-step.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { failedAgentNotes, withAgents } from '../../../cluster/agents/query-agents.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
+import { enrolledNodes } from '../../../cluster/link/node-records.js';
+import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import {
+  isNodeInLedger,
+  recordInstalledCertificates,
+  revokeRemovedNodeCertificates,
+} from '../../../cluster/revocation/node-ledger.js';
+import { enforceRevocations, syncRevocations } from '../../../cluster/revocation/revocation.js';
+import { readLedger } from '../../../store/ca/ledger/ledger.js';
+import type { StateDir } from '../../../store/state/state-dir.js';
+
+/**
+ * Returns warnings about agents that are too old to report their certificates. The warnings are shown with the plan, so
+ * that the operator can upgrade those agents first.
+ */
+export async function unreportedCertificateWarnings(
+  state: StateDir,
+  dropped: readonly string[],
+  levels: ReadonlyMap<string, number>,
+): Promise<string[]> {
+  const ledger = await readLedger(state);
+  return dropped
+    .filter((node) => (levels.get(node) ?? Infinity) < 3 && !isNodeInLedger(ledger, node))
+    .map(
+      (node) =>
+        `warning: the agent's etcd certificate on ${node} cannot be revoked unless etcd-agent is upgraded there first`,
+    );
+}
+
+/**
+ * Records the certificates installed on the nodes being removed, so that they can be revoked afterward. Also queries
+ * the remaining nodes, to avoid revoking a certificate that is still in use.
+ */
+export async function recordCertificatesBeforeRemoval(
+  cluster: Cluster,
+  dropped: readonly string[],
+  { links, failures }: AgentConnections,
+): Promise<void> {
+  const { state, nodeAddresses } = cluster;
+  await recordInstalledCertificates(state, links);
+  // A node that is leaving the topology may have had its etcd member removed earlier. `apply` has not connected to such
+  // nodes, so connect to them now.
+  const dialled = [...links, ...failures].map(({ nodeAddress }) => nodeAddress.name);
+  const ledger = await readLedger(state);
+  const others = nodeAddresses.filter(
+    ({ name }) => dropped.includes(name) && !dialled.includes(name) && !isNodeInLedger(ledger, name),
+  );
+  await withAgents(cluster, others, (connections) => recordInstalledCertificates(state, connections.links));
+}
+
+/**
+ * Revokes the certificates of the removed nodes and returns any warnings. Call this after saving the topology. `links`
+ * must be the agent connections for the remaining nodes.
+ */
+export async function revokeRemovedNodes(
+  state: StateDir,
+  dropped: readonly string[],
+  { links, failures }: AgentConnections,
+): Promise<OutputNote[]> {
+  const enrolled = [...(await enrolledNodes(state, dropped)).keys()];
+  if (enrolled.length === 0) {
+    // Even with nothing new to revoke, sync the CRLs to the agents. The previous run may have been interrupted before
+    // sending them.
+    await syncRevocations(state, links);
+    return [];
+  }
+  const shared = await revokeRemovedNodeCertificates(state);
+  const missed = [...failures, ...(await enforceRevocations(state, links))];
+  const ledger = await readLedger(state);
+  const incomplete = enrolled.flatMap((name) => {
+    if (!isNodeInLedger(ledger, name))
+      return [`some certificates issued to ${name} are not recorded in the state directory`];
+    const entries = shared.filter(({ node }) => node === name);
+    return entries.map(
+      ({ serial }) =>
+        `a certificate issued to ${name} shares serial number ${serial} with another certificate that is in use`,
+    );
+  });
+  return [
+    ...incomplete.map(
+      (why) =>
+        `warning: ${why}, so the host keeps access to etcd; erase its keys, or run: ${coordinator()} certs rotate-ca`,
+    ),
+    ...failedAgentNotes(missed, `still accepts the certificates of ${enrolled.join(', ')}`),
+  ];
+}
