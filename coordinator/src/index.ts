@@ -39,14 +39,14 @@ export const loadUiServer = async () => ({
 export const loadLiveSamples = async () => (await import('./testing/live-samples.js')).liveSamples;
 
 /** Lazily loads the generator of the Prometheus files, so that their rules can be tested without a cluster. */
-export const loadMonitoringFiles = () => import('./operations/upkeep/monitoring/generated-files.js');
+export const loadMonitoringFiles = () => import('./operations/maintenance/monitoring/generated-files.js');
 
 /** Lazily loads the code that prints and plans the undo of a delete, for its property test. */
 export const loadDeleteUndo = async () => ({
-  ...(await import('./cli/commands/upkeep/data-log.js')),
-  ...(await import('./operations/upkeep/history/plan/undo.js')),
-  ...(await import('./operations/upkeep/keys/key-difference.js')),
-  ...(await import('./operations/upkeep/keys/plan/restore-plan.js')),
+  ...(await import('./cli/commands/data/data-log.js')),
+  ...(await import('./operations/data/history/plan/undo.js')),
+  ...(await import('./operations/data/keys/key-difference.js')),
+  ...(await import('./operations/data/keys/plan/restore-plan.js')),
 });
 
 export { silentContext } from './base/context.js';

@@ -337,7 +337,7 @@ it('the import check detects deliberate violations, and allows type-only imports
     ['coordinator/src/x.ts', `if (record.action === 'restore') resume();`],
     ['agent/src/x.ts', `if (wait.reason !== 'no quorum') act();`],
     ['packages/page/src/x.ts', `switch (entry.title) {\n  case 'Stopped etcd':\n}`],
-    ['coordinator/src/operations/upkeep/keys/x.ts', 'process.stderr.write(text);'],
+    ['coordinator/src/operations/data/keys/x.ts', 'process.stderr.write(text);'],
     ['coordinator/src/cli/commands/x.ts', 'state.whileLocked(purpose, run);'],
     ['coordinator/src/cli/commands/x.ts', 'saveClusterRecord(state, record);'],
     ['coordinator/src/cli/commands/x.ts', `import { audit } from '../../store/audit/audit.js';`],

@@ -6,10 +6,10 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { CommandView } from '../../base/view.js';
 import type { AdminCredentials } from '../../cluster/members/probe-members.js';
-import type { RevisionRange } from '../../operations/upkeep/keys/restore-request.js';
+import type { RevisionRange } from '../../operations/data/keys/restore-request.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { dataLogHandler } from '../commands/upkeep/data-log.js';
-import { dataRestoreHandler } from '../commands/upkeep/data-restore.js';
+import { dataLogHandler } from '../commands/data/data-log.js';
+import { dataRestoreHandler } from '../commands/data/data-restore.js';
 import { findMissingWrites } from './background-writer.js';
 
 const prefix = '/app/';

@@ -1,7 +1,7 @@
 /** Checks docs/alerts.md against the exported rules. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { prometheusRuleFile } from '../../operations/upkeep/monitoring/plan/rules.js';
+import { prometheusRuleFile } from '../../operations/maintenance/monitoring/plan/rules.js';
 import { commandLinePattern, commandUsageError } from '../../testing/named-commands.js';
 
 const page = readFileSync(new URL('../../../../docs/alerts.md', import.meta.url), 'utf8');

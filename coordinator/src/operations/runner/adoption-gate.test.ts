@@ -9,9 +9,9 @@ import { undoAdoptionChange } from '../adopt/take/undo-change.js';
 import { applyChange } from '../change/apply/apply-change.js';
 import { restartChange } from '../change/restart/restart-change.js';
 import { upgradeChange } from '../change/upgrade/upgrade.js';
+import { defragChange } from '../maintenance/database/defrag.js';
 import { RestoreChange } from '../recovery/from-snapshot/restore-change.js';
 import { CaRotationChange } from '../security/ca-rotation/rotation-change.js';
-import { defragChange } from '../upkeep/maintenance/defrag.js';
 import { runChange } from './run-change.js';
 
 const policies = ['allowed', 'onceTaken', 'refused'] as const;

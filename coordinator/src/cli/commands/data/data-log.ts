@@ -17,10 +17,10 @@ import {
   type KeyHistoryReport,
   type KeyHistoryRequest,
   readKeyHistory,
-} from '../../../operations/upkeep/history/read-log.js';
-import type { ListedKeyChange } from '../../../operations/upkeep/history/search-history.js';
-import { formatRevisionRange } from '../../../operations/upkeep/keys/restore-request.js';
-import { escapedKey, restoreObjectsCommand } from '../../../operations/upkeep/objects/find-deletion.js';
+} from '../../../operations/data/history/read-log.js';
+import type { ListedKeyChange } from '../../../operations/data/history/search-history.js';
+import { formatRevisionRange } from '../../../operations/data/keys/restore-request.js';
+import { escapedKey, restoreObjectsCommand } from '../../../operations/data/objects/find-deletion.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
 

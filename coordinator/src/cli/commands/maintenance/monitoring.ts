@@ -6,13 +6,13 @@ import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
-import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';
-import { monitoringExportChange } from '../../../operations/upkeep/monitoring/export-change.js';
+import { monitoringExportChange } from '../../../operations/maintenance/monitoring/export-change.js';
 import type {
   ExportFileAction,
   MonitoringExportOptions,
-} from '../../../operations/upkeep/monitoring/plan/plan-export.js';
-import { monitoringFileNames } from '../../../operations/upkeep/monitoring/plan/scrape-config.js';
+} from '../../../operations/maintenance/monitoring/plan/plan-export.js';
+import { monitoringFileNames } from '../../../operations/maintenance/monitoring/plan/scrape-config.js';
+import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { undoDeletionNotes } from '../../../operations/upkeep/keys/delete-prefixes.js';
+import { undoDeletionNotes } from '../../../operations/data/keys/delete-prefixes.js';
 import { deletedKeysView } from './data-delete.js';
 
 const saved = { file: "/srv/ann's.db", revision: '7' };

@@ -4,8 +4,8 @@ import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { memberAlarms, memberSizes } from '../../../cluster/members/plan/member-states.js';
 import { openMaintenanceContext, pickHealthyMember } from '../../../cluster/record/open-maintenance.js';
+import { disarmAlarmsChange } from '../../../operations/maintenance/database/disarm.js';
 import { runChange } from '../../../operations/runner/run-change.js';
-import { disarmAlarmsChange } from '../../../operations/upkeep/maintenance/disarm.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { corruptAlarmSteps, memberAlarmTable, memberSizeTable, noSpaceAlarmSteps } from './database-view.js';
 

@@ -13,13 +13,16 @@ import {
   withAgents,
 } from '../../../cluster/agents/query-agents.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
-import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';
-import { acceptDiskChange, formatDataDirectories } from '../../../operations/upkeep/healing/accept-disk.js';
+import {
+  acceptDiskChange,
+  formatDataDirectories,
+} from '../../../operations/maintenance/healing/accept-disk.js';
 import {
   notifiedAgents,
   pauseHealingChange,
   resumeHealingChange,
-} from '../../../operations/upkeep/healing/pause.js';
+} from '../../../operations/maintenance/healing/pause.js';
+import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';
 import { operatorName } from '../../../store/audit/operator.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { healingTable } from '../../output/healing.js';

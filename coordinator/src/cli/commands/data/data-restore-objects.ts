@@ -5,19 +5,19 @@ import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
-import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';
-import { withKeyRestoreSource } from '../../../operations/upkeep/history/key-source.js';
-import { openKeyClient } from '../../../operations/upkeep/keys/failover-key-client.js';
-import { etcdRequestLimits } from '../../../operations/upkeep/keys/plan/restore-plan.js';
-import { keyAccessFailure } from '../../../operations/upkeep/keys/restore-failures.js';
-import { findObjectDeletion, findTargetObject } from '../../../operations/upkeep/objects/find-deletion.js';
-import { createLiveObjectReader } from '../../../operations/upkeep/objects/live-reader.js';
+import { withKeyRestoreSource } from '../../../operations/data/history/key-source.js';
+import { openKeyClient } from '../../../operations/data/keys/failover-key-client.js';
+import { etcdRequestLimits } from '../../../operations/data/keys/plan/restore-plan.js';
+import { keyAccessFailure } from '../../../operations/data/keys/restore-failures.js';
+import { findObjectDeletion, findTargetObject } from '../../../operations/data/objects/find-deletion.js';
+import { createLiveObjectReader } from '../../../operations/data/objects/live-reader.js';
 import {
   type ObjectRestoreRequest,
   readKubernetesObjects,
-} from '../../../operations/upkeep/objects/read-objects.js';
-import { RestoreObjectsChange } from '../../../operations/upkeep/objects/restore-objects.js';
-import { withValueSpool } from '../../../operations/upkeep/objects/value-spool.js';
+} from '../../../operations/data/objects/read-objects.js';
+import { RestoreObjectsChange } from '../../../operations/data/objects/restore-objects.js';
+import { withValueSpool } from '../../../operations/data/objects/value-spool.js';
+import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { objectRestorePlanText, objectRestoreView } from './objects-view.js';
 

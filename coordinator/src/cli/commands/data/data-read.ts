@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import type { KeyMetadata } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView, OutputFormat } from '../../../base/view.js';
-import { decodeUtf8, formatKey, parseEscapedKey } from '../../../operations/upkeep/keys/key-text.js';
-import { countKeys, type KeyListing, listKeys, readKey } from '../../../operations/upkeep/keys/list-keys.js';
-import type { KeyGroupCounter } from '../../../operations/upkeep/keys/plan/group-counts.js';
+import { decodeUtf8, formatKey, parseEscapedKey } from '../../../operations/data/keys/key-text.js';
+import { countKeys, type KeyListing, listKeys, readKey } from '../../../operations/data/keys/list-keys.js';
+import type { KeyGroupCounter } from '../../../operations/data/keys/plan/group-counts.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
 

@@ -7,11 +7,11 @@ import { rerunCommand, rerunCommandWithoutDryRun } from '../../../base/advice/su
 import { localTimeText } from '../../../base/point-in-time.js';
 import type { CommandView } from '../../../base/view.js';
 import { formatPointInTime } from '../../../operations/backup/history/point-in-time.js';
+import type { KeyRestoreResult } from '../../../operations/data/keys/restore-prefix.js';
+import { describeRestoreSource } from '../../../operations/data/keys/restore-request.js';
+import { restoreObjectsCommand } from '../../../operations/data/objects/find-deletion.js';
+import type { ObjectSelection } from '../../../operations/data/objects/read-objects.js';
 import type { ChangeOutcome } from '../../../operations/runner/change.js';
-import type { KeyRestoreResult } from '../../../operations/upkeep/keys/restore-prefix.js';
-import { describeRestoreSource } from '../../../operations/upkeep/keys/restore-request.js';
-import { restoreObjectsCommand } from '../../../operations/upkeep/objects/find-deletion.js';
-import type { ObjectSelection } from '../../../operations/upkeep/objects/read-objects.js';
 import { renderTable } from '../../output/table.js';
 
 type Plan = kubernetes.RestorePlan;

@@ -5,8 +5,8 @@ import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { memberSizes } from '../../../cluster/members/plan/member-states.js';
+import { compactChange } from '../../../operations/maintenance/database/compact.js';
 import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';
-import { compactChange } from '../../../operations/upkeep/maintenance/compact.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { memberSizeTable } from './database-view.js';
 

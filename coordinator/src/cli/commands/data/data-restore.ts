@@ -9,22 +9,22 @@ import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import { formatPointInTime } from '../../../operations/backup/history/point-in-time.js';
-import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';
-import { withKeyRestoreSource } from '../../../operations/upkeep/history/key-source.js';
-import { parseEscapedKey } from '../../../operations/upkeep/keys/key-text.js';
-import { type KeyDiffState, keyDiffStates } from '../../../operations/upkeep/keys/plan/restore-plan.js';
+import { withKeyRestoreSource } from '../../../operations/data/history/key-source.js';
+import { parseEscapedKey } from '../../../operations/data/keys/key-text.js';
+import { type KeyDiffState, keyDiffStates } from '../../../operations/data/keys/plan/restore-plan.js';
 import {
   type KeyRestoreResult,
   keyRangesToRestore,
   type PrefixComparison,
   RestorePrefixChange,
-} from '../../../operations/upkeep/keys/restore-prefix.js';
+} from '../../../operations/data/keys/restore-prefix.js';
 import {
   describeRestoreSource,
   formatRevisionRange,
   type KeyRestoreRequest,
   underPrefixText,
-} from '../../../operations/upkeep/keys/restore-request.js';
+} from '../../../operations/data/keys/restore-request.js';
+import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
 import { dataRestoreObjects } from './data-restore-objects.js';

@@ -6,14 +6,14 @@ import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
-import { runChange } from '../../../operations/runner/run-change.js';
-import type { DeleteKeysResult } from '../../../operations/upkeep/keys/delete-keys.js';
+import type { DeleteKeysResult } from '../../../operations/data/keys/delete-keys.js';
 import {
   deletePrefixesChange,
   type PrefixKeyCount,
   type UndoSnapshot,
   undoDeletionNotes,
-} from '../../../operations/upkeep/keys/delete-prefixes.js';
+} from '../../../operations/data/keys/delete-prefixes.js';
+import { runChange } from '../../../operations/runner/run-change.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
 

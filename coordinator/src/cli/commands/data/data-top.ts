@@ -9,7 +9,7 @@ import {
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { failedAgentNotes, failedAgentsDocument } from '../../../cluster/agents/query-agents.js';
-import { type ClusterLoad, measureLoad } from '../../../operations/upkeep/load/measure-load.js';
+import { type ClusterLoad, measureLoad } from '../../../operations/data/load/measure-load.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
 

@@ -7,14 +7,14 @@ import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
 import { memberSizes } from '../../../cluster/members/plan/member-states.js';
-import { noSpaceRemedy } from '../../../operations/rolling/plan/disarm-rules.js';
-import { sortLeaderLast, withoutNodes } from '../../../operations/rolling/plan/next-member.js';
-import { runChange } from '../../../operations/runner/run-change.js';
-import { defragChange } from '../../../operations/upkeep/maintenance/defrag.js';
+import { defragChange } from '../../../operations/maintenance/database/defrag.js';
 import {
   type DefragMethod,
   defragWarnings,
-} from '../../../operations/upkeep/maintenance/plan/defrag-rules.js';
+} from '../../../operations/maintenance/database/plan/defrag-rules.js';
+import { noSpaceRemedy } from '../../../operations/rolling/plan/disarm-rules.js';
+import { sortLeaderLast, withoutNodes } from '../../../operations/rolling/plan/next-member.js';
+import { runChange } from '../../../operations/runner/run-change.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
 import { optionalSizeText } from './database-view.js';
