@@ -201,7 +201,7 @@ export async function startAgent(
       },
       // Suspend the healing loop during bootstrap. It resumes when the coordinator disconnects or after 10 seconds,
       // whichever comes first.
-      onFirstStart: () => caller.channel.onClose(reconciler.healer.rest()),
+      onFirstStart: () => caller.channel.onClose(reconciler.healer.suspendPolling()),
     };
     const callLog = log.child({
       caller: `${caller.role} ${caller.name}`,

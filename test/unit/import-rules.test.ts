@@ -191,7 +191,7 @@ const rules: readonly ImportRule[] = [
   {
     name: 'the log archive uses time, files and the bucket only through its host',
     of: (path) =>
-      /^agent\/src\/backup\/history\/(archive\/(?!(worker|log-bucket)\.ts)|(archiver|bases|timeline)\.ts)/.test(
+      /^agent\/src\/backup\/history\/(archive\/(?!(worker|log-bucket)\.ts)|(archiver|base-snapshots|timeline)\.ts)/.test(
         path,
       ) && !isTest(path),
     violation: (source) =>

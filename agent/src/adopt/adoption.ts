@@ -104,7 +104,7 @@ export class Adoption {
       await checkCertificates(host, certificates);
       const journal = await beginTakeover(host, system, found, spec);
       // A poll during a slow takeover would report the restart as a lost quorum. Each step has its own timeout.
-      const wake = healer.rest(Number.POSITIVE_INFINITY);
+      const wake = healer.suspendPolling(Number.POSITIVE_INFINITY);
       try {
         await mutex.run(() =>
           switchToManagedEtcd(host, system, found, spec, () =>

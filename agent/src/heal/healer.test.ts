@@ -51,13 +51,13 @@ async function openHealer(parts: HealerDependencies = defaultHealerDependencies)
   );
 }
 
-/** Returns the time of the first observation when `rest` is called at startup. */
+/** Returns the time of the first observation when `suspendPolling` is called at startup. */
 async function firstPollMs(disconnects: boolean): Promise<number> {
   const healer = await openHealer();
   const first = new Promise<number>((resolve) => {
     healer.assess = async () => void resolve(healer.nowMs);
   });
-  const disconnect = healer.rest();
+  const disconnect = healer.suspendPolling();
   healer.start();
   if (disconnects) disconnect();
   const atMs = await first;

@@ -131,7 +131,7 @@ export class Healer {
    * especially expensive, because it loads the etcd client and connects to every node.
    * @param msMax polling resumes after this long in any case
    */
-  rest(msMax = suspendMsMax): () => void {
+  suspendPolling(msMax = suspendMsMax): () => void {
     const untilMs = this.nowMs + msMax;
     this.suspendedUntilMs = untilMs;
     return () => {

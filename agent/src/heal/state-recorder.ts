@@ -39,10 +39,10 @@ export class StateRecorder {
   }
 
   private async saveFileSystems({ spec, observed }: HealAssessment, memory: StoredHealState): Promise<void> {
-    const { data, me } = observed;
+    const { data, localNode } = observed;
     const { dataDir } = spec.etcd;
-    const hasClusterData = data.wal.kind === 'present' && data.wal.clusterId === me.clusterId;
-    const isServing = observed.own.kind === 'answers' && observed.own.memberId === me.memberId;
+    const hasClusterData = data.wal.kind === 'present' && data.wal.clusterId === localNode.clusterId;
+    const isServing = observed.own.kind === 'answers' && observed.own.memberId === localNode.memberId;
     if (hasClusterData && data.fileSystem !== 'same' && (memory.fileSystem?.dataDir !== dataDir || isServing))
       await recordFileSystems(this.host, spec.etcd);
   }

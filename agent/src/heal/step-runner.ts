@@ -79,7 +79,11 @@ export class StepRunner {
     this.observer.maintenance.isClaiming = step.kind === 'defragment';
     try {
       if (stepsRequiringLock.has(step.kind) && observed.cluster.kind === 'known') {
-        const voters = votersForLock(observation.endpoints, observed.cluster.members, observed.me.memberId);
+        const voters = votersForLock(
+          observation.endpoints,
+          observed.cluster.members,
+          observed.localNode.memberId,
+        );
         const locked = await withClusterLock(
           membershipLock,
           this.host.clock,

@@ -11,7 +11,7 @@ function assessment(etcd: Etcd, upMs: number, hasServed = true): HealAssessment 
     observation: { endpoints: [{ node: 'etcd0', status, list: etcd === 'serves' ? [] : undefined }] },
     spec: { generation: 1, cluster: { bootstrapId: 'b', clusterId: 'c' }, unwanted: [], agents: [] },
     observed: {
-      me: { node: 'etcd0', memberId: 'a' },
+      localNode: { node: 'etcd0', memberId: 'a' },
       own: { kind: status === undefined ? 'silent' : 'answers' },
       service: { kind: etcd === 'stopped' ? 'failed' : 'active', upMs, hasServed },
     },

@@ -71,7 +71,7 @@ export function peerView(node: string, healer: Healer): PeerView {
     bootstrapId: spec.cluster.bootstrapId,
     clusterId: spec.cluster.clusterId,
     unwanted: [...spec.unwanted],
-    memberId: observed.me.memberId,
+    memberId: observed.localNode.memberId,
     // Older agents reject other values, and their guards treat `starting` as a process that may still vote.
     etcd: etcd === 'unresponsive' ? 'starting' : etcd,
     // Peers compare hashes after a healthy member has restarted, so they need its uptime.
@@ -111,10 +111,10 @@ function ownStateAgeMs({ ownState: state, nowMs }: Healer): number {
 }
 
 function ownState({ observation, observed }: HealAssessment): LocalMemberState['etcd'] {
-  const { service, me, own } = observed;
+  const { service, localNode, own } = observed;
   if (service.kind === 'activating') return 'starting';
   if (service.kind !== 'active') return service.kind === 'unknown' ? 'unknown' : 'down';
-  const endpoint = observation.endpoints.find(({ node }) => node === me.node);
+  const endpoint = observation.endpoints.find(({ node }) => node === localNode.node);
   const state = endpoint === undefined ? 'silent' : etcdState(endpoint);
   if (state === 'healthy' || state === 'unhealthy') return state;
   return own.kind === 'silent' && service.hasServed === true ? 'unresponsive' : 'starting';
@@ -165,7 +165,7 @@ async function unconfiguredSentences(host: AgentHost): Promise<HealStatus['seen'
 /** Formats each part of the observed state as human-readable text. */
 function sentences(assessment: HealAssessment): HealStatus['seen'] {
   const { observed } = assessment;
-  const { service, data, own, cluster, files, me, exits } = observed;
+  const { service, data, own, cluster, files, localNode, exits } = observed;
   const lines: [string, string][] = [
     [
       'service',
@@ -182,7 +182,7 @@ function sentences(assessment: HealAssessment): HealStatus['seen'] {
           ? `etcd configuration or TLS files differ from the agent's copies: ${files.which.join(', ')}`
           : files.why,
     ],
-    ['certificate', me.certificate.why],
+    ['certificate', localNode.certificate.why],
   ];
   if (ownState(assessment) === 'unresponsive')
     lines.push(['unresponsive', 'this etcd process has responded before']);

@@ -28,16 +28,16 @@ export async function guardedDefrag(
   if (own.kind !== 'answers') return declineTransiently('it is not responding to its agent');
   const status = first.observation.endpoints.find(({ node }) => node === first.spec.node)?.status;
   const needed = defragBytesNeeded({ fileBytes: own.dbSizeBytes, usedBytes: status?.dbSizeInUseBytes });
-  if (first.observed.me.freeBytes < needed)
+  if (first.observed.localNode.freeBytes < needed)
     return { kind: 'declined', why: 'its disk has no space for a copy of the database', isTransient: false };
   const readiness = await healer.offline.readiness(first);
   if ('blocker' in readiness) return { kind: 'declined', why: readiness.blocker, isTransient: false };
   if (dryRun) return { kind: 'possible' };
-  const { cluster, me } = first.observed;
+  const { cluster, localNode } = first.observed;
   const voters = votersForLock(
     first.observation.endpoints,
     cluster.kind === 'known' ? cluster.members : [],
-    me.memberId,
+    localNode.memberId,
   );
   const outcome = await mutex.run(async () => {
     if (healer.maintenance.isDefragmenting) throw new Fault('busy', 'the member is being defragmented');
@@ -45,7 +45,7 @@ export async function guardedDefrag(
     // An alarm makes the lock unavailable. The claim still excludes other agents (see plan/defrag-rules.ts).
     healer.maintenance.isClaiming = true;
     try {
-      const locked = await withClusterLock(membershipLock, host.clock, voters, me.node, async () => {
+      const locked = await withClusterLock(membershipLock, host.clock, voters, localNode.node, async () => {
         started = await begin(healer, readiness.tool, by);
       });
       return locked.kind === 'done' ? started! : declineTransiently(lockFailureReason(locked));

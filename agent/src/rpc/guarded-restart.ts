@@ -106,8 +106,8 @@ async function evaluateRestart(healer: Healer, request: RestartRequest, version:
   if (assessment === undefined) throw missingSpecFault();
   const { observed, observation, spec, atMs } = assessment;
   const latest = { observed, spec, atMs };
-  const { cluster, journal, own, fencedBy, me, data } = observed;
-  const blocker = version === undefined ? me.versionObjection : await healer.versionBlocker(version);
+  const { cluster, journal, own, fencedBy, localNode, data } = observed;
+  const blocker = version === undefined ? localNode.versionBlocker : await healer.versionBlocker(version);
   const guards: GuardResultView[] = [
     guard(
       'generation',

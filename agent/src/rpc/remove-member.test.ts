@@ -150,7 +150,7 @@ it('does not retry a permanent error', async () => {
 it('waits for a briefly held lock and for a temporarily unreadable member list', async () => {
   const locked = world({ holders: ['etcd0'] });
   expect(await locked.run()).toMatchObject({ removed: true });
-  const unread: ClusterFacts = { kind: 'unknown', why: 'no leader', answering: 1 };
+  const unread: ClusterFacts = { kind: 'unknown', why: 'no leader', responding: 1 };
   const unreadable = world({
     responses: [unsettled],
     observations: [withMember, withMember, unread, unread, withMember],
@@ -182,7 +182,7 @@ it('refuses if the member is not listed or the member list is unreadable', async
     message: expect.stringContaining(testMemberId(1)),
     hint: 'coordinator member list',
   });
-  const unread: ClusterFacts = { kind: 'unknown', why: 'no leader', answering: 1 };
+  const unread: ClusterFacts = { kind: 'unknown', why: 'no leader', responding: 1 };
   await expect(world({ observations: [unread] }).run()).rejects.toMatchObject({
     kind: 'refused',
     message: expect.stringContaining(unread.why),

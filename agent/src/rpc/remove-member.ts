@@ -105,7 +105,7 @@ async function evaluateRemoval(id: MemberId, healer: Healer): Promise<Evaluation
   // The local member takes over unless it is slow, in which case the latencies of the others are known.
   const { own, peers } = assessment.observed.latency;
   const healthy = cluster.members.filter(({ id, role }) => role === 'voter' && cluster.healthy.includes(id));
-  const candidates = [{ node: spec.node, id: assessment.observed.me.memberId }, ...healthy];
+  const candidates = [{ node: spec.node, id: assessment.observed.localNode.memberId }, ...healthy];
   const to = sortSlowMembersLast(candidates, [...peers, { node: spec.node, latency: own }]).find(
     (each) => each.id !== id,
   );

@@ -101,7 +101,7 @@ export function healthyScenario(count: number, change: Partial<BootstrapFacts> =
     reset: false,
     specsDiffer: false,
     settingsDiffer: false,
-    quorumAnswers: false,
+    quorumResponds: false,
     everStarted: [],
     toInstall: undefined,
     ...change,
@@ -208,7 +208,7 @@ export const arbitraryScenario: fc.Arbitrary<BootstrapFacts> = fc
           reset: fc.boolean(),
           specsDiffer: fc.constant(specsDiffer),
           settingsDiffer: fc.constant(specsDiffer && settingsDiffer),
-          quorumAnswers: fc.boolean(),
+          quorumResponds: fc.boolean(),
           everStarted: fc.subarray(all.map(({ name }) => name)),
           toInstall: fc.option(fc.subarray(all.map(({ name }) => name)), { nil: undefined, freq: 3 }),
         });

@@ -18,7 +18,7 @@ export function statusFactsOf({ removed = [], agent, report }: Changes = {}): Cl
   return {
     cluster: { topology: { name: 'test', pki: {}, etcd: {} }, nodeAddresses: nodes },
     record: { clusterId: 'c', unwanted: removed, previous: [] },
-    wanted,
+    desired: wanted,
     observed: { endpoints: wanted.map(({ name }) => ({ name, health: { kind: 'healthy' } })) },
     agents: {
       rows: nodes.map(({ name }) => ({

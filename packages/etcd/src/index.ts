@@ -64,7 +64,7 @@ export { optionsForVersion } from './config/renamed-options.js';
 export { splitUnitCommand } from './config/unit-command.js';
 export type { EtcdUnit, UnitStyle } from './config/unit-style.js';
 export { classifyUnit, parseUnit } from './config/unit-style.js';
-export type { Backend } from './disk/backend.js';
+export type { BackendSummary } from './disk/backend.js';
 export { isMemberRemoved, readBackend } from './disk/backend.js';
 export type { ReadAt } from './disk/bolt.js';
 export { allocatedBytes, BoltError, checkBoltPages, lastTransaction } from './disk/bolt.js';

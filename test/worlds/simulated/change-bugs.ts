@@ -10,7 +10,10 @@ export type PlantedBugOptions = Pick<SimClusterOptions, 'parts' | 'editRecord'>;
 export const plantedChangeBugs: Readonly<Record<string, PlantedBugOptions>> = {
   /** Versions: assumes that all members support the features of the local etcd. */
   learnersForOldMembers: {
-    parts: withFalseObservation((observed) => ({ ...observed, me: { ...observed.me, learners: true } })),
+    parts: withFalseObservation((observed) => ({
+      ...observed,
+      localNode: { ...observed.localNode, learners: true },
+    })),
   },
 
   /** Addresses: treats a member that is not at its listed address as down. */

@@ -21,7 +21,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   /** The naive fix: restarts etcd on an empty data directory, with a first-start permit. */
   emptyStart: (core) => ({
     plan: (observed) => {
-      const gone = observed.data.begun && observed.data.wal.kind === 'none' && observed.journal === undefined;
+      const gone =
+        observed.data.started && observed.data.wal.kind === 'none' && observed.journal === undefined;
       const stopped = ['inactive', 'failed', 'conditionFailed'].includes(observed.service.kind);
       if (!gone || !stopped) return core.planHeal(observed);
       const decision = {
@@ -102,7 +103,7 @@ export const plantedScenarioBugs: Readonly<Record<string, ScenarioBug>> = {
   minorSkipped: {
     plant: withFalseObservation((observed) => ({
       ...observed,
-      me: { ...observed.me, versionObjection: undefined },
+      localNode: { ...observed.localNode, versionBlocker: undefined },
     })),
     scenario: 'that skips minor versions',
     breaks: 'I13',
@@ -165,9 +166,9 @@ export const plantedScenarioBugs: Readonly<Record<string, ScenarioBug>> = {
   /** Starts etcd on the WAL of a previous cluster. */
   formerStarted: {
     plant: withFalseObservation((observed) => {
-      const { data, me } = observed;
-      if (data.wal.kind !== 'present' || !me.former.includes(data.wal.clusterId)) return observed;
-      const { clusterId, memberId } = me;
+      const { data, localNode } = observed;
+      if (data.wal.kind !== 'present' || !localNode.previousIds.includes(data.wal.clusterId)) return observed;
+      const { clusterId, memberId } = localNode;
       return { ...observed, data: { ...data, wal: { kind: 'present', clusterId, memberId } } };
     }),
     scenario: 'a majority excluded from a restore',
@@ -177,10 +178,13 @@ export const plantedScenarioBugs: Readonly<Record<string, ScenarioBug>> = {
   /** Treats the data of any other cluster as data of a previous cluster. */
   everythingIsFormer: {
     plant: withFalseObservation((observed) => {
-      const { data, me } = observed;
-      const isOther = data.wal.kind === 'present' && data.wal.clusterId !== me.clusterId;
+      const { data, localNode } = observed;
+      const isOther = data.wal.kind === 'present' && data.wal.clusterId !== localNode.clusterId;
       if (!isOther || data.wal.kind !== 'present') return observed;
-      return { ...observed, me: { ...me, former: [...me.former, data.wal.clusterId] } };
+      return {
+        ...observed,
+        localNode: { ...localNode, previousIds: [...localNode.previousIds, data.wal.clusterId] },
+      };
     }),
     scenario: 'does not quarantine data from another cluster',
     // Either the operation moves the data, or the fenced agent does so first.
@@ -191,10 +195,10 @@ export const plantedScenarioBugs: Readonly<Record<string, ScenarioBug>> = {
 /** A bug that only an interrupted repair reveals: the agent ignores a member entry that is not in its journal yet. */
 export const forgottenMemberEntryBug: PlantedBug = (core) => ({
   plan: (observed) => {
-    const { cluster, journal, me } = observed;
+    const { cluster, journal, localNode } = observed;
     if (cluster.kind === 'unknown' || journal === undefined || journal.newId !== undefined)
       return core.planHeal(observed);
-    const members = cluster.members.filter(({ node, started }) => started || node !== me.node);
+    const members = cluster.members.filter(({ node, started }) => started || node !== localNode.node);
     return core.planHeal({ ...observed, cluster: { ...cluster, members } });
   },
 });

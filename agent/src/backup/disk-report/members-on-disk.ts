@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import {
   applyConfChanges,
-  type Backend,
+  type BackendSummary,
   countV2Keys,
   emptyRaftMembers,
   isWalSegment,
@@ -31,7 +31,7 @@ export async function membersOnDisk(
   host: Pick<AgentHost, 'files'>,
   dataDir: string,
   commit: string,
-  backend: Pick<Backend, 'consistentIndex' | 'members'>,
+  backend: Pick<BackendSummary, 'consistentIndex' | 'members'>,
 ): Promise<ReportedMember[] | undefined> {
   try {
     const log = await logSinceSnap(host, dataDir);

@@ -197,7 +197,7 @@ export class SnapshotSchedule {
     { spec, observation, observed }: HealAssessment,
     plan = planSnapshot,
   ): Promise<SnapshotDecision> {
-    const { own, cluster, journal, me } = observed;
+    const { own, cluster, journal, localNode } = observed;
     if (isAnyDefragmenting(observed))
       return { kind: 'wait', why: 'a member is being defragmented', notable: false };
     const leader = own.kind === 'answers' ? own.leader : 'none';
@@ -219,9 +219,9 @@ export class SnapshotSchedule {
     return plan({
       policy,
       localNode: {
-        node: me.node,
+        node: localNode.node,
         ageMs: this.ageMs(),
-        leads: leader === me.memberId,
+        leads: leader === localNode.memberId,
         eligible:
           own.kind === 'answers' &&
           own.healthy &&

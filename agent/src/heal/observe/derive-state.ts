@@ -33,13 +33,7 @@ const featuresOfText = memoizeByText((version) => featuresOf(parseEtcdVersion(ve
 /** Information about this node, read directly from the host. */
 export type HostFacts = Pick<
   LocalNodeFacts,
-  | 'addressHere'
-  | 'dnsProblem'
-  | 'certificate'
-  | 'freeBytes'
-  | 'stateBytes'
-  | 'ioPressure'
-  | 'versionObjection'
+  'addressHere' | 'dnsProblem' | 'certificate' | 'freeBytes' | 'stateBytes' | 'ioPressure' | 'versionBlocker'
 >;
 
 export function deriveLocalNode(
@@ -54,15 +48,17 @@ export function deriveLocalNode(
     generation: spec.generation,
     bootstrapId: spec.cluster.bootstrapId,
     clusterId: spec.cluster.clusterId as LocalNodeFacts['clusterId'],
-    former: (spec.cluster.previous ?? []).map(({ clusterId }) => clusterId as LocalNodeFacts['clusterId']),
+    previousIds: (spec.cluster.previous ?? []).map(
+      ({ clusterId }) => clusterId as LocalNodeFacts['clusterId'],
+    ),
     underOperation:
       spec.hold === undefined ? undefined : { operation: spec.hold.id, command: spec.hold.command },
     memberId: spec.memberId as MemberId,
     peerURLs: spec.etcd.initialAdvertisePeerURLs,
     learners: features.learners,
     addNeeds: features.addNeeds,
-    unwantedBy: removedBy(spec, latest),
-    unwanted: latest.unwanted,
+    removedBy: removedBy(spec, latest),
+    removed: latest.removed,
     replaces: spec.replaces as MemberId | undefined,
     ...facts,
   };
@@ -72,17 +68,17 @@ export function deriveLocalNode(
 // has. Consulting the peers ensures that a node removal takes effect even if this agent missed the update.
 function latestSpecReport(spec: MemberSpec, { peers }: ClusterObservation) {
   return [
-    { generation: spec.generation, unwanted: spec.unwanted as readonly string[], by: 'this node' },
+    { generation: spec.generation, removed: spec.unwanted as readonly string[], by: 'this node' },
     ...peers.flatMap((peer) =>
       peer.kind === 'up' && peer.view.bootstrapId === spec.cluster.bootstrapId
-        ? [{ generation: peer.view.generation, unwanted: peer.view.unwanted, by: peer.node }]
+        ? [{ generation: peer.view.generation, removed: peer.view.unwanted, by: peer.node }]
         : [],
     ),
   ].reduce((a, b) => (b.generation > a.generation ? b : a));
 }
 
 function removedBy({ node }: MemberSpec, latest: ReturnType<typeof latestSpecReport>): string | undefined {
-  return latest.unwanted.includes(node)
+  return latest.removed.includes(node)
     ? `configuration generation ${latest.generation} excludes this node from the cluster (reported by ${latest.by})`
     : undefined;
 }
@@ -137,7 +133,7 @@ export function deriveClusterFacts(
     return {
       kind: 'unknown',
       why: why.slice(0, 600),
-      answering: responding,
+      responding,
       reading,
       ...(state === 'lost' ? {} : { quorum: state }),
     };
@@ -145,7 +141,7 @@ export function deriveClusterFacts(
   const listed = key(first.list);
   // Compare by reference first as a fast path. In `light` mode, all endpoints share the same member list object.
   if (listing.some(({ list }) => list !== first.list && key(list) !== listed))
-    return { kind: 'unknown', why: 'the member list is changing', answering: responding };
+    return { kind: 'unknown', why: 'the member list is changing', responding };
   const healthy = listing.flatMap(({ status }) => (status === undefined ? [] : [status.memberId]));
   const leader = first.status?.leader ?? 'none';
   const defragmenting = peers.flatMap((peer) =>
@@ -195,7 +191,7 @@ function nodeOf(spec: MemberSpec, { peerURLs }: Member): string {
   return spec.initialCluster.find((each) => each.peerURLs.some((url) => peerURLs.includes(url)))?.name ?? '';
 }
 
-export function derivePeerFacts(
+export function derivePeerReachability(
   { peers }: ClusterObservation,
   unreachableForMs: (node: string) => number,
 ): readonly PeerFacts[] {

@@ -155,7 +155,7 @@ export class MaintenanceState {
       nearBytes,
       members,
       running: this.step ?? ranBefore,
-      heldBy: this.blockedBy,
+      blockedBy: this.blockedBy,
       isTakingSnapshot: this.snapshots > 0,
       defragmentingPeers: [...this.defragmentingPeers],
       nearQuotaAgoMs: this.nearQuotaMs === undefined ? undefined : this.nowMs - this.nearQuotaMs,

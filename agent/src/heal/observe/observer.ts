@@ -40,7 +40,7 @@ import {
   deriveClusterFacts,
   deriveLocalEtcd,
   deriveLocalNode,
-  derivePeerFacts,
+  derivePeerReachability,
   deriveQuorumProbes,
   type HostFacts,
 } from './derive-state.js';
@@ -165,7 +165,7 @@ export class Observer {
     }
     const nowMs = this.nowMs;
     const observed = await this.join(spec, stored, observation, { nowMs, refresh: mode.refresh, lookups });
-    this.wasRemoved = observed.state.me.unwantedBy !== undefined;
+    this.wasRemoved = observed.state.localNode.removedBy !== undefined;
     const hashes = this.keys.observe(observed.state, observation, observed.credentials);
     const divergence = await this.divergence.observe({
       ...observed.state,
@@ -309,11 +309,11 @@ export class Observer {
       watchedMs: nowMs - this.startedMs,
       policy: spec.healing,
       pause: pause !== undefined && Date.parse(pause.until) > wallMs ? pause : undefined,
-      me: localNode,
+      localNode,
       service,
       data: {
         ...data,
-        begun: data.begunHere || isListed,
+        started: data.startedHere || isListed,
         ...(await this.explainData(spec, own, journal?.joining === true, pidOf(state))),
       },
       disk: this.log.facts(
@@ -325,7 +325,10 @@ export class Observer {
       own,
       access: await this.access.read(observation, files.credentials, nowMs),
       cluster,
-      peers: derivePeerFacts(observation, (node) => this.observationHistory.of(node, nowMs).agentForMs),
+      peers: derivePeerReachability(
+        observation,
+        (node) => this.observationHistory.of(node, nowMs).agentForMs,
+      ),
       hashes: { kind: 'notAsked' } as const,
       rows: await this.rows.facts(dataDir, version, cluster, refresh),
       ...this.service.exitsAndCrashes(),
@@ -359,7 +362,7 @@ export class Observer {
       freeBytes,
       stateBytes,
       ioPressure: pressure.kind === 'known' ? pressure.someAvg10 : undefined,
-      versionObjection: versionBlocker,
+      versionBlocker,
     };
   }
 

@@ -14,7 +14,7 @@ import { dataDirFacts, expectWaiting, localNode, plannedStep } from './testdata/
 
 const blocked = stoppedState({ kind: 'conditionFailed' });
 const outage = {
-  cluster: { kind: 'unknown', why: 'no response', answering: 0 },
+  cluster: { kind: 'unknown', why: 'no response', responding: 0 },
   peers: [unreachablePeer(1), unreachablePeer(2)],
 } as const;
 const checked = {
@@ -27,11 +27,11 @@ const checked = {
 } as const;
 const behind = { disk: { ...checked, behind: true } };
 const restoring = {
-  me: localNode({ underOperation: { operation: 'x', command: 'coordinator restore --resume' } }),
+  localNode: localNode({ underOperation: { operation: 'x', command: 'coordinator restore --resume' } }),
 };
 const lateAddress = (forMs: number) => ({
   ...stoppedState({ kind: 'conditionFailed', forMs }),
-  me: localNode({ addressHere: false }),
+  localNode: localNode({ addressHere: false }),
 });
 const otherCluster = {
   kind: 'present',
@@ -46,7 +46,7 @@ test.each<[string, string, Partial<ObservedState>]>([
   ['the cluster has no quorum', 'keep', { ...blocked, ...outage }],
   ['the data is on another file system than before', 'keep', { data: dataDirFacts({ fileSystem: 'other' }) }],
   ['the node is fenced while etcd is running', 'revoke', { fencedBy: 99 }],
-  ['the node was removed', 'revoke', { me: localNode({ unwantedBy: 'generation 9 excludes it' }) }],
+  ['the node was removed', 'revoke', { localNode: localNode({ removedBy: 'generation 9 excludes it' }) }],
   ['the disk was rolled back', 'revoke', { ...blocked, ...outage, ...behind }],
   [
     'the disk was rolled back and the address is not assigned yet',
@@ -61,7 +61,7 @@ test.each<[string, string, Partial<ObservedState>]>([
   [
     'the installed etcd skips a minor version',
     'revoke',
-    { me: localNode({ versionObjection: '3.4 to 3.6' }) },
+    { localNode: localNode({ versionBlocker: '3.4 to 3.6' }) },
   ],
 ])('if %s, the decision for the boot permit is: %s', (_what, expected, change) => {
   const state = observed(change);

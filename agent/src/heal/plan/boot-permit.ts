@@ -19,12 +19,15 @@ const lateAddressMsMax = 30_000;
  * so that it survives an outage or a stopped etcd.
  */
 export function planBootPermit(observed: ObservedState, plan: HealPlan): 'grant' | 'revoke' | 'keep' {
-  const { own, data, me, journal } = observed;
+  const { own, data, localNode, journal } = observed;
   const isInDoubt = journal !== undefined || isBehind(observed) || applies(plan, doubtingRules);
   if (isInDoubt || isRefused(observed, plan)) return 'revoke';
-  const isServing = own.kind === 'answers' && own.healthy && !own.isLearner && own.memberId === me.memberId;
+  const isServing =
+    own.kind === 'answers' && own.healthy && !own.isLearner && own.memberId === localNode.memberId;
   const hasOwnWal =
-    data.wal.kind === 'present' && data.wal.memberId === me.memberId && data.wal.clusterId === me.clusterId;
+    data.wal.kind === 'present' &&
+    data.wal.memberId === localNode.memberId &&
+    data.wal.clusterId === localNode.clusterId;
   return isServing && hasOwnWal && data.fileSystem === 'same' ? 'grant' : 'keep';
 }
 
@@ -44,10 +47,11 @@ export function planStartVerdict(observed: ObservedState, plan: HealPlan): Start
   return { kind: isBehind(observed) ? 'refuse' : 'wait', reason };
 }
 
-function isRefused({ me, service }: ObservedState, plan: HealPlan): boolean {
-  const isExcluded = me.unwantedBy !== undefined || me.underOperation !== undefined;
-  const isClone = !me.addressHere && service.kind === 'conditionFailed' && service.forMs > lateAddressMsMax;
-  return isExcluded || isClone || me.versionObjection !== undefined || applies(plan, refusingRules);
+function isRefused({ localNode, service }: ObservedState, plan: HealPlan): boolean {
+  const isExcluded = localNode.removedBy !== undefined || localNode.underOperation !== undefined;
+  const isClone =
+    !localNode.addressHere && service.kind === 'conditionFailed' && service.forMs > lateAddressMsMax;
+  return isExcluded || isClone || localNode.versionBlocker !== undefined || applies(plan, refusingRules);
 }
 
 function isBehind({ disk }: ObservedState): boolean {

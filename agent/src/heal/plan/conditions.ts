@@ -11,7 +11,7 @@ type ConditionInput = Omit<ObservedState, 'durations'>;
 export function activeConditions(observed: ConditionInput): readonly string[] {
   const lacksPeerReports = observed.cluster.kind === 'unknown' && unreachableQuorumPeers(observed).length > 0;
   // During a DNS failure, an unanswered request says nothing about the member, so its timers must not run.
-  const canReach = observed.me.dnsProblem === undefined;
+  const canReach = observed.localNode.dnsProblem === undefined;
   const named: [string, boolean][] = [
     ['dataGone', dataIsGone(observed)],
     ['silent', canReach && isEtcdRunning(observed) && observed.own.kind === 'silent'],
@@ -41,8 +41,8 @@ export function isEtcdRunning({ service }: Pick<ObservedState, 'service'>): bool
 }
 
 /** Returns true if the cluster has other nodes but this agent cannot reach any of their agents. */
-export function isIsolated({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): boolean {
-  const others = desiredPeers({ peers, me });
+export function isIsolated({ peers, localNode }: Pick<ObservedState, 'peers' | 'localNode'>): boolean {
+  const others = desiredPeers({ peers, localNode });
   return others.length > 0 && others.every(({ kind }) => kind !== 'up');
 }
 
@@ -52,16 +52,19 @@ export function isIsolated({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): 
  */
 export function unreachableQuorumPeers({
   peers,
-  me,
-}: Pick<ObservedState, 'peers' | 'me'>): ObservedState['peers'] {
-  const others = desiredPeers({ peers, me });
+  localNode,
+}: Pick<ObservedState, 'peers' | 'localNode'>): ObservedState['peers'] {
+  const others = desiredPeers({ peers, localNode });
   const unreachable = others.filter(({ kind }) => kind !== 'up');
   return unreachable.length > 0 && unreachable.length + 1 >= quorum(others.length + 1) ? unreachable : [];
 }
 
 /** Returns the peers that count toward quorum. Permanently removed nodes are excluded. */
-function desiredPeers({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): ObservedState['peers'] {
-  return peers.filter(({ node }) => !me.unwanted.includes(node));
+function desiredPeers({
+  peers,
+  localNode,
+}: Pick<ObservedState, 'peers' | 'localNode'>): ObservedState['peers'] {
+  return peers.filter(({ node }) => !localNode.removed.includes(node));
 }
 
 /** Returns true if a CORRUPT alarm is active. etcd rejects all writes until the alarm is disarmed. */
@@ -82,13 +85,19 @@ function leads({ own }: ConditionInput): boolean {
 }
 
 /** Returns true if this node missed a cluster restore and still has the old cluster's WAL. */
-export function hasPreviousClusterData({ data, me }: Pick<ObservedState, 'data' | 'me'>): boolean {
-  return data.wal.kind === 'present' && me.former.includes(data.wal.clusterId);
+export function hasPreviousClusterData({
+  data,
+  localNode,
+}: Pick<ObservedState, 'data' | 'localNode'>): boolean {
+  return data.wal.kind === 'present' && localNode.previousIds.includes(data.wal.clusterId);
 }
 
-export function previousClusterReason({ data, me }: Pick<ObservedState, 'data' | 'me'>): string {
+export function previousClusterReason({
+  data,
+  localNode,
+}: Pick<ObservedState, 'data' | 'localNode'>): string {
   const previous = data.wal.kind === 'present' ? data.wal.clusterId : 'unknown';
-  return `the WAL belongs to cluster ${previous}, which an operator has replaced with cluster ${me.clusterId}`;
+  return `the WAL belongs to cluster ${previous}, which an operator has replaced with cluster ${localNode.clusterId}`;
 }
 
 /** Whether etcd was stopped manually. Any clean stop is assumed to be manual. */
@@ -115,21 +124,23 @@ export function isStopped({ service }: Pick<ObservedState, 'service'>): boolean 
  * it open, because its contents will be lost when etcd exits.
  */
 function dataIsGone({ data }: Pick<ObservedState, 'data'>): boolean {
-  return data.begun && data.kind !== 'unknown' && data.wal.kind === 'none';
+  return data.started && data.kind !== 'unknown' && data.wal.kind === 'none';
 }
 
 /** Returns the member ID from the WAL, or from the member spec if there is no WAL for this cluster. */
-export function localMemberId({ data, me }: Pick<ObservedState, 'data' | 'me'>): MemberId {
-  return data.wal.kind === 'present' && data.wal.clusterId === me.clusterId ? data.wal.memberId : me.memberId;
+export function localMemberId({ data, localNode }: Pick<ObservedState, 'data' | 'localNode'>): MemberId {
+  return data.wal.kind === 'present' && data.wal.clusterId === localNode.clusterId
+    ? data.wal.memberId
+    : localNode.memberId;
 }
 
 /**
  * Returns true if this member has been removed from the cluster. The local member list may be stale, so two other
  * members must confirm the removal. If there is only one other voter, its confirmation is sufficient.
  */
-function isRemoved({ cluster, data, me, journal }: ConditionInput): boolean {
-  if (journal !== undefined || cluster.kind === 'unknown' || !data.begun) return false;
-  const id = localMemberId({ data, me });
+function isRemoved({ cluster, data, localNode, journal }: ConditionInput): boolean {
+  if (journal !== undefined || cluster.kind === 'unknown' || !data.started) return false;
+  const id = localMemberId({ data, localNode });
   const voters = cluster.members.filter(({ role }) => role === 'voter').length;
   return (
     cluster.lists >= Math.max(1, Math.min(2, voters)) &&
@@ -141,7 +152,7 @@ function isRemoved({ cluster, data, me, journal }: ConditionInput): boolean {
 /** Returns true for a learner or never-started member whose node is unreachable. */
 function isOrphan(observed: ConditionInput, member: ClusterMember): boolean {
   if (member.started && member.role === 'voter') return false;
-  if (member.node === observed.me.node) return false;
+  if (member.node === observed.localNode.node) return false;
   // This member does not match any configured node, so there is no agent to query. Treat it as orphaned only if it has
   // never started.
   if (member.node === '') return !member.started;
@@ -150,9 +161,9 @@ function isOrphan(observed: ConditionInput, member: ClusterMember): boolean {
 }
 
 /** Returns true if this agent and all reachable agents agree that the member is down. */
-function isInactive({ cluster, peers, me, own }: ConditionInput, member: ClusterMember): boolean {
+function isInactive({ cluster, peers, localNode, own }: ConditionInput, member: ClusterMember): boolean {
   if (member.node === '' || (cluster.kind === 'known' && cluster.healthy.includes(member.id))) return false;
-  if (member.node === me.node && own.kind === 'answers') return false;
+  if (member.node === localNode.node && own.kind === 'answers') return false;
   return !peers.some(
     (peer) =>
       peer.kind === 'up' &&

@@ -29,7 +29,7 @@ describe("without a CORRUPT alarm, the local member's key hashes", () => {
   it('are compared on a staggered schedule, in which the third agent waits 30 seconds', () => {
     const peers = [peer(0, { etcdForMs: 20_000 }), peer(1)];
     expect(due({ peers }, hourMs)).toBeUndefined();
-    expect(due({ peers, me: { ...observed().me, node: 'a' } }, hourMs)).toEqual([
+    expect(due({ peers, localNode: { ...observed().localNode, node: 'a' } }, hourMs)).toEqual([
       testMemberId(2),
       testMemberId(0),
     ]);

@@ -15,7 +15,7 @@ const settledMs = 10_000;
 
 export type HashComparisonInput = Pick<
   ObservedState,
-  'access' | 'cluster' | 'own' | 'service' | 'peers' | 'me' | 'journal'
+  'access' | 'cluster' | 'own' | 'service' | 'peers' | 'localNode' | 'journal'
 >;
 
 /**
@@ -24,13 +24,13 @@ export type HashComparisonInput = Pick<
  * members must run the same etcd version, because hashes can differ even between patch releases.
  */
 export function hashComparisonPair(
-  { access, cluster, own, service, peers, me, journal }: HashComparisonInput,
+  { access, cluster, own, service, peers, localNode, journal }: HashComparisonInput,
   statuses: readonly Pick<MemberStatus, 'memberId' | 'version' | 'dbSizeBytes'>[],
   sinceMs: number,
   bytesMax = hashCheckDbBytesMax,
 ): readonly [MemberId, MemberId] | undefined {
   if (cluster.kind === 'unknown' || journal !== undefined || service.kind !== 'active') return undefined;
-  if (access.kind === 'refused' || me.underOperation !== undefined) return undefined;
+  if (access.kind === 'refused' || localNode.underOperation !== undefined) return undefined;
   if (own.kind !== 'answers' || !own.healthy || own.isLearner) return undefined;
   const [newest] = peers
     .flatMap((peer) => {
@@ -43,7 +43,7 @@ export function hashComparisonPair(
     .sort((a, b) => a.forMs - b.forMs);
   if (newest === undefined) return undefined;
   const runsMs = Math.min(newest.forMs, service.upMs);
-  const position = 1 + peers.filter(({ node }) => node < me.node).length;
+  const position = 1 + peers.filter(({ node }) => node < localNode.node).length;
   if (runsMs < settledMs * position || (runsMs >= sinceMs && sinceMs < hourMs)) return undefined;
   const both = statuses.filter(({ memberId }) => memberId === own.memberId || memberId === newest.id);
   const isCheap = both.every(({ dbSizeBytes }) => dbSizeBytes <= bytesMax);

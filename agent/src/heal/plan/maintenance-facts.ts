@@ -14,7 +14,7 @@ export interface MaintenanceFacts {
   /** The step that is running in the background, if any. */
   readonly running: 'compact' | 'defragment' | 'measurePrefixes' | undefined;
   /** The operator's command that postpones all maintenance, if any. */
-  readonly heldBy: string | undefined;
+  readonly blockedBy: string | undefined;
   readonly isTakingSnapshot: boolean;
   /** The peers that were defragmenting a member when they last responded. */
   readonly defragmentingPeers: readonly string[];

@@ -60,7 +60,7 @@ function state({
         ...fragmented,
         ...(node === 2 ? sizes : others),
       })),
-      ...{ running: undefined, heldBy: undefined, isTakingSnapshot: false, prefixes: undefined },
+      ...{ running: undefined, blockedBy: undefined, isTakingSnapshot: false, prefixes: undefined },
       ...{ lastCompaction: undefined, lastDefrag: undefined, lastDisarmAgoMs: undefined },
       ...{ lastPeerDefrags: {}, defragmentingPeers: [], nearQuotaAgoMs: undefined },
       ...facts,
@@ -140,7 +140,7 @@ test.each<[string, Situation, string | undefined]>([
     'defragment',
   ],
   ['etcd 3.5.5', { sizes: { version: '3.5.5' } }, 'defragment/defragBug'],
-  ['a full disk', { me: { ...observed().me, freeBytes: 150 * mib } }, 'defragment/copySpace'],
+  ['a full disk', { localNode: { ...observed().localNode, freeBytes: 150 * mib } }, 'defragment/copySpace'],
   ['a pause', { pause }, 'defragment/notPaused'],
   ['a paused peer', withPeer({ paused: true }), 'defragment/notPaused'],
   ['an unreachable agent', { peers: [peer(0), unreachablePeer(1)] }, 'defragment/agents'],
@@ -157,7 +157,7 @@ test.each<[string, Situation, string | undefined]>([
     },
     'defragment/members',
   ],
-  ["an operator's command", { facts: { heldBy: 'coordinator restart' } }, 'defragment/otherWork'],
+  ["an operator's command", { facts: { blockedBy: 'coordinator restart' } }, 'defragment/otherWork'],
   ['a snapshot on a peer', withPeer({ maintenance: 'held' }), 'defragment/turn'],
   ['a peer that is defragmenting', withPeer({ maintenance: 'defragmenting' }), 'defragment/turn'],
   ['a queued follower with a lower name', withPeer({ maintenance: 'queued' }), 'defragment/turn'],
@@ -196,7 +196,7 @@ describe('when the database is near its quota', () => {
     ['if the history is within the retention', { settings: { emergencyRetention: 5_000 } }],
     ['again before the data has grown', { facts: { lastCompaction: compacted } }],
     ['during a pause', { pause }],
-    ["during an operator's command", { facts: { heldBy: 'coordinator quota set' } }],
+    ["during an operator's command", { facts: { blockedBy: 'coordinator quota set' } }],
     ['during a CORRUPT alarm', { alarms: [{ memberId: testMemberId(0), type: 'CORRUPT' }] }],
     ['for an alarm that outlived its cause', { sizes: small, alarms: [noSpace] }],
   ])('the history is not compacted %s', (_, situation) => {
@@ -206,7 +206,7 @@ describe('when the database is near its quota', () => {
   const measured = { prefixes: { agoMs: 0, revision: '5000', text: 'largest prefixes: /a/', evidence: {} } };
   const settled = { sizes: full, facts: measured, durations: { nearQuota: 60_000 } };
   test.each<[string, Situation]>([
-    ['compactHistory/otherWork', { settings, sizes: full, facts: { heldBy: 'coordinator restart' } }],
+    ['compactHistory/otherWork', { settings, sizes: full, facts: { blockedBy: 'coordinator restart' } }],
     ['quotaFull/', { ...settled, settings: { emergencyRetention: 5_000 } }],
     ['quotaFull/noRetention', settled],
   ])('the agent reports why it cannot free space by compacting (rule/cause: %s)', (expected, situation) => {

@@ -10,7 +10,7 @@ test.each<[string, boolean, Partial<ObservedState>]>([
   ['nothing else is wrong', false, {}],
   ['a repair has begun', true, { journal: journal() }],
   ['the node is fenced', true, { fencedBy: 99 }],
-  ['the host may be a clone', true, { me: { ...observed().me, addressHere: false } }],
+  ['the host may be a clone', true, { localNode: { ...observed().localNode, addressHere: false } }],
 ])(
   "after etcd is stopped manually, if %s, a manual start must wait for the agent's approval: %s",
   (_what, expected, change) => {

@@ -25,7 +25,7 @@ export interface ObservedState {
   readonly watchedMs: number;
   readonly policy: HealingPolicy;
   readonly pause: HealingPause | undefined;
-  readonly me: LocalNodeFacts;
+  readonly localNode: LocalNodeFacts;
   readonly service: ServiceFacts;
   readonly data: DataDirFacts;
   readonly disk: DiskCheck;
@@ -71,7 +71,7 @@ export interface LocalNodeFacts {
   readonly generation: number;
   readonly clusterId: ClusterId;
   /** Previous cluster IDs. A cluster gets a new ID when it is restored. */
-  readonly former: readonly ClusterId[];
+  readonly previousIds: readonly ClusterId[];
   /** The cluster-wide operation in progress, if any. Healing is suspended until it finishes. */
   readonly underOperation: { readonly operation: string; readonly command: string } | undefined;
   /** The member ID stored by the agent. If it differs from the ID in the WAL, the WAL takes precedence. */
@@ -83,9 +83,9 @@ export interface LocalNodeFacts {
   /** Which voters must be connected for etcd to accept a new member. */
   readonly addNeeds: 'everyVoter' | 'quorum';
   /** Why this node is excluded from the cluster, or undefined if it is not. */
-  readonly unwantedBy: string | undefined;
+  readonly removedBy: string | undefined;
   /** Nodes that an operator has permanently removed. */
-  readonly unwanted: readonly string[];
+  readonly removed: readonly string[];
   /** The ID of the member that ran on this host before the host was reinstalled, if any. */
   readonly replaces: MemberId | undefined;
   readonly addressHere: boolean;
@@ -104,7 +104,7 @@ export interface LocalNodeFacts {
    */
   readonly ioPressure: number | undefined;
   /** Set to an error message if starting the installed etcd with the existing data would skip a minor version. */
-  readonly versionObjection: string | undefined;
+  readonly versionBlocker: string | undefined;
 }
 
 export interface ServiceFacts {
@@ -134,9 +134,9 @@ export interface ServiceFacts {
   /** Number of consecutive times that etcd failed to stay up after the agent started it. */
   readonly failedStarts: number;
   /** Number of times that the agent has restarted a hung etcd. Reset when etcd responds. */
-  readonly vainRestarts: number;
+  readonly ineffectiveRestarts: number;
   /** Whether this member has responded at any time since the agent started. */
-  readonly hasAnswered: boolean;
+  readonly hasResponded: boolean;
   /** Whether the current etcd process has responded. A process that is still waiting for quorum at startup has not. */
   readonly hasServed?: boolean;
   /** Shell command for viewing the etcd log. Omitted if etcd logs to the systemd journal. */
@@ -158,14 +158,14 @@ export interface DataDirFacts {
    * True if this member has had a WAL at any time since bootstrap, according to the agent's stored state or etcd's
    * member list.
    */
-  readonly begun: boolean;
+  readonly started: boolean;
   /**
-   * True if the agent's stored state shows that this member has ever had a WAL. Unlike `begun`, this ignores etcd's
+   * True if the agent's stored state shows that this member has ever had a WAL. Unlike `started`, this ignores etcd's
    * member list.
    */
-  readonly begunHere: boolean;
+  readonly startedHere: boolean;
   /** Whether etcd initialized this directory for a previous cluster, which an operator has since replaced. */
-  readonly begunForOther: boolean;
+  readonly startedForOther: boolean;
   /**
    * Non-empty if etcd appears to be defragmenting or receiving a snapshot. The value is the name of etcd's temporary
    * file or a description of the maintenance in progress.
@@ -220,7 +220,7 @@ export type MemberRecordFacts =
       /** Voters that are incorrectly recorded as learners in etcd's database. */
       readonly learners: readonly MemberId[];
       /** Members that have been removed from the cluster but are still recorded in etcd's database. */
-      readonly former: readonly MemberId[];
+      readonly previousIds: readonly MemberId[];
       /** True if the agent can correct the member records. False if etcd is too old or the retry limit has been reached. */
       readonly writes: boolean;
     };
@@ -260,7 +260,7 @@ export type ClusterFacts =
   | {
       readonly kind: 'unknown';
       readonly why: string;
-      readonly answering: number;
+      readonly responding: number;
       /**
        * Number of endpoints that served a linearizable read. This can be nonzero even when the cluster state is
        * unknown.
@@ -353,7 +353,7 @@ export interface CrashFacts {
   /** The error message if the etcd binary could not be executed. */
   readonly notStarted: string | undefined;
   /** Time until the next start. Undefined if etcd is running or will be restarted immediately. */
-  readonly againInMs: number | undefined;
+  readonly retryInMs: number | undefined;
 }
 
 interface PastRepair {

@@ -101,7 +101,7 @@ const observedStates: fc.Arbitrary<ObservedState> = fc
       { kind: 'present', clusterId: otherCluster, memberId: testMemberId(2) },
     ),
     content: flag,
-    begun: flag,
+    started: flag,
     fileSystem: fc.constantFrom<ObservedState['data']['fileSystem']>('same', 'other', 'neverSeen'),
     journal: journals,
     paused: rarely,
@@ -123,16 +123,16 @@ const observedStates: fc.Arbitrary<ObservedState> = fc
       [`inactive:${testMemberId(2)}`]: ms,
       [`orphan:${testMemberId(7)}`]: ms,
     }),
-    ends: fc.constantFrom(0, 2, 3),
+    crashes: fc.constantFrom(0, 2, 3),
     differs: rarely,
     order: rarely,
     replaces: rarely,
     others: fc.constantFrom([0, 1], [0, 1, 3, 4]),
-    silent: fc.oneof(
+    unresponsive: fc.oneof(
       { weight: 5, arbitrary: fc.constant<number[]>([]) },
       { weight: 3, arbitrary: subset([0, 1, 3, 4]) },
     ),
-    unwanted: fc.oneof(
+    removed: fc.oneof(
       { weight: 6, arbitrary: fc.constant<number[]>([]) },
       { weight: 1, arbitrary: subset([0, 3]) },
     ),
@@ -141,14 +141,14 @@ const observedStates: fc.Arbitrary<ObservedState> = fc
   .map((state) => {
     const base = observed();
     return observed({
-      cluster: state.known ?? { kind: 'unknown', why: 'no leader', answering: 1 },
+      cluster: state.known ?? { kind: 'unknown', why: 'no leader', responding: 1 },
       service: { ...base.service, kind: state.kind },
       data: {
         ...base.data,
         wal: state.wal,
         content: state.content,
-        begun: state.begun,
-        begunHere: state.begun,
+        started: state.started,
+        startedHere: state.started,
         fileSystem: state.fileSystem,
       },
       journal: state.journal,
@@ -171,21 +171,23 @@ const observedStates: fc.Arbitrary<ObservedState> = fc
             memberId: testMemberId(2),
           } as ObservedState['own'])
         : { kind: 'silent', why: 'x' },
-      me: {
-        ...base.me,
+      localNode: {
+        ...base.localNode,
         learners: state.learners,
-        unwanted: state.unwanted.map((node) => `etcd${node}`),
+        removed: state.removed.map((node) => `etcd${node}`),
         addNeeds: state.quorumAdds ? 'quorum' : 'everyVoter',
         replaces: state.replaces ? testMemberId(2) : undefined,
         memberId: state.journal?.newId === undefined ? testMemberId(2) : testMemberId(9),
       },
       durations: Object.fromEntries(Object.entries(state.durations).filter(([, value]) => value > 0)),
-      exits: { corruptInARow: state.ends, code: state.ends > 0 ? 'walCrc' : '', text: '' },
+      exits: { corruptInARow: state.crashes, code: state.crashes > 0 ? 'walCrc' : '', text: '' },
       hashes: state.differs
         ? { kind: 'differ', others: [testMemberId(2)], agreeing: 2 }
         : { kind: 'notAsked' },
       order: state.order ? { by: 'ann' } : undefined,
-      peers: state.others.map((node) => (state.silent.includes(node) ? unreachablePeer(node) : peer(node))),
+      peers: state.others.map((node) =>
+        state.unresponsive.includes(node) ? unreachablePeer(node) : peer(node),
+      ),
       stalledMs: state.stalledMs,
     });
   });
@@ -195,34 +197,36 @@ const blockers: readonly ((state: ObservedState) => Partial<ObservedState>)[] = 
   ...Object.keys(crashCauses).map((code) => ({ service }: ObservedState) => ({
     service: { ...service, kind: 'restarting' as const },
     exits: { corruptInARow: 0, code, text: code },
-    crashes: { inARow: 3, notStarted: undefined, againInMs: 1 },
+    crashes: { inARow: 3, notStarted: undefined, retryInMs: 1 },
   })),
   ({ service }) => ({
     service: { ...service, kind: 'restarting' },
     exits: { corruptInARow: 0, code: '', text: '' },
-    crashes: { inARow: 3, notStarted: 'ENOENT', againInMs: 1 },
+    crashes: { inARow: 3, notStarted: 'ENOENT', retryInMs: 1 },
   }),
   ({ service }) => ({ service: { ...service, kind: 'missing' } }),
-  ({ me }) => ({ me: { ...me, versionObjection: 'etcd 3.7.4 is installed, and 3.5.16 ran here last' } }),
+  ({ localNode }) => ({
+    localNode: { ...localNode, versionBlocker: 'etcd 3.7.4 is installed, and 3.5.16 ran here last' },
+  }),
   ({ service }) => ({ service: { ...service, kind: 'masked' } }),
   ({ service }) => ({ service: { ...service, kind: 'inactive', stoppedCleanly: true, forMs: 1 } }),
-  ({ data }) => ({ data: { ...data, kind: 'unknown', why: 'no access', begun: true } }),
-  ({ data }) => ({ data: { ...data, begunForOther: true } }),
-  ({ me, data }) => ({
-    me: { ...me, former: [otherCluster] },
+  ({ data }) => ({ data: { ...data, kind: 'unknown', why: 'no access', started: true } }),
+  ({ data }) => ({ data: { ...data, startedForOther: true } }),
+  ({ localNode, data }) => ({
+    localNode: { ...localNode, previousIds: [otherCluster] },
     data: { ...data, wal: { kind: 'present', clusterId: otherCluster, memberId: testMemberId(2) } },
   }),
-  ({ me }) => ({
-    me: { ...me, underOperation: { operation: 'x', command: 'coordinator restore --resume' } },
+  ({ localNode }) => ({
+    localNode: { ...localNode, underOperation: { operation: 'x', command: 'coordinator restore --resume' } },
   }),
-  ({ me }) => ({ me: { ...me, unwantedBy: 'an operator' } }),
-  ({ me }) => ({ me: { ...me, certificate: { usable: false, why: 'expired' } } }),
-  ({ me }) => ({ me: { ...me, addressHere: false } }),
-  ({ me }) => ({ me: { ...me, dnsProblem: 'cannot resolve etcd2' } }),
-  ({ me }) => ({ me: { ...me, freeBytes: 0 } }),
-  ({ me }) => ({ me: { ...me, stateBytes: 0 }, order: { by: 'ann' } }),
+  ({ localNode }) => ({ localNode: { ...localNode, removedBy: 'an operator' } }),
+  ({ localNode }) => ({ localNode: { ...localNode, certificate: { usable: false, why: 'expired' } } }),
+  ({ localNode }) => ({ localNode: { ...localNode, addressHere: false } }),
+  ({ localNode }) => ({ localNode: { ...localNode, dnsProblem: 'cannot resolve etcd2' } }),
+  ({ localNode }) => ({ localNode: { ...localNode, freeBytes: 0 } }),
+  ({ localNode }) => ({ localNode: { ...localNode, stateBytes: 0 }, order: { by: 'ann' } }),
   ({ policy }) => ({ policy: { ...policy, mode: 'watch' } }),
-  () => ({ cluster: { kind: 'unknown', why: 'no leader', answering: 1 } }),
+  () => ({ cluster: { kind: 'unknown', why: 'no leader', responding: 1 } }),
   () => ({ hashes: { kind: 'differ', others: [testMemberId(0)], agreeing: 2 } }),
   () => ({ divergence: { skipsPermissions: true, isUnverified: true, revisions: 'etcd0 is ahead' } }),
   () => ({ fencedBy: 9 }),
@@ -242,7 +246,7 @@ const blockers: readonly ((state: ObservedState) => Partial<ObservedState>)[] = 
     },
   }),
   ({ durations }) => ({
-    rows: { kind: 'wrong', learners: [testMemberId(0)], former: [], writes: false },
+    rows: { kind: 'wrong', learners: [testMemberId(0)], previousIds: [], writes: false },
     durations: { ...durations, rowsWrong: 60_000 },
   }),
   () => ({
@@ -291,8 +295,18 @@ function expectForEveryStep(
   const found = allPlanned().filter(({ step }) => step.kind === kind);
   for (const { state, step } of found) {
     if (blocks(state, step as never)) continue;
-    const { journal: repair, data, disk, service, me, cluster: list, peers, durations } = state;
-    const observed = { step, repair, data, disk, service, me: me.memberId, list, peers, held: durations };
+    const { journal: repair, data, disk, service, localNode, cluster: list, peers, durations } = state;
+    const observed = {
+      step,
+      repair,
+      data,
+      disk,
+      service,
+      me: localNode.memberId,
+      list,
+      peers,
+      held: durations,
+    };
     expect.fail(JSON.stringify(observed));
   }
   expect(found.length, `observed states that lead to ${kind}`).toBeGreaterThan(0);
@@ -425,9 +439,9 @@ describe('the healing plan for any generated cluster state', () => {
     expectForEveryStep('startEtcd', (state) => {
       const { wal } = state.data;
       const localMember =
-        wal.kind === 'present' && wal.clusterId === clusterId && wal.memberId === state.me.memberId;
+        wal.kind === 'present' && wal.clusterId === clusterId && wal.memberId === state.localNode.memberId;
       // etcd may try a WAL with an unreadable header if the agent's records show that it belongs to this member.
-      const damaged = wal.kind === 'unreadable' && state.data.begunHere;
+      const damaged = wal.kind === 'unreadable' && state.data.startedHere;
       return (
         (localMember || damaged) &&
         state.disk.kind === 'checked' &&
@@ -461,8 +475,8 @@ function hasHealthyMajority(
 }
 
 /** Whether every possible quorum with this node includes a peer that responded, or the wait has timed out. */
-function hasWaitedForPeers({ peers, cluster: { kind }, durations, me }: ObservedState): boolean {
-  const others = peers.filter(({ node }) => !me.unwanted.includes(node));
+function hasWaitedForPeers({ peers, cluster: { kind }, durations, localNode }: ObservedState): boolean {
+  const others = peers.filter(({ node }) => !localNode.removed.includes(node));
   const up = others.filter((each) => each.kind === 'up').length;
   if (others.length === 0) return true;
   if (kind === 'known') return up > 0 || (durations.alone ?? 0) >= 5_000;

@@ -67,7 +67,7 @@ export const healRules: Readonly<Record<string, Rule>> = {
   slowMember: slowMemberRule,
   fence: fenceRule,
   operation: (observed) =>
-    observed.me.underOperation === undefined
+    observed.localNode.underOperation === undefined
       ? stoppedForDefragRule(observed)
       : operationInProgressRule(observed),
   stopFormer: stopPreviousClusterRule,
@@ -195,11 +195,11 @@ function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutco
  * Lists the peers that a re-enrolled agent cannot coordinate a repair with. Once every agent is re-enrolled, healing
  * works again until `adopt take` begins, because `take` needs healthy members.
  */
-function peersInTransition({ isReenrolled, peers, me }: ObservedState): string[] {
+function peersInTransition({ isReenrolled, peers, localNode }: ObservedState): string[] {
   if (isReenrolled !== true) return [];
   return peers
-    .filter(({ node }) => !me.unwanted.includes(node))
-    .filter((peer) => peer.kind !== 'up' || peer.view.bootstrapId !== me.bootstrapId)
+    .filter(({ node }) => !localNode.removed.includes(node))
+    .filter((peer) => peer.kind !== 'up' || peer.view.bootstrapId !== localNode.bootstrapId)
     .map(({ node }) => node);
 }
 

@@ -58,9 +58,9 @@ function simulate(random: () => number): readonly Stop[] {
       for (const other of nodes.filter((each) => each !== node))
         after(random() * observeMsMax, () => observedPeers.push(views[other]!));
       after(observeMsMax, () => {
-        const localNode = { ...observed().me, node: `etcd${node}`, memberId: testMemberId(node) };
+        const localNode = { ...observed().localNode, node: `etcd${node}`, memberId: testMemberId(node) };
         const { ok } = guardPrecedence(
-          { me: localNode, peers: observedPeers, cluster: cluster(voters, healthy) },
+          { localNode, peers: observedPeers, cluster: cluster(voters, healthy) },
           own,
         );
         if (!ok) return after(random() * 1_000, round);

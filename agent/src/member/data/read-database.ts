@@ -3,7 +3,7 @@
  * retried.
  */
 import { join } from 'node:path';
-import { type Backend, BoltError, readBackend } from '@etcd-agent/etcd';
+import { type BackendSummary, BoltError, readBackend } from '@etcd-agent/etcd';
 import type { AgentHost } from '../../host/agent-host.js';
 
 /**
@@ -25,7 +25,7 @@ export async function readDatabase(
   { files, clock }: Pick<AgentHost, 'files' | 'clock'>,
   dataDir: string,
   triesMax: number = databaseReadAttempts.polled,
-): Promise<Backend> {
+): Promise<BackendSummary> {
   const path = databasePath(dataDir);
   for (let tries = 1; ; tries += 1) {
     try {

@@ -71,7 +71,7 @@ export class ActivityReport {
     const assessment = this.loops.healer.lastAssessment();
     return statusLine({
       identity: this.identity(),
-      seen: assessment,
+      assessment,
       waiting: this.loops.waiting(),
       expired: this.expired(),
       isSpecLost: this.isSpecLost && assessment === undefined,

@@ -26,13 +26,17 @@ const idle = { waiting: [], expired: [], isSpecLost: false };
 const line = (change: Partial<StatusLineInputs['observed']>, plan: Partial<StatusLineInputs['plan']> = {}) =>
   statusLine({
     identity,
-    seen: { ...healthy, observed: { ...healthy.observed, ...change }, plan: { ...healthy.plan, ...plan } },
+    assessment: {
+      ...healthy,
+      observed: { ...healthy.observed, ...change },
+      plan: { ...healthy.plan, ...plan },
+    },
     ...idle,
   });
 
 test('shows what the agent is waiting for before it has a cluster', () => {
-  expect(statusLine({ identity: undefined, seen: undefined, ...idle })).toContain('join token');
-  expect(statusLine({ identity, seen: undefined, ...idle })).toMatch(
+  expect(statusLine({ identity: undefined, assessment: undefined, ...idle })).toContain('join token');
+  expect(statusLine({ identity, assessment: undefined, ...idle })).toMatch(
     /^etcd1 of etcd-cluster: waiting for a coordinator/,
   );
 });
@@ -65,13 +69,13 @@ test('shows that healing is paused', () => {
 });
 
 test('does not call a node with expired certificates healthy', () => {
-  expect(statusLine({ identity, seen: healthy, ...idle, expired: ['etcd', 'peer'] })).toBe(
+  expect(statusLine({ identity, assessment: healthy, ...idle, expired: ['etcd', 'peer'] })).toBe(
     'etcd1 of etcd-cluster, generation 3: expired certificates (etcd, peer); etcd serves open connections',
   );
 });
 
 test('distinguishes a lost member spec from a pending bootstrap', () => {
-  expect(statusLine({ identity, seen: undefined, ...idle, isSpecLost: true })).toMatch(
+  expect(statusLine({ identity, assessment: undefined, ...idle, isSpecLost: true })).toMatch(
     /lost .*coordinator apply/,
   );
 });

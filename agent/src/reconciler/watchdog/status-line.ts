@@ -13,7 +13,7 @@ export interface StatusLineFacts {
    * The result of the healing loop's latest iteration. Undefined if the loop has not run yet or this node has no member
    * spec.
    */
-  readonly seen: StatusLineInputs | undefined;
+  readonly assessment: StatusLineInputs | undefined;
   /** Conditions that the agent is waiting for before it can update this node's files. */
   readonly waiting: readonly WaitReason[];
   /** The names of the expired certificates that this node uses. */
@@ -30,20 +30,21 @@ export interface StatusLineInputs {
   readonly plan: Pick<HealAssessment['plan'], 'decision' | 'waiting'>;
 }
 
-export function statusLine({ identity, seen, waiting, expired, isSpecLost }: StatusLineFacts): string {
+export function statusLine({ identity, assessment, waiting, expired, isSpecLost }: StatusLineFacts): string {
   if (identity === undefined)
     return 'not enrolled yet: waiting for a join token and a connection from the coordinator';
   const nodeLabel = `${identity.node} of ${identity.cluster}`;
   if (isSpecLost) return `${nodeLabel}: ${lostSpecText}; run coordinator apply -f FILE`;
-  if (seen === undefined) return `${nodeLabel}: waiting for a coordinator to start or resume the bootstrap`;
-  const reasons = [...seen.plan.waiting, ...waiting].map(({ rule, reason }) => `${rule}: ${reason}`);
+  if (assessment === undefined)
+    return `${nodeLabel}: waiting for a coordinator to start or resume the bootstrap`;
+  const reasons = [...assessment.plan.waiting, ...waiting].map(({ rule, reason }) => `${rule}: ${reason}`);
   const waits = reasons.length === 0 ? '' : `; waiting on ${reasons.join('; ')}`;
   // Open connections outlive their certificates, so the agent's own requests may still succeed.
   const state =
     expired.length === 0
-      ? condition(seen, 'healthy')
-      : `expired certificates (${expired.join(', ')}); ${condition(seen, 'etcd serves open connections')}`;
-  return `${nodeLabel}, generation ${seen.spec.generation}: ${state}${waits}`;
+      ? condition(assessment, 'healthy')
+      : `expired certificates (${expired.join(', ')}); ${condition(assessment, 'etcd serves open connections')}`;
+  return `${nodeLabel}, generation ${assessment.spec.generation}: ${state}${waits}`;
 }
 
 function condition(

@@ -12,7 +12,7 @@ export type MetricsAccess =
   | { readonly kind: 'allowed'; readonly notBefore: Date; readonly notAfter: Date }
   | { readonly kind: 'refused'; readonly status: 401 | 403 | 503; readonly reason: string };
 
-export interface MetricsAccessSources {
+export interface MetricsAuthContext {
   readonly identity: StoredIdentity | undefined;
   readonly now: Date;
   /** Returns undefined if this node does not know which certificates are revoked. */
@@ -32,7 +32,7 @@ const factsOf = memoizeByText((pem) => {
 
 export async function authorizeMetricsClient(
   { verified, certificate }: Pick<UpgradeRequest, 'verified' | 'certificate'>,
-  { identity, now, isRevoked }: MetricsAccessSources,
+  { identity, now, isRevoked }: MetricsAuthContext,
 ): Promise<MetricsAccess> {
   const refuse = (status: 401 | 403 | 503, reason: string) => ({ kind: 'refused', status, reason }) as const;
   if (identity === undefined) return refuse(503, 'this agent is not enrolled yet');

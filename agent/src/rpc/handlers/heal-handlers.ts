@@ -110,7 +110,7 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
       // cause the member to be replaced twice.
       await mutex.run(async () => {
         const startedRepair = await host.heal.journal();
-        if (startedRepair?.bootstrapId === observed.me.bootstrapId)
+        if (startedRepair?.bootstrapId === observed.localNode.bootstrapId)
           throw repairInProgressFault(startedRepair);
         await host.heal.change((memory) => ({ ...memory, order: { by, at } }));
       });

@@ -89,7 +89,7 @@ describe('the latency of a member', () => {
 it('the healing table does not call a slow member healthy', () => {
   const value = healStatusOf('n0', { waiting: [{ rule: 'slowMember', reason: 'n0 is slow' }] });
   const responded = [{ nodeAddress: nodeAddresses(1)[0]!, value }];
-  expect(healingTable(['n0'], { answered: responded, silent: [] }, now)).toMatch(/^n0 +heal +slow /m);
+  expect(healingTable(['n0'], { responded, unreachable: [] }, now)).toMatch(/^n0 +heal +slow /m);
 });
 
 describe('a node that waits to be repaired', () => {
@@ -241,11 +241,11 @@ it('the healing table includes unreachable nodes, and a line for each wait and p
   const shown = healingTable(
     names,
     {
-      answered: [
+      responded: [
         { nodeAddress: n0!, value: healStatusOf('n0', { pause, history }) },
         { nodeAddress: n1!, value: healStatusOf('n1', { waiting }) },
       ],
-      silent: fakeConnections([], [n2!]).failures,
+      unreachable: fakeConnections([], [n2!]).failures,
     },
     now,
   ).split('\n');

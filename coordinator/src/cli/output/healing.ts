@@ -16,7 +16,7 @@ export function healingTable(
   responses: AgentResponses<HealStatus>,
   now: Date,
 ): string {
-  const statuses = new Map(responses.answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
+  const statuses = new Map(responses.responded.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
   const rows = order.map((name) => {
     const status = statuses.get(name);
     if (status === undefined) return [name, 'no response', '', '', '', '', ''];

@@ -58,5 +58,5 @@ export function healthExitCode(members: readonly MemberState[]): ExitCodeName {
   if (members.every(({ healthy }) => healthy)) return 'ok';
   if (members.some(({ healthy, commits }) => healthy || commits)) return 'degraded';
   // If no member responds, the cluster may be healthy and only unreachable from this host.
-  return members.some(({ answers }) => answers) ? 'noQuorum' : 'unreachable';
+  return members.some(({ responds }) => responds) ? 'noQuorum' : 'unreachable';
 }

@@ -63,6 +63,6 @@ test('every prioritized check runs, and no two checks write the same JSON field'
 
 test('an adoption that was interrupted before its first node is reported as partial', () => {
   const record = { ...statusFactsOf().record!, adoption: { stage: 'taking', taken: [] } as never };
-  const status = statusWith({}, { record, wanted: [], observed: { endpoints: [], members: undefined } });
+  const status = statusWith({}, { record, desired: [], observed: { endpoints: [], members: undefined } });
   expect(statusPage(status)).toContain('partly adopted: 0 of');
 });

@@ -12,9 +12,9 @@ type Links = Pick<AgentConnections, 'links'>;
 
 /** Returns the etcd version that each node will run after its next restart. Omits nodes whose version is unknown. */
 export async function installedEtcdVersions({ links }: Links): Promise<ReadonlyMap<string, EtcdVersion>> {
-  const { answered } = await queryAgents({ links, failures: [] }, (link) => link.call('install.look', {}));
+  const { responded } = await queryAgents({ links, failures: [] }, (link) => link.call('install.look', {}));
   return new Map(
-    answered.flatMap(({ nodeAddress, value: { etcd } }) => {
+    responded.flatMap(({ nodeAddress, value: { etcd } }) => {
       const version = etcd.kind === 'found' ? parseEtcdVersion(etcd.version) : undefined;
       return version === undefined ? [] : [[nodeAddress.name, version] as const];
     }),
@@ -45,9 +45,9 @@ export async function currentEtcdVersion(
   desired: readonly string[],
   { etcdVersion }: Pick<ClusterRecord, 'etcdVersion'>,
 ): Promise<string> {
-  const { answered } = await queryAgents({ links, failures: [] }, (link) => link.call('node.observe', {}));
+  const { responded } = await queryAgents({ links, failures: [] }, (link) => link.call('node.observe', {}));
   const running = desired.map((name) => {
-    const etcd = answered.find(({ nodeAddress }) => nodeAddress.name === name)?.value.etcd;
+    const etcd = responded.find(({ nodeAddress }) => nodeAddress.name === name)?.value.etcd;
     return etcd?.kind === 'answering' ? etcd.version : undefined;
   });
   return versionToRecord(etcdVersion, running);

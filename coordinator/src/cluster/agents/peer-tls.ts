@@ -14,11 +14,11 @@ export async function withPeerTlsErrors(
   connections: AgentConnections,
 ): Promise<ClusterView> {
   if (view.endpoints.some(({ health }) => health.kind === 'healthy')) return view;
-  const { answered } = await queryAgents(connections, (link) =>
+  const { responded } = await queryAgents(connections, (link) =>
     ignoreUnknownMethod(link.call('pki.peerError', {})),
   );
   const endpoints = view.endpoints.map((each) => {
-    const error = answered.find(({ nodeAddress }) => nodeAddress.name === each.name)?.value?.error;
+    const error = responded.find(({ nodeAddress }) => nodeAddress.name === each.name)?.value?.error;
     return error && each.tlsError === undefined ? { ...each, tlsError: `peer port: ${error}` } : each;
   });
   return { ...view, endpoints };

@@ -3,7 +3,9 @@ import type { ExitCodeName } from '../../base/failure.js';
 import { type AgentResponses, exitCodeForResponses } from './query-agents.js';
 
 const unreachable = (...exits: ExitCodeName[]) =>
-  exits.map((exit) => ({ failure: { parts: { exit } } })) as unknown as AgentResponses<unknown>['silent'];
+  exits.map((exit) => ({
+    failure: { parts: { exit } },
+  })) as unknown as AgentResponses<unknown>['unreachable'];
 
 it.each<[string, number, ExitCodeName[], ExitCodeName]>([
   ['all agents respond', 3, [], 'ok'],
@@ -13,5 +15,5 @@ it.each<[string, number, ExitCodeName[], ExitCodeName]>([
   ['all agents fail for different reasons', 0, ['refused', 'unreachable'], 'unreachable'],
 ])('if %s (%d responses, failures %j), the exit code is %s', (_name, responseCount, exits, exit) => {
   const responded = Array.from({ length: responseCount }, () => ({}));
-  expect(exitCodeForResponses({ answered: responded, silent: unreachable(...exits) })).toBe(exit);
+  expect(exitCodeForResponses({ responded, unreachable: unreachable(...exits) })).toBe(exit);
 });

@@ -20,9 +20,9 @@ export interface FailedAgent {
 }
 export interface AgentResponses<T> {
   /** The successful responses, in the order in which the agents were listed. */
-  readonly answered: readonly AgentResponse<T>[];
+  readonly responded: readonly AgentResponse<T>[];
   /** Nodes that were unreachable or whose request failed. */
-  readonly silent: readonly FailedAgent[];
+  readonly unreachable: readonly FailedAgent[];
 }
 
 /**
@@ -71,7 +71,7 @@ export function ignoreRemovedNodeFailures(
   };
 }
 
-/** Runs `query` for each connected agent in parallel. Errors are returned in `silent` rather than thrown. */
+/** Runs `query` for each connected agent in parallel. Errors are returned in `unreachable` rather than thrown. */
 export async function queryAgents<T>(
   { links, failures }: AgentConnections,
   query: (link: NodeLink) => Promise<T>,
@@ -86,22 +86,25 @@ export async function queryAgents<T>(
     }),
   );
   return {
-    answered: outcomes.flatMap((each) => ('value' in each ? [each as AgentResponse<T>] : [])),
-    silent: [...failures, ...outcomes.flatMap((each) => ('failure' in each ? [each as FailedAgent] : []))],
+    responded: outcomes.flatMap((each) => ('value' in each ? [each as AgentResponse<T>] : [])),
+    unreachable: [
+      ...failures,
+      ...outcomes.flatMap((each) => ('failure' in each ? [each as FailedAgent] : [])),
+    ],
   };
 }
 
 /** Returns the exit status for a command that needs a response from every agent. */
 export function exitCodeForResponses({
-  answered,
-  silent,
+  responded,
+  unreachable,
 }: {
-  readonly answered: readonly unknown[];
-  readonly silent: readonly FailedAgent[];
+  readonly responded: readonly unknown[];
+  readonly unreachable: readonly FailedAgent[];
 }): ExitCodeName {
-  if (silent.length === 0) return 'ok';
-  if (answered.length > 0) return 'degraded';
-  const all = (exit: ExitCodeName) => silent.every(({ failure }) => failure.parts.exit === exit);
+  if (unreachable.length === 0) return 'ok';
+  if (responded.length > 0) return 'degraded';
+  const all = (exit: ExitCodeName) => unreachable.every(({ failure }) => failure.parts.exit === exit);
   return all('identity') ? 'identity' : all('refused') ? 'refused' : 'unreachable';
 }
 
@@ -128,11 +131,11 @@ export async function withAgent<T>(
   nodeAddress: NodeAddress,
   act: (link: NodeLink) => Promise<T>,
 ): Promise<T> {
-  const { answered, silent } = await withAgents(cluster, [nodeAddress], (connections) =>
+  const { responded, unreachable } = await withAgents(cluster, [nodeAddress], (connections) =>
     queryAgents(connections, act),
   );
-  if (answered[0] === undefined) throw silent[0]!.failure;
-  return answered[0].value;
+  if (responded[0] === undefined) throw unreachable[0]!.failure;
+  return responded[0].value;
 }
 
 /**
@@ -161,6 +164,6 @@ export async function agentFeatureLevel(link: NodeLink): Promise<number> {
 export async function agentFeatureLevels(
   connections: AgentConnections,
 ): Promise<ReadonlyMap<string, number>> {
-  const { answered } = await queryAgents(connections, agentFeatureLevel);
-  return new Map(answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
+  const { responded } = await queryAgents(connections, agentFeatureLevel);
+  return new Map(responded.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
 }

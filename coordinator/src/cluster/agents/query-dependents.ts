@@ -6,8 +6,8 @@ import { queryAgents } from './query-agents.js';
 
 /** Returns only the nodes that have such units. Agents that do not respond are omitted. */
 export async function queryDependentUnits(links: readonly NodeLink[]): Promise<NodeDependentUnits[]> {
-  const { answered } = await queryAgents({ links, failures: [] }, dependentUnitsOn);
-  return answered
+  const { responded } = await queryAgents({ links, failures: [] }, dependentUnitsOn);
+  return responded
     .map(({ nodeAddress, value }) => ({ node: nodeAddress.name, units: value }))
     .filter(({ units }) => units.length > 0);
 }

@@ -35,7 +35,7 @@ export async function queryEvents(stateDir: string, query: EventQuery) {
       return { ...found, waiting: status?.waiting ?? [] };
     }),
   );
-  const all = mergeEventsByTime(responses.answered.flatMap(({ value }) => value.events));
+  const all = mergeEventsByTime(responses.responded.flatMap(({ value }) => value.events));
   const shown = limit === undefined ? all : all.slice(-limit);
   return { shown, answers: responses };
 }

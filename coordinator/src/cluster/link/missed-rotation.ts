@@ -44,7 +44,7 @@ export async function diagnoseMissedCaRotation(
   return new Failure({
     exit: 'identity',
     what: `${node} missed a rotation of the agent CA`,
-    ...missedRotationAdvice({ node, unwanted: record?.unwanted ?? [] }),
+    ...missedRotationAdvice({ node, removed: record?.unwanted ?? [] }),
   });
 }
 
@@ -68,9 +68,9 @@ async function issuerOf(
   }
 }
 
-function missedRotationAdvice({ node, unwanted }: { node: string; unwanted: readonly string[] }): Remedy {
+function missedRotationAdvice({ node, removed }: { node: string; removed: readonly string[] }): Remedy {
   return {
     cause: 'the agent only trusts a CA that is no longer in use, so the node must be enrolled again',
-    next: reenrolAdvice(node, unwanted.includes(node) ? ' --replace' : ''),
+    next: reenrolAdvice(node, removed.includes(node) ? ' --replace' : ''),
   };
 }

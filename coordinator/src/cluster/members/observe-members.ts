@@ -27,7 +27,7 @@ export async function observeMembers(
         const common = {
           node: name,
           endpoint,
-          answers: status !== undefined,
+          responds: status !== undefined,
           healthy: health.kind === 'healthy',
           why: health.kind === 'unhealthy' ? health.why : '',
           tlsError,

@@ -127,7 +127,7 @@ function probeOf({ health, status }: EndpointView): QuorumProbe {
 export function memberConnectivity(endpoints: readonly EndpointView[]): MemberConnectivity[] {
   return endpoints.map(({ name, status, health, tlsError, commits }) => ({
     node: name,
-    answers: status !== undefined,
+    responds: status !== undefined,
     healthy: health.kind === 'healthy',
     tlsError,
     commits,

@@ -31,8 +31,8 @@ export async function requireValidAgentConfigs(
   connections: AgentConnections,
   nodes: readonly string[],
 ): Promise<void> {
-  const { answered } = await queryAgents(connections, checkAgentConfig);
-  const failed = answered
+  const { responded } = await queryAgents(connections, checkAgentConfig);
+  const failed = responded
     .flatMap(({ value }) => value)
     .find(({ node, result }) => result === 'fail' && (nodes.length === 0 || nodes.includes(node)));
   if (failed === undefined) return;

@@ -42,7 +42,7 @@ export function pickHealthyMember({ members }: ClusterState): MemberState {
   if (found !== undefined) return found;
   refuseApparentQuorumLoss(members);
   throw new Failure({
-    exit: members.some(({ answers }) => answers) ? 'noQuorum' : 'unreachable',
+    exit: members.some(({ responds }) => responds) ? 'noQuorum' : 'unreachable',
     what: 'no member can serve a linearizable read',
     where: members.map(({ node, why }) => `${node}: ${why}`),
     next: `${coordinator()} status`,

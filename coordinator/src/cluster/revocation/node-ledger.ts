@@ -39,7 +39,7 @@ export async function recordInstalledCertificates(
   state: StateDir,
   links: readonly NodeLink[],
 ): Promise<void> {
-  const { answered } = await queryAgents({ links, failures: [] }, async (link) => {
+  const { responded } = await queryAgents({ links, failures: [] }, async (link) => {
     const verified: Installed = [];
     for (const { list, pem } of (await installedOn(link)) ?? (await visibleOn(state, link))) {
       const { known } = await readAuthority(state, list, new Date(), true);
@@ -47,7 +47,7 @@ export async function recordInstalledCertificates(
     }
     return verified;
   });
-  for (const { nodeAddress, value } of answered)
+  for (const { nodeAddress, value } of responded)
     await recordCertificates(state, { node: nodeAddress.name }, value);
 }
 
@@ -77,8 +77,8 @@ export async function revokePreviousHostCertificates(
   state: StateDir,
   links: readonly NodeLink[],
 ): Promise<void> {
-  const { answered } = await queryAgents({ links, failures: [] }, installedOn);
-  for (const { nodeAddress, value = [] } of answered) {
+  const { responded } = await queryAgents({ links, failures: [] }, installedOn);
+  for (const { nodeAddress, value = [] } of responded) {
     const keys = value.map(({ pem }) => readCertificate(pem).publicKeySha256);
     if (keys.length > 0)
       await revokeLedgerEntries(

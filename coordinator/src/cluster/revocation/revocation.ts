@@ -47,7 +47,7 @@ export async function syncRevocations(
   const sent = await queryAgents({ links: behind, failures: silent }, (link) =>
     link.call('pki.revoke', revoked),
   );
-  return [...sent.silent, ...(await sendSignedCrls(state, older))];
+  return [...sent.unreachable, ...(await sendSignedCrls(state, older))];
 }
 
 /**
@@ -55,15 +55,15 @@ export async function syncRevocations(
  * lists, and undefined if the agent is too old to report them.
  */
 async function learnRevocations(state: StateDir, links: readonly NodeLink[]) {
-  const { answered, silent } = await queryAgents({ links, failures: [] }, async (link) => ({
+  const { responded, unreachable } = await queryAgents({ links, failures: [] }, async (link) => ({
     link,
     lists: (await ignoreUnknownMethod(link.call('pki.revocations', {})))?.lists,
   }));
-  const agents = answered.map(({ value }) => value);
+  const agents = responded.map(({ value }) => value);
   return {
     revoked: await addRevocations(state, ...agents.flatMap(({ lists }) => lists ?? [])),
     agents,
-    silent,
+    silent: unreachable,
   };
 }
 
@@ -76,7 +76,7 @@ export async function enforceRevocations(
   const updated = links.filter(
     (link) => !failures.some(({ nodeAddress }) => nodeAddress === link.nodeAddress),
   );
-  const { silent } = await queryAgents({ links: updated, failures }, async (link) => {
+  const { unreachable } = await queryAgents({ links: updated, failures }, async (link) => {
     if (await runsWithoutCrls(link))
       throw new Failure({
         exit: 'degraded',
@@ -84,7 +84,7 @@ export async function enforceRevocations(
         next: `${coordinator()} restart --pending`,
       });
   });
-  return silent;
+  return unreachable;
 }
 
 /** Returns true if the agent has revocation lists that etcd will load only at its next start. */

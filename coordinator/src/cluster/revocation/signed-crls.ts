@@ -26,7 +26,7 @@ export async function sendSignedCrls(
   const count = revoked.etcd.length + revoked.peer.length;
   const isNew = ({ hello }: NodeLink) => hello.generation === 0;
   const links = older.filter((link) => isNew(link) || (delivered[link.nodeAddress.name] ?? 0) !== count);
-  const { answered, silent } = await queryAgents({ links, failures: [] }, async (link) => {
+  const { responded, unreachable } = await queryAgents({ links, failures: [] }, async (link) => {
     const blocker = isNew(link) ? undefined : await crlSigningBlocker(state);
     if (blocker !== undefined) throw needsNewerAgents([link.nodeAddress.name], blocker);
     const lists = await sign(state, revoked);
@@ -34,9 +34,9 @@ export async function sendSignedCrls(
     if (result === undefined && count > 0)
       throw needsNewerAgents([link.nodeAddress.name], 'the agent cannot install the revocation list');
   });
-  const updated = Object.fromEntries(answered.map(({ nodeAddress }) => [nodeAddress.name, count]));
+  const updated = Object.fromEntries(responded.map(({ nodeAddress }) => [nodeAddress.name, count]));
   await updateLedger(state, () => ({ delivered: { ...delivered, ...updated } }));
-  return silent;
+  return unreachable;
 }
 
 /** Returns the reason this state directory cannot be used to update the CRLs on older agents, if there is one. */

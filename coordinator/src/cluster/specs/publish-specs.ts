@@ -69,8 +69,8 @@ export async function publishSpecs(
   await sendMissingSecrets(cluster, connections.links);
   return {
     record: next,
-    updated: responses.answered.map(({ nodeAddress }) => nodeAddress.name),
-    missed: responses.silent,
+    updated: responses.responded.map(({ nodeAddress }) => nodeAddress.name),
+    missed: responses.unreachable,
   };
 }
 

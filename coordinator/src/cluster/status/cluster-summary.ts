@@ -8,7 +8,7 @@ import { type AlarmRow, alarmRows } from './alarms.js';
 import { type LogArchiveStatus, logArchiveStatus } from './backups/archived-log.js';
 import {
   agentMissedRestore,
-  type ScheduledSnapshots,
+  type SnapshotScheduleStatus,
   scheduledSnapshots,
 } from './backups/scheduled-snapshots.js';
 import { type UploadedSnapshots, uploadedSnapshots } from './backups/uploaded-snapshots.js';
@@ -40,7 +40,7 @@ export interface ClusterSummary {
   readonly latency: readonly LatencyRow[];
   readonly slowMembers: readonly SlowMember[];
   readonly reachability: readonly Reachability[];
-  readonly snapshots: ScheduledSnapshots;
+  readonly snapshots: SnapshotScheduleStatus;
   /** Null if the topology has no S3 destination. */
   readonly uploads: UploadedSnapshots | null;
   /** Undefined without `snapshots.continuous`. */
@@ -50,12 +50,12 @@ export interface ClusterSummary {
 }
 
 export function clusterSummary(facts: ClusterStatusInputs): ClusterSummary {
-  const { cluster, record, wanted, observed, agents } = facts;
+  const { cluster, record, desired, observed, agents } = facts;
   const endpoints = observed?.endpoints ?? [];
-  const reports = agents.reports.filter(({ node }) => isDesired(node, facts));
+  const reports = agents.reports.filter(({ node }) => isManagedNode(node, facts));
   const members = observedMembers(facts);
   // An adoption begins with no node taken.
-  const quorum = countVoters(wanted.length || cluster.nodeAddresses.length, members);
+  const quorum = countVoters(desired.length || cluster.nodeAddresses.length, members);
   const waits = agents.reports.flatMap(({ observation }) => observation.waiting);
   const alarms = observed === undefined ? [] : alarmRows(endpoints, waits, members);
   const commits = endpoints.some((each) => each.commits);
@@ -108,19 +108,19 @@ export function clusterSummary(facts: ClusterStatusInputs): ClusterSummary {
 }
 
 /** False if an operator has removed the node, or an adoption has not taken it yet. */
-export function isDesired(node: string, { wanted }: ClusterStatusInputs): boolean {
-  return wanted.some(({ name }) => name === node);
+export function isManagedNode(node: string, { desired }: ClusterStatusInputs): boolean {
+  return desired.some(({ name }) => name === node);
 }
 
 export function isPartlyAdopted(record: ClusterRecord | undefined): boolean {
   return record?.adoption?.stage === 'taking';
 }
 
-function observedMembers({ cluster, record, wanted, observed }: ClusterStatusInputs): MemberRow[] {
+function observedMembers({ cluster, record, desired, observed }: ClusterStatusInputs): MemberRow[] {
   if (observed === undefined) return [];
-  const listed = observed.members === undefined ? wanted : cluster.nodeAddresses;
+  const listed = observed.members === undefined ? desired : cluster.nodeAddresses;
   return memberRows(listed, observed).map((row) =>
-    isPartlyAdopted(record) && !wanted.some(({ peerURL }) => row.peerURLs.includes(peerURL))
+    isPartlyAdopted(record) && !desired.some(({ peerURL }) => row.peerURLs.includes(peerURL))
       ? { ...row, health: 'notTaken' }
       : row,
   );
@@ -130,7 +130,7 @@ function trustOf(facts: ClusterStatusInputs): TlsTrustDiagnosis {
   const { observed, agents } = facts;
   return diagnoseTlsTrust({
     members: memberConnectivity(observed?.endpoints ?? []),
-    reported: agents.hashed.filter(({ node }) => isDesired(node, facts)),
+    reported: agents.hashed.filter(({ node }) => isManagedNode(node, facts)),
     known: facts.knownCas,
     operatorRevoked: facts.operatorRevoked,
     agentCaOutdated: agents.caOutdated,
@@ -140,7 +140,7 @@ function trustOf(facts: ClusterStatusInputs): TlsTrustDiagnosis {
 }
 
 function backupsOf(facts: ClusterStatusInputs): Pick<ClusterSummary, 'snapshots' | 'uploads' | 'archive'> {
-  const { cluster, record, wanted, agents } = facts;
+  const { cluster, record, desired, agents } = facts;
   const settings = cluster.topology.snapshots;
   const views = agents.reports
     .flatMap(({ view }) => view ?? [])
@@ -151,7 +151,7 @@ function backupsOf(facts: ClusterStatusInputs): Pick<ClusterSummary, 'snapshots'
   return {
     snapshots: scheduledSnapshots(settings, views, facts.scheduleHistory),
     uploads: uploadedSnapshots(settings, facts.uploads),
-    archive: settings?.continuous ? logArchiveStatus(wanted, archives) : undefined,
+    archive: settings?.continuous ? logArchiveStatus(desired, archives) : undefined,
   };
 }
 

@@ -12,9 +12,9 @@ interface Gathered {
 
 export async function gatherCertificates(cluster: Cluster): Promise<Gathered> {
   try {
-    const { agents, certificates, wanted } = await gatherStatus(cluster);
+    const { agents, certificates, desired } = await gatherStatus(cluster);
     const unreachable = agents.rows.filter(
-      ({ name, connected }) => !connected && wanted.some((each) => each.name === name),
+      ({ name, connected }) => !connected && desired.some((each) => each.name === name),
     );
     return {
       certificates: [...agents.certificates, ...certificates],

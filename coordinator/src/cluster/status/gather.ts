@@ -35,7 +35,7 @@ export interface ClusterStatusInputs {
   /** The cluster record, or undefined if the cluster has not been bootstrapped. */
   readonly record: ClusterRecord | undefined;
   /** The cluster's nodes, excluding those that an operator has removed. */
-  readonly wanted: readonly NodeAddress[];
+  readonly desired: readonly NodeAddress[];
   /** The member list and endpoint health read from etcd, or undefined if the cluster has not been bootstrapped. */
   readonly observed: ClusterView | undefined;
   readonly agents: AgentsView;
@@ -83,7 +83,7 @@ export async function gatherStatus(cluster: Cluster): Promise<ClusterStatusInput
   const facts = {
     cluster,
     record,
-    wanted: desired,
+    desired,
     observed: observed && (await checkPeerPorts(cluster, observed, agents)),
     agents,
     authDrift: await recent('auth', () => detectAuthDrift(cluster, record)),

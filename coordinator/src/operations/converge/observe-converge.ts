@@ -36,7 +36,7 @@ export async function observeConverge(
     record?.unwanted.includes(node) === true &&
     stored!.cluster.topology.nodes.some(({ name }) => name === node);
   const targets = request.targets.filter(({ nodeAddress }) => !isRemoved(nodeAddress.name));
-  const base = { target, wanted: targets.map(({ nodeAddress }) => nodeAddress) };
+  const base = { target, desired: targets.map(({ nodeAddress }) => nodeAddress) };
   if (stored !== undefined && (await isReaddressingTo(stateDir, target))) {
     const readdress = { steps: ['finish restarting the cluster at the new addresses'], isResumed: true };
     return { ...base, lifecycle: 'running', hosts: [], joining: [], readdress, warnings: [] };

@@ -37,7 +37,7 @@ import type { ConvergeFacts } from './plan/plan-stages.js';
 import { previewUpgrade } from './preview-upgrade.js';
 import type { ConvergeRequest } from './request.js';
 
-export type ConvergePreview = Omit<ConvergeFacts, 'target' | 'wanted' | 'lifecycle' | 'hosts'>;
+export type ConvergePreview = Omit<ConvergeFacts, 'target' | 'desired' | 'lifecycle' | 'hosts'>;
 
 /** The level of agents that can rehearse every setting in the topology except parts of `snapshots`, and `webhook`. */
 const currentAgentLevel = 5;
@@ -120,7 +120,7 @@ export async function previewRunningCluster(
   const mayRehearse = updated.every((node) => (observed.live!.levels.get(node) ?? 0) >= neededLevel);
   const arriving = nodeAddressesOf(target).filter(({ name }) => added.includes(name));
   if (mayRehearse && dnsNamesOf(arriving).length > 0)
-    await checkNameResolution(context.stateDir, observed.reached.links, arriving);
+    await checkNameResolution(context.stateDir, observed.connections.links, arriving);
   const rehearsed =
     (mayRehearse && applyPlanHasWork(plan, observed) && (await change.rehearse!(plan, observed))) || [];
   const { upgrade, warnings } = await previewUpgrade(context, request, {
@@ -139,7 +139,7 @@ export async function previewRunningCluster(
     interrupted === loggedActions.apply ||
     (joining.length === 0 &&
       upgrade === undefined &&
-      !(await areSpecsPublished(cluster, record, observed.reached)));
+      !(await areSpecsPublished(cluster, record, observed.connections)));
   const last = additions?.plan ?? plan;
   const leaving = last.kind === 'live' ? last.leaving : [];
   const removed = [...plan.removeFirst, ...plan.removeLast, ...leaving];
@@ -158,7 +158,9 @@ export async function previewRunningCluster(
     warnings: [
       ...rehearsed,
       ...warnings,
-      ...(stopsEtcd ? dependentUnitWarnings(await queryDependentUnits(observed.reached.links), removed) : []),
+      ...(stopsEtcd
+        ? dependentUnitWarnings(await queryDependentUnits(observed.connections.links), removed)
+        : []),
       ...observed.clientNotes,
       ...(observed.revocationNotes ?? []),
       ...(added.length > 0 && leaving.length > 0
@@ -199,7 +201,7 @@ async function previewReaddress(
   const plan = change.plan(observed);
   const warnings = [
     ...((await change.rehearse!(plan, observed)) ?? []),
-    ...dependentUnitWarnings(await queryDependentUnits(observed.reached.links)),
+    ...dependentUnitWarnings(await queryDependentUnits(observed.connections.links)),
   ];
   return { joining: [], readdress: { steps: plan.steps, isResumed: false }, warnings };
 }

@@ -48,11 +48,11 @@ export async function previewUpgrade(
   const isMember = ({ nodeAddress }: AgentConnections['links' | 'failures'][number]) =>
     members.includes(nodeAddress.name);
   const connections = {
-    links: observed.reached.links.filter(isMember),
-    failures: observed.reached.failures.filter(isMember),
+    links: observed.connections.links.filter(isMember),
+    failures: observed.connections.failures.filter(isMember),
   };
   if (install === undefined || connections.links.length === 0) return { warnings: [] };
-  const installations = (await queryAgents(connections, (link) => link.call('install.look', {}))).answered;
+  const installations = (await queryAgents(connections, (link) => link.call('install.look', {}))).responded;
   const installed = installations.flatMap(({ value: { etcd } }) =>
     etcd.kind === 'found' ? [etcd.version] : [],
   );
@@ -90,10 +90,7 @@ export async function previewUpgrade(
   const stored = await openMaintenanceContext(context.stateDir);
   const maintenance = { ...stored, cluster: { ...stored.cluster, topology } };
   const facts = {
-    ...onlyMembers(
-      await readUpgradeFacts(context, { maintenance, reached: connections }, undefined, known),
-      members,
-    ),
+    ...onlyMembers(await readUpgradeFacts(context, { maintenance, connections }, undefined, known), members),
     agentLevels: levels,
   };
   const plan = planUpgrade(facts, request.canary);

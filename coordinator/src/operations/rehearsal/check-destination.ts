@@ -32,13 +32,13 @@ export async function checkBackupDestination(
     requireAgentFeatureLevel(levels, 11, 'credential_process');
   const request = { config, ...(snapshots?.continuous && { log: true as const }) };
   const backsUpState = (await readBackupKey(state)) !== undefined;
-  const [{ answered, silent }, own] = await Promise.all([
+  const [{ responded, unreachable }, own] = await Promise.all([
     queryAgents(connections, (link) => link.call('s3.check', request, checkMsMax)),
     backsUpState ? checkFromCoordinator(cluster, config) : undefined,
   ]);
-  if (silent[0] !== undefined) throw silent[0].failure;
+  if (unreachable[0] !== undefined) throw unreachable[0].failure;
   return evaluateDestinationChecks(
-    answered.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, check: value })),
+    responded.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, check: value })),
     own,
   );
 }

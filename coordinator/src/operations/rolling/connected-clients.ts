@@ -34,7 +34,7 @@ export async function listConnectedClients(
   if (queried.length === 0) return [];
   const samples = [await sampleSockets(links), await sampleSockets(links)] as const;
   const unreported = nodeAddresses.filter(({ name }) => !samples[1].has(name));
-  const { answered } = await queryAgents({ links: queried, failures: [] }, async (link) => {
+  const { responded } = await queryAgents({ links: queried, failures: [] }, async (link) => {
     const { name } = link.nodeAddress;
     const dns =
       unreported.length === 0 ? undefined : (await resolveNodeHostnames([link], nodeAddresses))[0]?.report;
@@ -42,16 +42,16 @@ export async function listConnectedClients(
       ? applicationConnections(nonAgentConnections(name, samples), name, unreported, dns)
       : applicationConnections((await link.call('etcd.clients', {})).clients, name, nodeAddresses, dns);
   });
-  return answered.flatMap(({ nodeAddress: { name: node }, value }) =>
+  return responded.flatMap(({ nodeAddress: { name: node }, value }) =>
     value.map((each) => ({ node, ...each })),
   );
 }
 
 async function sampleSockets(links: AgentConnections['links']): Promise<Sample> {
-  const { answered } = await queryAgents({ links, failures: [] }, (link) =>
+  const { responded } = await queryAgents({ links, failures: [] }, (link) =>
     ignoreUnknownMethod(link.call('etcd.connections', {})),
   );
-  return new Map(answered.flatMap(({ nodeAddress, value }) => (value ? [[nodeAddress.name, value]] : [])));
+  return new Map(responded.flatMap(({ nodeAddress, value }) => (value ? [[nodeAddress.name, value]] : [])));
 }
 
 /**

@@ -106,11 +106,11 @@ export async function nodesWithUndeliveredUpdate(
   { rollout = [] }: MaintenanceContext['record'],
   { links }: AgentConnections,
 ): Promise<string[]> {
-  const { answered } = await queryAgents({ links, failures: [] }, async (link) => {
+  const { responded } = await queryAgents({ links, failures: [] }, async (link) => {
     const recorded = rollout.find(({ node }) => node === link.nodeAddress.name);
     if (recorded === undefined) return false;
     const { spec } = await link.call('spec.get', {});
     return spec !== null && !isSameEtcdTuning(etcdTuningOf(spec), recorded.settings);
   });
-  return answered.filter(({ value }) => value).map(({ nodeAddress }) => nodeAddress.name);
+  return responded.filter(({ value }) => value).map(({ nodeAddress }) => nodeAddress.name);
 }

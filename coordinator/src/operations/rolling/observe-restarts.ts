@@ -40,13 +40,13 @@ async function observeOnce(
   quotaBytes: number,
 ): Promise<RestartFacts> {
   const observing = observeForQuota(maintenance, quotaBytes);
-  const [state, levels, { answered, silent }] = await Promise.all([
+  const [state, levels, { responded, unreachable }] = await Promise.all([
     observing,
     agentFeatureLevels(connections),
     queryAgents(connections, (link) => agentFacts(link, observing)),
   ]);
-  const agents = new Map(answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
-  return { state, levels, silent, agents };
+  const agents = new Map(responded.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
+  return { state, levels, unreachable, agents };
 }
 
 /** Reads the members' state, fetching only the details needed to check their databases against the given quota. */

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { MemberState } from '../../cluster/members/plan/member-states.js';
 import { waitForHostReboot } from './reboot-host.js';
 
-const member = { node: 'n1', endpoint: '', healthy: false, answers: false, why: 'refused' } as MemberState;
+const member = { node: 'n1', endpoint: '', healthy: false, responds: false, why: 'refused' } as MemberState;
 
 /**
  * Simulates a host after a reboot request. `starts` pairs a time in seconds with the agent's reported start time, or

@@ -69,8 +69,8 @@ export interface RollingRestartOptions {
   readonly bypassed?: readonly string[] | undefined;
   readonly nodes: readonly string[];
   readonly canary?: Canary | undefined;
-  /** The etcd binary to switch to. `former` maps each node to its current binary, for rollback. */
-  readonly program?: { readonly sha256: string; readonly former: ReadonlyMap<string, string> } | undefined;
+  /** The etcd binary to switch to. `previous` maps each node to its current binary, for rollback. */
+  readonly program?: { readonly sha256: string; readonly previous: ReadonlyMap<string, string> } | undefined;
   /** If true, reboot the hosts instead of restarting only etcd. */
   readonly hosts?: boolean | undefined;
   readonly operation: Pick<AuditedOperation, 'step'>;
@@ -237,7 +237,7 @@ class Rollout {
     // binary, so the coordinator does that for them.
     if (program === undefined) return member.healthy ? restartMember(options) : waitUntilServing(options);
     return restartMember(options).catch((error: unknown) =>
-      revertBinary(error, { ...options, program: program.former.get(member.node) }),
+      revertBinary(error, { ...options, program: program.previous.get(member.node) }),
     );
   }
 

@@ -24,7 +24,7 @@ function restartFollowers(downMs: number) {
       node,
       endpoint: node,
       memberId: node,
-      answers: healthy,
+      responds: healthy,
       healthy,
       why: '',
       isLeader: node === 'n0',

@@ -54,7 +54,7 @@ export interface VerifyClusterOptions {
    */
   readonly toleratesAlarm?: true;
   /** The resume command to suggest on failure. Defaults to `coordinator bootstrap`. */
-  readonly again?: string;
+  readonly resumeCommand?: string;
 }
 
 /**
@@ -104,7 +104,7 @@ async function writableNodes(
     record,
     report,
     timeoutMs,
-    again,
+    resumeCommand,
     anyMembers,
     unhealthyMax = 0,
     toleratesAlarm,
@@ -131,7 +131,7 @@ async function writableNodes(
       : [],
   );
   if (failed.length > (anyMembers === true ? Math.max(0, names.length - 1) : unhealthyMax))
-    throw await notHealthy(failed, nodeAddresses, links, { timeoutMs, again });
+    throw await notHealthy(failed, nodeAddresses, links, { timeoutMs, resumeCommand });
   return names.filter((name) => !pending.has(name));
 }
 
@@ -166,7 +166,10 @@ async function notHealthy(
   failed: readonly { readonly nodeAddress: NodeAddress; readonly reason: unknown }[],
   nodeAddresses: readonly NodeAddress[],
   links: readonly NodeLink[],
-  { timeoutMs, again = suggestedStageCommand('bootstrap') }: { timeoutMs: number; again: string | undefined },
+  {
+    timeoutMs,
+    resumeCommand = suggestedStageCommand('bootstrap'),
+  }: { timeoutMs: number; resumeCommand: string | undefined },
 ): Promise<Failure> {
   const where = await Promise.all(
     failed.map(async ({ nodeAddress, reason }) => {
@@ -184,6 +187,6 @@ async function notHealthy(
     what: `${failed.length} of ${nodeAddresses.length} members did not become healthy within ${timeoutMs / 1000} s`,
     where,
     cause: 'see the etcd log for details',
-    next: `${coordinator()} explain ${failed[0]!.nodeAddress.name}, and check the etcd log on that node; then run ${again} again to resume`,
+    next: `${coordinator()} explain ${failed[0]!.nodeAddress.name}, and check the etcd log on that node; then run ${resumeCommand} again to resume`,
   });
 }

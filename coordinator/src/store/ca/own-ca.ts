@@ -19,7 +19,7 @@ import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { ownCasRecordSchema } from '../state/records.js';
 import type { StateDir, StateDraft } from '../state/state-dir.js';
-import type { OwnCa, OwnCas } from '../topology/schema/pki-settings.js';
+import type { OwnCa, UserProvidedCas } from '../topology/schema/pki-settings.js';
 import type { AuthorityName } from './plan/renewal.js';
 import { readRotation } from './rotation-record.js';
 import { caKeyId, readAuthority, saveAuthority } from './signing-authority.js';
@@ -68,7 +68,7 @@ export function haveSameRoot(one: string, other: string): boolean {
  * changed. Skips a CA if the certificate in the topology does not chain to the root that the members trust. During a CA
  * rotation, certificate changes are deferred.
  */
-export async function syncOwnCas(state: StateDraft, all: OwnCas = {}): Promise<AuthorityName[]> {
+export async function syncOwnCas(state: StateDraft, all: UserProvidedCas = {}): Promise<AuthorityName[]> {
   const changed: AuthorityName[] = [];
   for (const name of ['etcd', 'peer'] as const) {
     const own = all[name];

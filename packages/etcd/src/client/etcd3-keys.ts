@@ -77,7 +77,7 @@ class Etcd3Keys implements KeyClient, LeaseReader {
   async leases(): Promise<ReadonlyMap<string, string>> {
     const found = new Map<string, string>();
     const version = parseEtcdVersion((await createMemberClient(this.rpc).status()).version);
-    if (version === undefined || featuresOf(version).keysOnlyTellLease) return found;
+    if (version === undefined || featuresOf(version).keysOnlyReportsLease) return found;
     for await (const { id, keys } of this.listLeases())
       for (const key of keys) found.set(leaseMapKey(key), id);
     return found;

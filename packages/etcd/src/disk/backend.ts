@@ -10,7 +10,7 @@ import { MalformedDataError, ProtobufFieldReader } from '../protobuf.js';
 import { type BoltBucket, BoltError, BoltFile, lastTransaction, type ReadAt } from './bolt.js';
 
 /** Summary of an etcd database file. All numbers are uint64 values stored as decimal strings. */
-export interface Backend {
+export interface BackendSummary {
   /** The revision of the newest key or of the last compaction, whichever is higher. */
   readonly revision: string;
   /**
@@ -41,7 +41,7 @@ const alarmsMax = 100;
  * Reads a summary of the database. Only a few pages are read. Throws {@link BoltError} if those pages are corrupt or
  * the file is not an etcd database.
  */
-export async function readBackend(readAt: ReadAt): Promise<Backend> {
+export async function readBackend(readAt: ReadAt): Promise<BackendSummary> {
   try {
     const before = await lastTransaction(readAt);
     const backend = await readParts(readAt);
@@ -56,7 +56,7 @@ export async function readBackend(readAt: ReadAt): Promise<Backend> {
   }
 }
 
-async function readParts(readAt: ReadAt): Promise<Backend> {
+async function readParts(readAt: ReadAt): Promise<BackendSummary> {
   const file = await BoltFile.open(readAt);
   const [keys, meta] = await Promise.all([file.bucket('key'), file.bucket('meta')]);
   if (keys === undefined || meta === undefined) throw new BoltError('the file is not an etcd database');

@@ -60,7 +60,7 @@ export interface MinorFeatures {
   /** Whether the HashKV RPC is supported. */
   readonly hashKV: boolean;
   /** Whether a keys-only range response includes each key's lease ID. */
-  readonly keysOnlyTellLease: boolean;
+  readonly keysOnlyReportsLease: boolean;
   /** The tools that provide `snapshot restore`, in order of preference. */
   readonly restorePrograms: readonly ('etcdutl' | 'etcdctl')[];
 }
@@ -104,7 +104,7 @@ const since33: MinorFeatures = {
   passwordless: false,
   tellsAccess: false,
   hashKV: true,
-  keysOnlyTellLease: true,
+  keysOnlyReportsLease: true,
   restorePrograms: ['etcdctl'],
 };
 const since34: MinorFeatures = {
@@ -134,7 +134,7 @@ const since36: MinorFeatures = {
   compactHashCheck: true,
   restorePrograms: ['etcdutl'],
 };
-const since37: MinorFeatures = { ...since36, experimentalPrefix: false, keysOnlyTellLease: false };
+const since37: MinorFeatures = { ...since36, experimentalPrefix: false, keysOnlyReportsLease: false };
 
 const features: Readonly<Record<EtcdMinor, MinorFeatures>> = {
   '3.3': since33,

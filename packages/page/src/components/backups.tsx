@@ -46,7 +46,10 @@ function lagState({ lagMs, degraded }: NonNullable<LiveBackups['archive']>): Dis
   return degraded ? { tone: 'warn', word: `Degraded, ${lag}` } : { tone: 'good', word: lag };
 }
 
-function ageState({ newest, overdue }: Omit<LiveBackups['snapshots'], 'every'>, isScheduled: boolean): DisplayState {
+function ageState(
+  { newest, overdue }: Omit<LiveBackups['snapshots'], 'every'>,
+  isScheduled: boolean,
+): DisplayState {
   const age = newest && `${formatAge(newest.ageMs)} ago`;
   if (overdue) return { tone: 'warn', word: age ? `Overdue, ${age}` : 'Overdue' };
   if (!isScheduled) return { tone: 'paused', word: age ?? 'Off' };

@@ -2,7 +2,7 @@
 import type { LiveCertificate } from '@etcd-agent/coordinator';
 import { useState } from 'preact/hooks';
 import type { DisplayState } from '../model/states.js';
-import { pluralize, formatDate } from '../model/text.js';
+import { formatDate, pluralize } from '../model/text.js';
 import { Badge } from './icon.js';
 import { Panel, PanelRow } from './panel.js';
 

@@ -49,7 +49,12 @@ interface OptionPickerProps<Value extends string> {
   readonly onChange: (value: Value) => void;
 }
 
-export function OptionPicker<Value extends string>({ label, options, value, onChange }: OptionPickerProps<Value>) {
+export function OptionPicker<Value extends string>({
+  label,
+  options,
+  value,
+  onChange,
+}: OptionPickerProps<Value>) {
   return (
     <fieldset class="choice" aria-label={label}>
       {(Object.keys(options) as Value[]).map((each) => (

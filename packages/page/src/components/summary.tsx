@@ -1,7 +1,13 @@
 /** The three answers at the top of the page: health, failures tolerated, and what the agents are doing. */
 import type { LiveCluster } from '@etcd-agent/coordinator';
 import type { ComponentChildren } from 'preact';
-import { agentsState, healthDetail, type DisplayState, faultToleranceState, verdictStates } from '../model/states.js';
+import {
+  agentsState,
+  type DisplayState,
+  faultToleranceState,
+  healthDetail,
+  verdictStates,
+} from '../model/states.js';
 import { pluralize } from '../model/text.js';
 import { Icon } from './icon.js';
 

@@ -2,7 +2,7 @@
 import type { LiveCluster, TimelineEntry } from '@etcd-agent/coordinator';
 import { useMemo, useState } from 'preact/hooks';
 import type { DisplayState } from '../model/states.js';
-import { formatTime, formatDate, formatTimeZone } from '../model/text.js';
+import { formatDate, formatTime, formatTimeZone } from '../model/text.js';
 import { Icon } from './icon.js';
 import { OptionPicker, Panel } from './panel.js';
 
@@ -39,7 +39,9 @@ export function Timeline({ cluster: { timeline, observedAt } }: { cluster: LiveC
       </div>
     ));
   }, [timeline, observedAt, source]);
-  const filter = <OptionPicker label="Show entries from" options={sources} value={source} onChange={setSource} />;
+  const filter = (
+    <OptionPicker label="Show entries from" options={sources} value={source} onChange={setSource} />
+  );
   return (
     <Panel id="timeline" title="Timeline" aside={filter}>
       {days.length === 0 ? <p class="empty">No repairs or changes have been recorded.</p> : days}

@@ -53,10 +53,10 @@ test('a failure of the program differs from a kill, a timeout and a missing bina
 test('a program does not outlive a caller that is killed', async () => {
   const marker = temporaryDirectory();
   const caller = runChildProgram(`
-    import { runTemporary } from './temporary/run-temporary.js';
+    import { runTemporaryProgram } from './temporary/run-temporary.js';
     const args = () => ['-c', 'sleep 100; true', '${marker}'];
     process.on('SIGUSR2', () => console.log('idle'));
-    await runTemporary(${JSON.stringify(launcher)}, { ...${JSON.stringify(shell(''))}, args });
+    await runTemporaryProgram(${JSON.stringify(launcher)}, { ...${JSON.stringify(shell(''))}, args });
   `);
   await eventually(async () => (await processesWithArgument(marker)).length > 0);
   caller.child.kill('SIGUSR2');

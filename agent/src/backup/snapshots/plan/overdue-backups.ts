@@ -13,12 +13,12 @@ export interface LocalSnapshotFacts {
 
 /** `newestMs` is the age of the newest snapshot on any reachable agent, and is infinite if there is none. */
 export function assessSnapshots(
-  { peers, me }: Pick<ObservedState, 'peers' | 'me'>,
+  { peers, localNode }: Pick<ObservedState, 'peers' | 'localNode'>,
   { everyMs, unchangedMs, ageMs, isFailing }: LocalSnapshotFacts,
 ): { readonly newestMs: number; readonly isRecent: boolean; readonly isOverdue: boolean } {
   const graceMs = snapshotGracePeriods * everyMs;
   const ages = peers
-    .filter(({ node }) => !me.unwanted.includes(node))
+    .filter(({ node }) => !localNode.removed.includes(node))
     .map((peer) => (peer.kind === 'up' ? peer.view.snapshotAgeMs : undefined));
   const newestMs = Math.min(...[ageMs, ...ages].filter((each) => typeof each === 'number'));
   const isOverdue = isBackupOverdue({

@@ -26,7 +26,7 @@ interface Voter {
   readonly status: MemberStatus;
 }
 
-interface Poll extends Pick<ObservedState, 'cluster' | 'me' | 'hashes'> {
+interface Poll extends Pick<ObservedState, 'cluster' | 'localNode' | 'hashes'> {
   readonly observation: ClusterObservation;
   readonly refresh: boolean;
   /** See `KeyComparison.matchedMs`. */
@@ -46,7 +46,7 @@ export class DivergenceWatch {
   constructor(private readonly host: Pick<AgentHost, 'clock' | 'files' | 'paths' | 'log'>) {}
 
   async observe(poll: Poll): Promise<DivergenceFacts | undefined> {
-    const { cluster, me, hashes, observation } = poll;
+    const { cluster, localNode, hashes, observation } = poll;
     if (cluster.kind === 'unknown') return undefined;
     const voters = observation.endpoints.flatMap(({ node, admin, status }): Voter[] =>
       admin !== undefined && status?.isLearner === false && cluster.healthy.includes(status.memberId)
@@ -60,7 +60,7 @@ export class DivergenceWatch {
     const skipsPermissions = isAffected && isAlarmed && (await this.isAuthEnabled(voters));
     await this.updateRecord(poll, skipsPermissions);
 
-    const isUnverified = this.unverifiedId === me.clusterId;
+    const isUnverified = this.unverifiedId === localNode.clusterId;
     const intervalMs = isUnverified || hashes.kind === 'differ' ? suspectMs : routineMs;
     const isDue = !this.isComparing && this.nowMs - this.comparedMs >= intervalMs;
     const mayDiffer =
@@ -70,17 +70,17 @@ export class DivergenceWatch {
   }
 
   /** Later writes can make the revisions equal again while the keys still differ, so the alarm is recorded on disk. */
-  private async updateRecord({ me, matchedMs }: Poll, skipsPermissions: boolean): Promise<void> {
+  private async updateRecord({ localNode, matchedMs }: Poll, skipsPermissions: boolean): Promise<void> {
     const { files, paths, log } = this.host;
     if (this.unverifiedId === undefined) {
       // Any read failure counts as a recorded alarm, which is the safe assumption.
-      const text = await readOptionalText(files, paths.uncheckedAlarm).catch(() => me.clusterId);
+      const text = await readOptionalText(files, paths.uncheckedAlarm).catch(() => localNode.clusterId);
       this.storedId = text?.trim() ?? '';
       this.unverifiedId = this.storedId;
     }
     if (skipsPermissions || this.difference !== undefined) {
       this.alarmedMs = this.nowMs;
-      this.unverifiedId = me.clusterId;
+      this.unverifiedId = localNode.clusterId;
     } else if (matchedMs > this.alarmedMs) this.unverifiedId = '';
     const id = this.unverifiedId;
     if (id === this.storedId) return;

@@ -73,7 +73,7 @@ export class MemberRecordCheck {
       if (learners.length + stale.length === 0) return right;
       const ids = (of: typeof rows) => of.map(({ id }) => id);
       const writes = writesRows && this.writes < writesMax;
-      return { kind: 'wrong', learners: ids(learners), former: ids(stale), writes };
+      return { kind: 'wrong', learners: ids(learners), previousIds: ids(stale), writes };
     } catch (error) {
       if (error instanceof FileError || error instanceof BoltError) return { kind: 'unreadable' };
       throw error;

@@ -55,9 +55,9 @@ export async function dataDirFacts(
     content: false,
     dir: undefined,
     wal: { kind: 'none' },
-    begun: initializedHere,
-    begunHere: initializedHere,
-    begunForOther: false,
+    started: initializedHere,
+    startedHere: initializedHere,
+    startedForOther: false,
     busy: '',
     nameCame: false,
   } as const;
@@ -87,10 +87,10 @@ export async function dataDirFacts(
         wal.kind === 'present'
           ? { kind: 'present', clusterId: wal.clusterId as never, memberId: wal.memberId as never }
           : wal,
-      begun: initializedHere,
-      begunHere: initializedHere,
+      started: initializedHere,
+      startedHere: initializedHere,
       // Compare only the inode, because device numbers can change across reboots.
-      begunForOther:
+      startedForOther:
         record?.stage === 'claimed' &&
         record.bootstrapId !== bootstrapId &&
         record.path === dataDir &&
@@ -108,7 +108,7 @@ export async function dataDirFacts(
 export function serviceFacts(
   state: ServiceState,
   services: Pick<AgentHost['services'], 'kind' | 'describe'>,
-  measured: Pick<ServiceFacts, 'forMs' | 'failedStarts' | 'vainRestarts' | 'hasAnswered'> & {
+  measured: Pick<ServiceFacts, 'forMs' | 'failedStarts' | 'ineffectiveRestarts' | 'hasResponded'> & {
     readonly wallMs: number;
   },
 ): ServiceFacts {
@@ -126,13 +126,13 @@ export function serviceFacts(
     upMs: Math.max(measured.forMs, startedAt === undefined ? 0 : measured.wallMs - startedAt),
     forMs: measured.forMs,
     failedStarts: measured.failedStarts,
-    vainRestarts: measured.vainRestarts,
-    hasAnswered: measured.hasAnswered,
+    ineffectiveRestarts: measured.ineffectiveRestarts,
+    hasResponded: measured.hasResponded,
     ...(services.kind === 'process' && { logCommand: services.describe().logCommand }),
   };
 }
 
-export const noCrashes: CrashFacts = { inARow: 0, notStarted: undefined, againInMs: undefined };
+export const noCrashes: CrashFacts = { inARow: 0, notStarted: undefined, retryInMs: undefined };
 
 /**
  * The exit code that systemd reports if it cannot execute a binary, for example because the binary is missing or was
@@ -157,7 +157,7 @@ export function crashFacts(state: ServiceState, now: Date): CrashFacts | undefin
         : code === cannotExecute
           ? 'the etcd binary is missing or cannot be executed'
           : undefined,
-    againInMs: restartAt === undefined ? undefined : Math.max(0, restartAt.getTime() - now.getTime()),
+    retryInMs: restartAt === undefined ? undefined : Math.max(0, restartAt.getTime() - now.getTime()),
   };
 }
 

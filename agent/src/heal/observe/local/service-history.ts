@@ -45,13 +45,13 @@ export class ServiceHistory {
     const service = serviceFacts(state, services, {
       forMs: nowMs - this.state.sinceMs,
       failedStarts: this.failedStarts,
-      vainRestarts: this.ineffectiveRestarts,
-      hasAnswered: this.reportedMemberId === memberId,
+      ineffectiveRestarts: this.ineffectiveRestarts,
+      hasResponded: this.reportedMemberId === memberId,
       wallMs: clock.now().getTime(),
     });
     const crashes = crashFacts(state, clock.now());
     await this.recentExits.observe(etcd.dataDir, service, `${this.state.sinceMs}/${crashes?.inARow}`);
-    this.crashes = crashes ?? { ...this.crashes, againInMs: undefined };
+    this.crashes = crashes ?? { ...this.crashes, retryInMs: undefined };
     // The unit has Type=notify, so systemd knows that etcd has served even if this agent started later.
     const wasReady = services.kind === 'systemd' && state.kind === 'active';
     return { ...service, hasServed: wasReady || (pid !== undefined && pid === this.servingPid) };

@@ -49,7 +49,7 @@ describe('while etcd denies the agent access', () => {
   it('members that serve reads but refuse status requests are not reported as quorum loss', () => {
     const refuses = {
       own: { kind: 'refuses', healthy: true, why: 'user name not found' },
-      cluster: { kind: 'unknown', why: 'user name not found', answering: 0, reading: 3 },
+      cluster: { kind: 'unknown', why: 'user name not found', responding: 0, reading: 3 },
     } as const;
     expect(rulesOf(observed({ ...refuses, access }))).toEqual(['accessDenied']);
     expect(activeConditions(observed({ ...refuses, access }))).not.toContain('silent');

@@ -35,19 +35,19 @@ describe('during a DNS failure', () => {
   it('a member replacement that an operator requested does not begin', () => {
     const order = { by: 'operator' };
     expect(planHeal(observed({ order })).decision?.step.kind).toBe('beginRepair');
-    expect(planHeal(observed({ order, me: failing })).decision).toBeUndefined();
-    expect(rules(observed({ order, me: failing }))).toEqual(['dnsFailure', 'replaceMember']);
+    expect(planHeal(observed({ order, localNode: failing })).decision).toBeUndefined();
+    expect(rules(observed({ order, localNode: failing }))).toEqual(['dnsFailure', 'replaceMember']);
   });
 
   it('the time without an answer from etcd does not count as a hang', () => {
     const own = { kind: 'silent', why: 'no connection' } as const;
     expect(activeConditions(observed({ own }))).toContain('silent');
-    expect(activeConditions(observed({ own, me: failing }))).not.toContain('silent');
+    expect(activeConditions(observed({ own, localNode: failing }))).not.toContain('silent');
   });
 
   it('failed reads are not reported as quorum loss', () => {
-    const cluster = { kind: 'unknown', why: 'no connection', answering: 0 } as const;
+    const cluster = { kind: 'unknown', why: 'no connection', responding: 0 } as const;
     expect(rules(observed({ cluster }))).toEqual(['quorumLost']);
-    expect(rules(observed({ cluster, me: failing }))).toEqual(['dnsFailure']);
+    expect(rules(observed({ cluster, localNode: failing }))).toEqual(['dnsFailure']);
   });
 });

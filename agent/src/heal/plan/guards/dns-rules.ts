@@ -40,11 +40,13 @@ export function dnsFacts(
   return { problem: failed && `cannot resolve ${failed.name}: ${failed.error}`, pointsElsewhere: false };
 }
 
-export function dnsFailureRule({ me }: ObservedState): HealOutcome {
-  return me.dnsProblem === undefined ? noAction : reportOutcome('dnsFailure', me.dnsProblem);
+export function dnsFailureRule({ localNode }: ObservedState): HealOutcome {
+  return localNode.dnsProblem === undefined ? noAction : reportOutcome('dnsFailure', localNode.dnsProblem);
 }
 
 /** Returns a failed guard during a DNS failure, and no guard otherwise. */
-export function guardDns({ me }: Pick<ObservedState, 'me'>): readonly GuardResult[] {
-  return me.dnsProblem === undefined ? [] : [{ guard: 'dns', ok: false, reason: me.dnsProblem }];
+export function guardDns({ localNode }: Pick<ObservedState, 'localNode'>): readonly GuardResult[] {
+  return localNode.dnsProblem === undefined
+    ? []
+    : [{ guard: 'dns', ok: false, reason: localNode.dnsProblem }];
 }

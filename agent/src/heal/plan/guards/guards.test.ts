@@ -36,7 +36,7 @@ describe('a start of the etcd unit on the host while healing is paused', () => {
     expect(stepOf(observed({ ...after, service: refused }))).toEqual({ kind: 'restoreFiles' });
     expect(stepOf(observed({ files, pause }))).toBeUndefined();
     // Later rules are still reported.
-    const lost = { kind: 'unknown', why: 'no leader', answering: 1 } as const;
+    const lost = { kind: 'unknown', why: 'no leader', responding: 1 } as const;
     expectWaiting(observed({ files, pause, cluster: lost }), /restoreFiles: would run.*quorumLost: /s);
   });
 });
@@ -47,7 +47,11 @@ describe('a member that an operator added manually while healing is paused', () 
     const service = { ...observed().service, kind: 'conditionFailed', detail: '', forMs: 1_000 } as const;
     const manualMember = member(7, { peerURLs: ['https://10.0.0.2:2380'], node: 'etcd2' });
     const state = cluster([0, 1], [0, 1], { members: [member(0), member(1), manualMember] });
-    const wal = { kind: 'present', clusterId: observed().me.clusterId, memberId: testMemberId(7) } as const;
+    const wal = {
+      kind: 'present',
+      clusterId: observed().localNode.clusterId,
+      memberId: testMemberId(7),
+    } as const;
     const own = { kind: 'notAsked' } as const;
     const startRequested = { pause, service, own, cluster: state, data: dataDirFacts({ wal }) };
     expect(stepOf(observed(startRequested))).toEqual({ kind: 'adoptMember', id: testMemberId(7) });
@@ -93,7 +97,7 @@ describe('a member is added only if the cluster has quorum before that member st
     { role: 'learner', voters: [0, 1], healthy: [0], ok: false },
     { role: 'learner', voters: [0, 1, 3], healthy: [0, 1], ok: true },
   ])('a $role may join $voters if $healthy are healthy: $ok', ({ role, voters, healthy, ok }) => {
-    const state = observed({ me: localNode({ learners: role === 'learner' }) });
+    const state = observed({ localNode: localNode({ learners: role === 'learner' }) });
     expect(guardMemberAdd(cluster(voters, healthy), state, testMemberId(2)).every((guard) => guard.ok)).toBe(
       ok,
     );

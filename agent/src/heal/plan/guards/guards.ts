@@ -25,19 +25,19 @@ export function voterCountsWithout(
 /** Finds this node in the member list by peer URL rather than by member ID. */
 export function localMemberEntry(
   { members }: KnownClusterFacts,
-  { me }: Pick<ObservedState, 'me'>,
+  { localNode }: Pick<ObservedState, 'localNode'>,
 ): ClusterMember | undefined {
-  return members.find(({ peerURLs }) => peerURLs.some((url) => me.peerURLs.includes(url)));
+  return members.find(({ peerURLs }) => peerURLs.some((url) => localNode.peerURLs.includes(url)));
 }
 
 /** Returns the members that are still joining (learners and unstarted members), excluding this node's own member. */
 export function otherJoiningMembers(
   cluster: KnownClusterFacts,
-  { me }: Pick<ObservedState, 'me'>,
+  { localNode }: Pick<ObservedState, 'localNode'>,
 ): readonly ClusterMember[] {
   return cluster.members.filter(
     ({ started, role, peerURLs }) =>
-      (!started || role === 'learner') && !peerURLs.some((url) => me.peerURLs.includes(url)),
+      (!started || role === 'learner') && !peerURLs.some((url) => localNode.peerURLs.includes(url)),
   );
 }
 
@@ -70,7 +70,7 @@ export function guardMemberAdd(
   oldId: MemberId,
 ): readonly GuardResult[] {
   const { n, healthy } = voterCountsWithout(cluster, undefined);
-  const needed = observed.me.learners ? quorum(n) : quorum(n + 1);
+  const needed = observed.localNode.learners ? quorum(n) : quorum(n + 1);
   const joining = otherJoiningMembers(cluster, observed);
   return [
     view(
@@ -100,7 +100,7 @@ export function repairStartGuards(
   oldId: MemberId,
   alarmed: boolean,
 ): readonly GuardResult[] {
-  const { me, policy, cluster, watchedMs, service } = observed;
+  const { localNode, policy, cluster, watchedMs, service } = observed;
   const guards: GuardResult[] = [
     view(
       'mode',
@@ -112,8 +112,8 @@ export function repairStartGuards(
     guardPause(observed),
     view(
       'wanted',
-      me.unwantedBy === undefined,
-      me.unwantedBy ?? 'this node is configured as a cluster member',
+      localNode.removedBy === undefined,
+      localNode.removedBy ?? 'this node is configured as a cluster member',
     ),
     view(
       'watched',
@@ -121,13 +121,13 @@ export function repairStartGuards(
       `this agent has monitored the cluster for ${formatDuration(watchedMs)} (${formatDuration(policy.watchMs)} required)`,
     ),
     guardFlapping(observed),
-    view('certificate', me.certificate.usable, me.certificate.why),
+    view('certificate', localNode.certificate.usable, localNode.certificate.why),
     guardAccess(observed),
     ...guardDns(observed),
     view(
       'address',
-      me.addressHere,
-      `${me.peerURLs.join(', ')} is ${me.addressHere ? 'an' : 'not an'} address of this host`,
+      localNode.addressHere,
+      `${localNode.peerURLs.join(', ')} is ${localNode.addressHere ? 'an' : 'not an'} address of this host`,
     ),
     view(
       'service',
@@ -145,8 +145,8 @@ export function repairStartGuards(
   guards.push(
     view(
       'journalRoom',
-      me.stateBytes >= journalBytesMin,
-      `${formatBytes(me.stateBytes)} free in the agent's state directory, ${formatBytes(journalBytesMin)} needed to record repair progress`,
+      localNode.stateBytes >= journalBytesMin,
+      `${formatBytes(localNode.stateBytes)} free in the agent's state directory, ${formatBytes(journalBytesMin)} needed to record repair progress`,
     ),
   );
   const unmounted = observed.data.walDisk?.unmounted;
@@ -167,7 +167,7 @@ export function repairStartGuards(
  * one copy. The check runs before every join attempt, because data from failed attempts stays on the same disk.
  */
 export function guardFreeSpace(
-  { me, data }: ObservedState,
+  { localNode, data }: ObservedState,
   { leaderDbBytes }: KnownClusterFacts,
 ): GuardResult {
   if (data.walDisk !== undefined && data.walDisk.freeBytes < freeSpaceBytesMin)
@@ -179,8 +179,8 @@ export function guardFreeSpace(
   const requiredBytes = leaderDbBytes + freeSpaceBytesMin;
   return view(
     'room',
-    me.freeBytes >= requiredBytes,
-    `${formatBytes(me.freeBytes)} of disk space free, ${formatBytes(requiredBytes)} needed for a new copy of the data`,
+    localNode.freeBytes >= requiredBytes,
+    `${formatBytes(localNode.freeBytes)} of disk space free, ${formatBytes(requiredBytes)} needed for a new copy of the data`,
   );
 }
 
@@ -206,16 +206,16 @@ export function guardPause({ pause }: ObservedState): GuardResult {
  * it will be removed before this member is added back.
  */
 export function guardMemberReAdd(
-  { me, peers }: ObservedState,
+  { localNode, peers }: ObservedState,
   cluster: KnownClusterFacts,
   oldId: MemberId,
 ): GuardResult {
-  if (me.addNeeds === 'quorum')
+  if (localNode.addNeeds === 'quorum')
     return view('forecast', true, 'this etcd version only needs quorum to add a member');
   // Ignore any member that an operator added manually for this node, because the repair will start that member.
   const missing = cluster.members.filter(
     ({ role, id, node }) =>
-      role === 'voter' && id !== oldId && node !== me.node && !cluster.healthy.includes(id),
+      role === 'voter' && id !== oldId && node !== localNode.node && !cluster.healthy.includes(id),
   );
   const blockers = missing.filter(({ node }) => {
     const peer = peers.find((each) => each.node === node);

@@ -15,7 +15,7 @@ const repairing = { intent: 'repairing' } as const;
 
 /** Whether etcd1 may stop its member. */
 const mayStop = (peers: ObservedState['peers'], own = old, known = running) =>
-  guardPrecedence({ me: { ...observed().me, node: 'etcd1' }, peers, cluster: known }, own).ok;
+  guardPrecedence({ localNode: { ...observed().localNode, node: 'etcd1' }, peers, cluster: known }, own).ok;
 
 describe('when the cluster lock is unavailable and agents announce their intent to stop a member', () => {
   it('an agent stops its member immediately if no peer has announced a stop', () => {

@@ -55,7 +55,7 @@ export function stopClaimOf({
 }
 
 export function guardPrecedence(
-  { me, peers, cluster }: Pick<ObservedState, 'me' | 'peers' | 'cluster'>,
+  { localNode, peers, cluster }: Pick<ObservedState, 'localNode' | 'peers' | 'cluster'>,
   own: LocalStopClaim,
 ): GuardResult {
   const votes = ({ node }: PeerFacts) =>
@@ -70,7 +70,7 @@ export function guardPrecedence(
   const claiming = peers.filter(
     (peer) => hasObserved(peer) && stopClaimOf(peer.view) !== 'none' && votes(peer),
   );
-  const before = [...unreported, ...claiming.filter((peer) => !precedes(me.node, own.claim, peer))];
+  const before = [...unreported, ...claiming.filter((peer) => !precedes(localNode.node, own.claim, peer))];
   if (before.length > 0)
     return precedenceGuard(false, `etcd may also be about to stop on ${namesOf(before)}`);
   if (claiming.length > 0 && own.forMs < stopClaimMsMin)

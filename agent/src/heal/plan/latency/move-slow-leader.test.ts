@@ -63,7 +63,7 @@ function plan({
   return planHeal(
     observed({
       own: { kind: 'silent', why: 'deadline exceeded' },
-      cluster: { kind: 'unknown', why: 'deadline exceeded', answering: 2 },
+      cluster: { kind: 'unknown', why: 'deadline exceeded', responding: 2 },
       latency: { ...observed().latency, own, peers },
       transfer: {
         statuses: [follower(0), follower(1)],
@@ -75,7 +75,7 @@ function plan({
   );
 }
 
-const { policy, me } = observed();
+const { policy, localNode } = observed();
 const pause = { until: '2026-11-25T13:00:00Z', by: 'operator', reason: 'test' };
 
 it('moves leadership to the fastest follower, and names both members with their figures', () => {
@@ -94,7 +94,7 @@ it.each<[string, Situation]>([
   ['has an older agent', { others: [undefined, latency()] }],
   ['has a silent agent', { peers: [unreachablePeer(0), peer(1)] }],
   ['needs a repair', { peers: [peer(0, { intent: 'rejoin' }), peer(1)] }],
-  ['is being removed', { me: { ...me, unwanted: ['etcd0'] } }],
+  ['is being removed', { localNode: { ...localNode, removed: ['etcd0'] } }],
   ['lags', { transfer: { statuses: [follower(0, { raftAppliedIndex: '1' }), follower(1)] } }],
   [
     'is a learner',
@@ -165,7 +165,7 @@ it('does not hide later rules in watch mode', () => {
 
 it('does nothing during a restore', () => {
   const underOperation = { operation: 'restore', command: 'coordinator restore --resume' };
-  expect(plan({ me: { ...me, underOperation } }).decision).toBeUndefined();
+  expect(plan({ localNode: { ...localNode, underOperation } }).decision).toBeUndefined();
 });
 
 it('a leader that is being repaired hands over to a follower that is not slow', () => {

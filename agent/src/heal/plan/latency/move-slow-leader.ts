@@ -35,13 +35,13 @@ interface Follower {
  * - The target is a voter that has caught up, is not slow, and is clearly faster.
  */
 export function moveSlowLeaderRule(observed: ObservedState): HealOutcome {
-  const { me, latency, transfer } = observed;
+  const { localNode, latency, transfer } = observed;
   const { slow, delayMs, isLeader } = latency.own;
   if (slow === null || delayMs === null || !isLeader || transfer === undefined) return noAction;
   if (voterCount(observed) === 1) return noAction;
-  const why = formatSlowness(me.node, slow);
+  const why = formatSlowness(localNode.node, slow);
   const stays = (reason: string) =>
-    reportOutcome('moveSlowLeader', `${me.node} remains the leader: ${reason}`, { delayMs });
+    reportOutcome('moveSlowLeader', `${localNode.node} remains the leader: ${reason}`, { delayMs });
   if (observed.policy.moveSlowLeader === false) return stays('healing.moveSlowLeader is false');
   if (slow.cause === 'load') return stays('its load would move to the next leader');
   // The verdict outlasts a recovery by a few samples, and slow reads alone do not show that the others are faster.
@@ -49,7 +49,8 @@ export function moveSlowLeaderRule(observed: ObservedState): HealOutcome {
     return stays(`its own delay is only ${Math.round(delayMs)} ms`);
 
   const followers = transfer.statuses.filter(
-    ({ node, status }) => node !== me.node && status.leader === me.memberId && !status.isLearner,
+    ({ node, status }) =>
+      node !== localNode.node && status.leader === localNode.memberId && !status.isLearner,
   );
   // `isLeader` can be a few seconds old.
   const [first] = followers;
@@ -68,7 +69,7 @@ export function moveSlowLeaderRule(observed: ObservedState): HealOutcome {
     'moveSlowLeader',
     { kind: 'transferLeadership', to: to.status.memberId, node: to.node, term },
     `${why}; moving leadership to ${to.node}, whose delay is ${Math.round(to.delayMs)} ms instead of ${Math.round(delayMs)} ms`,
-    { from: me.node, to: to.node, cause: slow.cause, delayMs, toDelayMs: to.delayMs },
+    { from: localNode.node, to: to.node, cause: slow.cause, delayMs, toDelayMs: to.delayMs },
   );
 }
 
@@ -121,13 +122,13 @@ function electionBlocker(
 
 /** Returns the follower and its delay, or the reason why it must not become the leader. */
 function candidate(
-  { peers, latency, me, transfer }: ObservedState,
+  { peers, latency, localNode, transfer }: ObservedState,
   { node, status }: Follower,
   ownDelayMs: number,
 ): (Follower & { readonly delayMs: number }) | string {
   const agent = peers.find((peer) => peer.node === node);
   const reported = latency.peers.find((peer) => peer.node === node)?.latency;
-  if (me.unwanted.includes(node)) return `${node} is being removed`;
+  if (localNode.removed.includes(node)) return `${node} is being removed`;
   if (agent?.kind !== 'up' || reported === undefined) return `the agent on ${node} is unreachable or too old`;
   if (agent.view.intent !== 'none') return `${node} is being repaired`;
   const { slow, delayMs } = reported;
@@ -137,7 +138,9 @@ function candidate(
     return `the delay of ${node} is ${Math.round(delayMs)} ms, which is not ${speedupMin} times lower than ${Math.round(ownDelayMs)} ms`;
   const committed = (transfer?.statuses ?? []).map((each) => ({
     node: each.node,
-    appliedIndex: String(BigInt(each.status.raftIndex) - (each.node === me.node ? leaderAheadMax : 0n)),
+    appliedIndex: String(
+      BigInt(each.status.raftIndex) - (each.node === localNode.node ? leaderAheadMax : 0n),
+    ),
   }));
   return (
     laggingMembers([{ node, appliedIndex: status.raftAppliedIndex }], committed)[0] ?? {
@@ -148,8 +151,8 @@ function candidate(
   );
 }
 
-export function voterCount({ cluster, peers, me }: ObservedState): number {
+export function voterCount({ cluster, peers, localNode }: ObservedState): number {
   return cluster.kind === 'known'
     ? cluster.members.filter(({ role }) => role === 'voter').length
-    : peers.filter(({ node }) => !me.unwanted.includes(node)).length + 1;
+    : peers.filter(({ node }) => !localNode.removed.includes(node)).length + 1;
 }

@@ -11,9 +11,9 @@ const waitNames: Readonly<Record<SlowCause, WaitName>> = {
   unknown: 'slowMember',
 };
 
-export function slowMemberRule({ latency, me }: ObservedState): HealOutcome {
+export function slowMemberRule({ latency, localNode }: ObservedState): HealOutcome {
   const { slow } = latency.own;
   if (slow === null) return noAction;
   const { cause, latencyMs, forMs } = slow;
-  return reportOutcome(waitNames[cause], formatSlowness(me.node, slow), { cause, latencyMs, forMs });
+  return reportOutcome(waitNames[cause], formatSlowness(localNode.node, slow), { cause, latencyMs, forMs });
 }

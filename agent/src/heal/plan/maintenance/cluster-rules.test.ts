@@ -37,7 +37,7 @@ describe('a problem that is reported but not repaired', () => {
       'quorum loss',
       {
         own: { kind: 'answers', ...(observed().own as object), healthy: false } as ObservedState['own'],
-        cluster: { kind: 'unknown', why: 'no leader', answering: 1 },
+        cluster: { kind: 'unknown', why: 'no leader', responding: 1 },
       },
       /quorumLost: .*no leader/,
     ],
@@ -50,7 +50,7 @@ describe('an etcd member entry that belongs to no node', () => {
   const orphan = member(8, { name: '', started: false, role: 'learner', node: 'etcd8' });
   const state = (node: string, ms: number) =>
     observed({
-      me: localNode({ node }),
+      localNode: localNode({ node }),
       durations: { [`orphan:${testMemberId(8)}`]: ms },
       cluster: cluster([0, 1, 2], [0, 1, 2], { members: [member(0), member(1), member(2), orphan] }),
     });
@@ -63,7 +63,7 @@ describe('an etcd member entry that belongs to no node', () => {
 });
 
 describe('a cluster whose reads time out', () => {
-  const unknown = { kind: 'unknown', why: 'timeout', answering: 2, reading: 0 } as const;
+  const unknown = { kind: 'unknown', why: 'timeout', responding: 2, reading: 0 } as const;
   const names = (state: ObservedState) => planHeal(state).waiting.map(({ rule, cause }) => cause ?? rule);
 
   it('is reported as slow while it has a quorum', () => {

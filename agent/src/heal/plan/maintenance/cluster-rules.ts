@@ -61,10 +61,10 @@ export function removeOrphanRule(observed: ObservedState): HealOutcome {
  * Returns true if this agent is responsible for cluster-wide healing steps. An agent is eligible if it is reachable, is
  * not paused and manages a healthy voter. The eligible agent whose node name sorts first is chosen.
  */
-export function isFirstHealthyVoter({ cluster, me, peers }: ObservedState): boolean {
+export function isFirstHealthyVoter({ cluster, localNode, peers }: ObservedState): boolean {
   if (cluster.kind === 'unknown') return false;
   const acting = [
-    me.node,
+    localNode.node,
     ...peers.filter((peer) => peer.kind === 'up' && !peer.view.paused).map(({ node }) => node),
   ];
   const names = cluster.members
@@ -72,13 +72,14 @@ export function isFirstHealthyVoter({ cluster, me, peers }: ObservedState): bool
     .map(({ node }) => node)
     .filter((node) => acting.includes(node))
     .sort();
-  return names[0] === me.node;
+  return names[0] === localNode.node;
 }
 
 /** Reports that no member serves linearizable reads, and whether the cluster has lost its quorum or is only slow. */
 export function quorumLostRule(observed: ObservedState): HealOutcome {
   const { access, cluster, data } = observed;
-  if (cluster.kind === 'known' || !data.begun || observed.me.dnsProblem !== undefined) return noAction;
+  if (cluster.kind === 'known' || !data.started || observed.localNode.dnsProblem !== undefined)
+    return noAction;
   // In a cluster of one or two members, defragmentation blocks all reads until it finishes.
   if (observed.peers.length < 2 && isAnyDefragmenting(observed)) return noAction;
   // A successful linearizable read proves quorum, even if etcd denies status requests (as 3.5.30 does).
@@ -93,7 +94,7 @@ export function quorumLostRule(observed: ObservedState): HealOutcome {
     'quorumLost',
     `linearizable reads are failing: ${cluster.why}; until they recover, the agent can only start etcd, and only if the local data is intact`,
     {
-      answering: cluster.answering,
+      answering: cluster.responding,
     },
   );
 }

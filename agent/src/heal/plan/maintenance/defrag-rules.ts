@@ -53,7 +53,7 @@ export function defragmentRule(observed: ObservedState): HealOutcome {
   if (target === undefined || target.scope.facts.running === 'compact') return noAction;
   const { scope, need } = target;
   const { own, facts, cluster } = scope;
-  const isLocal = own.node === observed.me.node;
+  const isLocal = own.node === observed.localNode.node;
   const why = `${needText(scope, need)}${isLocal ? '' : ` on ${own.node}, whose agent is unreachable`}`;
   const evidence = { fileBytes: own.fileBytes, usedBytes: own.usedBytes ?? -1, quotaBytes: facts.quotaBytes };
   const blocker =
@@ -63,7 +63,10 @@ export function defragmentRule(observed: ObservedState): HealOutcome {
     precedenceBlocker(scope);
   if (blocker !== undefined)
     return reportOutcome(`defragment/${blocker[0]}`, `${why}; ${blocker[1]}`, evidence);
-  const latencies = [...observed.latency.peers, { node: observed.me.node, latency: observed.latency.own }];
+  const latencies = [
+    ...observed.latency.peers,
+    { node: observed.localNode.node, latency: observed.latency.own },
+  ];
   const transferee = sortSlowMembersLast(cluster.members, latencies).find(
     ({ id, role }) => id !== own.id && role === 'voter' && cluster.healthy.includes(id),
   );
@@ -141,15 +144,15 @@ function needText({ own, facts }: MaintenanceScope, need: DefragNeed): string {
   return need === 'noSpace' ? `a NOSPACE alarm is active, and ${size}` : size;
 }
 
-function localBlocker({ observed: { me }, own, facts }: MaintenanceScope, need: DefragNeed): Blocker {
+function localBlocker({ observed: { localNode }, own, facts }: MaintenanceScope, need: DefragNeed): Blocker {
   const defect = defragDefect(own.node, own.version);
   if (defect !== undefined) return ['defragBug', defect];
   const needed = defragBytesNeeded(own);
   // The free space on another host is unknown. If the copy does not fit there, the attempt fails.
-  if (own.node === me.node && me.freeBytes < needed)
+  if (own.node === localNode.node && localNode.freeBytes < needed)
     return [
       'copySpace',
-      `${formatBytes(me.freeBytes)} of disk space is free, but the copy needs up to ${formatBytes(needed)}`,
+      `${formatBytes(localNode.freeBytes)} of disk space is free, but the copy needs up to ${formatBytes(needed)}`,
     ];
   const last = facts.lastDefrag;
   if (last === undefined || last.setbacks === 0) return undefined;
@@ -185,13 +188,13 @@ function windowBlocker({ observed, cluster, facts }: MaintenanceScope, need: Def
 
 function clusterBlocker(scope: MaintenanceScope, need: DefragNeed): Blocker {
   const { observed, cluster, facts } = scope;
-  const { me, policy, watchedMs, durations } = observed;
+  const { localNode, policy, watchedMs, durations } = observed;
   const peers = memberPeers(scope);
   // An agent with this generation has accepted the maintenance policy, so it is new enough to take part.
   const unsure = peers.find((peer) =>
     peer.kind === 'up'
-      ? peer.view.bootstrapId !== me.bootstrapId ||
-        (need !== 'noSpace' && peer.view.generation !== me.generation)
+      ? peer.view.bootstrapId !== localNode.bootstrapId ||
+        (need !== 'noSpace' && peer.view.generation !== localNode.generation)
       : need !== 'noSpace',
   );
   if (unsure !== undefined)
@@ -204,14 +207,16 @@ function clusterBlocker(scope: MaintenanceScope, need: DefragNeed): Blocker {
   const views = peers.flatMap((peer) => (peer.kind === 'up' ? [peer.view] : []));
   const paused = views.find((view) => view.paused);
   if (paused !== undefined) return ['notPaused', `healing is paused on ${paused.node}`];
-  if (facts.heldBy !== undefined) return ['otherWork', `waiting for ${facts.heldBy}`];
+  if (facts.blockedBy !== undefined) return ['otherWork', `waiting for ${facts.blockedBy}`];
   if (facts.isTakingSnapshot) return ['turn', 'this agent is taking a snapshot'];
   const busy = views.find(({ maintenance }) => maintenance === 'held' || maintenance === 'defragmenting');
   if (busy?.maintenance === 'held')
     return ['turn', `a snapshot or an operator's command is running on ${busy.node}`];
   if (busy !== undefined) return ['turn', `${busy.node} is being defragmented`];
   // A cluster that is short of a member during a repair must not be treated as a smaller cluster.
-  const missing = observed.peers.filter((peer) => !peers.includes(peer) && !me.unwanted.includes(peer.node));
+  const missing = observed.peers.filter(
+    (peer) => !peers.includes(peer) && !localNode.removed.includes(peer.node),
+  );
   const blocks = (condition: string, msMax: number) =>
     need !== 'noSpace' || (durations[condition] ?? Number.POSITIVE_INFINITY) < msMax;
   const repairs = [
@@ -266,7 +271,7 @@ function absenceBlocker(scope: MaintenanceScope): Blocker {
 function precedenceBlocker(scope: MaintenanceScope): Blocker {
   const { observed, cluster, facts, own } = scope;
   const leader = cluster.members.find(({ id }) => id === cluster.leader)?.node;
-  const { node: self } = observed.me;
+  const { node: self } = observed.localNode;
   const before = memberPeers(scope).find(
     (peer) =>
       peer.kind === 'up' &&

@@ -21,14 +21,14 @@ export interface MaintenanceScope {
  * nothing suggests that the members' data differs. Compaction would destroy the history that a comparison needs.
  */
 export function maintenanceScope(observed: ObservedState): MaintenanceScope | undefined {
-  const { maintenance: facts, cluster, me, own: etcd, journal, order, hashes, data } = observed;
+  const { maintenance: facts, cluster, localNode, own: etcd, journal, order, hashes, data } = observed;
   if (facts === undefined || cluster.kind === 'unknown') return undefined;
-  if (journal !== undefined || order !== undefined || me.unwantedBy !== undefined) return undefined;
+  if (journal !== undefined || order !== undefined || localNode.removedBy !== undefined) return undefined;
   if (etcd.kind !== 'answers' || !etcd.healthy || etcd.isLearner || data.wal.kind !== 'present')
     return undefined;
   if (hasCorruptAlarm(cluster) || hashes.kind === 'differ') return undefined;
   if (observed.divergence?.revisions !== undefined) return undefined;
-  const own = facts.members.find(({ node }) => node === me.node);
+  const own = facts.members.find(({ node }) => node === localNode.node);
   const isAlarmed = cluster.alarms.some(({ type }) => type === 'NOSPACE');
   return own && { observed, facts, cluster, own, isAlarmed };
 }

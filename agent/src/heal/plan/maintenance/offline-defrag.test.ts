@@ -29,11 +29,13 @@ it.each<[string, Partial<ObservedState>, RegExp]>([
 });
 
 it('a member is not stopped for offline defragmentation if it would restart with other settings or could not restart', () => {
-  const { me } = observed();
+  const { localNode } = observed();
   expect(restartBlocker(observed(), false)).toBeUndefined();
   expect(restartBlocker(observed(), true)).toMatch(/pending changes/);
   expect(restartBlocker(observed({ files: { kind: 'damaged', which: ['etcd.conf'] } }), false)).toBeDefined();
-  expect(restartBlocker(observed({ me: { ...me, dnsProblem: 'no DNS' } }), false)).toBe('no DNS');
+  expect(restartBlocker(observed({ localNode: { ...localNode, dnsProblem: 'no DNS' } }), false)).toBe(
+    'no DNS',
+  );
 });
 
 it("an operator's request to start etcd waits until offline defragmentation has replaced the database", () => {

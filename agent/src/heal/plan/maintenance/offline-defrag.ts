@@ -30,15 +30,17 @@ export function stoppedForDefragRule({ data }: ObservedState): HealOutcome {
  * @param hasPendingChanges true if a restart could activate other settings, CAs or another binary
  */
 export function restartBlocker(observed: ObservedState, hasPendingChanges: boolean): string | undefined {
-  const { me, service, data, files, journal } = observed;
-  if (journal !== undefined || me.underOperation !== undefined || me.unwantedBy !== undefined)
+  const { localNode, service, data, files, journal } = observed;
+  if (journal !== undefined || localNode.underOperation !== undefined || localNode.removedBy !== undefined)
     return 'a repair, restore or removal is in progress';
   if (observed.divergence?.skipsPermissions) return restartDuringAlarmRisk;
   if (service.kind !== 'active') return `the etcd service is ${service.kind}`;
   if (data.wal.kind !== 'present') return 'its WAL cannot be read';
   if (hasPendingChanges || files.kind !== 'intact') return 'a restart would activate pending changes';
-  if (!me.certificate.usable) return me.certificate.why;
-  return me.addressHere ? (me.versionObjection ?? me.dnsProblem) : 'its address is not assigned to this host';
+  if (!localNode.certificate.usable) return localNode.certificate.why;
+  return localNode.addressHere
+    ? (localNode.versionBlocker ?? localNode.dnsProblem)
+    : 'its address is not assigned to this host';
 }
 
 /**

@@ -38,8 +38,8 @@ export function compactHistoryRule(observed: ObservedState): HealOutcome {
   const retention = retentionOf(scope);
   const why = `${isAlarmed ? 'a NOSPACE alarm is active' : usageText(scope)}; ${retention === 0 ? 'defragmentation freed too little space, so no history is kept' : `keeping the last ${retention} revisions`}`;
   const evidence = { dataBytes: dataBytes(own), quotaBytes: facts.quotaBytes, latestRevision: own.revision };
-  if (facts.heldBy !== undefined)
-    return reportOutcome('compactHistory/otherWork', `${why}; waiting for ${facts.heldBy}`, evidence);
+  if (facts.blockedBy !== undefined)
+    return reportOutcome('compactHistory/otherWork', `${why}; waiting for ${facts.blockedBy}`, evidence);
   return stepOutcome('compactHistory', { kind: 'compact', revision }, why, evidence);
 }
 
@@ -93,8 +93,8 @@ export function disarmNoSpaceRule(observed: ObservedState): HealOutcome {
       'disarmNoSpace/members',
       `${why}; only ${observedVoters} of ${voters.length} voters have reported their size`,
     );
-  if (facts.heldBy !== undefined)
-    return reportOutcome('disarmNoSpace/otherWork', `${why}; waiting for ${facts.heldBy}`);
+  if (facts.blockedBy !== undefined)
+    return reportOutcome('disarmNoSpace/otherWork', `${why}; waiting for ${facts.blockedBy}`);
   const { lastDisarmAgoMs: agoMs = retryMs, nearQuotaAgoMs = Number.POSITIVE_INFINITY } = facts;
   const hasFreedSpace = !isNear && nearQuotaAgoMs < agoMs;
   if (agoMs < retryMs && !hasFreedSpace)

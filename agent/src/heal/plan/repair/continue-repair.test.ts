@@ -87,7 +87,7 @@ describe('a repair in progress', () => {
   });
 
   it("waits if the host no longer has the node's address, because it may be a clone", () => {
-    expectWaiting(repairing({ me: localNode({ addressHere: false }) }), /wrongAddress: .*10\.0\.0\.2/);
+    expectWaiting(repairing({ localNode: localNode({ addressHere: false }) }), /wrongAddress: .*10\.0\.0\.2/);
   });
 
   it('stops etcd before it removes the old member entry', () => {
@@ -115,8 +115,8 @@ describe('a repair in progress', () => {
   });
 
   it('is abandoned if an operator has removed the node', () => {
-    const removed = localNode({ unwantedBy: 'generation 9 does not want it' });
-    expect(plannedStep(repairing({ me: removed, cluster: cluster([0, 1], [0, 1]) }))).toEqual({
+    const removed = localNode({ removedBy: 'generation 9 does not want it' });
+    expect(plannedStep(repairing({ localNode: removed, cluster: cluster([0, 1], [0, 1]) }))).toEqual({
       kind: 'abandonRepair',
     });
   });
@@ -153,7 +153,7 @@ describe('a repair in progress', () => {
   );
 
   it('restarts a member with intact data if the cluster is unreadable, because quorum may need it', () => {
-    const lost = { kind: 'unknown', why: 'no leader', answering: 1 } as const;
+    const lost = { kind: 'unknown', why: 'no leader', responding: 1 } as const;
     const back = { cluster: lost, data: dataDirFacts({}), stalledMs: 20_000 };
     expect(plannedStep(repairing(back))).toEqual({ kind: 'checkDisk' });
     expectWaiting(repairing({ ...back, stalledMs: 1_000 }), /no leader/);
@@ -170,19 +170,19 @@ describe('a repair in progress', () => {
 
   it('adds a voter if etcd lacks learners, but only if the enlarged cluster has quorum', () => {
     const old = localNode({ learners: false });
-    expect(plannedStep(repairing({ me: old, cluster: cluster([0, 1], [0, 1]) }))).toEqual({
+    expect(plannedStep(repairing({ localNode: old, cluster: cluster([0, 1], [0, 1]) }))).toEqual({
       kind: 'addMember',
       role: 'voter',
     });
     expectWaiting(
-      repairing({ me: old, cluster: cluster([0, 1, 3, 4], [0, 1]) }),
+      repairing({ localNode: old, cluster: cluster([0, 1, 3, 4], [0, 1]) }),
       /2 of 4 voters healthy, 3 needed/,
     );
   });
 
   it('does not add a member if there is too little disk space to complete the join', () => {
     expectWaiting(
-      repairing({ me: localNode({ freeBytes: 100 * 1024 * 1024 }), cluster: cluster([0, 1], [0, 1]) }),
+      repairing({ localNode: localNode({ freeBytes: 100 * 1024 * 1024 }), cluster: cluster([0, 1], [0, 1]) }),
       /100 MiB of disk space free, 160 MiB needed/,
     );
   });
@@ -190,7 +190,8 @@ describe('a repair in progress', () => {
   it("requires disk space for only one copy of the leader's database, plus 160 MiB", () => {
     const mib = 1024 * 1024;
     const others = { ...cluster([0, 1], [0, 1]), leaderDbBytes: 148 * mib };
-    const disk = (free: number) => repairing({ me: localNode({ freeBytes: free * mib }), cluster: others });
+    const disk = (free: number) =>
+      repairing({ localNode: localNode({ freeBytes: free * mib }), cluster: others });
     expect(plannedStep(disk(400))).toMatchObject({ kind: 'addMember' });
     expectWaiting(disk(300), /300 MiB of disk space free, 308 MiB needed/);
   });
@@ -220,14 +221,14 @@ describe('a repair in progress', () => {
     const joining = (change: Partial<ObservedState> = {}) =>
       repairing({
         journal: journal({ newId: testMemberId(9), stage: 'added' }),
-        me: localNode({ memberId: testMemberId(9) }),
+        localNode: localNode({ memberId: testMemberId(9) }),
         cluster: cluster([0, 1], [0, 1], { members: list, local: everywhere }),
         ...change,
       });
     const serving = {
       service: observed().service,
       data: dataDirFacts({
-        wal: { kind: 'present', clusterId: observed().me.clusterId, memberId: testMemberId(9) },
+        wal: { kind: 'present', clusterId: observed().localNode.clusterId, memberId: testMemberId(9) },
       }),
       own: {
         ...observed().own,
@@ -254,7 +255,7 @@ describe('a repair in progress', () => {
 
     it('stops etcd and quarantines its data if it started with another member ID', () => {
       const otherMemberData = dataDirFacts({
-        wal: { kind: 'present', clusterId: observed().me.clusterId, memberId: testMemberId(2) },
+        wal: { kind: 'present', clusterId: observed().localNode.clusterId, memberId: testMemberId(2) },
       });
       expect(plannedStep(joining({ data: otherMemberData, service: observed().service }))).toEqual({
         kind: 'stopEtcd',
@@ -278,9 +279,9 @@ describe('a repair in progress', () => {
       const durations = { nameCame: 300 };
       expect(plannedStep(joining({ ...late, durations }))).toEqual({ kind: 'restartEtcd' });
       expectWaiting(joining({ ...late, durations: { nameCame: 1 } }), /waiting for member/);
-      const restarted = { ...serving.service, vainRestarts: 1 };
+      const restarted = { ...serving.service, ineffectiveRestarts: 1 };
       expectWaiting(joining({ ...late, durations, service: restarted }), /waiting for member/);
-      const busy = { ...serving.service, hasAnswered: true };
+      const busy = { ...serving.service, hasResponded: true };
       expectWaiting(joining({ ...late, durations, service: busy }), /waiting for member/);
       const fewer = cluster([0, 1], [0], { members: list, local: everywhere });
       expectWaiting(joining({ ...late, durations, cluster: fewer }), /waiting for member/);
@@ -352,7 +353,7 @@ describe('a repair in progress', () => {
         own: { kind: 'silent', why: 'no answer' },
         service: stoppedState().service,
         stalledMs: 400_000,
-        me: localNode({ memberId: testMemberId(9), freeBytes: 100 * 1024 * 1024 }),
+        localNode: localNode({ memberId: testMemberId(9), freeBytes: 100 * 1024 * 1024 }),
       } as const;
       expect(plannedStep(joining(failed))).toEqual({ kind: 'removeReceived', id: testMemberId(9) });
       // After the data has been removed.

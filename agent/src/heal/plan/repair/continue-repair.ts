@@ -73,7 +73,7 @@ export function continueRepair(observed: ObservedState, journal: RepairJournal):
     const why = `cannot read the member list: ${cluster.why}`;
     return mayServe(observed, journal)
       ? retryStart(observed, journal)
-      : blockOutcome('resumeRepair', why, { answering: cluster.answering }, true);
+      : blockOutcome('resumeRepair', why, { answering: cluster.responding }, true);
   }
   const byHand = replacedManually(observed, journal, cluster);
   if (byHand !== undefined)
@@ -92,7 +92,7 @@ export function continueRepair(observed: ObservedState, journal: RepairJournal):
  * has a member ID that is not in the repair journal, and etcd lists that member with this node's peer URLs.
  */
 function replacedManually(
-  { data, me }: ObservedState,
+  { data, localNode }: ObservedState,
   journal: RepairJournal,
   cluster: KnownClusterFacts,
 ): MemberId | undefined {
@@ -100,7 +100,8 @@ function replacedManually(
   const { memberId } = data.wal;
   if (memberId === journal.oldId || memberId === journal.newId) return undefined;
   const entry = cluster.members.find(({ id }) => id === memberId);
-  const same = entry !== undefined && [...entry.peerURLs].sort().join() === [...me.peerURLs].sort().join();
+  const same =
+    entry !== undefined && [...entry.peerURLs].sort().join() === [...localNode.peerURLs].sort().join();
   return same ? memberId : undefined;
 }
 
@@ -125,7 +126,7 @@ function beforeRemoval(
   cluster: KnownClusterFacts,
   oldId: MemberId,
 ): HealOutcome {
-  const { own, durations, me, policy, access } = observed;
+  const { own, durations, localNode, policy, access } = observed;
   if (journal.rule === 'rejoinDataGone' && dataOf(observed, oldId))
     return act(journal, { kind: 'abandonRepair' }, "the member's missing data has reappeared");
   const serves = own.kind === 'answers' && own.memberId === oldId && own.healthy;
@@ -140,7 +141,7 @@ function beforeRemoval(
   const stopping: readonly GuardResult[] = [
     guardPause(observed),
     { guard: 'mode', ok: policy.mode === 'heal', reason: `healing.mode is ${policy.mode}` },
-    { guard: 'wanted', ok: me.unwantedBy === undefined, reason: me.unwantedBy ?? '' },
+    { guard: 'wanted', ok: localNode.removedBy === undefined, reason: localNode.removedBy ?? '' },
     guardAccess(observed),
     ...guardDns(observed),
     guardQuorumWithout(cluster, oldId),
@@ -192,8 +193,8 @@ function beforeAdd(
 ): HealOutcome {
   const { data, stalledMs } = observed;
   if (!isStopped(observed)) return act(journal, { kind: 'stopEtcd' }, 'this member has been removed');
-  if (observed.me.unwantedBy !== undefined)
-    return act(journal, { kind: 'abandonRepair' }, observed.me.unwantedBy);
+  if (observed.localNode.removedBy !== undefined)
+    return act(journal, { kind: 'abandonRepair' }, observed.localNode.removedBy);
   if (data.kind === 'unknown')
     return blockOutcome('resumeRepair/dataDirUnseen', `cannot inspect the data directory: ${data.why}`);
   if (data.fileSystem === 'other')
@@ -233,7 +234,7 @@ function beforeAdd(
       'resumeRepair',
       `attempt ${journal.attempts + 1} starts in ${formatDuration(waitMs - stalledMs)}`,
     );
-  const role = observed.me.learners ? 'learner' : 'voter';
+  const role = observed.localNode.learners ? 'learner' : 'voter';
   return act(
     journal,
     { kind: 'addMember', role },
@@ -377,7 +378,8 @@ function startsLate(
   cluster: KnownClusterFacts,
   newId: MemberId,
 ): string | undefined {
-  const isLate = (durations.nameCame ?? 0) >= nameMsMax && service.vainRestarts === 0 && !service.hasAnswered;
+  const isLate =
+    (durations.nameCame ?? 0) >= nameMsMax && service.ineffectiveRestarts === 0 && !service.hasResponded;
   return isLate && guardQuorumWithout(cluster, newId).ok
     ? "the new member has received the leader's snapshot; restarting etcd avoids a startup delay of several seconds"
     : undefined;
@@ -493,8 +495,10 @@ function usable({ rule, newId }: RepairJournal): boolean {
   return newId !== undefined || !['rejoinCorrupt', 'rejoinRolledBack'].includes(rule);
 }
 
-function dataOf({ data, me }: ObservedState, id: MemberId): boolean {
-  return data.wal.kind === 'present' && data.wal.memberId === id && data.wal.clusterId === me.clusterId;
+function dataOf({ data, localNode }: ObservedState, id: MemberId): boolean {
+  return (
+    data.wal.kind === 'present' && data.wal.memberId === id && data.wal.clusterId === localNode.clusterId
+  );
 }
 
 /**

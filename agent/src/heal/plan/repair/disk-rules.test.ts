@@ -10,8 +10,8 @@ const reasons = (change: Parameters<typeof observed>[0]) =>
     .map(({ reason }) => reason);
 
 it('a data disk with less than 256 MiB free is reported, even if etcd is healthy', () => {
-  expect(reasons({ me: localNode({ freeBytes: 256 * mib }) })).toEqual([]);
-  expect(reasons({ me: localNode({ freeBytes: 255 * mib }) })).toEqual([
+  expect(reasons({ localNode: localNode({ freeBytes: 256 * mib }) })).toEqual([]);
+  expect(reasons({ localNode: localNode({ freeBytes: 255 * mib }) })).toEqual([
     'the data disk has 255 MiB free, but etcd needs at least 256 MiB',
   ]);
 });
@@ -26,5 +26,7 @@ it('a WAL disk with less than 160 MiB free is reported, unless it is not mounted
 });
 
 it('a disk that cannot be inspected is not reported as full', () => {
-  expect(reasons({ me: localNode({ freeBytes: 0 }), data: dataDirFacts({ kind: 'unknown' }) })).toEqual([]);
+  expect(
+    reasons({ localNode: localNode({ freeBytes: 0 }), data: dataDirFacts({ kind: 'unknown' }) }),
+  ).toEqual([]);
 });

@@ -5,11 +5,11 @@ import type { ObservedState } from '../observed-state.js';
 import { type HealOutcome, noAction, reportOutcome } from '../step.js';
 
 /** Applies the limits of `coordinator check`. */
-export function lowDiskSpaceRule({ me, data }: ObservedState): HealOutcome {
-  if (data.kind === 'unknown' || me.unwantedBy !== undefined) return noAction;
+export function lowDiskSpaceRule({ localNode, data }: ObservedState): HealOutcome {
+  if (data.kind === 'unknown' || localNode.removedBy !== undefined) return noAction;
   const { walDisk } = data;
   const low = [
-    { disk: 'data', freeBytes: me.freeBytes, minBytes: dataDiskBytesMin },
+    { disk: 'data', freeBytes: localNode.freeBytes, minBytes: dataDiskBytesMin },
     ...(walDisk === undefined || walDisk.unmounted !== undefined
       ? []
       : [{ disk: 'WAL', freeBytes: walDisk.freeBytes, minBytes: walDiskBytesMin }]),

@@ -16,7 +16,7 @@ import {
 import { dataDirFacts, expectWaiting, localNode, plannedStep } from '../testdata/plan-assertions.js';
 
 describe('a stopped etcd with intact data', () => {
-  const lost = { kind: 'unknown', why: 'no leader', answering: 1 } as const;
+  const lost = { kind: 'unknown', why: 'no leader', responding: 1 } as const;
   const checked = (change: Partial<Extract<ObservedState['disk'], { kind: 'checked' }>> = {}) =>
     ({
       kind: 'checked',
@@ -51,7 +51,7 @@ describe('a stopped etcd with intact data', () => {
       kind: 'startEtcd',
     });
     expect(
-      plannedStep(observed({ ...stoppedState(), data: { ...damaged, begunHere: false }, disk: checked() })),
+      plannedStep(observed({ ...stoppedState(), data: { ...damaged, startedHere: false }, disk: checked() })),
     ).toBeUndefined();
   });
 
@@ -98,8 +98,8 @@ describe('a stopped etcd with intact data', () => {
 
     it('is started immediately if there are no peers or all have been removed', () => {
       expect(plannedStep(isolated(1, { peers: [], cluster: lost }))).toEqual({ kind: 'startEtcd' });
-      const removed = { ...observed().me, unwanted: ['etcd0', 'etcd1'] };
-      expect(plannedStep(isolated(1, { me: removed, cluster: lost }))).toEqual({ kind: 'startEtcd' });
+      const removed = { ...observed().localNode, removed: ['etcd0', 'etcd1'] };
+      expect(plannedStep(isolated(1, { localNode: removed, cluster: lost }))).toEqual({ kind: 'startEtcd' });
     });
 
     it('is started as soon as one agent responds, if the other members have quorum', () => {
@@ -147,8 +147,8 @@ describe('a stopped etcd with intact data', () => {
     });
 
     it('does not wait for permanently removed nodes', () => {
-      const removed = { ...observed().me, unwanted: ['etcd0'] };
-      expect(plannedStep(withSomePeers({}, one, { me: removed }))).toEqual({ kind: 'startEtcd' });
+      const removed = { ...observed().localNode, removed: ['etcd0'] };
+      expect(plannedStep(withSomePeers({}, one, { localNode: removed }))).toEqual({ kind: 'startEtcd' });
     });
   });
 
@@ -178,7 +178,7 @@ describe('a stopped etcd with intact data', () => {
       oldId: testMemberId(2),
     });
     expectWaiting(
-      observed({ ...stoppedState(), disk, cluster: { kind: 'unknown', why: 'no leader', answering: 1 } }),
+      observed({ ...stoppedState(), disk, cluster: { kind: 'unknown', why: 'no leader', responding: 1 } }),
       /rolled back.*operator must decide/,
     );
     // The operator may attach the correct disk in the meantime.
@@ -208,7 +208,7 @@ describe('a stopped etcd with intact data', () => {
 
   it("is not started on a host that lacks the node's address", () => {
     expectWaiting(
-      observed({ ...stoppedState(), me: localNode({ addressHere: false }) }),
+      observed({ ...stoppedState(), localNode: localNode({ addressHere: false }) }),
       /wrongAddress: .*10\.0\.0\.2/,
     );
   });
@@ -216,7 +216,7 @@ describe('a stopped etcd with intact data', () => {
   it('is not started if the installed binary skips a minor version', () => {
     const versionBlocker = 'etcd 3.7.4 is installed, and etcd 3.5.30 ran here last';
     expectWaiting(
-      observed({ ...stoppedState(), disk: checked(), me: localNode({ versionObjection: versionBlocker }) }),
+      observed({ ...stoppedState(), disk: checked(), localNode: localNode({ versionBlocker }) }),
       /3\.5\.30 ran here last/,
     );
   });
@@ -234,7 +234,11 @@ describe('a stopped etcd with intact data', () => {
   });
 
   it('is not started if the data is a copy from another node', () => {
-    const wal = { kind: 'present', clusterId: observed().me.clusterId, memberId: testMemberId(1) } as const;
+    const wal = {
+      kind: 'present',
+      clusterId: observed().localNode.clusterId,
+      memberId: testMemberId(1),
+    } as const;
     expectWaiting(observed({ ...stoppedState(), data: dataDirFacts({ wal }) }), /a copy of that node's data/);
   });
 
@@ -242,7 +246,11 @@ describe('a stopped etcd with intact data', () => {
     const withManualMember = cluster([0, 1], [0, 1], {
       members: [member(0), member(1), member(7, { peerURLs: ['https://10.0.0.2:2380'], node: 'etcd2' })],
     });
-    const wal = { kind: 'present', clusterId: observed().me.clusterId, memberId: testMemberId(7) } as const;
+    const wal = {
+      kind: 'present',
+      clusterId: observed().localNode.clusterId,
+      memberId: testMemberId(7),
+    } as const;
     expect(
       plannedStep(observed({ ...stoppedState(), cluster: withManualMember, data: dataDirFacts({ wal }) })),
     ).toEqual({
@@ -309,7 +317,7 @@ describe('a running but unresponsive etcd', () => {
   });
 
   describe('after the quorum is lost', () => {
-    const noQuorum = { kind: 'unknown', why: 'no leader', answering: 1, reading: 0 } as const;
+    const noQuorum = { kind: 'unknown', why: 'no leader', responding: 1, reading: 0 } as const;
     const hung = (change: Partial<ObservedState> = {}, ms = 30_000) =>
       observed({
         ...unresponsiveFor(ms),
@@ -325,7 +333,7 @@ describe('a running but unresponsive etcd', () => {
 
     it.each<[string, Partial<ObservedState>]>([
       ['the process has never responded', { service: observed().service }],
-      ['no member responds to this agent', { cluster: { ...noQuorum, answering: 0 } }],
+      ['no member responds to this agent', { cluster: { ...noQuorum, responding: 0 } }],
       ['another member serves reads', { cluster: { ...noQuorum, reading: 1 } }],
       ['the cluster still commits writes', { cluster: { ...noQuorum, quorum: 'committing' } }],
       ['its WAL is gone', { data: dataDirFacts({ wal: { kind: 'none' } }) }],
@@ -355,7 +363,7 @@ describe('a running but unresponsive etcd', () => {
     const started = (vainRestarts: number, upMs: number) =>
       observed({
         ...unresponsiveFor(11_000),
-        service: { ...observed().service, vainRestarts, failedStarts: 9, upMs },
+        service: { ...observed().service, ineffectiveRestarts: vainRestarts, failedStarts: 9, upMs },
       });
     expect(plannedStep(started(0, 61_000))).toEqual({ kind: 'restartEtcd' });
     expectWaiting(started(1, 100_000), /until it has run for 2 min/);
@@ -370,7 +378,7 @@ describe('a running but unresponsive etcd', () => {
       plannedStep(observed({ ...unresponsiveFor(11_000), service: { ...observed().service, upMs: 20_000 } })),
     ).toBeUndefined();
     expectWaiting(
-      observed({ ...unresponsiveFor(11_000), me: localNode({ ioPressure: 80 }) }),
+      observed({ ...unresponsiveFor(11_000), localNode: localNode({ ioPressure: 80 }) }),
       /disk I\/O 80%/,
     );
   });
@@ -391,7 +399,7 @@ describe('an etcd that keeps crashing for a reason unrelated to its data', () =>
       service: { ...observed().service, kind: 'restarting', detail: 'exit status 1', forMs: 500 },
       own: { kind: 'notAsked' },
       cluster: cluster([0, 1, 2], [0, 1]),
-      crashes: { inARow: 4, notStarted: undefined, againInMs: 8_000 },
+      crashes: { inARow: 4, notStarted: undefined, retryInMs: 8_000 },
       ...change,
     });
   const waitOf = (state: ObservedState) => planHeal(state).waiting.find(({ rule }) => rule === 'etcdCrashes');
@@ -416,14 +424,14 @@ describe('an etcd that keeps crashing for a reason unrelated to its data', () =>
   });
 
   it('is reported with the cause "program" if its binary cannot be executed', () => {
-    const crashes = { inARow: 1, notStarted: 'spawn /usr/bin/etcd ENOENT', againInMs: 100 };
+    const crashes = { inARow: 1, notStarted: 'spawn /usr/bin/etcd ENOENT', retryInMs: 100 };
     expect(waitOf(crashing({ crashes }))).toMatchObject({ cause: 'program' });
   });
 
   it('is reported only while it crashes repeatedly and no data damage explains the crashes', () => {
     const runs = { ...observed().service, kind: 'active', upMs: 13_000 } as const;
     expect(waitOf(crashing({ service: runs, own: { kind: 'silent', why: 'no leader' } }))).toBeUndefined();
-    const once = { inARow: 1, notStarted: undefined, againInMs: 100 };
+    const once = { inARow: 1, notStarted: undefined, retryInMs: 100 };
     expect(waitOf(crashing({ crashes: once }))).toBeUndefined();
     const damaged = { corruptInARow: 1, code: 'walCrc', text: 'crc mismatch' };
     expect(waitOf(crashing({ exits: damaged }))).toBeUndefined();

@@ -60,12 +60,12 @@ const hangFactorWithoutQuorum = 3;
 const syncsPerProgressMax = 10;
 
 /** Blocks healing if the WAL belongs to another cluster. The agent must neither use nor move that data. */
-export function foreignDataRule({ data, me }: ObservedState): HealOutcome {
-  if (data.wal.kind !== 'present' || data.wal.clusterId === me.clusterId) return noAction;
-  if (me.former.includes(data.wal.clusterId)) return noAction;
+export function foreignDataRule({ data, localNode }: ObservedState): HealOutcome {
+  if (data.wal.kind !== 'present' || data.wal.clusterId === localNode.clusterId) return noAction;
+  if (localNode.previousIds.includes(data.wal.clusterId)) return noAction;
   return blockOutcome(
     'foreignData',
-    `the WAL belongs to cluster ${data.wal.clusterId}, but this node belongs to ${me.clusterId}; inspect the data, then move it aside manually`,
+    `the WAL belongs to cluster ${data.wal.clusterId}, but this node belongs to ${localNode.clusterId}; inspect the data, then move it aside manually`,
   );
 }
 
@@ -74,18 +74,18 @@ export function foreignDataRule({ data, me }: ObservedState): HealOutcome {
  * of the member list must confirm that the new member's peer URLs exactly match this node's. This rules out a data
  * directory copied from another node.
  */
-export function adoptMemberRule({ data, me, cluster }: ObservedState): HealOutcome {
-  if (data.wal.kind !== 'present' || data.wal.memberId === me.memberId) return noAction;
-  if (data.wal.clusterId !== me.clusterId) return noAction;
+export function adoptMemberRule({ data, localNode, cluster }: ObservedState): HealOutcome {
+  if (data.wal.kind !== 'present' || data.wal.memberId === localNode.memberId) return noAction;
+  if (data.wal.clusterId !== localNode.clusterId) return noAction;
   const { memberId } = data.wal;
   if (cluster.kind === 'unknown')
     return blockOutcome(
       'adoptMember',
-      `the WAL belongs to member ${memberId}, but the agent expects ${me.memberId}; ${cluster.why}`,
+      `the WAL belongs to member ${memberId}, but the agent expects ${localNode.memberId}; ${cluster.why}`,
     );
   const entry = cluster.members.find(({ id }) => id === memberId);
   if (entry === undefined) return noAction;
-  const same = [...entry.peerURLs].sort().join() === [...me.peerURLs].sort().join();
+  const same = [...entry.peerURLs].sort().join() === [...localNode.peerURLs].sort().join();
   return same
     ? stepOutcome(
         'adoptMember',
@@ -103,8 +103,8 @@ export function adoptMemberRule({ data, me, cluster }: ObservedState): HealOutco
  * node.
  */
 export function wrongAddressRule(observed: ObservedState): HealOutcome {
-  if (observed.me.addressHere) return noAction;
-  const reason = `${observed.me.peerURLs.join(', ')} is not an address of this host; the host may be a clone, or its address may have changed`;
+  if (observed.localNode.addressHere) return noAction;
+  const reason = `${observed.localNode.peerURLs.join(', ')} is not an address of this host; the host may be a clone, or its address may have changed`;
   return isEtcdRunning(observed)
     ? reportOutcome('wrongAddress', reason)
     : blockOutcome('wrongAddress', reason);
@@ -136,16 +136,16 @@ export function restoreFilesRule(observed: ObservedState): HealOutcome {
  */
 export function startEtcdRule(observed: ObservedState): HealOutcome {
   const { service, data, policy } = observed;
-  if (data.kind === 'unknown' && data.begun) {
+  if (data.kind === 'unknown' && data.started) {
     const reason = `cannot inspect the data directory, which may still contain data: ${data.why}`;
     return isEtcdRunning(observed)
       ? reportOutcome('startEtcd/dataDirUnseen', reason)
       : blockOutcome('startEtcd/dataDirUnseen', reason);
   }
   // Start etcd even if the WAL header is unreadable. If etcd then exits, its error shows whether a repair is needed.
-  const damaged = data.wal.kind === 'unreadable' && data.begunHere;
+  const damaged = data.wal.kind === 'unreadable' && data.startedHere;
   if (!isStopped(observed) || (data.wal.kind !== 'present' && !damaged)) return noAction;
-  if (data.wal.kind === 'present' && data.wal.memberId !== observed.me.memberId)
+  if (data.wal.kind === 'present' && data.wal.memberId !== observed.localNode.memberId)
     return blockOutcome(
       'startEtcd',
       `the WAL belongs to member ${data.wal.memberId}, which is not in the member list`,
@@ -173,8 +173,9 @@ export function startEtcdRule(observed: ObservedState): HealOutcome {
  * responded or timed out. The caller must ensure that etcd is down and that the data belongs to this member.
  */
 export function startAfterChecks(rule: WaitRule, observed: ObservedState): HealOutcome {
-  const { service, disk, peers, me } = observed;
-  if (me.versionObjection !== undefined) return blockOutcome(`${rule}/versionSkipped`, me.versionObjection);
+  const { service, disk, peers, localNode } = observed;
+  if (localNode.versionBlocker !== undefined)
+    return blockOutcome(`${rule}/versionSkipped`, localNode.versionBlocker);
   // An operator who starts etcd has probably fixed the cause of the failures.
   const skipsBackoff = service.failedStarts === 0 || service.isStartWaiting === true;
   const waitMs = skipsBackoff ? 0 : Math.min(1_000 * 2 ** (service.failedStarts - 1), backoffMsMax);
@@ -264,10 +265,10 @@ function namesOf(peers: ObservedState['peers']): string {
  * - The other voters have quorum without this member, or the quorum is already lost (see `mayRestoreQuorum`).
  */
 export function restartHungEtcdRule(observed: ObservedState): HealOutcome {
-  const { durations, policy, service, cluster, me } = observed;
+  const { durations, policy, service, cluster, localNode } = observed;
   const unresponsiveMs = durations.silent ?? 0;
   // Back off exponentially, in case etcd just needs more time to replay a large WAL.
-  const uptimeMs = policy.hangUptimeMs * 2 ** Math.min(service.vainRestarts, hangDoublingsMax);
+  const uptimeMs = policy.hangUptimeMs * 2 ** Math.min(service.ineffectiveRestarts, hangDoublingsMax);
   if (unresponsiveMs === 0 || service.upMs < policy.hangUptimeMs) return noAction;
   if (observed.maintenance?.running === 'defragment') return noAction;
   if (isProgressing(observed))
@@ -280,12 +281,13 @@ export function restartHungEtcdRule(observed: ObservedState): HealOutcome {
     );
   const witness = observed.peers.find(
     (peer) =>
-      peer.kind === 'up' && peer.view.sights.some(({ node, etcd }) => node === me.node && etcd === 'healthy'),
+      peer.kind === 'up' &&
+      peer.view.sights.some(({ node, etcd }) => node === localNode.node && etcd === 'healthy'),
   );
   const evidence = {
     silentMs: unresponsiveMs,
     upMs: service.upMs,
-    ioPressure: me.ioPressure ?? -1,
+    ioPressure: localNode.ioPressure ?? -1,
     ...logCommandEvidence(observed),
   };
   const waits = (why: string, name: WaitName = 'unhang') =>
@@ -295,7 +297,7 @@ export function restartHungEtcdRule(observed: ObservedState): HealOutcome {
       evidence,
     );
   // Do not restart etcd if its certificate is unusable, because a restart would not help.
-  if (!me.certificate.usable) return waits(me.certificate.why, 'unhang/certificate');
+  if (!localNode.certificate.usable) return waits(localNode.certificate.why, 'unhang/certificate');
   if (unresponsiveMs < policy.hangMs)
     return waits(`it will be restarted after ${formatDuration(policy.hangMs)}`);
   if (service.upMs < uptimeMs)
@@ -307,8 +309,8 @@ export function restartHungEtcdRule(observed: ObservedState): HealOutcome {
       `${witness.node} reports this member as healthy, so check the connection from this agent to etcd`,
     );
   if (observed.data.busy !== '') return waits(`its database is busy (${observed.data.busy})`);
-  if ((me.ioPressure ?? 0) > ioPressureMax)
-    return waits(`the host is stalled on disk I/O ${me.ioPressure}% of the time`);
+  if ((localNode.ioPressure ?? 0) > ioPressureMax)
+    return waits(`the host is stalled on disk I/O ${localNode.ioPressure}% of the time`);
   if (cluster.kind === 'unknown') {
     if (!mayRestoreQuorum(observed)) return waits(cluster.why, 'unhang/quorum');
     const hangMs = policy.hangMs * hangFactorWithoutQuorum;
@@ -343,13 +345,13 @@ function isProgressing({ latency, policy, durations }: ObservedState): boolean {
  * - This process has responded before. A process that waits for quorum at startup is silent, but not hung.
  * - The member's WAL is still on disk. Otherwise, the process may hold the only copy of its data.
  */
-function mayRestoreQuorum({ cluster, service, data, me }: ObservedState): boolean {
+function mayRestoreQuorum({ cluster, service, data, localNode }: ObservedState): boolean {
   const isLost =
     cluster.kind === 'unknown' &&
     cluster.quorum === undefined &&
-    cluster.answering > 0 &&
+    cluster.responding > 0 &&
     cluster.reading === 0;
-  const hasWal = data.wal.kind === 'present' && data.wal.memberId === me.memberId;
+  const hasWal = data.wal.kind === 'present' && data.wal.memberId === localNode.memberId;
   return isLost && service.hasServed === true && hasWal;
 }
 
@@ -369,7 +371,7 @@ export function etcdCrashesRule(observed: ObservedState): HealOutcome {
   const words = (crashes.notStarted ?? exits.text).slice(0, 300);
   return reportOutcome(
     `etcdCrashes/${cause}`,
-    `etcd exited ${times}; next start in ${formatDuration(crashes.againInMs ?? 0)}; ${words === '' ? 'no reason found in its log yet' : `last log line: ${words}`}`,
+    `etcd exited ${times}; next start in ${formatDuration(crashes.retryInMs ?? 0)}; ${words === '' ? 'no reason found in its log yet' : `last log line: ${words}`}`,
     { ends: crashes.inARow, ...logCommandEvidence(observed) },
   );
 }

@@ -7,7 +7,7 @@ type Wrong = Extract<ObservedState['rows'], { kind: 'wrong' }>;
 
 function wrong(change: Partial<Wrong>, more: Partial<ObservedState> = {}): ObservedState {
   return observed({
-    rows: { kind: 'wrong', learners: [testMemberId(1)], former: [], writes: true, ...change },
+    rows: { kind: 'wrong', learners: [testMemberId(1)], previousIds: [], writes: true, ...change },
     durations: { rowsWrong: 5_000 },
     ...more,
   });
@@ -22,7 +22,7 @@ it("a voter that etcd's database persistently records as a learner has its membe
 });
 
 it("stale records of removed members in etcd's database are cleared by rewriting a voter's record", () => {
-  expect(planHeal(wrong({ learners: [], former: [testMemberId(7)] })).decision?.step).toEqual({
+  expect(planHeal(wrong({ learners: [], previousIds: [testMemberId(7)] })).decision?.step).toEqual({
     kind: 'writeRow',
     id: testMemberId(0),
   });
@@ -35,7 +35,7 @@ it("incorrect member records in etcd's database are only reported if this etcd v
 });
 
 it("no member record in etcd's database is rewritten if the member list is unavailable or also shows a learner", () => {
-  const unknown: ObservedState['cluster'] = { kind: 'unknown', why: 'no quorum', answering: 1 };
+  const unknown: ObservedState['cluster'] = { kind: 'unknown', why: 'no quorum', responding: 1 };
   expect(planHeal(wrong({}, { cluster: unknown })).decision).toBeUndefined();
   const known = cluster([0, 1, 2], [0, 1, 2]);
   if (known.kind !== 'known') expect.unreachable();

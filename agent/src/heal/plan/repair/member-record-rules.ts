@@ -22,13 +22,13 @@ const wrongMsMin = 3_000;
 export function memberRecordsRule({ rows, cluster, durations, journal }: ObservedState): HealOutcome {
   if (rows.kind !== 'wrong' || cluster.kind === 'unknown' || journal !== undefined) return noAction;
   if ((durations.rowsWrong ?? 0) < wrongMsMin) return noAction;
-  const { learners, former, writes } = rows;
+  const { learners, previousIds, writes } = rows;
   const what = [
     ...(learners.length === 0 ? [] : [`voters ${learners.join(', ')} as learners`]),
-    ...(former.length === 0 ? [] : [`removed members ${former.join(', ')}`]),
+    ...(previousIds.length === 0 ? [] : [`removed members ${previousIds.join(', ')}`]),
   ].join(' and ');
   const why = `this member's database lists ${what}`;
-  const evidence = { learners: learners.length, former: former.length };
+  const evidence = { learners: learners.length, former: previousIds.length };
   // Prefer a voter that is incorrectly recorded as a learner. Otherwise, any voter will do, because updating any member
   // makes etcd delete the leftover records of removed members.
   const voter =

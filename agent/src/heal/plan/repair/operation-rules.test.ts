@@ -37,7 +37,7 @@ describe('when peers report a newly bootstrapped or restored cluster', () => {
   });
 
   it('the fence is lifted once the coordinator sends this node a newer configuration', () => {
-    expect(plannedStep(observed({ me: localNode({ generation: 6 }), fencedBy: 5 }))).toBeUndefined();
+    expect(plannedStep(observed({ localNode: localNode({ generation: 6 }), fencedBy: 5 }))).toBeUndefined();
   });
 });
 
@@ -50,27 +50,29 @@ describe('an unfinished cluster-wide operation, such as a restore,', () => {
   it('suspends all healing, and the agent names the command that resumes the operation', () => {
     for (const state of [observed(), wipedState(), observed({ ...stoppedState(), journal: journal() })])
       expectWaiting(
-        { ...state, me: localNode({ underOperation }) },
+        { ...state, localNode: localNode({ underOperation }) },
         /operation: .*operation 0c3f.*coordinator restore --resume/,
       );
   });
 
   it('does not keep the local etcd running if a peer reports a newer cluster', () => {
     const peers = [peer(0, { generation: 5, clusterId: 'ffffffffffffffff' })];
-    expect(plannedStep(observed({ me: localNode({ underOperation }), peers }))).toEqual({ kind: 'stopEtcd' });
+    expect(plannedStep(observed({ localNode: localNode({ underOperation }), peers }))).toEqual({
+      kind: 'stopEtcd',
+    });
   });
 });
 
 describe('local data from a previous cluster that a restore or bootstrap has replaced', () => {
-  const previous = 'f000000000000000' as ObservedState['me']['clusterId'];
+  const previous = 'f000000000000000' as ObservedState['localNode']['clusterId'];
   const withPreviousData = (change: Partial<ObservedState> = {}) =>
     observed({
       ...stoppedState({ kind: 'inactive', detail: '' }),
-      me: localNode({ former: [previous], memberId: testMemberId(7) }),
+      localNode: localNode({ previousIds: [previous], memberId: testMemberId(7) }),
       data: dataDirFacts({
         wal: { kind: 'present', clusterId: previous, memberId: testMemberId(2) },
-        begun: false,
-        begunHere: false,
+        started: false,
+        startedHere: false,
       }),
       cluster: cluster([0, 1], [0, 1]),
       ...change,
@@ -87,7 +89,7 @@ describe('local data from a previous cluster that a restore or bootstrap has rep
     expect(plannedStep(withPreviousData())).toEqual({ kind: 'beginRepair', oldId: testMemberId(7) });
     expectWaiting(withPreviousData({ watchedMs: 0 }), /rejoinFormer: .*watched/);
     expectWaiting(
-      withPreviousData({ cluster: { kind: 'unknown', why: 'no answer', answering: 0 } }),
+      withPreviousData({ cluster: { kind: 'unknown', why: 'no answer', responding: 0 } }),
       /rejoinFormer: .*no answer/,
     );
   });
@@ -103,7 +105,7 @@ describe('local data from a previous cluster that a restore or bootstrap has rep
   });
 
   it('triggers a repair if the member started empty while its peers switched clusters', () => {
-    const misled = dataDirFacts({ begunForOther: true });
+    const misled = dataDirFacts({ startedForOther: true });
     const stopped = { service: { ...observed().service, kind: 'inactive', stoppedCleanly: true } as const };
     expect(plannedStep(observed({ data: misled }))).toEqual({ kind: 'beginRepair', oldId: testMemberId(2) });
     expect(plannedStep(observed({ data: misled, ...stopped }))).toEqual({
@@ -114,7 +116,9 @@ describe('local data from a previous cluster that a restore or bootstrap has rep
   });
 
   it('is left untouched if its cluster ID is not among the previous cluster IDs known to the agent', () => {
-    const other = withPreviousData({ me: localNode({ former: ['e000000000000000' as typeof previous] }) });
+    const other = withPreviousData({
+      localNode: localNode({ previousIds: ['e000000000000000' as typeof previous] }),
+    });
     expectWaiting(other, /foreignData: /);
     expectWaiting(
       { ...other, journal: journal({ rule: 'rejoinFormer', oldId: testMemberId(7) }) },

@@ -12,23 +12,23 @@ import { blockOutcome, type HealOutcome, noAction, stepOutcome } from '../step.j
  * stopped, because the peer may become unreachable later.
  */
 export function fenceRule(observed: ObservedState): HealOutcome {
-  const { peers, me, fencedBy } = observed;
+  const { peers, localNode, fencedBy } = observed;
   const newer = peers.find(
     (peer) =>
       peer.kind === 'up' &&
-      peer.view.generation > me.generation &&
+      peer.view.generation > localNode.generation &&
       peer.view.clusterId !== null &&
-      peer.view.clusterId !== me.clusterId,
+      peer.view.clusterId !== localNode.clusterId,
   );
   if (newer?.kind !== 'up') {
-    if (fencedBy === undefined || fencedBy <= me.generation) return noAction;
+    if (fencedBy === undefined || fencedBy <= localNode.generation) return noAction;
     const reason = `a peer reported a newer configuration (generation ${fencedBy}) with a different cluster ID`;
     return isStopped(observed)
       ? blockOutcome('fence', `${reason}: waiting for the coordinator`)
       : stepOutcome('fence', { kind: 'stopEtcd' }, reason, { generation: fencedBy });
   }
   const { generation, clusterId } = newer.view;
-  const why = `${newer.node} has a newer configuration for cluster ${clusterId} (generation ${generation}), but this node is still configured for cluster ${me.clusterId} (generation ${me.generation})`;
+  const why = `${newer.node} has a newer configuration for cluster ${clusterId} (generation ${generation}), but this node is still configured for cluster ${localNode.clusterId} (generation ${localNode.generation})`;
   return isStopped(observed) && fencedBy === generation
     ? blockOutcome('fence', `${why}: waiting for the coordinator`)
     : stepOutcome('fence', { kind: 'stopEtcd' }, why, { generation });
@@ -38,7 +38,7 @@ export function fenceRule(observed: ObservedState): HealOutcome {
  * Suspends healing while an operator replaces the cluster's data, because members are expected to look unhealthy during
  * that time.
  */
-export function operationInProgressRule({ me: { underOperation } }: ObservedState): HealOutcome {
+export function operationInProgressRule({ localNode: { underOperation } }: ObservedState): HealOutcome {
   if (underOperation === undefined) return noAction;
   return blockOutcome(
     'operation',

@@ -59,7 +59,7 @@ describe('missing etcd data on the local node', () => {
   });
 
   it('makes the agent announce to its peers that it will rejoin, but the repair waits while the cluster is unreadable', () => {
-    const state = wipedState({ cluster: { kind: 'unknown', why: 'no leader', answering: 2 } });
+    const state = wipedState({ cluster: { kind: 'unknown', why: 'no leader', responding: 2 } });
     expectWaiting(state, /no leader/);
     expect(planHeal(state).intent).toBe('rejoin');
   });
@@ -74,17 +74,17 @@ describe('missing etcd data on the local node', () => {
     ['the agent has just started', { watchedMs: 1_000 }, /watched: .* 1 s \(5 s/],
     [
       'the certificate has expired',
-      { me: localNode({ certificate: { usable: false, why: 'expired' } }) },
+      { localNode: localNode({ certificate: { usable: false, why: 'expired' } }) },
       /certificate: expired/,
     ],
     [
       'disk space is insufficient',
-      { me: localNode({ freeBytes: 1_000_000 }) },
+      { localNode: localNode({ freeBytes: 1_000_000 }) },
       /room: 977 KiB of disk space free/,
     ],
     [
       'the node was removed from the topology',
-      { me: localNode({ unwantedBy: 'generation 7 does not want it' }) },
+      { localNode: localNode({ removedBy: 'generation 7 does not want it' }) },
       /generation 7/,
     ],
     [
@@ -133,7 +133,7 @@ describe('missing etcd data on the local node', () => {
     const peers = [peer(0), peer(1), peer(3), unreachablePeer(4)];
     expectWaiting(wipedState({ cluster: five, peers }), /while etcd4 is not connected.*member remove etcd4/);
     expect(
-      plannedStep(wipedState({ cluster: five, peers, me: localNode({ addNeeds: 'quorum' }) }))?.kind,
+      plannedStep(wipedState({ cluster: five, peers, localNode: localNode({ addNeeds: 'quorum' }) }))?.kind,
     ).toBe('beginRepair');
   });
 
@@ -146,8 +146,8 @@ describe('missing etcd data on the local node', () => {
       upMs: 0,
       forMs: 5_000,
       failedStarts: 0,
-      vainRestarts: 0,
-      hasAnswered: false,
+      ineffectiveRestarts: 0,
+      hasResponded: false,
     } as const;
     expectWaiting(wipedState({ service: manualStop }), /stopped manually and its WAL is missing/);
   });
@@ -180,7 +180,7 @@ describe('an externally removed member', () => {
   });
 
   it('is stopped and does not rejoin if an operator removed it intentionally', () => {
-    const removed = { me: localNode({ unwantedBy: 'generation 9 does not want this node' }) };
+    const removed = { localNode: localNode({ removedBy: 'generation 9 does not want this node' }) };
     expect(plannedStep(gone(removed))).toEqual({ kind: 'stopEtcd' });
     expectWaiting(
       gone({ ...removed, service: stoppedState().service }),
@@ -190,8 +190,8 @@ describe('an externally removed member', () => {
 
   it('is stopped and stays stopped if peer agents report it as removed from the topology, even if etcd is unreachable', () => {
     const dropped: Partial<ObservedState> = {
-      me: localNode({ unwantedBy: 'generation 9 does not want this node' }),
-      cluster: { kind: 'unknown', why: 'the connection was closed', answering: 0 },
+      localNode: localNode({ removedBy: 'generation 9 does not want this node' }),
+      cluster: { kind: 'unknown', why: 'the connection was closed', responding: 0 },
       peers: [peer(0, { unwanted: [localNode({}).node] })],
     };
     expect(plannedStep(observed(dropped))).toEqual({ kind: 'stopEtcd' });
@@ -224,7 +224,7 @@ describe('a CORRUPT alarm', () => {
   it('is disarmed by a single agent once all hashes match', () => {
     const hashes = { kind: 'equal', voters: 3 } as const;
     expect(plannedStep(alarmed({ hashes }))).toBeUndefined();
-    expect(plannedStep(alarmed({ hashes, me: localNode({ node: 'etcd0' }) }))?.kind).toBe('disarm');
+    expect(plannedStep(alarmed({ hashes, localNode: localNode({ node: 'etcd0' }) }))?.kind).toBe('disarm');
   });
 });
 
@@ -268,8 +268,8 @@ describe('a hash mismatch without an alarm', () => {
 describe('a reinstalled host', () => {
   const fresh = (inactive: number) =>
     wipedState({
-      data: { ...wipedState().data, begun: false, begunHere: false, fileSystem: 'neverSeen' },
-      me: localNode({ replaces: testMemberId(2) }),
+      data: { ...wipedState().data, started: false, startedHere: false, fileSystem: 'neverSeen' },
+      localNode: localNode({ replaces: testMemberId(2) }),
       durations: { [`inactive:${testMemberId(2)}`]: inactive },
     });
 

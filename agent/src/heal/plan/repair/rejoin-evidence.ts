@@ -60,9 +60,10 @@ export const rejoinRules: Readonly<Record<RejoinRule, (observed: ObservedState) 
 function rejoinFromPreviousCluster(observed: ObservedState): RejoinFinding {
   if (!hasPreviousClusterData(observed)) return noAction;
   const why = previousClusterReason(observed);
-  const { me, cluster } = observed;
+  const { localNode, cluster } = observed;
   if (!isStopped(observed)) return blockOutcome('rejoinFormer', `${why}; waiting for etcd to exit`);
-  if (me.unwantedBy !== undefined) return blockOutcome('rejoinFormer/wanted', `${why}; ${me.unwantedBy}`);
+  if (localNode.removedBy !== undefined)
+    return blockOutcome('rejoinFormer/wanted', `${why}; ${localNode.removedBy}`);
   if (cluster.kind === 'unknown')
     return blockOutcome('rejoinFormer/quorum', `${why}; ${cluster.why}`, {}, true);
   const oldId = memberToReplace(observed);
@@ -73,9 +74,10 @@ function rejoinFromPreviousCluster(observed: ObservedState): RejoinFinding {
  * Detects that the local etcd has taken over an existing member's ID without having that member's data. This happens if
  * etcd was started with an empty data directory to join one cluster, but reached the cluster that replaced it instead.
  */
-function rejoinMisled({ data, me }: ObservedState): RejoinFinding {
+function rejoinMisled({ data, localNode }: ObservedState): RejoinFinding {
   const { wal } = data;
-  if (!data.begunForOther || wal.kind !== 'present' || wal.clusterId !== me.clusterId) return noAction;
+  if (!data.startedForOther || wal.kind !== 'present' || wal.clusterId !== localNode.clusterId)
+    return noAction;
   const why = `etcd was started with an empty data directory to join a different cluster, but joined this cluster as existing member ${wal.memberId} instead`;
   return found(wal.memberId, why, {});
 }
@@ -84,9 +86,9 @@ function rejoinMisled({ data, me }: ObservedState): RejoinFinding {
  * Triggers a rejoin if this host is configured to replace an existing member. The old member must be inactive, and etcd
  * must never have started on this host.
  */
-function rejoinReplaced({ me, data, durations, cluster, policy }: ObservedState): RejoinFinding {
-  const id = me.replaces;
-  if (id === undefined || data.begunHere || data.wal.kind !== 'none') return noAction;
+function rejoinReplaced({ localNode, data, durations, cluster, policy }: ObservedState): RejoinFinding {
+  const id = localNode.replaces;
+  if (id === undefined || data.startedHere || data.wal.kind !== 'none') return noAction;
   if (data.content || data.kind === 'unknown')
     return blockOutcome(
       'rejoinReplaced',
@@ -184,17 +186,17 @@ function rejoinCorrupt(observed: ObservedState): RejoinFinding {
  *   etcd is stopped or has just started, and the other voters have quorum.
  */
 function rejoinRolledBack(observed: ObservedState): RejoinFinding {
-  const { disk, cluster, data, me } = observed;
+  const { disk, cluster, data, localNode } = observed;
   const stale =
     cluster.kind === 'known' &&
     data.wal.kind === 'present' &&
-    data.wal.clusterId === me.clusterId &&
-    data.wal.memberId !== me.memberId &&
+    data.wal.clusterId === localNode.clusterId &&
+    data.wal.memberId !== localNode.memberId &&
     !cluster.inSomeList.includes(data.wal.memberId) &&
-    cluster.members.some(({ id }) => id === me.memberId);
+    cluster.members.some(({ id }) => id === localNode.memberId);
   if (stale)
     return found(
-      me.memberId,
+      localNode.memberId,
       'the data belongs to the member ID that this node had before its last repair',
       {},
     );
@@ -250,14 +252,17 @@ function rejoinBehind(
  * been missing from the other members' lists for at least `removedMs`.
  */
 function rejoinRemoved(observed: ObservedState): RejoinFinding {
-  const { durations, policy, me } = observed;
+  const { durations, policy, localNode } = observed;
   const removedMs = durations.removed ?? 0;
   if (removedMs === 0 && !isDropped(observed)) return noAction;
   const id = localMemberId(observed);
-  if (me.unwantedBy !== undefined) {
+  if (localNode.removedBy !== undefined) {
     // etcd exits if its member has been removed. Stop the service so that it does not restart in a loop.
-    if (!isStopped(observed)) return stepOutcome('rejoinRemoved', { kind: 'stopEtcd' }, me.unwantedBy);
-    return blockOutcome('rejoinRemoved/wanted', `member ${id} was removed intentionally: ${me.unwantedBy}`);
+    if (!isStopped(observed)) return stepOutcome('rejoinRemoved', { kind: 'stopEtcd' }, localNode.removedBy);
+    return blockOutcome(
+      'rejoinRemoved/wanted',
+      `member ${id} was removed intentionally: ${localNode.removedBy}`,
+    );
   }
   if (removedMs < policy.removedMs) {
     const inMs = policy.removedMs - removedMs;
@@ -276,13 +281,13 @@ function rejoinRemoved(observed: ObservedState): RejoinFinding {
  * Returns true if a peer agent reports that this node has been dropped from the topology. A dropped node's certificates
  * are revoked, so the node cannot query etcd directly.
  */
-function isDropped({ me, cluster, peers }: ObservedState): boolean {
-  if (me.unwantedBy === undefined || cluster.kind !== 'unknown') return false;
+function isDropped({ localNode, cluster, peers }: ObservedState): boolean {
+  if (localNode.removedBy === undefined || cluster.kind !== 'unknown') return false;
   return peers.some(
     (peer) =>
       peer.kind === 'up' &&
-      peer.view.unwanted.includes(me.node) &&
-      !peer.view.sights.some(({ node }) => node === me.node),
+      peer.view.unwanted.includes(localNode.node) &&
+      !peer.view.sights.some(({ node }) => node === localNode.node),
   );
 }
 

@@ -5,7 +5,7 @@ import type { RepairJournal } from '../../../host/state/repair-journal.js';
 import type { ClusterFacts, ClusterMember, ObservedState, PeerFacts } from '../observed-state.js';
 
 export const testMemberId = (digit: number) => `000000000000000${digit}` as MemberId;
-export const clusterId = 'c000000000000000' as ObservedState['me']['clusterId'];
+export const clusterId = 'c000000000000000' as ObservedState['localNode']['clusterId'];
 const incarnationId = '5f0d8a52-9d0e-4c3f-8f3e-3a0f5e1c2b7a';
 
 export function member(node: number, change: Partial<ClusterMember> = {}): ClusterMember {
@@ -96,26 +96,26 @@ export function observed(change: Partial<ObservedState> = {}): ObservedState {
     watchedMs: 3_600_000,
     policy: healingPolicySchema.parse({}),
     pause: undefined,
-    me: {
+    localNode: {
       node: 'etcd2',
       generation: 1,
       bootstrapId: incarnationId,
       clusterId,
-      former: [],
+      previousIds: [],
       underOperation: undefined,
       memberId: testMemberId(2),
       peerURLs: ['https://10.0.0.2:2380'],
       learners: true,
       addNeeds: 'everyVoter',
-      unwantedBy: undefined,
-      unwanted: [],
+      removedBy: undefined,
+      removed: [],
       replaces: undefined,
       addressHere: true,
       certificate: { usable: true, why: 'good' },
       freeBytes: 100 * 1024 ** 3,
       stateBytes: 100 * 1024 ** 3,
       ioPressure: 0,
-      versionObjection: undefined,
+      versionBlocker: undefined,
     },
     service: {
       kind: 'active',
@@ -125,8 +125,8 @@ export function observed(change: Partial<ObservedState> = {}): ObservedState {
       upMs: 3_600_000,
       forMs: 3_600_000,
       failedStarts: 0,
-      vainRestarts: 0,
-      hasAnswered: false,
+      ineffectiveRestarts: 0,
+      hasResponded: false,
     },
     data: {
       kind: 'directory',
@@ -134,9 +134,9 @@ export function observed(change: Partial<ObservedState> = {}): ObservedState {
       content: true,
       dir: { dev: 1, ino: 2 },
       wal: { kind: 'present', clusterId, memberId: testMemberId(2) },
-      begun: true,
-      begunHere: true,
-      begunForOther: false,
+      started: true,
+      startedHere: true,
+      startedForOther: false,
       busy: '',
       nameCame: false,
       fileSystem: 'same',
@@ -160,7 +160,7 @@ export function observed(change: Partial<ObservedState> = {}): ObservedState {
     hashes: { kind: 'notAsked' },
     rows: { kind: 'notWrong' },
     exits: { corruptInARow: 0, code: '', text: '' },
-    crashes: { inARow: 0, notStarted: undefined, againInMs: undefined },
+    crashes: { inARow: 0, notStarted: undefined, retryInMs: undefined },
     journal: undefined,
     history: [],
     fencedBy: undefined,
@@ -182,8 +182,8 @@ export const stoppedState = (
     upMs: 0,
     forMs: 60_000,
     failedStarts: 0,
-    vainRestarts: 0,
-    hasAnswered: false,
+    ineffectiveRestarts: 0,
+    hasResponded: false,
     ...change,
   },
   own: { kind: 'notAsked' },

@@ -13,8 +13,8 @@ export const dataDirFacts = (change: Partial<ObservedState['data']>): ObservedSt
   ...observed().data,
   ...change,
 });
-export const localNode = (change: Partial<ObservedState['me']>): ObservedState['me'] => ({
-  ...observed().me,
+export const localNode = (change: Partial<ObservedState['localNode']>): ObservedState['localNode'] => ({
+  ...observed().localNode,
   ...change,
 });
 

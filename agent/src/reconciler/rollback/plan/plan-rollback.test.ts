@@ -19,7 +19,7 @@ const facts = (change: Partial<ConfigTrialFacts>): ConfigTrialFacts => ({
 const crashing = (inARow: number, code = 'flags', corruptInARow = 0) =>
   observed({
     ...stoppedState({ kind: 'restarting' }),
-    crashes: { inARow, notStarted: undefined, againInMs: 100 },
+    crashes: { inARow, notStarted: undefined, retryInMs: 100 },
     exits: { corruptInARow, code, text: 'bad value' },
   });
 const full = observed({
@@ -50,7 +50,7 @@ it.each<[string, Partial<ConfigTrialFacts>]>([
 
 it('time without a quorum does not count toward the timeout for rolling back a new configuration', () => {
   expect(canServe(observed())).toBe(true);
-  expect(canServe(observed({ cluster: { kind: 'unknown', why: '', answering: 1 } }))).toBe(false);
+  expect(canServe(observed({ cluster: { kind: 'unknown', why: '', responding: 1 } }))).toBe(false);
 });
 
 it.each([

@@ -47,7 +47,7 @@ export function planRollback(facts: ConfigTrialFacts): string | undefined {
   const { observed, hasPreviousAddress, versions } = facts;
   if (!hasPreviousAddress) return undefined;
   if (versions !== undefined && !isReversible(versions)) return undefined;
-  if (observed.me.underOperation !== undefined)
+  if (observed.localNode.underOperation !== undefined)
     return crashesOnRestoredData(observed) ? crashReason(facts) : undefined;
   return crashReason(facts) ?? quotaRollbackReason(facts) ?? stallReason(facts);
 }
@@ -57,11 +57,11 @@ export function planRollback(facts: ConfigTrialFacts): string | undefined {
  * requests are not evidence of a bad configuration.
  */
 export function canServe(observed: ObservedState): boolean {
-  const { cluster, peers, me, data, journal } = observed;
-  if (!isEtcdRunning(observed) || data.busy !== '' || journal !== undefined || !me.certificate.usable)
+  const { cluster, peers, localNode, data, journal } = observed;
+  if (!isEtcdRunning(observed) || data.busy !== '' || journal !== undefined || !localNode.certificate.usable)
     return false;
-  if (me.dnsProblem !== undefined) return false;
-  const others = peers.filter(({ node }) => !me.unwanted.includes(node));
+  if (localNode.dnsProblem !== undefined) return false;
+  const others = peers.filter(({ node }) => !localNode.removed.includes(node));
   // A cluster of one or two members cannot have quorum without this member, so a lack of quorum may be caused by the
   // new configuration. In that case, it is enough that the other agent, if any, is up and reports an unhealthy etcd.
   return (
@@ -94,8 +94,8 @@ function crashReason({ observed, versions }: ConfigTrialFacts): string | undefin
  * Returns true if etcd is crash-looping after a restore. Crashes are ignored until the restored data is in place,
  * because rolling back the configuration before then would start etcd without that data.
  */
-function crashesOnRestoredData({ data: { wal }, me, crashes }: ObservedState): boolean {
-  return wal.kind === 'present' && wal.clusterId === me.clusterId && crashes.inARow >= crashesMin;
+function crashesOnRestoredData({ data: { wal }, localNode, crashes }: ObservedState): boolean {
+  return wal.kind === 'present' && wal.clusterId === localNode.clusterId && crashes.inARow >= crashesMin;
 }
 
 function stallReason({

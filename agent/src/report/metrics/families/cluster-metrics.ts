@@ -23,7 +23,7 @@ export function clusterMetrics(facts: MetricInputs): MetricTable {
   const { own, cluster } = current?.observed ?? {};
   const status = current?.observation.endpoints.find(({ node }) => node === spec.node)?.status;
   const peers =
-    current?.observed.peers.filter(({ node }) => !current.observed.me.unwanted.includes(node)) ?? [];
+    current?.observed.peers.filter(({ node }) => !current.observed.localNode.removed.includes(node)) ?? [];
   return {
     observation_timestamp_seconds: [
       'When the agent last observed the cluster.',
@@ -92,8 +92,10 @@ export function clusterMetrics(facts: MetricInputs): MetricTable {
 
 /** Applies the definition of health that `coordinator status` uses to what this agent knows. */
 function clusterHealth(facts: MetricInputs, current: Current) {
-  const { cluster, peers, me } = current.observed;
-  const desired = facts.spec.agents.map(({ name }) => name).filter((name) => !me.unwanted.includes(name));
+  const { cluster, peers, localNode } = current.observed;
+  const desired = facts.spec.agents
+    .map(({ name }) => name)
+    .filter((name) => !localNode.removed.includes(name));
   const health = (isHealthy: boolean) => (isHealthy ? 'healthy' : 'unhealthy');
   // Without a member list, for example while it changes, every node counts as a voter.
   const members =
@@ -128,6 +130,6 @@ function clusterHealth(facts: MetricInputs, current: Current) {
 function serves({ observation, observed }: Current, name: string): boolean {
   const endpoint = observation.endpoints.find(({ node }) => node === name);
   // etcd can deny the status request and still serve the read.
-  const clusterId = endpoint?.status?.clusterId ?? observed.me.clusterId;
-  return endpoint?.list !== undefined && clusterId === observed.me.clusterId;
+  const clusterId = endpoint?.status?.clusterId ?? observed.localNode.clusterId;
+  return endpoint?.list !== undefined && clusterId === observed.localNode.clusterId;
 }

@@ -73,7 +73,7 @@ function metrics(change: Partial<MetricInputs> = {}): Record<string, number> {
   );
 }
 
-const unknown = { kind: 'unknown', why: '', answering: 1 } as const;
+const unknown = { kind: 'unknown', why: '', responding: 1 } as const;
 const learner = [member(1), member(2), member(3, { role: 'learner' })];
 
 test.each([

@@ -69,7 +69,7 @@ export function msToSeconds(ms: number | null | undefined): number | undefined {
 const observationMsMax = 120_000;
 
 export function isMemberExpected({ spec, assessment }: MetricInputs): boolean {
-  return !spec.unwanted.includes(spec.node) && assessment?.observed.me.unwantedBy === undefined;
+  return !spec.unwanted.includes(spec.node) && assessment?.observed.localNode.removedBy === undefined;
 }
 
 /** Returns undefined if the observation is too old, or if this node has been removed from the cluster. */

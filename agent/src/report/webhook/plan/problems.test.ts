@@ -17,7 +17,7 @@ import { findClusterProblems, type ProblemInputs } from './problems.js';
 
 const hourMs = 3_600_000;
 const later = '2027-01-01T00:00:00Z';
-const noQuorum = { kind: 'unknown', why: 'timeout', answering: 1 } as const;
+const noQuorum = { kind: 'unknown', why: 'timeout', responding: 1 } as const;
 const hostDown = observed({ cluster: cluster([1, 2, 3], [1, 2]), peers: [peer(1), unreachablePeer(3)] });
 const isolated = observed({ cluster: noQuorum, peers: [unreachablePeer(1), unreachablePeer(3)] });
 
@@ -60,7 +60,7 @@ test('a healthy cluster has no problem of any type', () => {
 test('peers report a node as unreachable if its host or only its agent is down', () => {
   expect(present(hostDown)).toEqual(['nodeUnreachable etcd3']);
   expect(present(observed({ peers: [peer(1), unreachablePeer(3)] }))).toEqual(['nodeUnreachable etcd3']);
-  expect(present({ ...hostDown, me: localNode({ unwanted: ['etcd3'] }) })).toEqual([]);
+  expect(present({ ...hostDown, localNode: localNode({ removed: ['etcd3'] }) })).toEqual([]);
 });
 
 test('peers report a member whose agent responds but has no configuration', () => {
@@ -127,7 +127,7 @@ test('while healing is paused or a command is changing the cluster, stopped host
 test('an outage during a restore is a problem only once the restore command is no longer running', () => {
   const restoring = {
     ...isolated,
-    me: localNode({ underOperation: { operation: 'a', command: 'restore' } }),
+    localNode: localNode({ underOperation: { operation: 'a', command: 'restore' } }),
   };
   expect(present(restoring, { isChanging: true })).toEqual([]);
   expect(present(restoring)).toEqual(['quorumLost', 'restoreUnfinished']);
@@ -182,9 +182,9 @@ test('uploads are a problem after failing for two intervals', () => {
 });
 
 test('a removed node reports no problems', () => {
-  expect(Object.values(findings({ ...isolated, me: localNode({ unwantedBy: 'its spec' }) })).flat()).toEqual(
-    [],
-  );
+  expect(
+    Object.values(findings({ ...isolated, localNode: localNode({ removedBy: 'its spec' }) })).flat(),
+  ).toEqual([]);
 });
 
 test('a member that cannot be repaired is not reported separately while the quorum is lost', () => {

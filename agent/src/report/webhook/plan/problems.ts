@@ -86,7 +86,7 @@ const isAboutQuota = ({ rule, cause }: WaitReason) => rule === 'quotaFull' || ca
 export function findClusterProblems(facts: ProblemInputs): ProblemChecks {
   const { observed, isChanging } = facts;
   // A removed node resolves its problems, because it can no longer observe their end.
-  const ifMember = (check: Check): Check => (observed.me.unwantedBy === undefined ? check : []);
+  const ifMember = (check: Check): Check => (observed.localNode.removedBy === undefined ? check : []);
   // Hosts and members are expected to be down during a command or a pause.
   const unlessPlanned = (check: Check): Check =>
     ifMember(isChanging || observed.pause !== undefined ? 'unknown' : check);
@@ -117,27 +117,27 @@ function hasQuorum({ cluster, peers }: ObservedState): boolean {
 }
 
 function lostQuorum({ observed, isChanging }: ProblemInputs): Check {
-  const { cluster, me, peers } = observed;
+  const { cluster, localNode, peers } = observed;
   if (hasQuorum(observed)) return [];
   if (cluster.kind === 'unknown' && cluster.quorum !== undefined)
     return cluster.quorum === 'undecided' ? 'unknown' : [];
-  const isPlannedOutage = isChanging && (me.underOperation !== undefined || peers.length < 2);
+  const isPlannedOutage = isChanging && (localNode.underOperation !== undefined || peers.length < 2);
   // The rule is evaluated directly, because an earlier rule can keep it out of the healing plan.
   if (isPlannedOutage || quorumLostRule(observed).kind === 'nothing') return 'unknown';
   const unreachable = peers
-    .filter(({ kind, node }) => kind === 'silent' && !me.unwanted.includes(node))
+    .filter(({ kind, node }) => kind === 'silent' && !localNode.removed.includes(node))
     .map(({ node }) => node);
   return [
     {
       // An agent that reaches no other agent cannot tell an outage from a partition that isolates only its own host.
       summary:
         unreachable.length > 0 && !peers.some(({ kind }) => kind === 'up')
-          ? `etcd has no quorum, or ${me.node} is cut off from it`
+          ? `etcd has no quorum, or ${localNode.node} is cut off from it`
           : 'etcd has no quorum and cannot accept writes',
       detail:
         unreachable.length === 0
           ? 'every agent responds, but too few etcd members do'
-          : `${me.node} cannot reach the agents on ${unreachable.join(', ')}`,
+          : `${localNode.node} cannot reach the agents on ${unreachable.join(', ')}`,
       next: 'coordinator status',
       delayMsMax: quorumDelayMsMax,
     },
@@ -145,10 +145,10 @@ function lostQuorum({ observed, isChanging }: ProblemInputs): Check {
 }
 
 /** An agent without a quorum may be the one that is cut off, so it does not blame the others. */
-function unreachableNodes({ cluster, peers, me }: ObservedState): Check {
+function unreachableNodes({ cluster, peers, localNode }: ObservedState): Check {
   if (cluster.kind === 'unknown') return 'unknown';
   return peers
-    .filter(({ node }) => !me.unwanted.includes(node))
+    .filter(({ node }) => !localNode.removed.includes(node))
     .flatMap((peer): ClusterProblem[] => {
       const { node } = peer;
       const members = cluster.members.filter((member) => member.node === node);
@@ -173,13 +173,13 @@ function unreachableNodes({ cluster, peers, me }: ObservedState): Check {
 }
 
 function blockedRepair({ observed, waiting, repairMs }: ProblemInputs): Check {
-  const { me, own, latency, service, peers } = observed;
+  const { localNode, own, latency, service, peers } = observed;
   const problem = (detail: string, delayMsMin = 0): ClusterProblem[] => [
     {
-      node: me.node,
-      summary: `the agent on ${me.node} cannot repair its member without help`,
+      node: localNode.node,
+      summary: `the agent on ${localNode.node} cannot repair its member without help`,
       detail,
-      next: `coordinator explain ${me.node}`,
+      next: `coordinator explain ${localNode.node}`,
       delayMsMin,
     },
   ];
@@ -189,7 +189,7 @@ function blockedRepair({ observed, waiting, repairMs }: ProblemInputs): Check {
     .filter((wait) => !reportedSeparately.includes(wait.rule) && !isAboutQuota(wait));
   const blocked = waits.find(needsOperator);
   if (blocked !== undefined) return problem(blocked.reason);
-  if (!hasQuorum(observed) || me.underOperation !== undefined) return 'unknown';
+  if (!hasQuorum(observed) || localNode.underOperation !== undefined) return 'unknown';
   if (repairMs !== undefined)
     return repairMs > repairMsMax ? problem(`the repair began ${formatDuration(repairMs)} ago`) : 'unknown';
   if ('healthy' in own && own.healthy) return [];
@@ -206,16 +206,16 @@ function blockedRepair({ observed, waiting, repairMs }: ProblemInputs): Check {
   return problem(waits[0]?.reason ?? 'etcd is not serving requests', isRunning ? slowVerdictMsMax : 0);
 }
 
-function slowMember({ me, latency }: ObservedState): Check {
+function slowMember({ localNode, latency }: ObservedState): Check {
   const { slow, delayMs, isLeader } = latency.own;
   // A restart of the agent or of etcd must not resolve the problem before there is a new verdict.
   if (slow === null) return delayMs === null ? 'unknown' : [];
   return [
     {
-      node: me.node,
-      summary: formatSlowness(me.node, slow),
+      node: localNode.node,
+      summary: formatSlowness(localNode.node, slow),
       detail: isLeader ? 'it is the leader, so it can delay every write' : 'it is not the leader',
-      next: `coordinator explain ${me.node}`,
+      next: `coordinator explain ${localNode.node}`,
     },
   ];
 }
@@ -237,41 +237,41 @@ function fullQuota({ observed, waiting }: ProblemInputs): Check {
   return [{ summary, detail: 'the agents cannot free enough space', next: 'coordinator status' }];
 }
 
-function lowDiskSpace({ observed: { me }, waiting }: ProblemInputs): Check {
+function lowDiskSpace({ observed: { localNode }, waiting }: ProblemInputs): Check {
   return waiting
     .filter(({ rule }) => rule === 'lowDiskSpace')
     .map(({ reason }) => ({
-      node: me.node,
-      summary: `${me.node} is running out of disk space`,
+      node: localNode.node,
+      summary: `${localNode.node} is running out of disk space`,
       detail: reason,
-      next: `coordinator explain ${me.node}`,
+      next: `coordinator explain ${localNode.node}`,
     }));
 }
 
 function unfinishedRestore({ observed, isChanging }: ProblemInputs): Check {
-  if (observed.me.underOperation === undefined) return [];
+  if (observed.localNode.underOperation === undefined) return [];
   if (isChanging) return 'unknown';
   const summary = 'a restore or recovery has not finished';
   return [{ summary, detail: 'healing is suspended', next: 'coordinator status' }];
 }
 
-function rolledBack({ observed: { me }, waiting }: ProblemInputs): Check {
+function rolledBack({ observed: { localNode }, waiting }: ProblemInputs): Check {
   return waiting
     .filter(({ rule }) => rule === 'rolledBack')
     .map(({ reason }) => ({
-      node: me.node,
-      summary: `${me.node} runs with its previous configuration`,
+      node: localNode.node,
+      summary: `${localNode.node} runs with its previous configuration`,
       detail: reason,
-      next: `coordinator events --node ${me.node} --since 24h`,
+      next: `coordinator events --node ${localNode.node} --since 24h`,
     }));
 }
 
-function expiringCertificates({ observed: { me }, expiring }: ProblemInputs): Check {
+function expiringCertificates({ observed: { localNode }, expiring }: ProblemInputs): Check {
   if (expiring.length === 0) return [];
   return [
     {
-      node: me.node,
-      summary: `certificates on ${me.node} expire soon or have expired`,
+      node: localNode.node,
+      summary: `certificates on ${localNode.node} expire soon or have expired`,
       detail: expiring.map(({ name, notAfter }) => `${name}: ${notAfter}`).join(', '),
       next: 'coordinator certs check',
     },
@@ -316,18 +316,18 @@ function snapshotsOverdue({ observed, backups }: BackupFacts): Check {
   ];
 }
 
-function uploadsFailing({ observed: { me }, backups }: BackupFacts): Check {
+function uploadsFailing({ observed: { localNode }, backups }: BackupFacts): Check {
   if (backups?.uploads === undefined) return [];
   const failure = backups.uploads.isConfigured
     ? backups.uploads.failure
     : { forMs: backups.unchangedMs, message: 'it has no S3 credentials' };
   if (failure === null) return [];
   if (!areUploadsOverdue(backups.everyMs, failure.forMs)) return 'unknown';
-  const summary = `${me.node} cannot upload snapshots`;
-  return [{ node: me.node, summary, detail: failure.message, next: 'coordinator status' }];
+  const summary = `${localNode.node} cannot upload snapshots`;
+  return [{ node: localNode.node, summary, detail: failure.message, next: 'coordinator status' }];
 }
 
-function archiveDegraded({ observed: { me }, archive }: BackupFacts): Check {
+function archiveDegraded({ observed: { localNode }, archive }: BackupFacts): Check {
   if (archive === undefined) return [];
   const { lagMs, problem } = archive;
   // A restarted agent measures the lag from zero, which must not resolve a failure that continues.
@@ -335,6 +335,11 @@ function archiveDegraded({ observed: { me }, archive }: BackupFacts): Check {
   const state = isArchiveUnrestorable(problem) ? 'cannot be restored' : `is ${formatDuration(lagMs)} behind`;
   const detail = problem?.text ?? 'archiving is not keeping up with the writes';
   return [
-    { node: me.node, summary: `the log archive on ${me.node} ${state}`, detail, next: 'coordinator status' },
+    {
+      node: localNode.node,
+      summary: `the log archive on ${localNode.node} ${state}`,
+      detail,
+      next: 'coordinator status',
+    },
   ];
 }

@@ -42,7 +42,7 @@ export async function snapshotListHandler(
   const here = await Promise.all(
     notes.map(async (note) => ({ where: 'here' as const, ...note, there: await snapshotFileExists(note) })),
   );
-  const [[{ answered, silent }, onHosts], [bucket, inLog]] = await Promise.all([
+  const [[{ responded, unreachable }, onHosts], [bucket, inLog]] = await Promise.all([
     withAgents(cluster, cluster.nodeAddresses, (connections) =>
       Promise.all([
         queryAgents(connections, (link) => link.call('snapshot.list', {})),
@@ -55,15 +55,15 @@ export async function snapshotListHandler(
   const problems = [...onHosts.problems, ...inLog.problems];
   const inBucket = bucket?.kind === 'listed' ? bucket.snapshots : [];
   const shown = flags.all ? inBucket : inBucket.slice(0, describedSnapshotsMax);
-  const exit = exitCodeForResponses({ answered, silent });
-  const onNodes = answered.flatMap(({ nodeAddress, value }) =>
+  const exit = exitCodeForResponses({ responded, unreachable });
+  const onNodes = responded.flatMap(({ nodeAddress, value }) =>
     value.snapshots.map((snapshot: StoredSnapshot) => ({ where: nodeAddress.name, ...snapshot })),
   );
   return {
     document: {
       kind: 'SnapshotList',
       here: here.map(({ where: _, ...note }) => note),
-      nodes: answered.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, ...value })),
+      nodes: responded.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, ...value })),
       ...(bucket === undefined ? {} : { s3: bucketDocument(bucket) }),
       recoverable: windows.map(({ from, until, ...window }) => ({
         ...window,
@@ -78,14 +78,14 @@ export async function snapshotListHandler(
             `the bucket has ${inBucket.length - shown.length} older snapshots; to list them: ${rerunCommand('--all')}`,
           ]
         : []),
-      ...answered.flatMap(({ nodeAddress, value }) =>
+      ...responded.flatMap(({ nodeAddress, value }) =>
         snapshotScheduleLines(nodeAddress.name, value.schedule),
       ),
       ...(windows.length === 0 ? [] : ['', 'Recoverable with --until:', windowTable(windows)]),
     ].join('\n'),
     exit: exit === 'ok' && (bucket?.kind === 'failed' || problems.length > 0) ? 'degraded' : exit,
     notes: [
-      ...failedAgentNotes(silent, 'could not be queried'),
+      ...failedAgentNotes(unreachable, 'could not be queried'),
       ...bucketNotes(bucket),
       ...problems.map((problem) => `warning: the recoverable ranges are incomplete: ${problem}`),
       ...(here.length + onNodes.length + inBucket.length === 0

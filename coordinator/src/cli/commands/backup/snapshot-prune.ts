@@ -19,7 +19,7 @@ export async function snapshotPruneHandler(
     document: { kind: 'SnapshotPrune', snapshots: plan, removed: kind === 'done' },
     table: plan.length === 0 || kind === 'declined' ? undefined : prunedSnapshotTable(plan),
     notes: [
-      ...failedAgentNotes(observed.silent, 'could not be queried'),
+      ...failedAgentNotes(observed.unreachable, 'could not be queried'),
       ...(plan.length === 0 ? ['no snapshots to prune'] : []),
       ...(kind === 'done' ? ['removed'] : notes),
     ],

@@ -5,7 +5,7 @@ import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
-import { saveOnDemandSnapshot } from '../../../operations/backup/snapshots/save-on-demand.js';
+import { takeOnDemandSnapshot } from '../../../operations/backup/snapshots/save-on-demand.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { savedSnapshotText } from './snapshot-view.js';
 
@@ -13,7 +13,7 @@ export async function snapshotSaveHandler(
   context: CommandContext,
   flags: CliOptions<'snapshot save'>,
 ): Promise<CommandView> {
-  const taken = await saveOnDemandSnapshot(context, { ...flags, directory: process.cwd() });
+  const taken = await takeOnDemandSnapshot(context, { ...flags, directory: process.cwd() });
   const { source, unlisted, ...snapshot } = taken;
   const outOfTouch = source.role === 'out of touch';
   return {

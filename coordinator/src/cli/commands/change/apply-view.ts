@@ -158,7 +158,7 @@ export function applyResultView(
       `generation ${record.generation}: ${updated.join(', ') || 'no agents updated'}`,
       ...(restarted.length === 0 ? [] : [`restarted: ${restarted.join(', ')}`]),
     ].join('\n'),
-    exit: exitCodeForResponses({ answered: updated, silent: missed }),
+    exit: exitCodeForResponses({ responded: updated, unreachable: missed }),
     notes: [
       ...planNotes(plan, observed),
       ...failedAgentNotes(missed, 'still uses the previous settings'),

@@ -5,7 +5,7 @@ import { healthExitCode } from '../../output/members.js';
 const member = (responds: boolean, healthy: boolean): MemberState => ({
   node: 'n0',
   endpoint: '',
-  answers: responds,
+  responds,
   healthy,
   why: '',
   memberId: undefined,

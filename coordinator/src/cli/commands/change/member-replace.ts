@@ -37,10 +37,10 @@ export async function memberReplaceHandler(
   }
   // `--yes` skips the preview.
   if (flags.yes) for (const note of slowNotes(node, slow)) context.terminal.show(note);
-  const { answer, before } = outcome.result;
-  if (answer !== 'begun' && !answer.accepted) {
+  const { response, before } = outcome.result;
+  if (response !== 'begun' && !response.accepted) {
     const rejoinNote = `${node} is no longer marked as removed; it will rejoin automatically once the safety checks pass`;
-    return plannedView(node, answer, true, isDesired ? [] : [rejoinNote]);
+    return plannedView(node, response, true, isDesired ? [] : [rejoinNote]);
   }
   const end = await context.progress.phase(`Replace the member on ${node}`, (report) =>
     followRepair({

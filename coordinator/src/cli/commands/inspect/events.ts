@@ -26,14 +26,16 @@ export async function eventsHandler(
     document: {
       kind: 'Events',
       events: shown,
-      silent: failedAgentsDocument(answers.silent),
+      silent: failedAgentsDocument(answers.unreachable),
     },
     table: shown.length === 0 ? '' : eventTable(shown),
     exit: exitCodeForResponses(answers),
     notes: [
-      ...failedAgentNotes(answers.silent),
+      ...failedAgentNotes(answers.unreachable),
       ...(shown.length === 0 ? ['no events'] : []),
-      ...answers.answered.flatMap(({ nodeAddress, value }) => postponedHealingNotes(nodeAddress.name, value)),
+      ...answers.responded.flatMap(({ nodeAddress, value }) =>
+        postponedHealingNotes(nodeAddress.name, value),
+      ),
     ],
   };
 }

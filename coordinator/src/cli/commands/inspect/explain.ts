@@ -17,17 +17,17 @@ export async function explainHandler(
   const cluster = await openCluster(stateDir);
   const nodeAddress = nodeAddressOf(cluster, node, 'explain');
   const record = await readClusterRecord(cluster.state);
-  const { answered, silent } = await withAgents(cluster, cluster.nodeAddresses, (connections) =>
+  const { responded, unreachable } = await withAgents(cluster, cluster.nodeAddresses, (connections) =>
     queryAgents(connections, async (link) =>
       link.nodeAddress === nodeAddress
         ? { own: await Promise.all([link.call('heal.status', {}), queryLatency(link)]) }
         : { view: await link.call('peer.view', {}) },
     ),
   );
-  const outdated = silent.find(({ failure }) => failure instanceof OutdatedCaFailure);
-  if (outdated !== undefined && answered.length === 0) throw outdated.failure;
-  const [status, latency] = answered.find(({ value }) => value.own !== undefined)?.value.own ?? [];
-  const views = answered.flatMap(({ value }) => value.view ?? []);
+  const outdated = unreachable.find(({ failure }) => failure instanceof OutdatedCaFailure);
+  if (outdated !== undefined && responded.length === 0) throw outdated.failure;
+  const [status, latency] = responded.find(({ value }) => value.own !== undefined)?.value.own ?? [];
+  const views = responded.flatMap(({ value }) => value.view ?? []);
   const inputs: ExplainInputs = {
     node,
     dataDir: nodeAddress.dataDir,
@@ -37,7 +37,7 @@ export async function explainHandler(
         ? {
             kind: 'silent',
             why:
-              silent.find((each) => each.nodeAddress === nodeAddress)?.failure.parts.what ??
+              unreachable.find((each) => each.nodeAddress === nodeAddress)?.failure.parts.what ??
               "the node's agent was not queried",
           }
         : { kind: 'answers', status },
@@ -63,8 +63,8 @@ export async function explainHandler(
       `${node} (${nodeAddress.address})`,
       ...paragraphs.flatMap(({ head, lines }) => ['', `${head}:`, ...lines.map((line) => `  ${line}`)]),
     ].join('\n'),
-    exit: noAgentResponded ? 'unreachable' : silent.length > 0 ? 'degraded' : 'ok',
-    notes: silent
+    exit: noAgentResponded ? 'unreachable' : unreachable.length > 0 ? 'degraded' : 'ok',
+    notes: unreachable
       .filter((each) => each.nodeAddress !== nodeAddress)
       .map((each) => `${each.nodeAddress.name}: ${each.failure.parts.what}`),
   };

@@ -71,7 +71,7 @@ interface BundledFile {
 
 interface Collected {
   readonly files: readonly BundledFile[];
-  readonly silent: AgentResponses<unknown>['silent'];
+  readonly silent: AgentResponses<unknown>['unreachable'];
 }
 
 const eventsMax = 1_000;
@@ -86,7 +86,7 @@ async function collect(cluster: Cluster): Promise<Collected> {
     coordinator: version,
     node: process.version,
     agents: Object.fromEntries(
-      responses.answered.map(({ nodeAddress, value }) => [nodeAddress.name, value.version]),
+      responses.responded.map(({ nodeAddress, value }) => [nodeAddress.name, value.version]),
     ),
   };
   const topology = (await cluster.state.text('cluster.yaml')) ?? '';
@@ -99,11 +99,11 @@ async function collect(cluster: Cluster): Promise<Collected> {
     },
     { path: 'cluster.yaml', what: 'topology, including host names and addresses', text: topology },
     // Skip empty files, such as the agent log on a host without a systemd journal.
-    ...responses.answered.flatMap(({ value }) => value.files.filter(({ text }) => text !== '')),
+    ...responses.responded.flatMap(({ value }) => value.files.filter(({ text }) => text !== '')),
   ];
   return {
     files: files.map((file) => ({ ...file, text: redactForSharing(file.text) })),
-    silent: responses.silent,
+    silent: responses.unreachable,
   };
 }
 

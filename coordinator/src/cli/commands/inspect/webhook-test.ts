@@ -38,17 +38,17 @@ export async function webhookTestHandler({ stateDir, progress }: CommandContext)
       })),
     ),
   );
-  const { answered, silent } = responses;
-  const statuses = answered.flatMap(({ value }) => value.status ?? []);
+  const { responded, unreachable } = responses;
+  const statuses = responded.flatMap(({ value }) => value.status ?? []);
   const { unconfigured } = (await webhookDeliveries(cluster, desired, statuses))!;
-  const agents = answered.map(({ nodeAddress, value: { result } }) => ({
+  const agents = responded.map(({ nodeAddress, value: { result } }) => ({
     node: nodeAddress.name,
     delivered: result.kind === 'delivered',
     problem: result.kind === 'failed' ? result.problem : null,
   }));
   const causes = new Set(agents.flatMap(({ problem }) => problem?.likelyCause ?? []));
   return {
-    document: { kind: 'WebhookTest', agents, unconfigured, silent: failedAgentsDocument(silent) },
+    document: { kind: 'WebhookTest', agents, unconfigured, silent: failedAgentsDocument(unreachable) },
     table: renderTable(
       ['AGENT', 'RESULT'],
       [
@@ -56,13 +56,13 @@ export async function webhookTestHandler({ stateDir, progress }: CommandContext)
           node,
           problem === null ? 'delivered' : `failed: ${problem.message}`,
         ]),
-        ...silent.map(({ nodeAddress }) => [nodeAddress.name, 'not sent']),
+        ...unreachable.map(({ nodeAddress }) => [nodeAddress.name, 'not sent']),
       ],
     ),
     exit: causes.size > 0 ? 'failed' : exitCodeForResponses(responses),
     notes: [
       ...causes,
-      ...failedAgentNotes(silent),
+      ...failedAgentNotes(unreachable),
       ...(unconfigured.length > 0
         ? [
             `${unconfigured.join(', ')} used a configuration that differs from the webhook's files`,

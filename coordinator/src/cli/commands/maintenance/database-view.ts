@@ -34,7 +34,7 @@ export function memberSizeTable(members: readonly MemberState[]): string {
 
 /** Returns recommendations about database size, starting with the most urgent. */
 export function databaseSizeNotes({ members, alarms }: ClusterState): OutputNote[] {
-  const unreachable = members.filter(({ answers }) => !answers);
+  const unreachable = members.filter(({ responds }) => !responds);
   const full = members.some((member) => ratioOf(member) >= quotaFullRatio);
   const nearly = members.some((member) => ratioOf(member) >= warnRatio);
   const bytes = Math.max(...members.map(({ quotaBytes = 0 }) => quotaBytes));

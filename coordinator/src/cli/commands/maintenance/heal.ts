@@ -36,12 +36,12 @@ export async function healStatusHandler({ stateDir }: CommandContext): Promise<C
   return {
     document: {
       kind: 'HealStatus',
-      nodes: responses.answered.map(({ value }) => value),
-      silent: failedAgentsDocument(responses.silent),
+      nodes: responses.responded.map(({ value }) => value),
+      silent: failedAgentsDocument(responses.unreachable),
     },
     table: healingTable(order, responses, new Date()),
     exit: exitCodeForResponses(responses),
-    notes: failedAgentNotes(responses.silent),
+    notes: failedAgentNotes(responses.unreachable),
   };
 }
 
@@ -57,7 +57,7 @@ export async function healPauseHandler(
     table: `paused until ${pause.until}: ${named(responses)}`,
     exit: exitCodeForResponses(responses),
     notes: [
-      ...failedAgentNotes(responses.silent, 'was not notified and is not paused'),
+      ...failedAgentNotes(responses.unreachable, 'was not notified and is not paused'),
       `any repair that has already removed the old member will run to completion; see ${coordinator()} heal status`,
     ],
   };
@@ -66,19 +66,22 @@ export async function healPauseHandler(
 export async function healResumeHandler(context: CommandContext): Promise<CommandView> {
   const by = operatorName();
   const responses = resultOfChange(await runChange(context, resumeHealingChange(context)));
-  const wasPaused = responses.answered
+  const wasPaused = responses.responded
     .filter(({ value }) => value.wasPaused)
     .map(({ nodeAddress }) => nodeAddress.name);
   return {
     document: { kind: 'HealResume', by, wasPaused, ...notifiedAgents(responses) },
     table: `healing resumed: ${named(responses)}${wasPaused.length === 0 ? ' (no agent was paused)' : ''}`,
     exit: exitCodeForResponses(responses),
-    notes: failedAgentNotes(responses.silent, 'was not notified and stays paused until the pause expires'),
+    notes: failedAgentNotes(
+      responses.unreachable,
+      'was not notified and stays paused until the pause expires',
+    ),
   };
 }
 
-function named({ answered }: AgentResponses<unknown>): string {
-  return answered.map(({ nodeAddress }) => nodeAddress.name).join(', ') || 'no agents';
+function named({ responded }: AgentResponses<unknown>): string {
+  return responded.map(({ nodeAddress }) => nodeAddress.name).join(', ') || 'no agents';
 }
 
 /** Confirms that the node's data directory is meant to be on a new file system. */

@@ -29,7 +29,8 @@ export async function quotaHandler({ stateDir }: CommandContext): Promise<Comman
       alarms: observed.alarms,
     },
     table: memberSizeTable(observed.members),
-    exit: observed.alarms.length > 0 || observed.members.some(({ answers }) => !answers) ? 'degraded' : 'ok',
+    exit:
+      observed.alarms.length > 0 || observed.members.some(({ responds }) => !responds) ? 'degraded' : 'ok',
     notes: [
       ...databaseSizeNotes(observed),
       ...(configured === undefined || waits.length === 0

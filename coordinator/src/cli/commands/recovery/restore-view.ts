@@ -69,12 +69,14 @@ export function undoPlanText(
 /** Shows the cluster state after a restore and explains how to roll back. New hosts have no previous data. */
 export function restoredClusterView(
   { nodeAddresses }: Cluster,
-  { operation, record, seen, missed, authDrift }: ClusterOperationResult,
+  { operation, record, observation, missed, authDrift }: ClusterOperationResult,
   onNewHosts = false,
 ): CommandView {
-  const shown = nodeAddresses.filter(({ name }) => seen.endpoints.some((endpoint) => endpoint.name === name));
-  const rows = memberRows(shown, seen);
-  const unhealthy = seen.endpoints
+  const shown = nodeAddresses.filter(({ name }) =>
+    observation.endpoints.some((endpoint) => endpoint.name === name),
+  );
+  const rows = memberRows(shown, observation);
+  const unhealthy = observation.endpoints
     .filter(({ health }) => health.kind === 'unhealthy')
     .map(({ name }) => name);
   const pausedPatroni = record.edited?.pausedPatroni ?? [];
@@ -92,7 +94,7 @@ export function restoredClusterView(
       pausedPatroni,
       missed: missed.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, why: failure.parts.what })),
     },
-    table: [memberTable(rows), '', ...seen.endpoints.map(endpointHealthLine)].join('\n'),
+    table: [memberTable(rows), '', ...observation.endpoints.map(endpointHealthLine)].join('\n'),
     exit: missed.length + unhealthy.length === 0 ? 'ok' : 'degraded',
     notes: [
       ...(authDrift === undefined

@@ -259,8 +259,8 @@ export async function operationResultView(
   result: ClusterOperationResult,
 ): Promise<CommandView> {
   const onNewHosts = await isOnNewHosts(cluster.state, result.operation.id);
-  return withQuotaCheck(cluster, result.seen, (observed) =>
-    restoredClusterView(cluster, { ...result, seen: observed }, onNewHosts),
+  return withQuotaCheck(cluster, result.observation, (observed) =>
+    restoredClusterView(cluster, { ...result, observation: observed }, onNewHosts),
   );
 }
 

@@ -30,7 +30,7 @@ export async function certsRevokeHandler(
   } = outcome;
   const document = { kind: 'CertsRevoke', names: operator ? [] : [name], operator, serials, dryRun, steps };
   const { missed: unreachable, pending } = dryRun
-    ? { missed: outcome.observed.reached.failures, pending: [] }
+    ? { missed: outcome.observed.connections.failures, pending: [] }
     : resultOfChange(outcome);
   const missed = unreachable.map(({ nodeAddress }) => nodeAddress.name);
   if (dryRun)

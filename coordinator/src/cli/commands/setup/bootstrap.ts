@@ -37,11 +37,11 @@ export async function bootstrapHandler(
         notes: outcome.notes,
       };
     case 'done': {
-      const { left, notes, seen, findings } = outcome.result;
-      if (seen === undefined) return awaitingRestore(cluster);
+      const { left, notes, observation, findings } = outcome.result;
+      if (observation === undefined) return awaitingRestore(cluster);
       const view = summary(
         { ...cluster, nodeAddresses: cluster.nodeAddresses.filter(({ name }) => !left.includes(name)) },
-        seen,
+        observation,
         findings,
       );
       return left.length === 0

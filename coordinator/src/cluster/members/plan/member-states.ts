@@ -9,7 +9,7 @@ import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 export interface MemberState {
   readonly node: string;
   readonly endpoint: string;
-  readonly answers: boolean;
+  readonly responds: boolean;
   /** Whether a linearizable read succeeded. */
   readonly healthy: boolean;
   /** The reason the member is unhealthy. */
@@ -39,13 +39,13 @@ export interface ClusterState {
 }
 
 export function memberSizes(members: readonly MemberState[]) {
-  return members.map(({ node, fileBytes, usedBytes, quotaBytes, isLeader, why, answers }) => ({
+  return members.map(({ node, fileBytes, usedBytes, quotaBytes, isLeader, why, responds }) => ({
     node,
     fileBytes: fileBytes ?? null,
     usedBytes: usedBytes ?? null,
     quotaBytes: quotaBytes ?? null,
     leads: isLeader === true,
-    ...(answers ? {} : { why }),
+    ...(responds ? {} : { why }),
   }));
 }
 

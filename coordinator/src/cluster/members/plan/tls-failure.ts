@@ -8,7 +8,7 @@ import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import type { MemberState } from './member-states.js';
 
-export type MemberConnectivity = Pick<MemberState, 'node' | 'answers' | 'healthy' | 'tlsError' | 'commits'>;
+export type MemberConnectivity = Pick<MemberState, 'node' | 'responds' | 'healthy' | 'tlsError' | 'commits'>;
 
 /**
  * Returns true if a majority of the members are running and the cluster only appears to have lost quorum because of TLS
@@ -18,7 +18,7 @@ export function isQuorumMaskedByTlsErrors(members: readonly MemberConnectivity[]
   const failing = members.filter(({ tlsError }) => tlsError !== undefined);
   if (failing.length === 0) return false;
   const needed = quorum(members.length);
-  const running = members.filter((member) => member.answers || failing.includes(member));
+  const running = members.filter((member) => member.responds || failing.includes(member));
   return running.length >= needed && members.filter(({ healthy }) => healthy).length < needed;
 }
 

@@ -97,7 +97,7 @@ export async function gatherSnapshotScheduleHistory(
 
   const desired = desiredNodes(cluster.nodeAddresses, record);
   const responding = desired.filter(({ name }) => views.some(({ node }) => node === name));
-  const { answered } = await withAgents(
+  const { responded } = await withAgents(
     cluster,
     responding,
     (connections) => queryAgents(connections, (link) => readScheduleEvents(link, withoutSnapshotMs)),
@@ -107,7 +107,7 @@ export async function gatherSnapshotScheduleHistory(
     unchangedMs: await unchangedMs(cluster),
     isRestored: wasClusterRestored(record),
     isComplete: responding.length === desired.length,
-    agents: answered.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, events: value })),
+    agents: responded.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, events: value })),
   };
 }
 

@@ -4,7 +4,7 @@ import { ageText, parseDuration } from '../../../base/durations.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { SnapshotSettings } from '../../../store/topology/schema/snapshot-settings.js';
 
-export interface ScheduledSnapshots {
+export interface SnapshotScheduleStatus {
   /** The snapshot interval configured in the topology, or null if scheduled snapshots are disabled. */
   readonly every: string | null;
   /** The latest verified snapshot on any reachable agent. */
@@ -58,7 +58,7 @@ export function agentMissedRestore(
 
 export const noSnapshotSinceRestoreText = 'OVERDUE: none since the last restore, undo or recovery';
 
-export function newestSnapshot(views: Views): ScheduledSnapshots['newest'] {
+export function newestSnapshot(views: Views): SnapshotScheduleStatus['newest'] {
   const ages = views.flatMap(({ node, snapshotAgeMs }) =>
     typeof snapshotAgeMs === 'number' ? [{ node, ageMs: snapshotAgeMs }] : [],
   );
@@ -70,7 +70,7 @@ export function scheduledSnapshots(
   settings: SnapshotSettings,
   views: Views,
   history: SnapshotScheduleHistory | undefined,
-): ScheduledSnapshots {
+): SnapshotScheduleStatus {
   const newest = newestSnapshot(views);
   const onTime = { every: settings?.every ?? null, newest, overdue: false, failures: [] };
   const graceMs = snapshotGraceMs(settings);
@@ -99,7 +99,7 @@ export function noSnapshotText(isComplete: boolean): string {
 }
 
 export function scheduledSnapshotLines(
-  { every, newest, overdue, noneSinceRestore, failures }: ScheduledSnapshots,
+  { every, newest, overdue, noneSinceRestore, failures }: SnapshotScheduleStatus,
   isComplete: boolean,
 ): string[] {
   const age =

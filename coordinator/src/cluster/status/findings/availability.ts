@@ -5,18 +5,18 @@ import { adviceForSituation, adviceStepTexts } from '../../../base/advice/advice
 import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { readdressAdvice } from '../../../base/advice/healing-steps.js';
 import { findMemberEntry } from '../../members/plan/member-states.js';
-import { type ClusterSummary, isDesired } from '../cluster-summary.js';
+import { type ClusterSummary, isManagedNode } from '../cluster-summary.js';
 import { reachabilityProblems } from '../reachability.js';
 import { readTimeoutText } from '../verdict.js';
 import type { Finding } from './finding.js';
 
 export function checkNodes({ facts, members, agents }: ClusterSummary): Finding {
   const listed = facts.observed?.members;
-  const notVoting = facts.wanted.filter(
+  const notVoting = facts.desired.filter(
     (node) => listed !== undefined && findMemberEntry(node, listed)?.role !== 'voter',
   );
   const unhealthy = members.filter(({ health }) => health !== 'healthy');
-  const disconnected = agents.filter(({ name, connected }) => !connected && isDesired(name, facts));
+  const disconnected = agents.filter(({ name, connected }) => !connected && isManagedNode(name, facts));
   const affected = [...notVoting, ...unhealthy, ...disconnected].map(({ name }) => name);
   return {
     severity: notVoting.length > 0 || disconnected.length > 0 ? 'degraded' : 'info',

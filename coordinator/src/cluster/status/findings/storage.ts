@@ -43,7 +43,7 @@ export function checkMissedQuota({ facts }: ClusterSummary): Finding {
 export function missedQuotaChange({
   cluster,
   record,
-  wanted,
+  desired,
   agents,
 }: ClusterStatusInputs): MissedQuota | undefined {
   const bytes = effectiveQuota(cluster.topology.etcd);
@@ -52,7 +52,7 @@ export function missedQuotaChange({
       ({ etcd, cluster }) => cluster.bootstrapId === record?.bootstrapId && effectiveQuota(etcd) < bytes,
     )
     .map(({ node }) => node)
-    .filter((node) => wanted.some(({ name }) => name === node));
+    .filter((node) => desired.some(({ name }) => name === node));
   return nodes.length === 0 || record?.rollout !== undefined ? undefined : { nodes: nodes.sort(), bytes };
 }
 

@@ -9,7 +9,7 @@ const members = (kinds: string) =>
   kinds.split(' ').map((kind, at) => ({
     node: `n${at}`,
     healthy: kind === 'healthy',
-    answers: kind === 'healthy' || kind === 'leaderless',
+    responds: kind === 'healthy' || kind === 'leaderless',
     tlsError: kind === 'tls' ? 'bad certificate' : undefined,
   }));
 const row = (name: string, sha256: string, notBefore = '2020', notAfter = '2040') => ({
@@ -91,7 +91,7 @@ test('without a member list, removed members do not count as voters', () => {
   const status = clusterStatus({
     cluster: { topology: { name: 'test', pki: {}, etcd: {} }, nodeAddresses: nodes },
     record: { unwanted: ['n1', 'n2'] },
-    wanted: nodes.slice(0, 1),
+    desired: nodes.slice(0, 1),
     observed: { endpoints: [{ name: 'n0', health: { kind: 'unhealthy', why: 'down' } }] },
     agents: {
       rows: [],

@@ -70,10 +70,10 @@ export function diagnoseTlsTrust(facts: TlsTrustInputs): TlsTrustDiagnosis {
  * test a peer connection because it has no peer certificate, so it relies on the expiry dates that the agents report.
  */
 function peerError(
-  { node, answers, healthy }: MemberConnectivity,
+  { node, responds, healthy }: MemberConnectivity,
   { reported, at }: TlsTrustInputs,
 ): string | undefined {
-  if (healthy || !answers) return undefined;
+  if (healthy || !responds) return undefined;
   const expired = reported.find(
     (row) => row.node === node && peerCertificates.includes(row.name) && isExpired(row, at),
   );

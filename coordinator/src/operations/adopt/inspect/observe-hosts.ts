@@ -60,12 +60,12 @@ export async function inspectHosts(
   nodeAddresses: readonly NodeAddress[],
   connections: AgentConnections,
 ): Promise<HostFacts[]> {
-  const { answered, silent } = await queryAgents(connections, (link) =>
+  const { responded, unreachable } = await queryAgents(connections, (link) =>
     ignoreUnknownMethod(link.call('adopt.inspect', {})),
   );
   return nodeAddresses.map(({ name, peerAddress, peerPort, agentPort }) => {
-    const response = answered.find(({ nodeAddress }) => nodeAddress.name === name)?.value;
-    const failure = silent.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
+    const response = responded.find(({ nodeAddress }) => nodeAddress.name === name)?.value;
+    const failure = unreachable.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
     return {
       node: name,
       peerAddress: canonicalAddress(peerAddress),

@@ -90,7 +90,7 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
       restore,
       certificates: await testSourceCertificates(connection, maintenance),
       withoutCertificate: restore.auth.snapshot.enabled
-        ? await agentsWithoutCertificate(restore.reached)
+        ? await agentsWithoutCertificate(restore.connections)
         : [],
       changes: await changesSinceRevision(connection, this.taken.since),
     };

@@ -73,7 +73,7 @@ export function resumeMigration(
     },
     async execute(migration, { cluster, record, connections }, audited) {
       await removeSnapshotDownloads(cluster.state);
-      const operation = { cluster, reached: connections, progress: context.progress, audited, timeoutMs };
+      const operation = { cluster, connections, progress: context.progress, audited, timeoutMs };
       const restored =
         record.underWay === undefined ? undefined : await runClusterOperation(operation, record);
       return finishMigration(context, source, { migration, restored }, audited);

@@ -54,11 +54,11 @@ export async function testSourceCertificates(
 }
 
 export async function agentsWithoutCertificate({ links }: AgentConnections): Promise<string[]> {
-  const { answered, silent } = await queryAgents({ links, failures: [] }, (link) =>
+  const { responded, unreachable } = await queryAgents({ links, failures: [] }, (link) =>
     link.call('node.observe', { etcd: 'leave' }),
   );
-  if (silent.length > 0) throw combineNodeFailures(silent);
-  return answered
+  if (unreachable.length > 0) throw combineNodeFailures(unreachable);
+  return responded
     .filter(({ value }) => !value.certificates.some(({ name }) => name === clientCertificateName))
     .map(({ nodeAddress }) => nodeAddress.name);
 }

@@ -13,14 +13,14 @@ export async function observeAdoptedPki(
   links: readonly NodeLink[],
 ): Promise<AdoptedPkiFacts> {
   const now = new Date();
-  const { answered, silent } = await queryAgents({ links, failures: [] }, (link) =>
+  const { responded, unreachable } = await queryAgents({ links, failures: [] }, (link) =>
     link.call('pki.existing', existingMemberOf(link)),
   );
-  if (silent.length > 0) throw combineNodeFailures(silent);
+  if (unreachable.length > 0) throw combineNodeFailures(unreachable);
   const signing = async (name: 'etcd' | 'peer') =>
     chainToRoot((await readAuthority(state, name, now)).known).join('');
   return {
-    nodes: answered.map(({ nodeAddress, value }) => ({ nodeAddress, tls: value })),
+    nodes: responded.map(({ nodeAddress, value }) => ({ nodeAddress, tls: value })),
     signing: { etcd: await signing('etcd'), peer: await signing('peer') },
     own: topology.pkiSettings.own ?? {},
     now,

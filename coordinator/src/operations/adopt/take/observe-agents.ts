@@ -15,16 +15,19 @@ export async function observeAdoptionAgents(
   connections: AgentConnections,
 ): Promise<{ readonly statuses: AdoptionStatuses; readonly silent: readonly FailedAgent[] }> {
   const limits = { clock: systemClock, everyMs: 250, untilMs: systemClock.monotonicMs() + memberSwitchMsMax };
-  const { answered, silent } = await queryAgents(connections, (link) =>
+  const { responded, unreachable } = await queryAgents(connections, (link) =>
     observeUntil(
       () => ignoreUnknownMethod(link.call('adopt.status', {})),
       (status) => status?.isBusy !== true,
       limits,
     ),
   );
-  const levels = answered.map(
+  const levels = responded.map(
     ({ nodeAddress, value }) => [nodeAddress.name, value === undefined ? 4 : 5] as const,
   );
   requireAgentFeatureLevel(new Map(levels), 5, 'adoption');
-  return { statuses: new Map(answered.map(({ nodeAddress, value }) => [nodeAddress.name, value!])), silent };
+  return {
+    statuses: new Map(responded.map(({ nodeAddress, value }) => [nodeAddress.name, value!])),
+    silent: unreachable,
+  };
 }

@@ -90,7 +90,7 @@ export class OriginalClusterAccess {
       await client.range(oneKey);
       const [status, { members }] = await Promise.all([client.status(), client.memberList()]);
       const member = {
-        ...{ node, endpoint, answers: true, healthy: true, why: '' },
+        ...{ node, endpoint, responds: true, healthy: true, why: '' },
         memberId: status.memberId,
         version: status.version,
         isLeader: status.leader === status.memberId,
@@ -100,7 +100,7 @@ export class OriginalClusterAccess {
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       return {
-        member: { node, endpoint, answers: false, healthy: false, why: error.message, memberId },
+        member: { node, endpoint, responds: false, healthy: false, why: error.message, memberId },
         listed: [],
       };
     } finally {

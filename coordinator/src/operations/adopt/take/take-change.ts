@@ -11,7 +11,7 @@ import { createDependentUnitGate } from '../../rolling/await-dependents.js';
 import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
 import { runRollingChange } from '../../rolling/rolling-change.js';
 import type { AuditedSteps, Change } from '../../runner/change.js';
-import { awaitAllIssued } from '../../security/certificates/issue-node-certificates.js';
+import { settleCertificateRequests } from '../../security/certificates/issue-node-certificates.js';
 import type { ForeignConnection } from '../connect/connection.js';
 import { writeTopology } from '../inspect/topology-file.js';
 import { issueTakeoverCertificates, storeAdoptedPki } from '../pki/store-pki.js';
@@ -132,7 +132,9 @@ async function execute(
     const certificates = await operation.step('prepare the certificates', () =>
       progress.phase('Prepare the certificates', async () => {
         if (pki !== undefined) await storeAdoptedPki(cluster, pki, links);
-        return awaitAllIssued(nodes.map((node) => issueTakeoverCertificates(cluster, linkOf(node))));
+        return settleCertificateRequests(
+          nodes.map((node) => issueTakeoverCertificates(cluster, linkOf(node))),
+        );
       }),
     );
     await runRollingChange({

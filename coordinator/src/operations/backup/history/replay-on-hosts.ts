@@ -49,14 +49,14 @@ export interface ReplayedSnapshot extends RpcResult<AgentMethods, 'history.repla
 export async function queryRecoverableRanges(
   connections: AgentConnections,
 ): Promise<{ ranges: HostRange[]; problems: string[] }> {
-  const { answered, silent } = await queryAgents(connections, async (link) => {
+  const { responded, unreachable } = await queryAgents(connections, async (link) => {
     const { ranges = [] } =
       (await ignoreUnknownMethod(link.call('history.ranges', {}, historyQueryMsMax))) ?? {};
     return ranges.map((range) => ({ ...range, link, where: link.nodeAddress.name }));
   });
   return {
-    ranges: answered.flatMap(({ value }) => value),
-    problems: silent.map(({ failure }) => failure.parts.what),
+    ranges: responded.flatMap(({ value }) => value),
+    problems: unreachable.map(({ failure }) => failure.parts.what),
   };
 }
 

@@ -62,7 +62,7 @@ export async function resolveRecoveryTarget(
 ): Promise<RecoveryTarget> {
   if (until.kind !== 'time') return recoveryTargetAtRevision(until);
   const links = connections.links.filter((link) => clockSkewProblem(link) === undefined);
-  const { answered, silent } = await queryAgents({ ...connections, links }, (link) =>
+  const { responded, unreachable } = await queryAgents({ ...connections, links }, (link) =>
     // A clock that is behind dates every revision too early.
     link.call(
       'history.resolve',
@@ -72,11 +72,11 @@ export async function resolveRecoveryTarget(
   );
   const problems = [
     ...connections.links.flatMap((link) => clockSkewProblem(link) ?? []),
-    ...silent.map(({ failure }) => failure.parts.what),
+    ...unreachable.map(({ failure }) => failure.parts.what),
   ];
   return recoveryTargetAtTime(
     until.atMs,
-    answered.map(({ value }) => value),
+    responded.map(({ value }) => value),
     problems,
   );
 }

@@ -85,7 +85,7 @@ export async function fetchNewestSnapshot(
       }
       const old = fetchedFilesToPrune(await linuxFiles.list(directory), bootstrapId, name, keep);
       return {
-        ...{ file, snapshot, predatesRestore, copied, damaged, skipped, silent: found.silent },
+        ...{ file, snapshot, predatesRestore, copied, damaged, skipped, silent: found.unreachable },
         every: settings?.every ?? null,
         overdue: snapshot.ageMs > snapshotGraceMs(settings),
         pruned: await removeFiles(directory, old),

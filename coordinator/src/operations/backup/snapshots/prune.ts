@@ -60,9 +60,9 @@ export function pruneSnapshotsChange(
       const exists = await Promise.all(notes.map(snapshotFileExists));
       return { ...responses, state, saved: notes.filter((_, at) => exists[at]), nowMs: Date.now() };
     },
-    plan: ({ saved, answered, nowMs }) => [
+    plan: ({ saved, responded, nowMs }) => [
       ...snapshotsToPrune(saved, request, nowMs).map((note) => ({ where: 'here' as const, ...note })),
-      ...answered.flatMap(({ nodeAddress, value }) =>
+      ...responded.flatMap(({ nodeAddress, value }) =>
         // Apply the retention rules to all of the agent's snapshots, including scheduled ones, but delete only those
         // that the coordinator uploaded.
         snapshotsToPrune(value.snapshots, request, nowMs)
@@ -85,9 +85,9 @@ export function pruneSnapshotsChange(
 
 const stepOf = ({ where, file }: PrunedSnapshot) => `remove ${where}: ${file}`;
 
-async function remove(snapshot: PrunedSnapshot, { state, answered }: Observed): Promise<void> {
+async function remove(snapshot: PrunedSnapshot, { state, responded }: Observed): Promise<void> {
   if ('origin' in snapshot) {
-    const { link } = answered.find(({ nodeAddress }) => nodeAddress.name === snapshot.where)!.value;
+    const { link } = responded.find(({ nodeAddress }) => nodeAddress.name === snapshot.where)!.value;
     await link.call('snapshot.forget', { sha256: snapshot.sha256 }).catch((error: unknown) => {
       throw toNodeFailure(link.nodeAddress, error);
     });

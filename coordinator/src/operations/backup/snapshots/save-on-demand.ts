@@ -11,7 +11,7 @@ import { runAudited } from '../../../store/audit/operation.js';
 import type { TakeSnapshotRequest } from './take-snapshot.js';
 import { type TakenSnapshot, takeSnapshot, verifyTakenSnapshot } from './take-snapshot.js';
 
-export async function saveOnDemandSnapshot(
+export async function takeOnDemandSnapshot(
   context: CommandContext,
   request: TakeSnapshotRequest & { readonly verify: boolean },
 ): Promise<TakenSnapshot> {

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import {
-  type Backend,
+  type BackendSummary,
   BoltError,
   type EtcdVersion,
   minorOf,
@@ -36,7 +36,7 @@ export interface SnapshotFile {
   readonly sha256: string;
   /** The checksum status. `none` means that the file is a raw copy of a member's database, which has no checksum. */
   readonly seal: 'right' | 'none';
-  readonly backend: Backend;
+  readonly backend: BackendSummary;
 }
 
 /**
@@ -82,7 +82,7 @@ export async function checkSnapshotFile(
 }
 
 /** Reads a snapshot's metadata without scanning the whole file. Throws Failure if the file is not an etcd database. */
-export function readSnapshotBackend(path: string): Promise<Backend> {
+export function readSnapshotBackend(path: string): Promise<BackendSummary> {
   return readSnapshot(path, readBackend);
 }
 
@@ -115,7 +115,10 @@ export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Pr
  * Checks whether the snapshot came from this cluster by looking for a matching peer URL. Member IDs cannot be used,
  * because repairs and restores change them.
  */
-export function isSnapshotFromCluster({ members }: Backend, nodeAddresses: readonly NodeAddress[]): boolean {
+export function isSnapshotFromCluster(
+  { members }: BackendSummary,
+  nodeAddresses: readonly NodeAddress[],
+): boolean {
   const urls = new Set(nodeAddresses.map(({ peerURL }) => peerURL));
   // A replay replaces the members. Its base was checked when it was selected.
   return members.some(
@@ -141,7 +144,7 @@ export function refuseNewerSnapshot(
 }
 
 /** Whether the snapshot was written by a newer etcd minor version than `ours`. */
-export function isSnapshotTooNewFor({ clusterVersion }: Backend, etcdVersion: EtcdVersion): boolean {
+export function isSnapshotTooNewFor({ clusterVersion }: BackendSummary, etcdVersion: EtcdVersion): boolean {
   const snapshotVersion = parseEtcdVersion(clusterVersion ?? '');
   return snapshotVersion !== undefined && isNewerMinor(snapshotVersion, etcdVersion);
 }

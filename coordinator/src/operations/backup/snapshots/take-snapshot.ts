@@ -66,7 +66,7 @@ export async function verifyTakenSnapshot(
   taken: TakenSnapshot,
   progress: Progress,
 ): Promise<TakenSnapshot> {
-  const { on, content } = await testRestoreFromFile(cluster, taken.file, { rather: taken.node }, progress);
+  const { on, content } = await testRestoreFromFile(cluster, taken.file, { preferred: taken.node }, progress);
   const verified = { at: system.clock.now().toISOString(), on, content };
   const { source, unlisted: _, ...snapshot } = taken;
   return { ...snapshot, source, verified, ...(await note(cluster, { ...snapshot, verified })) };

@@ -45,20 +45,20 @@ export interface TestRestoreTarget {
   /** If set, run the test restore only on this node. */
   readonly on?: string | undefined;
   /** The node to try first, normally a follower. */
-  readonly rather?: string | undefined;
+  readonly preferred?: string | undefined;
 }
 
 /** Checks the file locally, then tries each agent until one completes a test restore. Throws Failure on error. */
 export async function testRestoreFromFile(
   cluster: Cluster,
   path: string,
-  { on, rather }: TestRestoreTarget,
+  { on, preferred }: TestRestoreTarget,
   progress: Progress,
 ): Promise<TestedSnapshotFile> {
   const file = await checkSnapshotFile(path);
   const nodeAddresses =
     on === undefined ? [...cluster.nodeAddresses] : [nodeAddressOf(cluster, on, 'snapshot verify FILE --on')];
-  nodeAddresses.sort((a, b) => Number(b.name === rather) - Number(a.name === rather));
+  nodeAddresses.sort((a, b) => Number(b.name === preferred) - Number(a.name === preferred));
   return withAgents(cluster, nodeAddresses, async ({ links, failures }) => {
     const refused: Failure[] = failures.map(({ failure }) => failure);
     // During an upgrade, etcd on some hosts may be too old to restore the snapshot.
@@ -140,8 +140,8 @@ export async function verifySnapshotFile(
   progress: Progress,
 ) {
   // This only picks a preferred node. A test restore needs neither a running etcd nor its credentials.
-  const rather = on ?? (await findSnapshotSourceMember(cluster, undefined).catch(() => undefined))?.name;
-  const tested = await testRestoreFromFile(cluster, path, { on, rather }, progress);
+  const preferred = on ?? (await findSnapshotSourceMember(cluster, undefined).catch(() => undefined))?.name;
+  const tested = await testRestoreFromFile(cluster, path, { on, preferred }, progress);
   const verified = { at: new Date().toISOString(), on: tested.on, content: tested.content };
   const unlisted = await tryUpdateSnapshotIndex(cluster.state, 'coordinator snapshot verify', (notes) =>
     notes.map((note) => (note.sha256 === tested.sha256 ? { ...note, verified } : note)),

@@ -26,8 +26,8 @@ interface SpecResponse {
 export interface AgentSpecs {
   readonly newest: MemberSpec | undefined;
   /** Each agent's response, keyed by node name. */
-  readonly answers: ReadonlyMap<string, SpecResponse>;
-  readonly silent: readonly FailedAgent[];
+  readonly responses: ReadonlyMap<string, SpecResponse>;
+  readonly unreachable: readonly FailedAgent[];
 }
 
 /**
@@ -73,8 +73,8 @@ export async function readAgentSpecs(cluster: Cluster, start: readonly NodeAddre
     (newest.agents.some(({ name }) => name === node) && !newest.unwanted.includes(node));
   return {
     newest,
-    answers: responses,
-    silent: [...unreachable.values()].filter(({ nodeAddress }) => isDesired(nodeAddress.name)),
+    responses,
+    unreachable: [...unreachable.values()].filter(({ nodeAddress }) => isDesired(nodeAddress.name)),
   };
 }
 
@@ -104,7 +104,7 @@ async function querySpec(link: NodeLink): Promise<SpecResponse> {
   }
 }
 
-function newestOf(responses: AgentSpecs['answers']): MemberSpec | undefined {
+function newestOf(responses: AgentSpecs['responses']): MemberSpec | undefined {
   return [...responses.values()]
     .flatMap(({ spec }) => spec ?? [])
     .sort((a, b) => b.generation - a.generation)[0];

@@ -91,13 +91,13 @@ export async function refreshState(
     },
     { dryRun },
   );
-  const { answers, silent } = observed.agents;
+  const { responses, unreachable } = observed.agents;
   return {
     generation: (plan ?? observed.stored)?.generation ?? 0,
     newer: steps.length > 0,
     changes: steps,
-    responded: answers.size,
-    silent,
+    responded: responses.size,
+    silent: unreachable,
     notes,
   };
 }
@@ -111,7 +111,7 @@ async function observe(stateDir: string, file: string | undefined) {
   // 2 of the state format.
   const known = await addRevocations(cluster.state.draft());
   const missing = (list: RevocationListName) =>
-    [...agents.answers.values()]
+    [...agents.responses.values()]
       .flatMap(({ revoked }) => revoked?.[list] ?? [])
       .filter((serial) => !known[list].includes(serial));
   const revoked = { etcd: missing('etcd'), peer: missing('peer') };
@@ -122,9 +122,9 @@ async function observe(stateDir: string, file: string | undefined) {
 /** Returns the login of an agent that has the newest spec, unless the state directory has the same login. */
 async function missingLogin(
   { state }: Cluster,
-  { newest, answers }: AgentSpecs,
+  { newest, responses }: AgentSpecs,
 ): Promise<string | undefined> {
-  const login = [...answers.values()].find(
+  const login = [...responses.values()].find(
     (response) => response.login !== undefined && response.spec?.generation === newest?.generation,
   )?.login;
   return login === (await state.text(...loginFile)) ? undefined : login;
@@ -134,7 +134,7 @@ async function missingLogin(
 async function updateOf(
   { state, topology }: Cluster,
   stored: ClusterRecord | undefined,
-  { newest, answers }: AgentSpecs,
+  { newest, responses }: AgentSpecs,
 ): Promise<Update | undefined> {
   if (newest === undefined || newest.generation < (stored?.generation ?? 0)) return undefined;
   if (newest.generation === stored?.generation && stored.specsSha256 !== unknownSpecDigest) return undefined;
@@ -144,21 +144,21 @@ async function updateOf(
   for (const agent of newest.agents) {
     const { name, certificateSha256 } = agent;
     if ((await readNodeRecord(state, name))?.certificateSha256 === certificateSha256) continue;
-    const certificate = answers.get(name)?.certificate;
+    const certificate = responses.get(name)?.certificate;
     if (isPinnedCertificate(certificate, agent))
       enrolled.push({ name, certificate, certificateSha256, enrolledAt: now });
     else unidentified.push(name);
   }
-  const specs = newest.agents.flatMap(({ name }) => answers.get(name)?.spec ?? []);
+  const specs = newest.agents.flatMap(({ name }) => responses.get(name)?.spec ?? []);
   const before = stored?.readdressing?.topology ?? (await state.text('cluster.yaml'))!;
-  const stages = [...answers.values()].map(({ adoptionStage }) => adoptionStage);
+  const stages = [...responses.values()].map(({ adoptionStage }) => adoptionStage);
   const adoption = adoptionInProgress(stored, newest, stages);
   // The topology cannot change during an adoption, and the specs may describe only some of its nodes.
   const text = adoption === undefined ? topologyFromSpecs(before, topology, newest, specs) : before;
   return {
     ...{ stored, newest, specs, enrolled, unidentified, now, text, adoption },
     topology: await parseStoredTopology(state, text),
-    hasData: [...answers.values()].some(({ hasData }) => hasData),
+    hasData: [...responses.values()].some(({ hasData }) => hasData),
   };
 }
 

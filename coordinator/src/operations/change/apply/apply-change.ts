@@ -59,7 +59,7 @@ import { unreportedCertificateWarnings } from './revoke-removed-nodes.js';
 export interface ApplyObservation extends ApplyFacts {
   readonly cluster: Cluster;
   readonly reading: ParsedTopology;
-  readonly reached: AgentConnections;
+  readonly connections: AgentConnections;
   /** The etcd archive to install. Set only if the new topology changes the archive. */
   readonly etcdFile: Awaited<ReturnType<typeof checkEtcdFile>> | undefined;
   /** Messages listing the new endpoints and the clients that still use the old ones. */
@@ -117,7 +117,7 @@ export function applyChange(
           : {}),
       };
     },
-    rehearse(plan, { cluster, record, reached, target, live }) {
+    rehearse(plan, { cluster, record, connections, target, live }) {
       if (record === undefined && plan.changes.some(isOwnCaChange))
         return replaceUnusedAuthorities(cluster, target).then((draft) => {
           authorities = draft;
@@ -132,13 +132,13 @@ export function applyChange(
       const hasNewNames = dnsNamesOf(arriving).length > 0;
       if (nodes.length + plan.certify.length === 0 && !hasNewNames && plan.hardening === undefined)
         return undefined;
-      return checkWalMoves(cluster.nodeAddresses, reached.links).then(async (ofWal) => {
-        if (hasNewNames) await checkNameResolution(context.stateDir, reached.links, arriving);
+      return checkWalMoves(cluster.nodeAddresses, connections.links).then(async (ofWal) => {
+        if (hasNewNames) await checkNameResolution(context.stateDir, connections.links, arriving);
         const warnings = [
           ...ofWal,
-          ...(await clientWarnings(cluster, target, reached)),
+          ...(await clientWarnings(cluster, target, connections)),
           ...(await rehearseTopology(context, {
-            connections: { links: reached.links, failures: [] },
+            connections: { links: connections.links, failures: [] },
             topology: target,
             nodes,
           })),
@@ -147,13 +147,13 @@ export function applyChange(
         issued =
           plan.certify.length === 0
             ? []
-            : await issueCertificatesForNewAddresses(context, next, plan.certify, reached);
+            : await issueCertificatesForNewAddresses(context, next, plan.certify, connections);
         if (plan.hardening === undefined) return warnings;
-        issued = await issueHardeningCertificates(context, next, plan.hardening, reached, issued);
-        return [...warnings, ...(await hardeningWarnings(cluster, plan.hardening, reached.links))];
+        issued = await issueHardeningCertificates(context, next, plan.hardening, connections, issued);
+        return [...warnings, ...(await hardeningWarnings(cluster, plan.hardening, connections.links))];
       });
     },
-    async execute(plan, { cluster: { state }, reading, reached, etcdFile }, operation) {
+    async execute(plan, { cluster: { state }, reading, connections, etcdFile }, operation) {
       if (etcdFile !== undefined)
         await operation.step('store the etcd archive', () => storeEtcdFile(state, etcdFile));
       if (plan.kind === 'live')
@@ -161,7 +161,7 @@ export function applyChange(
           plan,
           issued,
           reading,
-          connections: reached,
+          connections,
           canary: request.canary,
           operation,
           resume,
@@ -198,7 +198,7 @@ function withSecret<C extends SecretConfig>(
     ...change,
     rehearse(plan, observed) {
       const secret = secretOf(observed);
-      const { links } = observed.reached;
+      const { links } = observed.connections;
       if (plan.kind !== 'live' || secret === undefined) return change.rehearse!(plan, observed);
       return rehearseSecret(applied, context, ownerOf(observed), plan, { observed: secret, links }).then(
         async (result) => {
@@ -216,7 +216,7 @@ function withSecret<C extends SecretConfig>(
           applied,
           context,
           ownerOf(observed),
-          { config, links: observed.reached.links },
+          { config, links: observed.connections.links },
           published,
         ),
       );
@@ -241,7 +241,7 @@ async function observeApply(
       : undefined;
   const stored = { cluster, record, reading, target, etcdFile };
   if (record?.completedAt === undefined || record.resetting === true)
-    return { ...stored, live: undefined, reached: { links: [], failures: [] }, clientNotes: [] };
+    return { ...stored, live: undefined, connections: { links: [], failures: [] }, clientNotes: [] };
 
   const names = nodeAddresses.map(({ name }) => name);
   const enrolled = await enrolledNodes(state, names);
@@ -272,7 +272,7 @@ async function observeApply(
   );
   return {
     ...stored,
-    reached: connections,
+    connections,
     live: {
       ...facts,
       plaintextUsers,

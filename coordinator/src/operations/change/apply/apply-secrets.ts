@@ -116,15 +116,15 @@ export async function sendTestedSecret<C extends SecretConfig>(
 ): Promise<PublishSpecsResult> {
   const { secret } = handler;
   await secret.prepare?.(owner.state);
-  const { answered, silent } = await queryAgents(
+  const { responded, unreachable } = await queryAgents(
     { links: named(links, published.updated), failures: [] },
     (link) => secret.send(link, config),
   );
   await handler.afterSending?.(owner, config);
-  const updated = answered.map(({ nodeAddress }) => nodeAddress.name);
+  const updated = responded.map(({ nodeAddress }) => nodeAddress.name);
   if (updated.length > 0)
     terminal.show(`sent the ${secret.label} to ${updated.join(', ')}; to check: ${handler.check()}`);
-  return { ...published, updated, missed: [...published.missed, ...silent] };
+  return { ...published, updated, missed: [...published.missed, ...unreachable] };
 }
 
 function named(links: readonly NodeLink[], nodes: readonly string[]): NodeLink[] {

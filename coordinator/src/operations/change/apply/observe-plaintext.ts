@@ -18,12 +18,12 @@ export async function observePlaintextClients(
   const closing = before.filter((node) => closesPlaintextListener(node, targets)).map(({ name }) => name);
   if (closing.length === 0) return [];
   const sample = async () => {
-    const { answered, silent } = await queryAgents({ links, failures: [] }, (link) =>
+    const { responded, unreachable } = await queryAgents({ links, failures: [] }, (link) =>
       ignoreUnknownMethod(link.call('etcd.plaintextConnections', {})),
     );
-    const missing = silent.filter(({ nodeAddress }) => closing.includes(nodeAddress.name));
+    const missing = unreachable.filter(({ nodeAddress }) => closing.includes(nodeAddress.name));
     if (missing.length > 0) throw combineNodeFailures(missing);
-    return answered.flatMap(({ nodeAddress, value }) =>
+    return responded.flatMap(({ nodeAddress, value }) =>
       value === undefined ? [] : [{ node: nodeAddress.name, ...value }],
     );
   };

@@ -36,7 +36,7 @@ interface Observed {
 
 interface Requested {
   /** The agent's response, or `begun` if the agent had already started the repair automatically. */
-  readonly answer: MemberReplaceResponse | 'begun';
+  readonly response: MemberReplaceResponse | 'begun';
   readonly before: HealStatus;
 }
 
@@ -73,12 +73,12 @@ export function replaceMemberChange(
     async execute(_, observed, operation) {
       const before = await observed.status();
       if (!observed.isDesired) await allowRejoin(stateDir, node, operation);
-      return { before, answer: await operation.step('request the repair', () => requestRepair(observed)) };
+      return { before, response: await operation.step('request the repair', () => requestRepair(observed)) };
     },
-    audit: ({ answer }) =>
-      answer === 'begun'
+    audit: ({ response }) =>
+      response === 'begun'
         ? { after: { begun: 'by itself' } }
-        : { outcome: answer.accepted ? 'ok' : 'refused', after: answer },
+        : { outcome: response.accepted ? 'ok' : 'refused', after: response },
   };
 }
 
@@ -140,7 +140,7 @@ async function allowRejoin(stateDir: string, node: string, operation: AuditedSte
   });
 }
 
-async function requestRepair({ request, status }: Observed): Promise<Requested['answer']> {
+async function requestRepair({ request, status }: Observed): Promise<Requested['response']> {
   try {
     return await request();
   } catch (error) {

@@ -75,13 +75,17 @@ export function readdressChange(
       },
     }),
     // Set `replacesData` to skip the quota check: without quorum, a full database cannot be compacted to fit the quota.
-    rehearse: ({ nodes }, { reached }) =>
-      rehearseTopology(context, { connections: reached, nodes, topology, replacesData: true }),
-    async execute({ nodes, sources, quorum }, { cluster, record, reached, moves, restore, etcd }, audited) {
+    rehearse: ({ nodes }, { connections }) =>
+      rehearseTopology(context, { connections, nodes, topology, replacesData: true }),
+    async execute(
+      { nodes, sources, quorum },
+      { cluster, record, connections, moves, restore, etcd },
+      audited,
+    ) {
       // Issue certificates that cover both the old and new addresses, so that the old cluster remains usable if the
       // command is interrupted after this step.
       const moving = moves.flatMap((move) =>
-        linksForNodes(reached, [move.after.name]).map((link) => ({
+        linksForNodes(connections, [move.after.name]).map((link) => ({
           ...link,
           nodeAddress: withOldAndNewAddresses(move),
         })),
@@ -97,7 +101,7 @@ export function readdressChange(
         ),
       );
       return restoreCluster(
-        { cluster, reached, progress, audited, timeoutMs },
+        { cluster, connections, progress, audited, timeoutMs },
         {
           before: record,
           etcdVersion: etcd.text,
@@ -144,7 +148,7 @@ async function observe(scope: ResourceScope, stateDir: string, topology: Topolog
   return {
     cluster,
     record,
-    reached: connections,
+    connections,
     etcd,
     installed,
     restore,

@@ -40,7 +40,7 @@ import {
 
 export interface UpgradeObservation extends UpgradeFacts {
   readonly maintenance: MaintenanceContext;
-  readonly reached: AgentConnections;
+  readonly connections: AgentConnections;
 }
 
 /**
@@ -55,30 +55,30 @@ export async function observeUpgrade(
 ): Promise<UpgradeObservation> {
   const maintenance = await openMaintenanceContext(context.stateDir);
   const connections = await scope.agents(maintenance.cluster, maintenance.nodeAddresses);
-  return readUpgradeFacts(context, { maintenance, reached: connections }, snapshot, known);
+  return readUpgradeFacts(context, { maintenance, connections }, snapshot, known);
 }
 
 /** Like `observeUpgrade`, but uses the given topology and agent connections. */
 export async function readUpgradeFacts(
   context: CommandContext,
-  { maintenance, reached }: Pick<UpgradeObservation, 'maintenance' | 'reached'>,
+  { maintenance, connections }: Pick<UpgradeObservation, 'maintenance' | 'connections'>,
   snapshot: string | undefined,
   known: UpgradeTarget | undefined,
 ): Promise<UpgradeObservation> {
   const { cluster, record, credentials } = maintenance;
-  if (reached.failures.length > 0) throw combineNodeFailures(reached.failures);
-  const levels = await agentFeatureLevels(reached);
+  if (connections.failures.length > 0) throw combineNodeFailures(connections.failures);
+  const levels = await agentFeatureLevels(connections);
   // Older agents do not support the requests below.
   requireAgentFeatureLevel(levels, 2, 'an upgrade');
-  const target = await findTarget(context, maintenance, reached, known);
-  const { state, members } = await readUpgradeMembers({ maintenance, reached, target });
+  const target = await findTarget(context, maintenance, connections, known);
+  const { state, members } = await readUpgradeMembers({ maintenance, connections, target });
   const needsAuth =
     state.members.some(({ healthy }) => healthy) &&
     (divergesWithAuth(target.version) ||
       members.every(({ running }) => crossesVersion(running, target.version, '3.5.0')));
   return {
     maintenance,
-    reached,
+    connections,
     target,
     state,
     members,
@@ -89,7 +89,7 @@ export async function readUpgradeFacts(
     authEnabled: needsAuth ? await withAuthClient(maintenance, (access) => access.isOn()) : undefined,
     downgradeTarget: await downgradeTarget(state, credentials),
     recorded: record.etcdVersion,
-    hasUndeliveredSpec: reached.links.some(({ hello }) => hello.generation < record.generation),
+    hasUndeliveredSpec: connections.links.some(({ hello }) => hello.generation < record.generation),
     snapshotExists:
       snapshot !== undefined && (await stat(snapshot).catch(() => undefined))?.isFile() === true,
   };
@@ -97,13 +97,13 @@ export async function readUpgradeFacts(
 
 export async function readUpgradeMembers({
   maintenance,
-  reached,
+  connections,
   target,
-}: Pick<UpgradeObservation, 'maintenance' | 'reached' | 'target'>): Promise<
+}: Pick<UpgradeObservation, 'maintenance' | 'connections' | 'target'>): Promise<
   Pick<UpgradeFacts, 'state' | 'members'>
 > {
   const state = await maintenance.observe();
-  const members = await runOnAllAgents(reached.links, (link) => {
+  const members = await runOnAllAgents(connections.links, (link) => {
     const member = state.members.find(({ node }) => node === link.nodeAddress.name)!;
     return readMember(link, member, target.version, maintenance.credentials);
   });
@@ -152,10 +152,10 @@ async function readMember(
   to: EtcdVersion,
   credentials: AdminCredentials,
 ): Promise<MemberUpgradeFacts> {
-  const { node, endpoint, answers } = member;
-  const isDown = !answers && (await isDownWithData(link));
+  const { node, endpoint, responds } = member;
+  const isDown = !responds && (await isDownWithData(link));
   const [disk, { etcd, installed }] = await Promise.all([
-    answers || isDown ? link.call('etcd.upgradeFacts', {}) : undefined,
+    responds || isDown ? link.call('etcd.upgradeFacts', {}) : undefined,
     link.call('install.look', {}),
   ]);
   const running = parseEtcdVersion(member.version ?? (etcd.kind === 'found' ? etcd.version : ''));
@@ -165,7 +165,7 @@ async function readMember(
       what: `cannot determine the etcd version of ${node}`,
       ...refusalAdvice.memberUnhealthy({ node }),
     });
-  const served = answers ? await servedV2Keys(endpoint, running, credentials) : undefined;
+  const served = responds ? await servedV2Keys(endpoint, running, credentials) : undefined;
   return {
     node,
     running,

@@ -70,9 +70,11 @@ export async function shortenRaftLogs(
 
 /** Returns the nodes whose raft log contains v2 requests or could not be read. */
 async function longLogs(connections: AgentConnections): Promise<string[]> {
-  const { answered, silent } = await queryAgents(connections, (link) => link.call('etcd.upgradeFacts', {}));
-  if (silent.length > 0) throw combineNodeFailures(silent);
-  return answered.flatMap(({ nodeAddress: { name }, value: { v2Requests } }) =>
+  const { responded, unreachable } = await queryAgents(connections, (link) =>
+    link.call('etcd.upgradeFacts', {}),
+  );
+  if (unreachable.length > 0) throw combineNodeFailures(unreachable);
+  return responded.flatMap(({ nodeAddress: { name }, value: { v2Requests } }) =>
     v2Requests === 0 ? [] : [name],
   );
 }

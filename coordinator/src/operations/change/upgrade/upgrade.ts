@@ -65,13 +65,13 @@ export function upgradeChange(
         resume: request.resume,
       };
     },
-    async rehearse({ members, steps, warnings }, { maintenance: { cluster }, reached, target }) {
+    async rehearse({ members, steps, warnings }, { maintenance: { cluster }, connections, target }) {
       if (members.length === 0) return [];
       if (steps.some(({ kind }) => kind === 'snapshot'))
         await resolveSnapshotDestination(cluster, request.snapshot);
       const nodes = members.map(({ node }) => node);
       const rehearsed = await rehearseTopology(context, {
-        connections: reached,
+        connections,
         topology: cluster.topology,
         nodes,
         program: target.sha256,
@@ -97,7 +97,7 @@ async function executeStep(
   step: UpgradeStep,
 ): Promise<unknown> {
   const { progress } = context;
-  const { reached, target, members } = observed;
+  const { connections, target, members } = observed;
   // Reload the cluster record, because earlier steps may have updated it.
   const maintenance = await openMaintenanceContext(context.stateDir);
   const { cluster, record } = maintenance;
@@ -118,24 +118,24 @@ async function executeStep(
         verifyTakenSnapshot(cluster, await takeSnapshot(cluster, snapshot, progress), progress),
       );
     case 'shortenLogs':
-      await shortenRaftLogs(context, { maintenance, connections: reached, operation, resume });
+      await shortenRaftLogs(context, { maintenance, connections, operation, resume });
       return checkUpgradePreconditions({ ...observed, ...(await readUpgradeMembers(observed)) });
     case 'record':
-      return audited(() => publishSpecs(cluster, record, reached));
+      return audited(() => publishSpecs(cluster, record, connections));
     case 'start':
     case 'restart': {
-      await operation.step('update the agents', () => publishSpecsToAll(cluster, record, reached));
+      await operation.step('update the agents', () => publishSpecsToAll(cluster, record, connections));
       const previousBinaries = new Map(members.map(({ node, program }) => [node, program]));
       return restartMembers(context, {
         maintenance,
-        connections: reached,
+        connections,
         operation,
         nodes: step.nodes,
         repairs: step.kind === 'start' ? step.nodes : [],
         canary: step.canary,
         resume: () => resume,
         program:
-          target.sha256 === undefined ? undefined : { sha256: target.sha256, former: previousBinaries },
+          target.sha256 === undefined ? undefined : { sha256: target.sha256, previous: previousBinaries },
       });
     }
   }

@@ -19,7 +19,7 @@ export function withUpdatedAgents(live: LiveClusterFacts, nodes: readonly string
   return {
     ...live,
     levels: new Map([...live.levels, ...nodes.map((node) => [node, Infinity] as const)]),
-    silent: live.silent.filter(({ nodeAddress }) => !nodes.includes(nodeAddress.name)),
+    unreachable: live.unreachable.filter(({ nodeAddress }) => !nodes.includes(nodeAddress.name)),
   };
 }
 

@@ -25,7 +25,7 @@ function plan(facts: Partial<ConvergeFacts>) {
   const desired = nodeAddressesOf(target);
   return planConvergeStages({
     target,
-    wanted: desired,
+    desired,
     lifecycle: 'running',
     hosts: [],
     joining: [],

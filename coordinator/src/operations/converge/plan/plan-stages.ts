@@ -35,7 +35,7 @@ export type PlannedUpgrade =
 export interface ConvergeFacts {
   readonly target: Topology;
   /** The nodes in the file, except those whose member an operator has removed. */
-  readonly wanted: readonly NodeAddress[];
+  readonly desired: readonly NodeAddress[];
   readonly lifecycle: 'noState' | 'initialized' | 'running';
   readonly hosts: readonly HostSetupPlan[];
   /** The recovery file to write, if a backup key must be created. */
@@ -71,8 +71,8 @@ export interface ConvergePlan extends StagedPlan<ConvergeStage> {
 }
 
 export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
-  const { target, wanted, lifecycle, hosts, joining, settings, readdress, upgrade, additions } = facts;
-  const all = wanted.map(({ name }) => name);
+  const { target, desired, lifecycle, hosts, joining, settings, readdress, upgrade, additions } = facts;
+  const all = desired.map(({ name }) => name);
   const stages: ConvergeStage[] = [];
   const install = (name: 'update-agents' | 'install', isJoining: boolean) => {
     const work = hosts.filter(({ node, steps }) => steps.length > 0 && joining.includes(node) === isJoining);
@@ -115,8 +115,8 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
 }
 
 /** A lower bound for the number of members while they restart. */
-function membersDuringRestarts({ wanted, joining, leaving = [] }: ConvergeFacts): number {
-  return wanted.length - joining.length + leaving.length;
+function membersDuringRestarts({ desired, joining, leaving = [] }: ConvergeFacts): number {
+  return desired.length - joining.length + leaving.length;
 }
 
 export function buildInstallStage(
@@ -161,8 +161,8 @@ function upgradeStage(upgrade: PlannedUpgrade): ConvergeStage {
   };
 }
 
-function bootstrapStage({ target, wanted, lifecycle, joining, leaving = [] }: ConvergeFacts): ConvergeStage {
-  const nodes = wanted
+function bootstrapStage({ target, desired, lifecycle, joining, leaving = [] }: ConvergeFacts): ConvergeStage {
+  const nodes = desired
     .filter(({ name }) => joining.includes(name))
     .map(({ name, clientURL }) => `${name} (${clientURL})`)
     .join(', ');
@@ -179,6 +179,6 @@ function bootstrapStage({ target, wanted, lifecycle, joining, leaving = [] }: Co
       'wait until every member is healthy',
       ...leaving.map((node) => `remove ${node} from the cluster and revoke its certificates (irreversible)`),
     ],
-    effects: describeBootstrapEffects(wanted, { leaving, isReset: false }),
+    effects: describeBootstrapEffects(desired, { leaving, isReset: false }),
   };
 }

@@ -9,7 +9,7 @@ import type { PointInTime } from '../../../base/point-in-time.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { type ReplayedSnapshotFile, withPointInTimeSnapshot } from '../../backup/history/point-in-time.js';
 import type { KeyRestoreRequest, RevisionRange } from '../keys/restore-request.js';
-import { findLiveRevision } from './live-revision.js';
+import { resolveUncompactedRevision } from './live-revision.js';
 
 interface DeletionRequest {
   readonly deleted: RevisionRange;
@@ -27,7 +27,10 @@ export async function withDeletedKeysSource<T>(
   use: (source: KeyRestoreRequest['source']) => Promise<T>,
 ): Promise<T> {
   const before = Number(deleted.revision) - 1;
-  if (from === undefined && (await findLiveRevision(context, cluster, momentAt(before))) !== undefined)
+  if (
+    from === undefined &&
+    (await resolveUncompactedRevision(context, cluster, momentAt(before))) !== undefined
+  )
     return use({ revision: String(before) });
   const withReplay = (revision: number, useFile: (file: ReplayedSnapshotFile) => Promise<T>) => {
     let isReplayed = false;

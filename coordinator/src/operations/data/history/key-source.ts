@@ -6,7 +6,7 @@ import { withPointInTimeSnapshot } from '../../backup/history/point-in-time.js';
 import { withSnapshotArgument } from '../../backup/snapshots/sources/resolve-snapshot.js';
 import type { KeyRestoreSource, RevisionRange } from '../keys/restore-request.js';
 import { withDeletedKeysSource } from './deletion-source.js';
-import { findLiveRevision } from './live-revision.js';
+import { resolveUncompactedRevision } from './live-revision.js';
 
 interface SourceOptions {
   readonly from: string | undefined;
@@ -35,7 +35,7 @@ export async function withKeyRestoreSource<T>(
     return withSnapshotArgument(context, cluster, { argument: from!, ...access }, ({ name, withFile }) =>
       withFile((path) => use({ source: { file: name, path, ...access } })),
     );
-  const live = from === undefined ? await findLiveRevision(context, cluster, until) : undefined;
+  const live = from === undefined ? await resolveUncompactedRevision(context, cluster, until) : undefined;
   if (live !== undefined) return use({ source: { revision: live.revision }, until: live });
   return withPointInTimeSnapshot(
     context,

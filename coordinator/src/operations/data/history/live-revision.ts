@@ -21,7 +21,7 @@ import { openKeyClient } from '../keys/failover-key-client.js';
 const anyKey = { from: Uint8Array.of(0), end: keyAfter(Uint8Array.of(0)) };
 
 /** Returns undefined if only the archive can have that state. */
-export async function findLiveRevision(
+export async function resolveUncompactedRevision(
   context: CommandContext,
   cluster: Cluster,
   until: PointInTime,

@@ -10,8 +10,8 @@ import { type BatchPacing, batchKeysMax, nextWriteBatchPacing } from './plan/bat
 import {
   type EtcdRequestLimits,
   guardedPutFor,
-  putRequestBytes,
   type SourceAndLiveKey,
+  txnBytesPerKey,
 } from './plan/restore-plan.js';
 
 /** Larger transactions would delay other clients, even if etcd accepts them. */
@@ -75,7 +75,7 @@ export class KeyWriter {
     for await (const put of puts) {
       if (signal.aborted) return 'interrupted';
       if (put === undefined) continue;
-      const putBytes = putRequestBytes(put.key.length, put.value.length);
+      const putBytes = txnBytesPerKey(put.key.length, put.value.length);
       if (batch.length >= Math.min(this.pace.keys, limits.operations) || bytes + putBytes > bytesMax) {
         await this.write(batch);
         batch = [];

@@ -7,7 +7,7 @@ test('data top reads the WAL of a slow follower only after those of the other he
   const members = names.map((node) => ({
     node,
     healthy: node !== 'down',
-    answers: node !== 'down',
+    responds: node !== 'down',
     isLeader: node === 'leader',
   }));
   const rank = (name: string) => walSourceRank(name, members, [{ node: 'slow', latency: latencyOf('disk') }]);

@@ -37,7 +37,7 @@ export interface ClusterLoad {
   readonly isFull: boolean;
   /** Undefined if no agent could read its WAL. */
   readonly writes: { readonly node: string; readonly load: WriteLoad } | undefined;
-  readonly reads: AgentResponses<ReadLoad>['answered'];
+  readonly reads: AgentResponses<ReadLoad>['responded'];
   /** The nodes whose WAL or log could not be read. */
   readonly silent: readonly FailedAgent[];
 }
@@ -62,11 +62,11 @@ export async function measureLoad(
         for (const link of [...connections.links].sort((a, b) => rank(a) - rank(b))) {
           const node = link.nodeAddress.name;
           note(`reading the WAL of ${node}`);
-          const { answered, silent } = await queryAgents({ links: [link], failures: [] }, () =>
+          const { responded, unreachable } = await queryAgents({ links: [link], failures: [] }, () =>
             supported(link, link.call('load.writes', { sampleMs, limit }, sampleMs + callMsMax)),
           );
-          if (answered[0] !== undefined) return { node, load: answered[0].value };
-          failed.push(...silent);
+          if (responded[0] !== undefined) return { node, load: responded[0].value };
+          failed.push(...unreachable);
         }
         return undefined;
       },
@@ -78,22 +78,22 @@ export async function measureLoad(
     );
     const keyOf = ({ nodeAddress, failure }: FailedAgent) => `${nodeAddress.name} ${failure.parts.what}`;
     const unreachable = [
-      ...new Map([...failed, ...reads.silent].map((each) => [keyOf(each), each])).values(),
+      ...new Map([...failed, ...reads.unreachable].map((each) => [keyOf(each), each])).values(),
     ];
-    if (writes === undefined && reads.answered.length === 0) throw noResponse(unreachable);
-    return { members, isFull: hasNoSpaceAlarm(state), writes, reads: reads.answered, silent: unreachable };
+    if (writes === undefined && reads.responded.length === 0) throw noResponse(unreachable);
+    return { members, isFull: hasNoSpaceAlarm(state), writes, reads: reads.responded, silent: unreachable };
   });
 }
 
 /** Every WAL has the same entries. Prefer one that is current, then spare a slow member, and then the leader. */
 export function walSourceRank(
   name: string,
-  members: readonly Pick<MemberState, 'node' | 'healthy' | 'answers' | 'isLeader'>[],
+  members: readonly Pick<MemberState, 'node' | 'healthy' | 'responds' | 'isLeader'>[],
   latencies: readonly NodeLatency[],
 ): number {
   const member = members.find(({ node }) => node === name);
   const isSlow = latencies.some(({ node, latency }) => node === name && latency.slow !== null);
-  const staleness = member?.healthy === true ? 0 : member?.answers === true ? 1 : 2;
+  const staleness = member?.healthy === true ? 0 : member?.responds === true ? 1 : 2;
   return 4 * staleness + 2 * Number(isSlow) + Number(member?.isLeader === true);
 }
 
@@ -110,7 +110,7 @@ async function supported<T>({ nodeAddress: { name } }: NodeLink, call: Promise<T
 function noResponse(unreachable: readonly FailedAgent[]): Failure {
   const next = new Set(unreachable.map(({ failure }) => failure.parts.next ?? `${coordinator()} status`));
   return new Failure({
-    exit: exitCodeForResponses({ answered: [], silent: unreachable }),
+    exit: exitCodeForResponses({ responded: [], unreachable }),
     what: 'no agent could read its WAL or its etcd log',
     where: unreachable.map(({ nodeAddress, failure }) => `${nodeAddress.name}: ${failure.parts.what}`),
     next: [...next].join('\n'),

@@ -6,7 +6,7 @@ import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { PhaseReporter } from '../../../base/progress.js';
 import type { AuditedSteps, Change, ChangeOutline } from '../../runner/change.js';
-import { type EtcdRequestLimits, etcdRequestLimits, putRequestBytes } from '../keys/plan/restore-plan.js';
+import { type EtcdRequestLimits, etcdRequestLimits, txnBytesPerKey } from '../keys/plan/restore-plan.js';
 import { keyAccessFailure } from '../keys/restore-failures.js';
 import { KeyWriter } from '../keys/restore-keys.js';
 import type { KeyRestoreResult } from '../keys/restore-prefix.js';
@@ -118,7 +118,7 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeyRestoreResult
 
   private fitsTransaction(decisions: readonly kubernetes.RestoreDecision[]): boolean {
     const bytes = decisions.reduce(
-      (sum, { object }) => sum + putRequestBytes(object.key.length, object.bytes),
+      (sum, { object }) => sum + txnBytesPerKey(object.key.length, object.bytes),
       0,
     );
     return decisions.length <= this.limits.operations && bytes <= this.limits.bytes;

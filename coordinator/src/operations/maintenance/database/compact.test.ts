@@ -9,7 +9,7 @@ test('compact allows time for a large database, and waits for a member that is s
   onTestFinished(() => client.mockRestore());
   const fileBytes = 8 * 1024 ** 3;
   const stateOf = (...responses: boolean[]) => ({
-    members: responses.map((responds) => ({ answers: responds, fileBytes })),
+    members: responses.map((responds) => ({ responds, fileBytes })),
   });
   const state = stateOf(true, true, false);
   const observe = vi

@@ -79,7 +79,7 @@ export function compactChange(
         ),
       );
       // The other members compact in the background, and may not respond meanwhile.
-      const responding = ({ members }: ClusterState) => members.filter(({ answers }) => answers).length;
+      const responding = ({ members }: ClusterState) => members.filter(({ responds }) => responds).length;
       const { clock } = system;
       const schedule = { clock, everyMs: 500, untilMs: clock.monotonicMs() + fileBytes * dbLoadMsPerByte };
       const { members } = await progress.phase('Wait for the members', () =>

@@ -50,8 +50,11 @@ export function resumeHealingChange(context: CommandContext) {
   );
 }
 
-export function notifiedAgents({ answered, silent }: AgentResponses<unknown>) {
-  return { told: answered.map(({ nodeAddress }) => nodeAddress.name), silent: failedAgentsDocument(silent) };
+export function notifiedAgents({ responded, unreachable }: AgentResponses<unknown>) {
+  return {
+    told: responded.map(({ nodeAddress }) => nodeAddress.name),
+    silent: failedAgentsDocument(unreachable),
+  };
 }
 
 function broadcast<R extends AgentResponses<unknown>>(
@@ -74,7 +77,7 @@ function broadcast<R extends AgentResponses<unknown>>(
     outline: (step) => ({ steps: [step] }),
     execute: (step, connections, operation) => operation.step(step, () => send(connections)),
     audit: (responses) => ({
-      outcome: responses.answered.length > 0 ? 'ok' : 'failed',
+      outcome: responses.responded.length > 0 ? 'ok' : 'failed',
       after: { ...detail, ...notifiedAgents(responses) },
     }),
   };

@@ -46,7 +46,7 @@ export async function checkRestoredMembers({
     credentials,
     timeoutMs,
     report,
-    again: resumeCommand,
+    resumeCommand,
     toleratesAlarm: true,
   };
   // When undoing a restore, require only a quorum of members to be healthy, because some may have been damaged before

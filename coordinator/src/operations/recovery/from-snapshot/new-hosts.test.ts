@@ -29,7 +29,7 @@ test.each([true, false])(
     const failures = cluster.nodeAddresses.map((nodeAddress) => ({ nodeAddress, failure }));
     const nodes = cluster.nodeAddresses.map(({ name }) => name);
     const snapshot = { sha256: '0'.repeat(64), bytes: 1, bumpRevision: 0 };
-    const context = { cluster, reached: { links: [], failures } } as unknown as ClusterOperationContext;
+    const context = { cluster, connections: { links: [], failures } } as unknown as ClusterOperationContext;
     const underWay = { kind: 'restore', id, command: resumeRestoreCommand, nodes, snapshot } as const;
     const { parts } = (await runClusterOperation(context, { ...record, underWay }).catch(
       (error: unknown) => error,

@@ -44,7 +44,7 @@ export async function observeForRestore(
     revisions,
     without: [],
     leaveOut: '--without',
-    unwanted: record.unwanted,
+    removed: record.unwanted,
     snapshot: { bytes: 1, seal: 'right', isKubernetes: false, content: undefined },
     allowNoChecksum: false,
     bumpRevision: undefined,
@@ -202,8 +202,8 @@ export async function observeRevisions(
 ): Promise<RevisionHistory> {
   const reported = await revisionsOf(cluster);
   const links = connections.links.filter(({ nodeAddress }) => !reported.has(nodeAddress.name));
-  const { answered } = await queryAgents({ links, failures: [] }, (link) => link.call('disk.report', {}));
-  const onDisk = answered.flatMap(({ value: { data } }) => {
+  const { responded } = await queryAgents({ links, failures: [] }, (link) => link.call('disk.report', {}));
+  const onDisk = responded.flatMap(({ value: { data } }) => {
     if (data.kind !== 'wal' || data.database.kind !== 'read') return [];
     const { revision, consistentIndex } = data.database;
     const ahead = data.end.kind === 'read' ? BigInt(data.end.lastIndex) - BigInt(consistentIndex) : 0n;

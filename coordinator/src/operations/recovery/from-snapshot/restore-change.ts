@@ -54,7 +54,7 @@ export interface FileRestoreRequest extends Pick<OriginalRestoreOptions, 'alias'
 export interface RestoreObservation {
   readonly cluster: Cluster;
   readonly record: ClusterRecord;
-  readonly reached: AgentConnections;
+  readonly connections: AgentConnections;
   readonly etcd: RestoreEtcdChoice;
   readonly facts: RestoreFacts;
   readonly auth: { readonly before: KnownAuthSettings | undefined; readonly snapshot: AuthSettings };
@@ -128,7 +128,7 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
     return {
       cluster,
       record,
-      reached: connections,
+      connections,
       etcd,
       facts,
       auth: { before, snapshot },
@@ -176,12 +176,12 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
 
   async rehearse(
     { nodes }: RestorePlan,
-    { cluster: { topology }, reached, etcd }: RestoreObservation,
+    { cluster: { topology }, connections, etcd }: RestoreObservation,
   ): Promise<string[]> {
     if (etcd.change === undefined) return [];
     const { program } = etcd.change;
     return rehearseTopology(this.context, {
-      connections: reached,
+      connections,
       nodes,
       topology,
       program,
@@ -194,7 +194,7 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
     observed: RestoreObservation,
     audited: AuditedSteps,
   ): Promise<ClusterOperationResult> {
-    const { cluster, record, reached, etcd, facts, tested } = observed;
+    const { cluster, record, connections, etcd, facts, tested } = observed;
     const { timeoutMs } = this.request;
     const { file } = tested;
     const { id } = audited;
@@ -206,7 +206,7 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
     await recordAuthSettings(cluster, observed.auth.before, audited);
     const snapshot = { sha256: file.sha256, bytes: file.bytes, bumpRevision };
     return restoreCluster(
-      { cluster, reached, progress: this.context.progress, audited, timeoutMs },
+      { cluster, connections, progress: this.context.progress, audited, timeoutMs },
       {
         before: record,
         etcdVersion: etcd.version.text,

@@ -40,7 +40,7 @@ export async function restoreCluster(
   const { topology, nodeAddresses } = context.cluster;
   const next = buildRestoreRecord(before, nodeAddresses, topology.name, operation, withStoredRevisions(more));
   const record = await context.audited.step('record the new cluster configuration', () =>
-    recordOperationStart(context.cluster, before, next, context.reached),
+    recordOperationStart(context.cluster, before, next, context.connections),
   );
   return runClusterOperation(context, record);
 }
@@ -61,7 +61,7 @@ export async function undoRestore(
       context.cluster,
       before,
       buildUndoRecord(before, previous, operation, withStoredRevisions(more)),
-      context.reached,
+      context.connections,
     ),
   );
   return runClusterOperation(context, record);

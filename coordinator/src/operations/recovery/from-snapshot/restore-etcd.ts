@@ -24,8 +24,8 @@ export async function observeRestoreEtcd(
   progress: Progress,
 ): Promise<RestoreEtcdChoice> {
   const connections = { links, failures: [] };
-  const { answered } = await queryAgents(connections, (link) => link.call('install.look', {}));
-  const installed = answered.flatMap(({ nodeAddress, value: { etcd, installed: file } }) => {
+  const { responded } = await queryAgents(connections, (link) => link.call('install.look', {}));
+  const installed = responded.flatMap(({ nodeAddress, value: { etcd, installed: file } }) => {
     const version = etcd.kind === 'found' ? parseEtcdVersion(etcd.version) : undefined;
     return version === undefined
       ? []
@@ -34,7 +34,7 @@ export async function observeRestoreEtcd(
   const choose = (named?: EtcdBinary) =>
     chooseRestoreEtcd(installed, named, parseEtcdVersion(record.etcdVersion)!);
   const { install } = topology.etcd;
-  const isPinned = answered.some(({ value }) => value.directory === null);
+  const isPinned = responded.some(({ value }) => value.directory === null);
   if (install?.from !== 'file' || isPinned || installed.every(({ program }) => program === install.sha256))
     return choose();
   // If the etcd archive is missing (for example, after `state import`), use the installed etcd rather than block the

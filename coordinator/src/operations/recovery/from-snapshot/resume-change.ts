@@ -19,7 +19,7 @@ import { operationAuditDetails, runClusterOperation } from './run-operation.js';
 interface Observed {
   readonly cluster: Cluster;
   readonly record: ClusterRecord;
-  readonly reached: AgentConnections;
+  readonly connections: AgentConnections;
 }
 
 type Resumed = ClusterOperationResult | PublishSpecsResult;
@@ -40,7 +40,7 @@ export function resumeRestoreChange(
       const connections = await scope.agents(cluster, cluster.nodeAddresses);
       if (record.underWay === undefined && connections.links.length === 0)
         throw combineNodeFailures(connections.failures);
-      return { cluster, record, reached: connections };
+      return { cluster, record, connections };
     },
     plan: ({ record }) => record.underWay,
     outline(inProgress) {
@@ -48,14 +48,16 @@ export function resumeRestoreChange(
       const { id, nodes, command } = inProgress;
       return { id, nodes, resume: command, steps: [`resume operation ${id}`] };
     },
-    async execute(inProgress, { cluster, record, reached }, audited) {
+    async execute(inProgress, { cluster, record, connections }, audited) {
       if (inProgress !== undefined)
         return runClusterOperation(
-          { cluster, reached, progress, audited, timeoutMs, isResumed: true },
+          { cluster, connections, progress, audited, timeoutMs, isResumed: true },
           record,
         );
-      const published = await audited.step('update the agents', () => publishSpecs(cluster, record, reached));
-      const behind = linksForNodes(reached, published.updated).filter(
+      const published = await audited.step('update the agents', () =>
+        publishSpecs(cluster, record, connections),
+      );
+      const behind = linksForNodes(connections, published.updated).filter(
         ({ hello }) => hello.generation < record.generation,
       );
       return { ...published, updated: behind.map(({ nodeAddress }) => nodeAddress.name) };

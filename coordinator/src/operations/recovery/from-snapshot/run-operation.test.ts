@@ -21,7 +21,7 @@ test('a restore takes its first step only if a majority of the nodes is reachabl
     const connections = fakeConnections(links, nodeAddresses.slice(reachable));
     const context = {
       cluster,
-      reached: connections,
+      connections,
       audited: { step },
     } as unknown as ClusterOperationContext;
     return runClusterOperation(context, { ...record, underWay });

@@ -43,7 +43,7 @@ const stepMsMax = 60_000;
 export interface ClusterOperationContext {
   readonly cluster: Cluster;
   /** Connections to all reachable agents. */
-  readonly reached: AgentConnections;
+  readonly connections: AgentConnections;
   readonly progress: Progress;
   readonly audited: Pick<AuditedOperation, 'step'>;
   /** How long to wait for the members to become healthy after they start. */
@@ -55,7 +55,7 @@ export interface ClusterOperationContext {
 export interface ClusterOperationResult {
   readonly operation: ClusterOperation;
   readonly record: ClusterRecord;
-  readonly seen: ClusterView;
+  readonly observation: ClusterView;
   readonly authDrift: AuthDrift | undefined;
   /** Nodes that missed the update and still use their previous member spec. */
   readonly missed: readonly FailedAgent[];
@@ -95,9 +95,9 @@ export async function runClusterOperation(
 ): Promise<ClusterOperationResult> {
   let record = started;
   const operation = record.underWay!;
-  const { cluster, reached, progress, audited, timeoutMs } = context;
+  const { cluster, connections, progress, audited, timeoutMs } = context;
   const canUndo = canUndoOperation(operation, record) && !(await isOnNewHosts(cluster.state, operation.id));
-  const links = linksTo(reached, operation.nodes, record, canUndo);
+  const links = linksTo(connections, operation.nodes, record, canUndo);
   const absent = operation.nodes.length - links.length;
   const unhealthyMax = context.isResumed === true ? tolerableNodeFailures(record) - absent : 0;
   const phase = <T>(title: string, run: Parameters<typeof progress.phase<T>>[1]) =>
@@ -179,11 +179,11 @@ export async function runClusterOperation(
   return phase('Resume the agents', async () => {
     // Data with authentication disabled may lack the user.
     await withResumeAdvice(ensureEtcdLogin(cluster.state, cluster.topology, links));
-    const { record: next, missed } = await publishSpecs(cluster, withOperationCleared(record), reached);
+    const { record: next, missed } = await publishSpecs(cluster, withOperationCleared(record), connections);
     return {
       operation,
       record: next,
-      seen: observation,
+      observation,
       missed,
       authDrift: await detectAuthDrift(cluster, next, { confirmIfSame: true }),
     };

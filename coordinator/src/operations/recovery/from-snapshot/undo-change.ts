@@ -108,7 +108,7 @@ export function undoRestoreChange(
     async execute({ nodes, source, goesBack }, observed, audited) {
       const { cluster, record, connections, of, former, revisions, etcd, switchTo } = observed;
       const { id } = audited;
-      const context = { cluster, reached: connections, progress, audited, timeoutMs };
+      const context = { cluster, connections, progress, audited, timeoutMs };
       const auth = await expectedAuth(cluster, record);
       if (source !== undefined) return undoByRestoring(context, observed, id, auth);
       await recordAuthSettings(cluster, auth, audited);
@@ -159,9 +159,9 @@ async function observe(scope: ResourceScope, stateDir: string, without: readonly
   const facts: RestoreUndoFacts = {
     nodes,
     without,
-    former: { ...previousRecord, members: previousRecord.members.map(({ name }) => name) },
+    previous: { ...previousRecord, members: previousRecord.members.map(({ name }) => name) },
     unfinished: record.underWay !== undefined,
-    begun: record.underWay?.kind === 'undo',
+    started: record.underWay?.kind === 'undo',
     canBump: featuresOf(etcd).bumpRevision,
     switchesTo: switchTo?.version,
     moved: havePeerURLsChanged(previousRecord, nodeAddresses),
@@ -197,7 +197,7 @@ async function isStillPrepared(
 /** Data that is moved back cannot be edited. An undo that has already started must be able to finish. */
 function refuseExposedPatroni({ record, facts, previous: { locks } }: RestoreUndoObservation): void {
   const prefix = locks.patroni[0]?.prefix ?? record.edited?.pausedPatroni[0];
-  if (prefix === undefined || locks.leasedKeys.kind === 'compared' || facts.begun) return;
+  if (prefix === undefined || locks.leasedKeys.kind === 'compared' || facts.started) return;
   throw new Failure({
     exit: 'refused',
     what: `${undoRefusedMessage}: the leader key of Patroni cluster ${prefix} could return to a previous primary`,

@@ -23,7 +23,7 @@ export async function observeForRecovery(
   nodeAddresses: readonly NodeAddress[],
   connections: AgentConnections,
 ): Promise<Omit<RecoveryInputs, 'givenUp' | 'from'>> {
-  const [{ answered, silent }, { endpoints }] = await Promise.all([
+  const [{ responded, unreachable }, { endpoints }] = await Promise.all([
     queryAgents(connections, async (link) => ({
       report: await link.call('disk.report', {}),
       agentLevel: await agentFeatureLevel(link),
@@ -33,9 +33,9 @@ export async function observeForRecovery(
     ),
   ]);
   const nodes = nodeAddresses.map(({ name }): ObservedNode => {
-    const response = answered.find(({ nodeAddress }) => nodeAddress.name === name)?.value;
+    const response = responded.find(({ nodeAddress }) => nodeAddress.name === name)?.value;
     if (response !== undefined) return { name, kind: 'reported', ...response };
-    const failure = silent.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
+    const failure = unreachable.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
     const etcdAnswers = endpoints.some(
       (each) => each.name === name && (each.status ?? each.tlsError) !== undefined,
     );

@@ -118,7 +118,7 @@ export async function restoreFromSurvivor(
   // Check once more whether a host has come back and restored quorum. This is the last chance to avoid data loss.
   requireRecoveryPlanUnchanged(plan, await observeDisks(context));
   return restoreCluster(
-    { cluster, reached: connections, progress, audited, timeoutMs: options.timeoutMs },
+    { cluster, connections, progress, audited, timeoutMs: options.timeoutMs },
     {
       before: record,
       etcdVersion: context.etcd.text,

@@ -6,7 +6,7 @@ const member = {
   endpoint: '',
   why: '',
   memberId: undefined,
-  answers: true,
+  responds: true,
   healthy: true,
   appliedIndex: '9000',
 };

@@ -17,7 +17,7 @@ export interface RestartFacts {
   /** Information from each agent that responded, keyed by node name. */
   readonly agents: ReadonlyMap<string, AgentRestartFacts>;
   readonly levels: ReadonlyMap<string, number>;
-  readonly silent: readonly FailedAgent[];
+  readonly unreachable: readonly FailedAgent[];
 }
 
 export interface AgentRestartFacts {
@@ -55,7 +55,7 @@ interface Restarts {
  * The cluster health check is skipped if only such members are being restarted, so that it never blocks a repair.
  */
 export function checkRestartSafety(
-  { state, agents, levels, silent }: RestartFacts,
+  { state, agents, levels, unreachable }: RestartFacts,
   { nodes, changed = [], quotaBytes, what }: Restarts,
 ): string[] {
   const refuse = (where: readonly string[], advice: Remedy) => {
@@ -72,7 +72,7 @@ export function checkRestartSafety(
   if (repairs.length < nodes.length) {
     const others = withoutNodes(state, repairs);
     refuse(disruptionBlockers(others), refusalAdvice.onlyWhenHealthy());
-    const missing = silent.find(({ nodeAddress }) =>
+    const missing = unreachable.find(({ nodeAddress }) =>
       others.members.some(({ node }) => node === nodeAddress.name),
     );
     if (missing !== undefined) throw missing.failure;
@@ -111,7 +111,7 @@ export function isObservationConsistent({
   const serving = members.filter(({ healthy }) => healthy);
   if (serving.length === 0) return true;
   return (
-    serving.every(({ answers }) => answers) &&
+    serving.every(({ responds }) => responds) &&
     serving.some(({ isLeader }) => isLeader) &&
     laggingMembers(serving).length === 0
   );

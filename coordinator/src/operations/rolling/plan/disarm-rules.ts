@@ -23,9 +23,9 @@ export function noSpaceDisarmBlockers(
   members: readonly MemberState[],
   configured: number = effectiveQuota({}),
 ): string[] {
-  const hasQuorum = members.filter(({ answers }) => answers).length >= quorum(members.length);
-  return members.flatMap(({ node, why, answers, fileBytes, version, ...reported }) => {
-    if (!answers || fileBytes === undefined) return hasQuorum ? [] : [`${node} is not responding: ${why}`];
+  const hasQuorum = members.filter(({ responds }) => responds).length >= quorum(members.length);
+  return members.flatMap(({ node, why, responds, fileBytes, version, ...reported }) => {
+    if (!responds || fileBytes === undefined) return hasQuorum ? [] : [`${node} is not responding: ${why}`];
     const quotaBytes = reported.quotaBytes ?? (reportsQuota(version) ? undefined : configured);
     if (quotaBytes === undefined) return [`${node} did not report its quota`];
     const ratio = fileBytes / quotaBytes;

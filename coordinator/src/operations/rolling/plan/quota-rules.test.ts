@@ -4,7 +4,7 @@ import { isAlarmFromSmallerQuota } from './quota-rules.js';
 
 const known = memberId('a'.repeat(16));
 const unknown = memberId('b'.repeat(16));
-const member = { node: 'a', endpoint: '', why: '', memberId: known, answers: true, healthy: true };
+const member = { node: 'a', endpoint: '', why: '', memberId: known, responds: true, healthy: true };
 
 it.each<[string, boolean, Alarm, number]>([
   ['NOSPACE of a member that fits the new quota', true, { type: 'NOSPACE', memberId: known }, 16],

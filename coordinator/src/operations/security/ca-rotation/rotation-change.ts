@@ -48,7 +48,7 @@ import {
 
 interface Observed extends CaRotationFacts {
   readonly maintenance: MaintenanceContext;
-  readonly reached: AgentConnections;
+  readonly connections: AgentConnections;
   readonly restarts: RestartFacts;
   /** Applications whose certificates were issued by the previous etcd CA. */
   readonly behind: readonly string[];
@@ -86,7 +86,7 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, readon
     return {
       ...(await observeAuthorities(cluster)),
       maintenance,
-      reached: connections,
+      connections,
       restarts: await observeForRotation(maintenance, connections),
       behind: await clientsOnPreviousCa(cluster.state),
       connected: [...new Set(clients.map(({ address }) => address))],
@@ -141,10 +141,10 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, readon
 
   async rehearse(
     { record, stages }: CaRotationPlan,
-    { maintenance: { cluster }, reached, connected, monitors }: Observed,
+    { maintenance: { cluster }, connections, connected, monitors }: Observed,
   ): Promise<string[]> {
     this.rehearsed = await prepareRotationStage(
-      { context: this.context, cluster, connections: reached, record },
+      { context: this.context, cluster, connections, record },
       stages[0]!,
     );
     const showsClients = this.request.action !== 'rotate' && connected.length > 0;

@@ -26,9 +26,9 @@ import { restartMembers } from '../../rolling/restart-members.js';
 import type { AuditedSteps } from '../../runner/change.js';
 import { installCertificatesSequentially } from '../certificates/install-certificates.js';
 import {
-  awaitAllIssued,
   type IssuedNodeCertificates,
   issueMissingCertificates,
+  settleCertificateRequests,
 } from '../certificates/issue-node-certificates.js';
 import { rehearseOperatorCertificate, requireCertificatesAccepted } from '../certificates/rehearse-chains.js';
 import type { TrustedRoots } from '../certificates/rehearse-locally.js';
@@ -141,7 +141,7 @@ async function draftStage(
   await enterRotationStage(next, record, stage);
   // Request all certificates at once, so that a single run produces every CSR that the operator must sign manually.
   const members = stage === 'overlapping' ? [] : issueForMembers({ ...stageContext, cluster: next }, report);
-  await awaitAllIssued<unknown>([
+  await settleCertificateRequests<unknown>([
     reissueLocalCertificates(next, record.stolen === true && stage === 'issuing' && !isResumed),
     members,
   ]);
@@ -179,7 +179,7 @@ async function distribute(
       const nodes = connections.links.map(({ nodeAddress }) => nodeAddress.name);
       requireAll(
         (await renewAgentCertificates(cluster, await requireBootstrappedRecord(cluster), connections, nodes))
-          .silent,
+          .unreachable,
       );
     });
   if (issued.length > 0)

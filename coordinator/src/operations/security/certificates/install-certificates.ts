@@ -10,10 +10,10 @@ import { certificateLedgerEntries } from '../../../cluster/revocation/node-ledge
 import { recordCertificates } from '../../../store/ca/ledger/ledger.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import {
-  awaitAllIssued,
   type IssuedNodeCertificates,
   linkForNode,
   readInstalledCertificates,
+  settleCertificateRequests,
 } from './issue-node-certificates.js';
 import { requireCertificatesAccepted } from './rehearse-chains.js';
 
@@ -58,7 +58,7 @@ export async function installBootstrapCertificates(
   if (links.some(({ hello }) => hello.generation > 0))
     return installCertificatesSequentially(state, issued, links);
   for (const node of issued) await recordInLedger(state, node, linkForNode(node, links));
-  await awaitAllIssued(issued.map((node) => install(node, linkForNode(node, links), true, [])));
+  await settleCertificateRequests(issued.map((node) => install(node, linkForNode(node, links), true, [])));
 }
 
 async function recordInLedger(

@@ -84,7 +84,7 @@ export async function issueCertificatesForNodes(
         ? await link.call('pki.request', { key, names: memberCertificateNames(pkiSettings, node) }, keysMsMax)
         : first;
       const now = new Date();
-      const [forEtcd, forPeer, forAgent] = await awaitAllIssued([
+      const [forEtcd, forPeer, forAgent] = await settleCertificateRequests([
         kept.etcd ??
           issueMemberCertificate(etcdCa, pkiSettings, { node, purpose: 'etcd', request: etcd }, now),
         kept.peer ??
@@ -115,12 +115,12 @@ export async function issueCertificatesForNodes(
     }
   });
   const own = { authorities: [], operator: !isKnown, coordinator: false };
-  await awaitAllIssued<unknown>([renewLocalCertificates({ state, topology }, own, now), ...nodes]);
+  await settleCertificateRequests<unknown>([renewLocalCertificates({ state, topology }, own, now), ...nodes]);
   return Promise.all(nodes);
 }
 
 /** Waits for all requests to settle, so that a single error can list every CSR that needs manual signing. */
-export async function awaitAllIssued<T>(issuing: readonly (Promise<T> | T)[]): Promise<T[]> {
+export async function settleCertificateRequests<T>(issuing: readonly (Promise<T> | T)[]): Promise<T[]> {
   const outcomes = await Promise.allSettled(issuing);
   const failures = outcomes.flatMap((each) => (each.status === 'rejected' ? [each.reason as unknown] : []));
   const unsigned = failures.filter((error) => error instanceof UnsignedRequestsFailure);
@@ -176,7 +176,7 @@ export async function issueMissingCertificates(
       ? []
       : [{ nodeAddress: link.nodeAddress, certificates }];
   });
-  return (await awaitAllIssued(perNode)).flat();
+  return (await settleCertificateRequests(perNode)).flat();
 }
 
 /** Returns the node's installed certificates, or undefined if there are none or the agent is too old to report them. */

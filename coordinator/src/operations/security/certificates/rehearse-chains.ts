@@ -47,25 +47,28 @@ export async function rehearseCertificatesOnNodes(
 ): Promise<{ readonly warnings: string[]; readonly rejected: readonly FailedAgent[] }> {
   const trusts = [await currentTrustedRoots(state), ...(previous === undefined ? [] : [previous])];
   const nodes = new Map(issued.map((node) => [linkForNode(node, links), node]));
-  const { answered, silent } = await queryAgents({ links: [...nodes.keys()], failures: [] }, async (link) => {
-    const {
-      certificates,
-      nodeAddress: { name, address },
-    } = nodes.get(link)!;
-    const result = await ignoreUnknownMethod(
-      link.call('pki.rehearse', { certificates, trusts, running, address }, responseMsMax),
-    );
-    if (result?.kind === 'failed')
-      throw chainRejectedFailure([
-        ...result.problems.map((problem) => `${name}: ${problem}`),
-        ...userSuppliedCaProblems(topology),
-      ]);
-    if (result?.kind === 'served') return [];
-    return [
-      `warning: the certificates were not tested with etcd on ${name}: ${result?.why ?? 'the agent is too old'}`,
-    ];
-  });
-  return { warnings: answered.flatMap(({ value }) => value), rejected: silent };
+  const { responded, unreachable } = await queryAgents(
+    { links: [...nodes.keys()], failures: [] },
+    async (link) => {
+      const {
+        certificates,
+        nodeAddress: { name, address },
+      } = nodes.get(link)!;
+      const result = await ignoreUnknownMethod(
+        link.call('pki.rehearse', { certificates, trusts, running, address }, responseMsMax),
+      );
+      if (result?.kind === 'failed')
+        throw chainRejectedFailure([
+          ...result.problems.map((problem) => `${name}: ${problem}`),
+          ...userSuppliedCaProblems(topology),
+        ]);
+      if (result?.kind === 'served') return [];
+      return [
+        `warning: the certificates were not tested with etcd on ${name}: ${result?.why ?? 'the agent is too old'}`,
+      ];
+    },
+  );
+  return { warnings: responded.flatMap(({ value }) => value), rejected: unreachable };
 }
 
 /** Tests the new certificates and returns any warnings. Throws a Failure for the first node that rejects a certificate. */

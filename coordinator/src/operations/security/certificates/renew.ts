@@ -63,8 +63,8 @@ interface Observed extends RenewFacts {
   /** An in-memory copy of the state directory that contains the replacement CAs. */
   readonly draft: StateDraft;
   readonly record: ClusterRecord | undefined;
-  readonly reached: AgentConnections;
-  readonly silent: readonly FailedAgent[];
+  readonly connections: AgentConnections;
+  readonly unreachable: readonly FailedAgent[];
 }
 
 interface Rehearsed {
@@ -117,26 +117,26 @@ export class RenewCertificatesChange implements Change<Observed, RenewPlan, Cert
       true,
     );
     const connections = ignoreRemovedNodeFailures(all, record ?? { unwanted: [] });
-    const { answered, silent } = await queryAgents(connections, (link) =>
+    const { responded, unreachable } = await queryAgents(connections, (link) =>
       link.call('node.observe', { etcd: 'leave' }),
     );
     const adopted = await readAdoptedPki(state);
     const unnamed = (await hasMonitorCertificates(state)) ? nodesWithoutServerName(connections.links) : [];
-    const older = answered.filter(({ value }) => !supportsKeyPinning(value.certificates));
+    const older = responded.filter(({ value }) => !supportsKeyPinning(value.certificates));
     return {
       ...own,
       cluster,
       draft,
       record,
-      reached: connections,
-      silent,
+      connections,
+      unreachable,
       replaced,
-      nodes: answered.map(({ nodeAddress, value }) => ({
+      nodes: responded.map(({ nodeAddress, value }) => ({
         ...nodeCertificateFacts(nodeAddress.name, value.certificates, adopted),
         lacksServerName: unnamed.includes(nodeAddress.name),
       })),
       isBootstrapped: record?.completedAt !== undefined,
-      unready: [...silent, ...older].map(({ nodeAddress }) => nodeAddress.name),
+      unready: [...unreachable, ...older].map(({ nodeAddress }) => nodeAddress.name),
     };
   }
 
@@ -148,7 +148,7 @@ export class RenewCertificatesChange implements Change<Observed, RenewPlan, Cert
     return { steps: describeRenewSteps(plan, observed), nodes: plan.members };
   }
 
-  async rehearse(plan: RenewPlan, { cluster, draft, reached, replaced }: Observed): Promise<string[]> {
+  async rehearse(plan: RenewPlan, { cluster, draft, connections, replaced }: Observed): Promise<string[]> {
     const next = { ...cluster, state: draft };
     const rows = await renewLocalCertificates(next, { ...plan, operator: false }, new Date());
     const why =
@@ -158,7 +158,7 @@ export class RenewCertificatesChange implements Change<Observed, RenewPlan, Cert
     if (why !== undefined) throw chainRejectedFailure([why, ...userSuppliedCaProblems(cluster.topology)]);
     const { issued, missed, warnings } = await this.rehearseMembers(
       next,
-      restrictToNodes(reached, plan.members),
+      restrictToNodes(connections, plan.members),
     );
     const withOperator = { ...cluster, state: draft.draft() };
     await renewLocalCertificates(
@@ -191,7 +191,7 @@ export class RenewCertificatesChange implements Change<Observed, RenewPlan, Cert
       cluster,
       cluster: { state },
       record,
-      reached,
+      connections,
     } = observed;
     const { draft, issued, operator } = this.rehearsed;
     const { nodes, due } = this.request;
@@ -199,16 +199,18 @@ export class RenewCertificatesChange implements Change<Observed, RenewPlan, Cert
       step(title, () => this.context.progress.phase(title, act));
     const certificates = [...this.rehearsed.rows, ...issued.flatMap(rowsOf)];
     const missed = [
-      ...observed.silent.filter(({ nodeAddress }) => nodes.length === 0 || nodes.includes(nodeAddress.name)),
+      ...observed.unreachable.filter(
+        ({ nodeAddress }) => nodes.length === 0 || nodes.includes(nodeAddress.name),
+      ),
       ...this.rehearsed.missed,
     ];
     await step('update the state directory', () => draft.commit());
     if (issued.length > 0)
       await phase('Install the etcd certificates', () =>
-        installCertificatesSequentially(state, issued, reached.links),
+        installCertificatesSequentially(state, issued, connections.links),
       );
     const certified = restrictToNodes(
-      reached,
+      connections,
       observed.nodes.filter(({ etcd }) => etcd !== undefined).map(({ node }) => node),
     );
     missed.push(
@@ -216,10 +218,10 @@ export class RenewCertificatesChange implements Change<Observed, RenewPlan, Cert
     );
     if (plan.agents.length > 0) {
       const renewed = await phase('Install the agent certificates', () =>
-        renewAgentCertificates(cluster, record!, reached, plan.agents),
+        renewAgentCertificates(cluster, record!, connections, plan.agents),
       );
-      certificates.push(...renewed.answered.flatMap(({ value }) => value));
-      missed.push(...renewed.silent);
+      certificates.push(...renewed.responded.flatMap(({ value }) => value));
+      missed.push(...renewed.unreachable);
     }
     // Renew the operator certificate last, because other commands use its age to decide whether renewal is due. If a
     // `--due` run missed at least one node, keep the old operator certificate so that those commands retry. An operator
@@ -249,17 +251,17 @@ export class RenewCertificatesChange implements Change<Observed, RenewPlan, Cert
   private async rehearseMembers(next: Cluster, connections: AgentConnections) {
     if (connections.links.length === 0) return { issued: [], missed: [], warnings: [] };
     return this.context.progress.phase('Issue and test the certificates', async (report) => {
-      const { answered, silent } = await queryAgents(connections, (link) =>
+      const { responded, unreachable } = await queryAgents(connections, (link) =>
         issueCertificatesForNodes(next, [link], report),
       );
-      const all = answered.flatMap(({ value }) => value);
+      const all = responded.flatMap(({ value }) => value);
       const { warnings, rejected } = await rehearseCertificatesOnNodes(next, all, connections.links, {
         running: true,
       });
       const issued = all.filter(
         (node) => !rejected.some(({ nodeAddress }) => nodeAddress === node.nodeAddress),
       );
-      return { issued, missed: [...rejected, ...silent], warnings };
+      return { issued, missed: [...rejected, ...unreachable], warnings };
     });
   }
 }

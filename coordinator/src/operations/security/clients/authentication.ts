@@ -87,14 +87,14 @@ export async function observeAuth(stateDir: string): Promise<ObservedAuth> {
 
 async function observeAgents(scope: ResourceScope, { cluster, nodeAddresses }: MaintenanceContext) {
   const connections = await scope.agents(cluster, nodeAddresses);
-  const { answered, silent } = await queryAgents(connections, (link) =>
+  const { responded, unreachable } = await queryAgents(connections, (link) =>
     link.call('node.observe', { etcd: 'leave' }),
   );
   const clients = await listConnectedClients(connections.links, nodeAddresses);
   return {
     links: connections.links,
-    failure: silent.length === 0 ? undefined : combineNodeFailures(silent),
-    withoutCertificate: answered
+    failure: unreachable.length === 0 ? undefined : combineNodeFailures(unreachable),
+    withoutCertificate: responded
       .filter(({ value }) => !value.certificates.some(({ name }) => name === clientCertificateName))
       .map(({ nodeAddress }) => nodeAddress.name),
     clientHosts: [...new Set(clients.map(({ address }) => address))],

@@ -39,7 +39,7 @@ import { planRevoke, type RevokeFacts, type RevokePlan, type RevokeTarget } from
 
 interface Observed extends RevokeFacts {
   readonly cluster: Cluster;
-  readonly reached: AgentConnections;
+  readonly connections: AgentConnections;
 }
 
 interface Revoked {
@@ -78,20 +78,20 @@ export function revokeCertificatesChange(
         question: `Revoke ${serials.length === 1 ? 'this certificate' : 'these certificates'} issued to ${name}?`,
       },
     }),
-    async execute({ serials, isMonitor }, { cluster, reached }, operation) {
+    async execute({ serials, isMonitor }, { cluster, connections }, operation) {
       const { state } = cluster;
       if (target.kind === 'operator') await revokeOperator(cluster, operation);
       else await operation.step('record the revocation', () => addRevocations(state, { etcd: [...serials] }));
       const missed = await operation.step('update the revocation lists', () =>
-        (isMonitor ? syncRevocations : enforceRevocations)(state, reached.links),
+        (isMonitor ? syncRevocations : enforceRevocations)(state, connections.links),
       );
-      const { answered } = await queryAgents(
-        reached,
+      const { responded } = await queryAgents(
+        connections,
         async (link) => isMonitor === true && runsWithoutCrls(link),
       );
       return {
-        missed: [...reached.failures, ...missed],
-        pending: answered.filter(({ value }) => value).map(({ nodeAddress }) => nodeAddress.name),
+        missed: [...connections.failures, ...missed],
+        pending: responded.filter(({ value }) => value).map(({ nodeAddress }) => nodeAddress.name),
       };
     },
     audit: ({ missed }) => ({ after: { missed: missed.map(({ nodeAddress }) => nodeAddress.name) } }),
@@ -104,16 +104,16 @@ async function observe(scope: ResourceScope, cluster: Cluster, target: RevokeTar
   // Also send the revocation lists to removed nodes, because `member replace` can add them back to the cluster.
   const connections = ignoreRemovedNodeFailures(await scope.agents(cluster, nodeAddresses), record);
   const nodes = nodeAddresses.map(({ name }) => name).filter((name) => !record.unwanted.includes(name));
-  const { answered } = await queryAgents(connections, (link) =>
+  const { responded } = await queryAgents(connections, (link) =>
     ignoreUnknownMethod(link.call('pki.revocations', {})),
   );
   const older = nodes.filter((node) =>
-    answered.some(({ nodeAddress, value }) => nodeAddress.name === node && value === undefined),
+    responded.some(({ nodeAddress, value }) => nodeAddress.name === node && value === undefined),
   );
   const why = older.length === 0 ? undefined : await crlSigningBlocker(state);
   return {
     cluster,
-    reached: connections,
+    connections,
     nodes,
     outdated: why === undefined ? undefined : { nodes: older, why },
     applications: [

@@ -48,7 +48,7 @@ export async function observeBootstrapNodes(observed: Connected): Promise<Bootst
       digests !== undefined &&
       record?.settingsSha256 !== undefined &&
       digests.settingsSha256 !== record.settingsSha256,
-    quorumAnswers: reset && (await hasHealthyQuorum(cluster)),
+    quorumResponds: reset && (await hasHealthyQuorum(cluster)),
     everStarted: started,
     toInstall: await nodesToInstall(observed),
   };

@@ -42,7 +42,7 @@ interface Result extends Awaited<ReturnType<typeof removeLeavingMembers>> {
   /** Preflight warnings. */
   readonly findings: readonly PreflightFinding[];
   /** The cluster state at the final verification, or undefined if etcd waits for a restore. */
-  readonly seen: ClusterView | undefined;
+  readonly observation: ClusterView | undefined;
 }
 
 export function bootstrap(
@@ -112,7 +112,13 @@ async function execute(
     await operation.step(formatStep(step), () => execution.execute(step));
   }
   if (observed.situation.lost !== undefined)
-    return { record: execution.record!, findings: execution.warnings, seen: undefined, left: [], notes: [] };
+    return {
+      record: execution.record!,
+      findings: execution.warnings,
+      observation: undefined,
+      left: [],
+      notes: [],
+    };
   const { state, nodeAddresses } = observed.cluster;
   const { left, notes } = await removeLeavingMembers(parts.context, operation);
   const staying = nodeAddresses.filter(({ name }) => !left.includes(name));
@@ -121,7 +127,7 @@ async function execute(
     left.length === 0
       ? execution.clusterView
       : await probeCluster(staying, await readAdminCredentials(state));
-  return { record: execution.record!, findings: execution.warnings, seen: clusterView, left, notes };
+  return { record: execution.record!, findings: execution.warnings, observation: clusterView, left, notes };
 }
 
 /** Formats a step for the audit log, such as `start n0, n1, n2`. */

@@ -74,9 +74,9 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
       record === undefined
         ? []
         : await Promise.all(connections.links.map((link) => healingFindings(cluster, link)));
-    const { answered: members } = await queryAgents(connections, (link) => link.call('node.observe', {}));
-    const { answered: configs } = await queryAgents(connections, checkAgentConfig);
-    const { answered: disks } = await queryAgents(connections, (link) => checkDiskCapacity(link, topology));
+    const { responded: members } = await queryAgents(connections, (link) => link.call('node.observe', {}));
+    const { responded: configs } = await queryAgents(connections, checkAgentConfig);
+    const { responded: disks } = await queryAgents(connections, (link) => checkDiskCapacity(link, topology));
     const expiries = [
       ...members.map(({ nodeAddress: { name: node }, value: { certificates } }) => ({
         node,

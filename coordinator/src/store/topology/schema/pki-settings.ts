@@ -31,14 +31,14 @@ export interface OwnCa {
  */
 export type Signer = { readonly program: readonly string[] } | { readonly requests: string };
 
-export type OwnCas = { readonly [name in 'etcd' | 'peer']?: OwnCa };
+export type UserProvidedCas = { readonly [name in 'etcd' | 'peer']?: OwnCa };
 
 /** The parsed cfssl files that the topology references. */
 export interface CfsslFiles {
   readonly caCsr?: CsrJson;
   readonly csr?: CsrJson;
   readonly config?: CfsslConfigJson;
-  readonly own?: OwnCas;
+  readonly own?: UserProvidedCas;
 }
 
 export interface PkiSettings {
@@ -53,7 +53,7 @@ export interface PkiSettings {
   /** The standard host names to add to every server certificate. Defaults to all of `defaultHostKinds`. */
   readonly defaultHosts?: readonly (typeof defaultHostKinds)[number][];
   /** The user-provided CAs. Absent if the coordinator generates all CAs. */
-  readonly own?: OwnCas;
+  readonly own?: UserProvidedCas;
 }
 
 /** The default PKI settings. Do not change them, because existing topologies that omit a setting rely on these values. */

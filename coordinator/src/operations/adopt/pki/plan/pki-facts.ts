@@ -2,7 +2,7 @@ import type { CertificateLifetime } from '@etcd-agent/pki';
 import type { ExistingTls } from '@etcd-agent/protocol';
 import type { AdoptedPki } from '../../../../store/ca/adopted.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
-import type { OwnCas } from '../../../../store/topology/schema/pki-settings.js';
+import type { UserProvidedCas } from '../../../../store/topology/schema/pki-settings.js';
 import type { TopologyFile } from '../../../../store/topology/schema/schema.js';
 
 export interface NodeTls {
@@ -15,7 +15,7 @@ export interface AdoptedPkiFacts {
   /** The signing CAs in the state directory, each followed by its issuers. */
   readonly signing: Readonly<Record<'etcd' | 'peer', string>>;
   /** The CAs that the topology specifies. */
-  readonly own: OwnCas;
+  readonly own: UserProvidedCas;
   readonly now: CertificateLifetime['notAfter'];
 }
 

@@ -15,7 +15,7 @@ const status = (stage: AdoptionStatus['stage'], undoProblem: string | null = nul
 
 function facts(healthy = nodes, serving = healthy): AdoptionUndoFacts {
   const members = nodes.map((node) => ({
-    ...{ node, endpoint: node, memberId: node, answers: true, why: '' },
+    ...{ node, endpoint: node, memberId: node, responds: true, why: '' },
     healthy: healthy.includes(node),
     isLeader: node === 'n0',
   }));

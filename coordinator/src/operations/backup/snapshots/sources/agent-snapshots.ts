@@ -31,7 +31,7 @@ export interface AgentSnapshots {
   /** Newest first. */
   readonly snapshots: readonly AgentSnapshot[];
   /** The agents that could not be queried, excluding those on removed nodes. */
-  readonly silent: readonly FailedAgent[];
+  readonly unreachable: readonly FailedAgent[];
   readonly anyResponded: boolean;
 }
 
@@ -42,12 +42,12 @@ export async function withAgentSnapshots<T>(
 ): Promise<T> {
   const record = (await readClusterRecord(cluster.state)) ?? { unwanted: [] };
   return withAgents(cluster, cluster.nodeAddresses, async (connections) => {
-    const { answered, silent } = await queryAgents(
+    const { responded, unreachable } = await queryAgents(
       ignoreRemovedNodeFailures(connections, record),
       snapshotsOn,
     );
-    const snapshots = mergeSnapshotsNewestFirst(answered.map(({ value }) => value));
-    return use({ snapshots, silent, anyResponded: answered.length > 0 });
+    const snapshots = mergeSnapshotsNewestFirst(responded.map(({ value }) => value));
+    return use({ snapshots, unreachable, anyResponded: responded.length > 0 });
   });
 }
 
@@ -75,24 +75,24 @@ export async function newestSnapshotPredatesRestore(
 /** Returns this cluster's verified scheduled snapshots, newest first. Throws Failure if there are none. */
 export function requireScheduledSnapshots(
   { topology }: Cluster,
-  { snapshots, silent, anyResponded }: AgentSnapshots,
+  { snapshots, unreachable, anyResponded }: AgentSnapshots,
 ): readonly AgentSnapshot[] {
   const scheduled = snapshots.filter(
     ({ name, origin, verified }) =>
       origin === 'scheduled' && verified !== null && clusterFromSnapshotName(name) === topology.name,
   );
   if (scheduled.length > 0) return scheduled;
-  const where = silent.map(({ failure }) => failure.parts.what);
+  const where = unreachable.map(({ failure }) => failure.parts.what);
   if (!anyResponded)
     throw new Failure({
-      exit: exitCodeForResponses({ answered: [], silent }) === 'identity' ? 'identity' : 'unreachable',
+      exit: exitCodeForResponses({ responded: [], unreachable }) === 'identity' ? 'identity' : 'unreachable',
       what: 'no agent could be queried for its snapshots',
       where,
       next: `${coordinator()} status`,
     });
   throw new Failure({
     exit: 'failed',
-    what: `no ${silent.length === 0 ? '' : 'reachable '}agent has a verified scheduled snapshot`,
+    what: `no ${unreachable.length === 0 ? '' : 'reachable '}agent has a verified scheduled snapshot`,
     where,
     ...(topology.snapshots === undefined
       ? refusalAdvice.snapshotsNotScheduled()

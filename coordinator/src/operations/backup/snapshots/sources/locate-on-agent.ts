@@ -31,7 +31,7 @@ export async function locateSnapshotOnAgent(
       : found.snapshots.find(
           (each) => each.name === name && (node === undefined || each.link.nodeAddress.name === node),
         );
-  const unreachable = found.silent.map(({ failure }) => failure.parts.what);
+  const unreachable = found.unreachable.map(({ failure }) => failure.parts.what);
   if (snapshot === undefined)
     throw new Failure({
       exit: 'usage',

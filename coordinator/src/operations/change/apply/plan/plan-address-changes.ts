@@ -37,7 +37,7 @@ export function planAddressChanges(
   record: ClusterRecord,
   live: LiveClusterFacts,
 ): Moves {
-  const { state, agents, absent, silent, levels } = live;
+  const { state, agents, absent, unreachable, levels } = live;
   const all = addressMovesOf(cluster.nodeAddresses, nodeAddressesOf(target));
 
   const hasQuorum = state.members.some(({ healthy }) => healthy);
@@ -62,7 +62,7 @@ export function planAddressChanges(
       what: `changing a member's ${movesWal ? 'walDir' : 'address'} requires a restart`,
       next: `${coordinator()} apply -f ${shellQuote(file)}`,
     });
-  const missing = silent.find(({ nodeAddress }) =>
+  const missing = unreachable.find(({ nodeAddress }) =>
     moves.some(({ after }) => after.name === nodeAddress.name),
   );
   if (missing !== undefined) {
@@ -131,9 +131,13 @@ function isWaitingToJoin(
  * - The operator ran `token --replace` for the node.
  * - The agent at the node's address cannot authenticate as that node.
  */
-function isRebuilt(name: string, { replaces }: ClusterRecord, { state, silent }: LiveClusterFacts): boolean {
-  const failure = silent.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
-  if (failure === undefined || state.members.some(({ node, answers }) => node === name && answers))
+function isRebuilt(
+  name: string,
+  { replaces }: ClusterRecord,
+  { state, unreachable }: LiveClusterFacts,
+): boolean {
+  const failure = unreachable.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
+  if (failure === undefined || state.members.some(({ node, responds }) => node === name && responds))
     return false;
   return failure.parts.exit === 'identity' || replaces.some(({ node }) => node === name);
 }

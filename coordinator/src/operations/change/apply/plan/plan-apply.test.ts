@@ -58,7 +58,7 @@ function plan(
     return {
       node,
       endpoint,
-      answers: healthy,
+      responds: healthy,
       healthy,
       why: '',
       memberId: node,
@@ -94,7 +94,7 @@ function plan(
     state: { members, listed: listed.filter(({ name }) => name !== unlisted), alarms: [] },
     agents,
     levels: new Map([['n0', level]]),
-    silent: [],
+    unreachable: [],
     absent: [],
     lostSpec,
   };

@@ -136,11 +136,11 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
     {
       ...live,
       state: withoutDownNodes(withoutMembers(live.state, removals.removeFirst), bypassed),
-      silent: live.silent.filter(({ nodeAddress }) => !bypassed.includes(nodeAddress.name)),
+      unreachable: live.unreachable.filter(({ nodeAddress }) => !bypassed.includes(nodeAddress.name)),
     },
     { nodes: restarts, changed: restarts, quotaBytes, what },
   );
-  const unrehearsed = live.silent.find(
+  const unrehearsed = live.unreachable.find(
     ({ nodeAddress: { name } }) => differing.includes(name) && !live.absent.includes(name),
   );
   if (unrehearsed !== undefined && !isRescue) throw unrehearsed.failure;

@@ -10,7 +10,7 @@ const nodes = ['a', 'b', 'c'];
 
 function plan(before: Adopted, after: Adopted, { changesNodes = false, silent = [] as unknown[] } = {}) {
   const live = {
-    silent: silent as LiveClusterFacts['silent'],
+    unreachable: silent as LiveClusterFacts['unreachable'],
     levels: new Map(nodes.map((node) => [node, 5])),
   };
   const request = { file: 'cluster.yaml', changesNodes, nodes };

@@ -33,7 +33,7 @@ export function planPkiHardening(
   stored: Pki,
   target: Pki,
   { file, changesNodes, nodes }: HardeningRequest,
-  live: Pick<RestartFacts, 'silent' | 'levels'>,
+  live: Pick<RestartFacts, 'unreachable' | 'levels'>,
 ): PkiHardeningPlan | undefined {
   const removed = onlyIn(stored, target);
   if (removed.length === 0) return undefined;
@@ -45,7 +45,7 @@ export function planPkiHardening(
     });
   if (changesNodes) refuseHardeningWithMemberChange(stored, target, file);
   // A node that keeps its certificate or its CAs could no longer talk to the others.
-  const unreachable = live.silent.find(({ nodeAddress: { name } }) => nodes.includes(name));
+  const unreachable = live.unreachable.find(({ nodeAddress: { name } }) => nodes.includes(name));
   if (unreachable !== undefined) throw unreachable.failure;
   requireAgentFeatureLevel(live.levels, 5, 'pki.adopted');
   return {

@@ -13,7 +13,7 @@ import type { LiveApplyPlan, LiveClusterFacts } from './apply-facts.js';
 export function planRemovals(
   dropped: readonly NodeAddress[],
   { unwanted }: ClusterRecord,
-  { state, agents, levels, silent }: LiveClusterFacts,
+  { state, agents, levels, unreachable }: LiveClusterFacts,
   isJoining: boolean,
 ): Pick<LiveApplyPlan, 'removeFirst' | 'removeLast' | 'leaving'> {
   // If a removal was interrupted, the node may be marked as removed in the cluster record but still be in etcd's member
@@ -62,7 +62,9 @@ export function planRemovals(
     voters = others;
   }
   const remaining = healthy.filter(({ node }) => !now.some(({ name }) => name === node));
-  const missing = silent.find(({ nodeAddress }) => remaining.some(({ node }) => node === nodeAddress.name));
+  const missing = unreachable.find(({ nodeAddress }) =>
+    remaining.some(({ node }) => node === nodeAddress.name),
+  );
   if (missing !== undefined && !remaining.some(({ node }) => agents.has(node))) throw missing.failure;
   const names = (nodes: readonly NodeAddress[]) => nodes.map(({ name }) => name);
   return {

@@ -38,7 +38,7 @@ function facts(nodes: readonly ObservedNode[], freeBytes = 2 ** 40): ReaddressFa
       ),
       without: [],
       leaveOut: undefined,
-      unwanted: [],
+      removed: [],
       snapshot: { bytes: 1, seal: 'right', isKubernetes: false, content: undefined },
       allowNoChecksum: false,
       bumpRevision: undefined,

@@ -40,11 +40,11 @@ export function planRestart(request: RestartRequest, observed: RestartObservatio
   const {
     maintenance: { cluster, nodeAddresses },
     agents,
-    silent,
+    unreachable,
     levels,
     ownAddresses,
   } = observed;
-  if (silent[0] !== undefined) throw silent[0].failure;
+  if (unreachable[0] !== undefined) throw unreachable[0].failure;
   const named =
     request.nodes.length === 0 ? nodeAddresses.map(({ name }) => name) : [...new Set(request.nodes)];
   const removed = [...named, request.canary?.node].find((node) => node !== undefined && !agents.has(node));

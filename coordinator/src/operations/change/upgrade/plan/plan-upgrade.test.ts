@@ -37,7 +37,7 @@ function cluster(from: string, to: string, change: Partial<MemberUpgradeFacts> =
   const states = members.map(({ node, isDown }, at) => ({
     node,
     endpoint: '',
-    answers: !isDown,
+    responds: !isDown,
     healthy: hasQuorum && !isDown,
     why: '',
     memberId: listed[at]!.id,

@@ -144,7 +144,7 @@ function strandedMembers(
   // Allow a rollback only if a member is still running the older version, which proves that the cluster version has not
   // been raised.
   const canRollBack = state.members.some(
-    ({ node, answers }) => answers && done.some((each) => each.node === node),
+    ({ node, responds }) => responds && done.some((each) => each.node === node),
   );
   if (done.length === 0 || state.alarms.length > 0) return [];
   return remaining

@@ -50,6 +50,6 @@ export function etcdRequestLimits(etcd: {
 }
 
 /** A key appears in the comparison, the write and the read that identifies conflicts. The rest is protobuf framing. */
-export function putRequestBytes(keyBytes: number, valueBytes: number): number {
+export function txnBytesPerKey(keyBytes: number, valueBytes: number): number {
   return 3 * keyBytes + valueBytes + 64;
 }

@@ -9,7 +9,7 @@ const members = ['n0', 'n1', 'n2'].map((node) => ({
   endpoint: '',
   why: '',
   healthy: node !== 'n1',
-  answers: node !== 'n1',
+  responds: node !== 'n1',
   isLeader: node === 'n0',
 }));
 const plan = (nodes: string[], yes: boolean) =>

@@ -18,7 +18,7 @@ function member(node: string, change: Partial<MemberState> = {}): MemberState {
   return {
     node,
     endpoint: '',
-    answers: true,
+    responds: true,
     healthy: true,
     why: '',
     memberId: idOf(node),
@@ -160,7 +160,7 @@ it.each<[string, Partial<MemberState>, number]>([
   ['is below its quota', {}, 0],
   ['is nearly full', { fileBytes: 1950 * mebibyte }, 1],
   ['does not report its quota', { quotaBytes: undefined }, 1],
-  ['does not respond', { answers: false }, 1],
+  ['does not respond', { responds: false }, 1],
 ])(
   'disarming NOSPACE requires a member to be known to have space: a member that %s (case %#)',
   (_name, change, count) => {
@@ -169,7 +169,7 @@ it.each<[string, Partial<MemberState>, number]>([
 );
 
 it('NOSPACE can be disarmed with a member down, but not while a member that responds is full', () => {
-  const down = member('etcd2', { answers: false });
+  const down = member('etcd2', { responds: false });
   expect(noSpaceDisarmBlockers([three[0]!, three[1]!, down])).toEqual([]);
   expect(
     noSpaceDisarmBlockers([three[0]!, member('etcd1', { fileBytes: 2000 * mebibyte }), down]),

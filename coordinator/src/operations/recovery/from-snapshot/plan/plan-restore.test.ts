@@ -20,7 +20,7 @@ const facts = (change: Partial<RestoreFacts> = {}): RestoreFacts => ({
   nodes: [linked('etcd0'), linked('etcd1'), linked('etcd2', { revision: undefined })],
   without: [],
   leaveOut: '--without',
-  unwanted: [],
+  removed: [],
   snapshot: { bytes: GiB, seal: 'right', isKubernetes: false, content: { revision: '100', keys: 7 } },
   allowNoChecksum: false,
   bumpRevision: undefined,
@@ -84,7 +84,7 @@ describe('a restore', () => {
   });
 
   it('excludes nodes that an operator removed', () => {
-    expect(restores(facts({ unwanted: ['etcd1'] })).nodes).toEqual(['etcd0', 'etcd2']);
+    expect(restores(facts({ removed: ['etcd1'] })).nodes).toEqual(['etcd0', 'etcd2']);
   });
 
   it.each<[string, RestoreNodeFacts, RegExp]>([

@@ -42,7 +42,7 @@ export interface RestoreFacts {
   /** The command-line option for excluding nodes. */
   readonly leaveOut: ExcludeNodeOption;
   /** Nodes that the operator has removed from the cluster. */
-  readonly unwanted: readonly string[];
+  readonly removed: readonly string[];
   readonly snapshot: {
     readonly bytes: number;
     readonly seal: 'right' | 'none';
@@ -111,7 +111,7 @@ export function planRestore(
 ):
   | { readonly kind: 'refuse'; readonly refusals: readonly RestoreRefusal[] }
   | ({ readonly kind: 'restore' } & RestorePlan) {
-  const left = [...facts.without, ...facts.unwanted];
+  const left = [...facts.without, ...facts.removed];
   const desired = facts.nodes.filter(({ name }) => !left.includes(name));
   const reasons = [...desired.flatMap((node) => refusalsOf(node, facts)), ...refusalsOfAll(desired, facts)];
   const overQuota = quotaProblems(facts);
@@ -204,7 +204,7 @@ function refusalsOf(node: RestoreNodeFacts, { snapshot, leaveOut }: RestoreFacts
 }
 
 function refusalsOfAll(desired: readonly RestoreNodeFacts[], facts: RestoreFacts): RestoreRefusal[] {
-  const { without, leaveOut, unwanted, nodes, snapshot, allowNoChecksum, bumpRevision, canBump } = facts;
+  const { without, leaveOut, removed, nodes, snapshot, allowNoChecksum, bumpRevision, canBump } = facts;
   const reasons: RestoreRefusal[] = [];
   const unknown = without.filter((name) => !nodes.some((node) => node.name === name));
   if (unknown.length > 0)
@@ -215,7 +215,7 @@ function refusalsOfAll(desired: readonly RestoreNodeFacts[], facts: RestoreFacts
   if (desired.length === 0)
     reasons.push({
       what: 'all nodes are excluded from the restore',
-      next: `exclude fewer nodes with ${leaveOut}${unwanted.length > 0 ? `; removed by an operator: ${unwanted.join(', ')}` : ''}`,
+      next: `exclude fewer nodes with ${leaveOut}${removed.length > 0 ? `; removed by an operator: ${removed.join(', ')}` : ''}`,
     });
   if (snapshot.seal === 'none' && !allowNoChecksum)
     reasons.push({
@@ -277,9 +277,9 @@ function revisionDecreaseWarning(
   return `the revision ${to} (${why}): ${kubernetesNote}stop ${watchingClientsText} before the restore, and restart them afterward`;
 }
 
-function warningsOf({ nodes, without, unwanted }: RestoreFacts, participants: readonly string[]): string[] {
+function warningsOf({ nodes, without, removed }: RestoreFacts, participants: readonly string[]): string[] {
   const warnings: string[] = [];
-  const desired = nodes.filter(({ name }) => !unwanted.includes(name));
+  const desired = nodes.filter(({ name }) => !removed.includes(name));
   const members = desired.length;
   const down = desired.filter(isDownWithData).map(({ name }) => name);
   const responding = desired.filter((node) => node.kind === 'linked' && node.revision !== undefined).length;

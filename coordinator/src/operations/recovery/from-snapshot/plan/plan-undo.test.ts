@@ -23,9 +23,9 @@ const facts = (
 ): RestoreUndoFacts => ({
   nodes,
   without: [],
-  former: { clusterId: previousId, members: names, unwanted: [] },
+  previous: { clusterId: previousId, members: names, unwanted: [] },
   unfinished: false,
-  begun: false,
+  started: false,
   canBump: true,
   ...change,
 });
@@ -98,7 +98,7 @@ describe('undoing a restore', () => {
       ['the restore returned to an older etcd', logged, { switchesTo: '3.5.30' }],
       ['agents are older', allNodes, {}],
       ['the logs of a majority are not known', [logged[0]!, ...allNodes.slice(1)], {}],
-      ['an undo has already started', logged, { unfinished: true, begun: true }],
+      ['an undo has already started', logged, { unfinished: true, started: true }],
     ])('reports that the revision goes back if %s', (_, nodes, change) => {
       expect(planRestoreUndo(facts(nodes, change))).toMatchObject({ source: undefined, goesBack: true });
     });

@@ -37,7 +37,7 @@ export type RestoreUndoNode = { readonly name: string } & (
 export interface RestoreUndoFacts {
   readonly nodes: readonly RestoreUndoNode[];
   readonly without: readonly string[];
-  readonly former: {
+  readonly previous: {
     readonly clusterId: string;
     readonly members: readonly string[];
     readonly unwanted: readonly string[];
@@ -45,7 +45,7 @@ export interface RestoreUndoFacts {
   /** Whether the restore, or an attempt to undo it, is unfinished. */
   readonly unfinished: boolean;
   /** Whether an earlier undo attempt has already started moving the data back. */
-  readonly begun: boolean;
+  readonly started: boolean;
   /** Whether the installed etcd version supports bumping the revision during a restore. */
   readonly canBump: boolean;
   /**
@@ -92,8 +92,8 @@ export function requireUndoable(facts: RestoreUndoFacts): RestoreUndoPlan {
 }
 
 export function planRestoreUndo(facts: RestoreUndoFacts): RestoreUndoDecision {
-  const { nodes, without, former } = facts;
-  const desired = nodes.filter(({ name }) => !without.includes(name) && !former.unwanted.includes(name));
+  const { nodes, without, previous } = facts;
+  const desired = nodes.filter(({ name }) => !without.includes(name) && !previous.unwanted.includes(name));
   const reasons: RestoreRefusal[] = desired.flatMap((node) => {
     if (node.kind === 'silent')
       return [
@@ -115,15 +115,15 @@ export function planRestoreUndo(facts: RestoreUndoFacts): RestoreUndoDecision {
       : [];
   });
   const dataNodes = desired.filter(
-    (node) => node.kind === 'linked' && [node.quarantined, node.data].includes(former.clusterId),
+    (node) => node.kind === 'linked' && [node.quarantined, node.data].includes(previous.clusterId),
   );
-  const members = former.members.filter((name) => !former.unwanted.includes(name));
+  const members = previous.members.filter((name) => !previous.unwanted.includes(name));
   const needed = quorum(members.length);
   const half = dataNodes.filter((node) => node.kind === 'linked' && node.repairing).map(({ name }) => name);
   const voting = dataNodes.length - half.length;
   if (reasons.length === 0 && voting < needed)
     reasons.push({
-      what: `data from the previous cluster ${former.clusterId} exists on ${voting} of its ${members.length} nodes${half.length === 0 ? '' : ` (excluding ${half.join(', ')}, which may be non-voting after an unfinished repair)`}, but a quorum requires ${needed}`,
+      what: `data from the previous cluster ${previous.clusterId} exists on ${voting} of its ${members.length} nodes${half.length === 0 ? '' : ` (excluding ${half.join(', ')}, which may be non-voting after an unfinished repair)`}, but a quorum requires ${needed}`,
       next: `the other nodes no longer have the previous data, so restore a snapshot instead (${coordinator()} snapshot list; ${coordinator()} restore FILE)`,
     });
   if (reasons.length > 0) return { kind: 'refuse', refusals: reasons };
@@ -131,7 +131,7 @@ export function planRestoreUndo(facts: RestoreUndoFacts): RestoreUndoDecision {
   const dataNodeNames = dataNodes.map(({ name }) => name);
   const served = hasServed(desired, facts);
   const rebuilds =
-    facts.moved === true || (served && !facts.begun && (facts.canBump || facts.editsData === true));
+    facts.moved === true || (served && !facts.started && (facts.canBump || facts.editsData === true));
   const source = rebuilds && facts.switchesTo === undefined ? furthest(dataNodes, needed) : undefined;
   if (facts.moved === true && source === undefined) {
     const what =
@@ -148,7 +148,7 @@ export function planRestoreUndo(facts: RestoreUndoFacts): RestoreUndoDecision {
     source,
     goesBack: served && (source === undefined || !facts.canBump),
     losses: desired.flatMap((node) =>
-      node.kind === 'linked' && node.revision !== undefined && node.data !== former.clusterId
+      node.kind === 'linked' && node.revision !== undefined && node.data !== previous.clusterId
         ? [
             `${node.name} is at revision ${node.revision} of the restored cluster: data written since the restore will be moved aside`,
           ]
@@ -162,10 +162,10 @@ export function planRestoreUndo(facts: RestoreUndoFacts): RestoreUndoDecision {
 }
 
 /** Whether clients might have used the restored cluster, which they can do once every node has the restored data. */
-function hasServed(desired: readonly RestoreUndoNode[], { unfinished, former }: RestoreUndoFacts): boolean {
+function hasServed(desired: readonly RestoreUndoNode[], { unfinished, previous }: RestoreUndoFacts): boolean {
   return (
     !unfinished ||
-    desired.every((node) => node.kind === 'linked' && node.data !== null && node.data !== former.clusterId)
+    desired.every((node) => node.kind === 'linked' && node.data !== null && node.data !== previous.clusterId)
   );
 }
 

@@ -8,7 +8,7 @@ const access = { enabled: false, users: [], needsPasswords: false };
 const kubernetes: ClientApplication = { name: 'k8s', hasCN: true, program: 'kube-apiserver' };
 
 function facts(overrides: Partial<AuthFacts> = {}, version = '3.7.4'): AuthFacts {
-  const member = { node: 'n0', endpoint: '', answers: true, healthy: true, why: '', memberId: '1' };
+  const member = { node: 'n0', endpoint: '', responds: true, healthy: true, why: '', memberId: '1' };
   return {
     access,
     applications: [],

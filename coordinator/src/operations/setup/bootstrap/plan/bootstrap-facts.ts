@@ -23,7 +23,7 @@ export interface BootstrapFacts {
   /** Whether the member specs have changed, ignoring changes caused by re-enrolling a node. */
   readonly settingsDiffer: boolean;
   /** Whether a quorum of members is responding. This is checked only when `reset` is set. */
-  readonly quorumAnswers: boolean;
+  readonly quorumResponds: boolean;
   /** Names of the members that have started at least once, according to the running members. */
   readonly everStarted: readonly string[];
   /** Nodes on which etcd must be installed. Undefined if the topology does not set `etcd.install`. */

@@ -25,13 +25,13 @@ export function bootstrapRefusals({
   reset,
   settingsDiffer,
   everStarted,
-  quorumAnswers,
+  quorumResponds,
 }: BootstrapFacts): BootstrapRefusal[] {
   if (record === undefined) return nodes.flatMap(unknownToState);
   if (reset) {
     if (record.completedAt !== undefined)
       return [liveClusterResetRefusal('the bootstrap has already completed')];
-    if (quorumAnswers && record.resetting === undefined)
+    if (quorumResponds && record.resetting === undefined)
       return [liveClusterResetRefusal('the cluster has a quorum')];
     return nodes.flatMap((node) => notResettable(node, record));
   }
