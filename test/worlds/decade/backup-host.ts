@@ -203,7 +203,7 @@ export class BackupHost {
     const observed = {
       own,
       peers,
-      me: { node },
+      localNode: { node },
       cluster: {},
       service: { kind: 'active' },
       data: { busy: '' },
