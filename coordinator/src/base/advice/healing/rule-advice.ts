@@ -206,7 +206,7 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
     ],
   },
   hostSilent: {
-    cause: 'a host is down or unreachable',
+    cause: 'another host is down or unreachable',
     next: () => [seeStatus('to identify the host and see next steps')],
   },
   rolledBack: {
