@@ -207,8 +207,10 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
     const count = async () => (await keys.count(prefixRange(bytes('/many/')), '0')).count;
     await waitFor('the first keys', async () => (await count()) > 0, 60_000, 5);
     running.kill('SIGINT');
-    await running.ended;
+    const { code } = await running.ended;
     const identical = await count();
+    // The last batch may be written before the signal arrives.
+    if (identical < 400) expect(code).toBe(130);
     expect(await restore(0, ...source)).toMatchObject({
       counts: { identical, missing: 400 - identical },
     });

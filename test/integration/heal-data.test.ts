@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { rotatingEtcdVersion, sleep, type TestNode, waitFor } from '../support/index.js';
+import { rotatingEtcdVersion, type TestNode, waitFor } from '../support/index.js';
 import { testSampler } from '../support/test-sampler.js';
 import { readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { changeMembers, etcdctl, raiseAlarm, withEtcdAdmin } from '../worlds/loopback/etcd-access.js';
@@ -119,8 +119,11 @@ test('a leader rejoins after its data is replaced with an older copy and it is k
   const older = copyLiveDataDir(broken);
   await world.round(
     async () => {
-      // The agent samples the WAL position once a second.
-      await sleep(2_500);
+      // The first new WAL position may have been read before the copy.
+      for (let updates = 0; updates < 2; updates += 1) {
+        const previous = broken.read('run', 'cleared');
+        await waitFor('a newer WAL position', () => broken.read('run', 'cleared') !== previous);
+      }
       suspendEtcd(broken);
       rollBackDataDir(broken, older);
       await broken.killEtcd();

@@ -158,7 +158,9 @@ sampledTest(
       const newEvents = eventLines(node, mark);
       expect(newEvents.filter((line) => /^(decided|done|failed) /.test(line))).toEqual([]);
       expect(newEvents.join('\n')).not.toContain('quorumLost');
-      expect((await world.list([other]))!.map((member) => member.id)).toContain(id);
+      expect((await waitFor('the members', () => world.list([other]))).map((member) => member.id)).toContain(
+        id,
+      );
       const grantAgentRole = async () => {
         await query('user', 'add', ...(version === '3.3.25' ? ['etcd:unknown'] : ['etcd', '--no-password']));
         await query('user', 'grant-role', 'etcd', 'root');
@@ -230,7 +232,7 @@ test('a new empty disk is used only after accept-disk, and status and explain re
     );
     await sleep(3_000);
     expect(eventLines(node, mark).filter((line) => /^(decided|done) /.test(line))).toEqual([]);
-    expect((await world.list([other!]))!.map(({ id }) => id)).toContain(oldId);
+    expect((await waitFor('the members', () => world.list([other!]))).map(({ id }) => id)).toContain(oldId);
     const accept = ['node', 'accept-disk', node.name];
     await world.round(async () => void (await world.cluster.must(accept)), { repaired: [node] });
     world.expectRepaired(node, 'rejoinDataGone', oldId);

@@ -110,10 +110,11 @@ describe('Ctrl-C during init', () => {
         afterMs,
       );
       // The command may finish before the signal arrives.
-      if (outcome.code === 0) return;
-      expectInterrupted(outcome);
-      expect(existsSync(join(cluster.stateDir, 'cluster.yaml'))).toBe(false);
-      await cluster.must(['init', '-f', cluster.topologyFile]);
+      if (outcome.code !== 0) {
+        expectInterrupted(outcome);
+        expect(existsSync(join(cluster.stateDir, 'cluster.yaml'))).toBe(false);
+        await cluster.must(['init', '-f', cluster.topologyFile]);
+      }
       expect(readdirSync(join(cluster.stateDir, 'ca'))).toHaveLength(6);
       await cluster.must(['token', 'etcd0']);
     },

@@ -3,7 +3,7 @@
 import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { defaultEtcdVersion, expectExit, type TestNode } from '../support/index.js';
+import { defaultEtcdVersion, expectExit, type TestNode, waitFor } from '../support/index.js';
 import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
@@ -23,6 +23,7 @@ if (scenario === 'interrupted switch')
       expect((await listed('peerURLs'))?.join()).toContain('https:');
       expectExit(await apply(allHttp, '--yes'), 0);
     });
+    expect((await waitFor('the peer URLs', () => listed('peerURLs'))).join()).not.toContain('https:');
   });
 
 if (scenario === 'failed switch')
@@ -37,7 +38,7 @@ if (scenario === 'failed switch')
     });
     onTestFinished(() => world.close());
     await world.roundWithoutOutage(async () =>
-      expect((await apply(advertiseHttp, '--yes')).code).not.toBe(0),
+      expectExit(await apply(advertiseHttp, '--yes'), 3, 'failed after the change and was rolled back'),
     );
     expectExit(await apply(allHttp, '--dry-run', '--exit-code'), 0);
   });

@@ -95,13 +95,10 @@ describe(`a cluster of ${count} members`, () => {
       const args = inProgress ? ['--resume'] : confirmed;
       inProgress = !phasesBeforeRestore.includes(phase);
       const running = world.cluster.startCoordinator(['recover', ...args], { timeoutMs: 120_000 });
-      const early = running.ended.then((outcome) => {
-        throw new Error(`recover exited before phase "${phase}": ${describeOutcome(outcome)}`);
+      running.onLine((line) => {
+        if (line.includes(phase)) running.kill('SIGKILL');
       });
-      const reached = waitFor(phase, () => running.stderr().includes(phase), 120_000, 20);
-      await Promise.race([reached, early]);
-      running.kill('SIGKILL');
-      await running.ended;
+      expect((await running.ended).stderr).toContain(phase);
       if (phase !== 'Start etcd') continue;
       const refused = await recover(...confirmed);
       expect(refused.code, describeOutcome(refused)).not.toBe(0);

@@ -177,11 +177,30 @@ describe(`with etcd ${version}`, () => {
     );
     cluster.writeTopology(cluster.topologyText());
     await cluster.must(['apply', '-f', cluster.topologyFile]);
-    const [kept] = (await listed()).flatMap(({ node, snapshots }) =>
-      snapshots.map((each) => ({ node, ...each })),
+    // A snapshot that was already in progress can still replace the listed one.
+    const { kept, outcome } = await waitFor(
+      'a snapshot that is not pruned',
+      async () => {
+        const all = async () =>
+          (await listed()).flatMap(({ node, snapshots }) => snapshots.map((each) => ({ node, ...each })));
+        const kept = (await all())[0]!;
+        const outcome = await cluster.coordinator([
+          'snapshot',
+          'verify',
+          `${kept.node}:${kept.name}`,
+          '-o',
+          'json',
+        ]);
+        return (await all()).some(({ name }) => name === kept.name) && { kept, outcome };
+      },
+      120_000,
     );
-    const verified = await json(['snapshot', 'verify', `${kept!.node}:${kept!.name}`]);
-    expect(verified).toMatchObject({ sha256: kept!.sha256, origin: 'scheduled', on: kept!.node });
+    expect(outcome.code, outcome.stderr).toBe(0);
+    expect(JSON.parse(outcome.stdout)).toMatchObject({
+      sha256: kept.sha256,
+      origin: 'scheduled',
+      on: kept.node,
+    });
     const eventsOutput = (await cluster.must(['events'])).stdout;
     expect(eventsOutput).toMatch(/take a snapshot: no snapshot exists yet/);
     expect(eventsOutput).toMatch(/revision \d+, \d+ keys/);

@@ -8,6 +8,7 @@ import {
   type ProgramOutcome,
   type RunningProgram,
   type TestNode,
+  waitFor,
 } from '../../support/index.js';
 import { etcdctl } from './etcd-access.js';
 import { HealingWorld } from './healing-world.js';
@@ -113,8 +114,8 @@ export class RestoreWorld {
     await this.healing.waitUntilHealthy(120_000);
     const record = this.cluster.record()!;
     for (const node of this.nodes) {
-      const status = await this.healing.status(node);
-      expect(status?.clusterId).toBe(record.clusterId);
+      const status = await waitFor(`the status of ${node.name}`, () => this.healing.status(node));
+      expect(status.clusterId).toBe(record.clusterId);
       expect(node.confValue('ETCD_INITIAL_CLUSTER_STATE')).toBe('existing');
       const spec = JSON.parse(node.read('agent', 'member-spec.json')!) as {
         generation: number;
