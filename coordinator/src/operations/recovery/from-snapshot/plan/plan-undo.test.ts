@@ -61,6 +61,12 @@ describe('undoing a restore', () => {
     );
   });
 
+  it('advises resuming an interrupted recovery that cannot be rolled back, because a snapshot would lose writes', () => {
+    const gone = [node('etcd1', { quarantined: null }), node('etcd2', { quarantined: null })];
+    const plan = planRestoreUndo({ ...facts([allNodes[0]!, ...gone]), unfinished: true });
+    expect(plan.kind === 'refuse' && plan.refusals[0]!.next).toMatch(/restore --resume$/);
+  });
+
   it("does not count data from an unfinished repair toward the quorum, because it may be a learner's", () => {
     const started = node('etcd0', { repairing: true });
     expect(planRestoreUndo(facts([started, ...allNodes.slice(1)]))).toMatchObject({

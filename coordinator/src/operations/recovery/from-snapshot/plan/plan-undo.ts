@@ -124,7 +124,10 @@ export function planRestoreUndo(facts: RestoreUndoFacts): RestoreUndoDecision {
   if (reasons.length === 0 && voting < needed)
     reasons.push({
       what: `data from the previous cluster ${previous.clusterId} exists on ${voting} of its ${members.length} nodes${half.length === 0 ? '' : ` (excluding ${half.join(', ')}, which may be non-voting after an unfinished repair)`}, but a quorum requires ${needed}`,
-      next: `the other nodes no longer have the previous data, so restore a snapshot instead (${coordinator()} snapshot list; ${coordinator()} restore FILE)`,
+      next:
+        facts.unfinished && !facts.started
+          ? `finish the interrupted operation instead: ${coordinator()} restore --resume`
+          : `the other nodes no longer have the previous data, so restore a snapshot instead (${coordinator()} snapshot list; ${coordinator()} restore FILE)`,
     });
   if (reasons.length > 0) return { kind: 'refuse', refusals: reasons };
   const names = desired.map(({ name }) => name);
