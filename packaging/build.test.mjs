@@ -19,7 +19,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { cache, root } from '../scripts/setup/paths.mjs';
-import { rotating } from '../test/support/rotation.ts';
+import { rotatingVariant } from '../test/support/rotation.ts';
 import { expectServedPage } from '../test/support/served-page.ts';
 import { buildPackages } from './build.mjs';
 import { lint, linters } from './check.mjs';
@@ -28,7 +28,7 @@ import { findSigningKey } from './rpm.mjs';
 import { packers, requireTools } from './tools.mjs';
 
 /** The linters are slow, so each rotation lints one format. */
-const linted = rotating(['.deb', '.rpm']);
+const linted = rotatingVariant(['.deb', '.rpm']);
 
 let work;
 let unable;

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { basename, join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { root } from '../scripts/setup/paths.mjs';
-import { rotating } from '../test/support/rotation.ts';
+import { rotatingVariant } from '../test/support/rotation.ts';
 import { expectServedPage } from '../test/support/served-page.ts';
 import { packNpm } from './npm.mjs';
 
@@ -57,7 +57,7 @@ describe('npm install -g', { timeout: 300_000 }, () => {
   });
 
   // This installs the dependencies and compiles everything, so only one rotation in four runs it.
-  if (rotating([false, true, false, false]))
+  if (rotatingVariant([false, true, false, false]))
     test('builds and installs working commands from a git URL', () => {
       const repository = join(work, 'repository');
       const left = ['node_modules', 'dist', 'bundle', '.cache', '.git', 'out', 'npm'];
