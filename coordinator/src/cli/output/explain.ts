@@ -30,6 +30,8 @@ export interface ExplainInputs {
   readonly views: readonly PeerView[];
   /** True if the node is marked as removed in the stored cluster record. */
   readonly isRemoved: boolean;
+  /** True if the restore or recovery in progress cannot be undone. */
+  readonly isResumeOnly?: boolean;
   /** Commands that fix a TLS failure. Set only if a TLS failure is preventing the agent from detecting a quorum. */
   readonly tlsRemedy?: readonly string[] | undefined;
   readonly now: Date;
@@ -130,12 +132,16 @@ function describeNext(inputs: ExplainInputs, now: Date, isWell: boolean): string
 }
 
 function known(inputs: ExplainInputs): readonly Advice[] {
-  const { node, dataDir, own, latency, isRemoved, tlsRemedy } = inputs;
+  const { node, dataDir, own, latency, isRemoved, isResumeOnly, tlsRemedy } = inputs;
   if (isRemoved) return [adviceForSituation('wanted', { node })];
   if (own.kind === 'silent') return [adviceForSituation('agentSilent', { node })];
   const status = { ...own.status, waiting: blockers(inputs) };
   return [
-    ...adviceForNode({ node, dataDir }, latency?.slow ? withoutHungMemberWait(status) : status, tlsRemedy),
+    ...adviceForNode(
+      { node, dataDir, isResumeOnly },
+      latency?.slow ? withoutHungMemberWait(status) : status,
+      tlsRemedy,
+    ),
     ...(latency?.slow ? [adviceForSituation(slowMemberSituations[latency.slow.cause], { node })] : []),
   ];
 }

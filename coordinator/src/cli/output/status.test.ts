@@ -46,14 +46,14 @@ test('before a bootstrap, the "adopt take" command is suggested only if etcd alr
 });
 
 test.each([true, false])(
-  'an unfinished restore can be undone, unless it is part of a rebuild (rebuild: %s)',
-  (isRebuildRestore) => {
+  'restore undo is suggested unless the operation can only be resumed (resume only: %s)',
+  (isResumeOnly) => {
     const waiting = [{ rule: 'operation', reason: 'a restore is in progress', evidence: {} }];
     const facts = statusFactsOf({ report: (node) => ({ healing: healStatusOf(node, { waiting }) }) });
-    const status = clusterStatus({ ...facts, isRebuildRestore });
+    const status = clusterStatus({ ...facts, isResumeOnly });
     for (const output of [statusNotes(status).join(), JSON.stringify(statusDocument(status))]) {
       expect(output).toContain('restore --resume');
-      expect(output.includes('restore undo')).toBe(!isRebuildRestore);
+      expect(output.includes('restore undo')).toBe(!isResumeOnly);
     }
   },
 );

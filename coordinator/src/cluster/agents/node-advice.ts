@@ -46,6 +46,10 @@ export interface GroupedAdvice extends Advice {
   readonly nodes: readonly string[];
 }
 
+interface ClusterAdviceContext extends Pick<AdviceContext, 'isResumeOnly'> {
+  readonly tlsRemedyOf?: (node: string) => readonly string[] | undefined;
+}
+
 /**
  * Groups advice by cause. Each entry lists all affected nodes, but shows the suggested commands for the first node
  * only.
@@ -53,12 +57,13 @@ export interface GroupedAdvice extends Advice {
 export function adviceForNodes(
   statuses: readonly HealStatus[],
   nodeAddresses: readonly NodeAddress[],
-  tlsRemedyOf?: (node: string) => readonly string[] | undefined,
+  { tlsRemedyOf, isResumeOnly }: ClusterAdviceContext = {},
 ): readonly GroupedAdvice[] {
   const shared = new Map<string, GroupedAdvice>();
   for (const status of statuses) {
     const { dataDir } = nodeAddresses.find(({ name }) => name === status.node) ?? {};
-    for (const advice of adviceForNode({ node: status.node, dataDir }, status, tlsRemedyOf?.(status.node))) {
+    const about = { node: status.node, dataDir, isResumeOnly };
+    for (const advice of adviceForNode(about, status, tlsRemedyOf?.(status.node))) {
       const nodes = [...(shared.get(advice.cause)?.nodes ?? []), status.node];
       shared.set(advice.cause, { ...advice, ...shared.get(advice.cause), nodes });
     }

@@ -17,8 +17,8 @@ import { type AuthDrift, detectAuthDrift } from '../auth/auth-drift.js';
 import { findMemberEntry } from '../members/plan/member-states.js';
 import { type ClusterView, probeCluster } from '../members/probe-members.js';
 import { desiredNodes } from '../record/bootstrapped-record.js';
-import { isOnNewHosts } from '../record/cluster-record.js';
 import { type Cluster, readClusterRecord } from '../record/open-cluster.js';
+import { isResumeOnly } from '../record/unfinished-restore.js';
 import { gatherSnapshotScheduleHistory, gatherUploadFacts } from './backups/gather-uploads.js';
 import type { SnapshotScheduleHistory } from './backups/scheduled-snapshots.js';
 import type { UploadFacts } from './backups/uploaded-snapshots.js';
@@ -42,8 +42,8 @@ export interface ClusterStatusInputs {
   /** Set if the cluster was changed from another copy of the state directory, leaving this copy out of date. */
   readonly stale: { readonly generation: number; readonly agentGeneration: number } | undefined;
   readonly unfinished: UnfinishedChange | undefined;
-  /** Whether the restore in progress is part of a rebuild. */
-  readonly isRebuildRestore: boolean;
+  /** True if the restore or recovery in progress cannot be undone. */
+  readonly isResumeOnly: boolean;
   readonly authDrift?: AuthDrift | undefined;
   readonly v2?: HardeningFacts['v2'];
   /** Undefined if scheduled snapshots cannot be overdue. */
@@ -97,8 +97,7 @@ export async function gatherStatus(cluster: Cluster): Promise<ClusterStatusInput
     rotation,
     certificates,
     unfinished,
-    isRebuildRestore:
-      record?.underWay !== undefined && (await isOnNewHosts(cluster.state, record.underWay.id)),
+    isResumeOnly: await isResumeOnly(cluster.state, record),
     knownCas,
     operatorRevoked,
   };

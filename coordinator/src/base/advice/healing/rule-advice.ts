@@ -29,9 +29,9 @@ import { coordinator } from '../suggested-commands.js';
 const moveDataDirAside = (context: AdviceContext) =>
   `on ${context.node}: mv ${quotedDataDir(context)} ${quotedDataDir(context)}.old`;
 
-const resumeOrUndoRestore = () => [
+const resumeOrUndoRestore = ({ isResumeOnly }: AdviceContext) => [
   `to resume the operation: ${coordinator()} restore --resume`,
-  `to roll back a restore: ${coordinator()} restore undo`,
+  ...(isResumeOnly ? [] : [`to roll back a restore: ${coordinator()} restore undo`]),
 ];
 
 /**

@@ -4,6 +4,7 @@ import type { CommandView } from '../../../base/view.js';
 import { queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
 import { OutdatedCaFailure } from '../../../cluster/link/missed-rotation.js';
 import { nodeAddressOf, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
+import { isResumeOnly } from '../../../cluster/record/unfinished-restore.js';
 import { queryLatency } from '../../../cluster/status/latency.js';
 import { reachabilityRows } from '../../../cluster/status/reachability.js';
 import { tlsRemedy } from '../../../cluster/status/tls-advice.js';
@@ -44,6 +45,7 @@ export async function explainHandler(
     latency,
     views,
     isRemoved: record?.unwanted.includes(node) === true,
+    isResumeOnly: await isResumeOnly(cluster.state, record),
     tlsRemedy: await tlsRemedy(cluster, status),
     now: new Date(),
   };

@@ -7,6 +7,7 @@ import { coordinator, formatStoredCommand } from '../../../base/advice/suggested
 import type { CommandView } from '../../../base/view.js';
 import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { canUndoOperation } from '../../../cluster/record/unfinished-restore.js';
 import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
 import { memberRows } from '../../../cluster/status/members.js';
 import {
@@ -19,7 +20,6 @@ import { watchingClientsText } from '../../../operations/recovery/from-snapshot/
 import type { RestorableSnapshot } from '../../../operations/recovery/from-snapshot/restorable-snapshot.js';
 import type { RestoreObservation } from '../../../operations/recovery/from-snapshot/restore-change.js';
 import type { ClusterOperationResult } from '../../../operations/recovery/from-snapshot/run-operation.js';
-import { canUndoOperation } from '../../../operations/recovery/from-snapshot/run-operation.js';
 import type { RestoreUndoObservation } from '../../../operations/recovery/from-snapshot/undo-change.js';
 import { formatLockReport, patroniResumeNotes } from '../../../operations/recovery/locks/plan/lock-report.js';
 import { formatNumberedSteps } from '../../../operations/runner/run-change.js';

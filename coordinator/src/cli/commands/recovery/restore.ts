@@ -14,6 +14,7 @@ import type { CommandView } from '../../../base/view.js';
 import { isUndoing } from '../../../cluster/record/bootstrapped-record.js';
 import { isOnNewHosts } from '../../../cluster/record/cluster-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
+import { resumeRestoreCommand } from '../../../cluster/record/unfinished-restore.js';
 import type { PointInTimeRequest } from '../../../operations/backup/history/failures.js';
 import {
   pointInTimeAuditAliases,
@@ -46,10 +47,7 @@ import {
   readRecordForRestore,
 } from '../../../operations/recovery/from-snapshot/restore-change.js';
 import { resumeRestoreChange } from '../../../operations/recovery/from-snapshot/resume-change.js';
-import {
-  type ClusterOperationResult,
-  resumeRestoreCommand,
-} from '../../../operations/recovery/from-snapshot/run-operation.js';
+import type { ClusterOperationResult } from '../../../operations/recovery/from-snapshot/run-operation.js';
 import { undoRestoreChange } from '../../../operations/recovery/from-snapshot/undo-change.js';
 import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';

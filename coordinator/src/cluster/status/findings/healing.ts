@@ -66,19 +66,16 @@ function repairAdvice({
   );
   const missedQuota = missedQuotaChange(facts);
   return (
-    adviceForNodes(advised, facts.cluster.nodeAddresses, (node) => certificateRemedy(node, trust))
+    adviceForNodes(advised, facts.cluster.nodeAddresses, {
+      tlsRemedyOf: (node) => certificateRemedy(node, trust),
+      isResumeOnly: facts.isResumeOnly,
+    })
       // The agents only watch because of the adoption, not because of the topology.
       .filter(({ situation }) => !isPartlyAdopted(record) || situation !== 'mode')
       // That advice would discard history, or suggest a quota that is based on the previous one.
       .filter(({ situation }) => missedQuota === undefined || !aboutQuota.includes(situation))
       .map((each) => (quorum.healthy > 0 ? adviceGivenQuorum(each) : each))
-      .map((each) => (facts.isRebuildRestore ? withoutRollback(each) : each))
   );
-}
-
-/** New hosts have no previous data to roll back to, so only the first step, which resumes the restore, applies. */
-function withoutRollback(advice: GroupedAdvice): GroupedAdvice {
-  return advice.situation === 'operation' ? { ...advice, steps: advice.steps.slice(0, 1) } : advice;
 }
 
 export function checkWebhook({ facts: { webhook } }: ClusterSummary): Finding {

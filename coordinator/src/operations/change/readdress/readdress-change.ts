@@ -9,6 +9,7 @@ import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js'
 import { oldestVersion } from '../../../cluster/agents/plan/versions.js';
 import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
+import { resumeRecoverCommand } from '../../../cluster/record/unfinished-restore.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { addressMovesOf, withOldAndNewAddresses } from '../../../store/topology/changes/address-moves.js';
 import { diffTopologies, diffTopologiesByNodeName } from '../../../store/topology/changes/differences.js';
@@ -18,7 +19,7 @@ import { linksForNodes, observeForRestore } from '../../recovery/from-snapshot/o
 import { havePeerURLsChanged, readRecordBeforeOperation } from '../../recovery/from-snapshot/record.js';
 import { restoreCluster } from '../../recovery/from-snapshot/restore-cluster.js';
 import type { ClusterOperationResult } from '../../recovery/from-snapshot/run-operation.js';
-import { operationAuditDetails, resumeRecoverCommand } from '../../recovery/from-snapshot/run-operation.js';
+import { operationAuditDetails } from '../../recovery/from-snapshot/run-operation.js';
 import { observeForRecovery } from '../../recovery/lost-quorum/observe.js';
 import { rehearseTopology } from '../../rehearsal/rehearse.js';
 import type { Change, ResourceScope } from '../../runner/change.js';

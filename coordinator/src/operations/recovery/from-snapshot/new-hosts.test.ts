@@ -2,8 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { Failure } from '../../../base/failure.js';
 import { isOnNewHosts, recordBackupFileName } from '../../../cluster/record/cluster-record.js';
+import { resumeRestoreCommand } from '../../../cluster/record/unfinished-restore.js';
 import { bootstrappedTestCluster } from '../../../testing/fake-agents.js';
-import { type ClusterOperationContext, resumeRestoreCommand, runClusterOperation } from './run-operation.js';
+import { type ClusterOperationContext, runClusterOperation } from './run-operation.js';
 
 test('a restore counts as being on new hosts, with no previous data, only if the cluster that it replaces never finished bootstrap', async () => {
   const { cluster, record } = await bootstrappedTestCluster();

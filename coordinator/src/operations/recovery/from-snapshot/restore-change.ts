@@ -15,6 +15,7 @@ import {
 } from '../../../cluster/record/bootstrapped-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
+import { resumeRestoreCommand } from '../../../cluster/record/unfinished-restore.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { readLogin } from '../../../store/ca/etcd-login-file.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -38,7 +39,7 @@ import { type RestorableSnapshot, snapshotEditRecord, withSnapshotEdits } from '
 import { recordAuthSettings, restoreCluster } from './restore-cluster.js';
 import { observeRestoreEtcd, savePreviousEtcdBinaries } from './restore-etcd.js';
 import type { ClusterOperationResult } from './run-operation.js';
-import { operationAuditDetails, resumeRestoreCommand } from './run-operation.js';
+import { operationAuditDetails } from './run-operation.js';
 import { reuploadSnapshotIfMissing, uploadAndTestSnapshot } from './upload-and-test.js';
 
 export interface FileRestoreRequest extends Pick<OriginalRestoreOptions, 'alias' | 'pinnedAlias'> {

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
+import { resumeRestoreCommand } from '../../../cluster/record/unfinished-restore.js';
 import { bootstrappedTestCluster, fakeConnections, fakeLink } from '../../../testing/fake-agents.js';
-import { type ClusterOperationContext, resumeRestoreCommand, runClusterOperation } from './run-operation.js';
+import { type ClusterOperationContext, runClusterOperation } from './run-operation.js';
 
 test('a restore takes its first step only if a majority of the nodes is reachable', async () => {
   const { cluster, record } = await bootstrappedTestCluster();

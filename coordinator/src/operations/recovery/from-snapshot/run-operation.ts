@@ -20,8 +20,9 @@ import { followTaskProgress } from '../../../cluster/link/follow-task.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
 import { tolerableNodeFailures } from '../../../cluster/members/plan/operation-quorum.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
-import { isOnNewHosts, saveClusterRecord } from '../../../cluster/record/cluster-record.js';
+import { saveClusterRecord } from '../../../cluster/record/cluster-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { isResumeOnly, resumeRecoverCommand } from '../../../cluster/record/unfinished-restore.js';
 import { publishSpecs, publishSpecsToAll } from '../../../cluster/specs/publish-specs.js';
 import { specDigests } from '../../../cluster/specs/specs.js';
 import type { AuditedOperation } from '../../../store/audit/operation.js';
@@ -29,13 +30,6 @@ import type { ClusterRecord, EtcdBinaries } from '../../../store/state/records.j
 import { checkRestoredMembers } from './check-members.js';
 import { distributeLatestSnapshot } from './quarantine-snapshot.js';
 import { withOperationCleared } from './record.js';
-
-/**
- * The commands that resume an interrupted operation. The cluster record stores one of them, and nothing else in it
- * distinguishes a recovery from a restore, so these values are part of the stored format.
- */
-export const resumeRestoreCommand = 'coordinator restore --resume';
-export const resumeRecoverCommand = 'coordinator recover --resume';
 
 /** Timeout for one step. It allows time for the agent to finish a health check and then wait 10 s for etcd to exit. */
 const stepMsMax = 60_000;
@@ -96,7 +90,7 @@ export async function runClusterOperation(
   let record = started;
   const operation = record.underWay!;
   const { cluster, connections, progress, audited, timeoutMs } = context;
-  const canUndo = canUndoOperation(operation, record) && !(await isOnNewHosts(cluster.state, operation.id));
+  const canUndo = !(await isResumeOnly(cluster.state, record));
   const links = linksTo(connections, operation.nodes, record, canUndo);
   const absent = operation.nodes.length - links.length;
   const unhealthyMax = context.isResumed === true ? tolerableNodeFailures(record) - absent : 0;
@@ -225,14 +219,6 @@ function linksTo(
   if (missing.length > tolerableNodeFailures(record))
     throw withCommand(combineNodeFailures(missing), record, canUndo, unreachable);
   return links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
-}
-
-/** Only a regular restore can be undone. Undoing a recovery would bring back a cluster that had lost quorum. */
-export function canUndoOperation(
-  { kind, command }: ClusterOperation,
-  { undoes }: Pick<ClusterRecord, 'undoes'>,
-): boolean {
-  return kind === 'restore' && command !== resumeRecoverCommand && undoes === undefined;
 }
 
 /** Extends a Failure with advice on how to resume or undo the unfinished operation. */

@@ -10,6 +10,7 @@ import { isLoginNewerThan } from '../../../cluster/auth/etcd-login.js';
 import type { KnownAuthSettings } from '../../../cluster/auth/plan/authentication.js';
 import { desiredNodes, isUndoing, refuseDuringRestore } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
+import { resumeRestoreCommand } from '../../../cluster/record/unfinished-restore.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
@@ -39,7 +40,6 @@ import {
   type ClusterOperationContext,
   type ClusterOperationResult,
   operationAuditDetails,
-  resumeRestoreCommand,
 } from './run-operation.js';
 import { linksMissingSnapshot } from './upload-and-test.js';
 

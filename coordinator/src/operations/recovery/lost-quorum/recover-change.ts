@@ -5,6 +5,7 @@ import { oldestInstalledVersion } from '../../../cluster/agents/etcd-versions.js
 import { refuseApparentQuorumLoss } from '../../../cluster/members/plan/tls-failure.js';
 import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
+import { resumeRecoverCommand } from '../../../cluster/record/unfinished-restore.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { SavedSnapshot } from '../../backup/snapshots/save-snapshot.js';
@@ -13,7 +14,7 @@ import { observeForRestore } from '../from-snapshot/observe.js';
 import type { RestoreFacts } from '../from-snapshot/plan/plan-restore.js';
 import { stopWatchersWarning } from '../from-snapshot/plan/revisions.js';
 import type { ClusterOperationResult } from '../from-snapshot/run-operation.js';
-import { operationAuditDetails, resumeRecoverCommand } from '../from-snapshot/run-operation.js';
+import { operationAuditDetails } from '../from-snapshot/run-operation.js';
 import { describeDataLoss } from './plan/data-loss.js';
 import type { RecoveryInputs } from './plan/inputs.js';
 import type { QuorumRecoveryPlan } from './plan/plan-recover.js';

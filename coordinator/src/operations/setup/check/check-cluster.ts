@@ -18,6 +18,7 @@ import { evaluatePreflight } from '../../../cluster/preflight/evaluate.js';
 import { type PreflightFinding, preflightFinding } from '../../../cluster/preflight/findings.js';
 import { runPreflight } from '../../../cluster/preflight/run.js';
 import { type Cluster, clusterLinkCredentials, openCluster } from '../../../cluster/record/open-cluster.js';
+import { isResumeOnly } from '../../../cluster/record/unfinished-restore.js';
 import { syncEtcdVersion } from '../../../cluster/specs/publish-specs.js';
 import { stateDirCertificates } from '../../../cluster/status/gather.js';
 import {
@@ -30,6 +31,7 @@ import {
 } from '../../../cluster/status/security/certificates.js';
 import { tlsRemedy } from '../../../cluster/status/tls-advice.js';
 import { keyPermissionWarnings } from '../../../store/ca/authority.js';
+import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { architectureRefusals, linksNeedingEtcd } from '../../install-etcd/architecture.js';
 import { decideEtcdInstalls } from '../../install-etcd/install-on-nodes.js';
@@ -73,7 +75,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
     const waits =
       record === undefined
         ? []
-        : await Promise.all(connections.links.map((link) => healingFindings(cluster, link)));
+        : await Promise.all(connections.links.map((link) => healingFindings(cluster, record, link)));
     const { responded: members } = await queryAgents(connections, (link) => link.call('node.observe', {}));
     const { responded: configs } = await queryAgents(connections, checkAgentConfig);
     const { responded: disks } = await queryAgents(connections, (link) => checkDiskCapacity(link, topology));
@@ -159,12 +161,14 @@ function agentFindings(connections: AgentConnections): PreflightFinding[] {
 /** Reports the conditions that block an agent's automatic repairs on a bootstrapped cluster. */
 async function healingFindings(
   cluster: Cluster,
+  record: ClusterRecord,
   { nodeAddress, call }: NodeLink,
 ): Promise<readonly PreflightFinding[]> {
   const { name: node, dataDir } = nodeAddress;
   const status = await call('heal.status', {}).catch(() => undefined);
   if (status === undefined) return [];
-  return adviceForNode({ node, dataDir }, status, await tlsRemedy(cluster, status)).map((advice) => ({
+  const about = { node, dataDir, isResumeOnly: await isResumeOnly(cluster.state, record) };
+  return adviceForNode(about, status, await tlsRemedy(cluster, status)).map((advice) => ({
     node,
     check: ['access', 'accessDenied'].includes(advice.situation) ? 'access' : 'healing',
     result: 'warn',
