@@ -66,3 +66,23 @@ test('an adoption that was interrupted before its first node is reported as part
   const status = statusWith({}, { record, desired: [], observed: { endpoints: [], members: undefined } });
   expect(statusPage(status)).toContain('partly adopted: 0 of');
 });
+
+test('readable keys and a pending state backup are reported even if the state directory is stale', () => {
+  const backup = { state: 'pending', uploadedAt: null, error: null, recoveryFileOutdated: false } as const;
+  const stateDir = { keyWarnings: ['a key is readable'], isRebuilding: false, backup };
+  const status = statusWith({}, { stateDir, stale: { generation: 1, agentGeneration: 2 } });
+  expect(statusNotes(status).map(String)).toEqual([
+    'a key is readable',
+    expect.stringContaining('state refresh'),
+    expect.stringContaining('backup state'),
+  ]);
+  expect(statusPage(status)).toMatch(/\nstate backup: PENDING$/);
+  expect(statusDocument(status)).toMatchObject({ stateBackup: backup });
+});
+
+test('during a rebuild, restoring the data is the only advice', () => {
+  const stateDir = { keyWarnings: [], isRebuilding: true, backup: undefined };
+  expect(statusNotes(statusWith(fanFailure, { stateDir })).map(String)).toEqual([
+    expect.stringMatching(/^the cluster is being rebuilt.* restore /s),
+  ]);
+});

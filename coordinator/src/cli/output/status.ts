@@ -72,12 +72,14 @@ export function statusDocument(status: ClusterStatus): NonNullable<CommandView['
 export function statusPage(status: ClusterStatus): string {
   const { name, record, alarms, members, agents, reachability } = status;
   const headline = headlineText(statusHeadline(status));
+  const lines = (section: PageSection) => sectionLines(status, section);
   const override = overridesOf(status).lines;
   if (override !== undefined)
-    return [`Cluster ${name}: ${headline}`, ...override, '', memberTable(members)].join('\n');
+    return [`Cluster ${name}: ${headline}`, ...override, '', memberTable(members), ...lines('footer')].join(
+      '\n',
+    );
   const id = record === undefined ? '' : ` (${record.clusterId})`;
   const names = agents.map((agent) => agent.name);
-  const lines = (section: PageSection) => sectionLines(status, section);
   return [
     `Cluster ${name}${id}: ${headline}`,
     ...paragraph(lines('adoption')),
@@ -100,6 +102,7 @@ export function statusPage(status: ClusterStatus): string {
     ...lines('webhook'),
     ...paragraph(lines('certificates')),
     ...paragraph(lines('hardening')),
+    ...lines('footer'),
   ].join('\n');
 }
 
@@ -119,8 +122,14 @@ export function statusProblems(status: ClusterStatus): readonly string[] {
 
 /** Returns the suggested next steps. */
 export function statusNotes(status: ClusterStatus): readonly OutputNote[] {
-  const override = overridesOf(status).notes;
-  if (override !== undefined) return override;
+  return [
+    ...status.findings.flatMap((finding) => finding.leadingNotes ?? []),
+    ...(overridesOf(status).notes ?? nextStepNotes(status)),
+    ...status.findings.flatMap((finding) => finding.trailingNotes ?? []),
+  ];
+}
+
+function nextStepNotes(status: ClusterStatus): readonly OutputNote[] {
   const steps = status.next.map(nextStep);
   return status.verdict === 'ok' ? steps : [...status.facts.agents.notes, ...steps, ...explainNotes(status)];
 }

@@ -28,7 +28,8 @@ export interface LiveClusterInputs extends Pick<LiveCluster, 'observedAt' | 'run
 
 /** Copies each field by name, so that a field that is added to the status cannot reach the browser by accident. */
 export function buildLiveCluster(report: StatusReport, { quotas, ...live }: LiveClusterInputs): LiveCluster {
-  const { found, backup, notes } = report;
+  const { facts, found, notes } = report;
+  const backup = facts.stateDir?.backup;
   const { snapshots, uploads, archive } = found;
   const headline = statusHeadline(found);
   const nodes = liveNodes(report, quotas);

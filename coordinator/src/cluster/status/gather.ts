@@ -2,7 +2,7 @@
 
 import { certificateSha256, splitCertificates } from '@etcd-agent/pki';
 import type { MemberSpec } from '@etcd-agent/protocol';
-import { readAdminCredentials } from '../../store/ca/authority.js';
+import { keyPermissionWarnings, readAdminCredentials } from '../../store/ca/authority.js';
 import { type CertificateRow, certificateRowOf } from '../../store/ca/ledger/certificate-row.js';
 import { clientCertificateRows } from '../../store/ca/ledger/issued-certificates.js';
 import { revokedSerialIn } from '../../store/ca/ledger/ledger.js';
@@ -16,11 +16,12 @@ import { withAgents } from '../agents/query-agents.js';
 import { type AuthDrift, detectAuthDrift } from '../auth/auth-drift.js';
 import { findMemberEntry } from '../members/plan/member-states.js';
 import { type ClusterView, probeCluster } from '../members/probe-members.js';
-import { desiredNodes } from '../record/bootstrapped-record.js';
+import { desiredNodes, readLostClusterRecord } from '../record/bootstrapped-record.js';
 import { type Cluster, readClusterRecord } from '../record/open-cluster.js';
 import { isResumeOnly } from '../record/unfinished-restore.js';
 import { gatherSnapshotScheduleHistory, gatherUploadFacts } from './backups/gather-uploads.js';
 import type { SnapshotScheduleHistory } from './backups/scheduled-snapshots.js';
+import { type StateBackupStatus, stateBackupStatus } from './backups/state-backup.js';
 import type { UploadFacts } from './backups/uploaded-snapshots.js';
 import { type AgentsView, viewAgents } from './gather-agents.js';
 import type { HardeningFacts } from './security/hardening.js';
@@ -44,6 +45,8 @@ export interface ClusterStatusInputs {
   readonly unfinished: UnfinishedChange | undefined;
   /** True if the restore or recovery in progress cannot be undone. */
   readonly isResumeOnly: boolean;
+  /** Only `status` and the live views add these. Other commands must work if the backup files are unreadable. */
+  readonly stateDir?: StateDirFacts;
   readonly authDrift?: AuthDrift | undefined;
   readonly v2?: HardeningFacts['v2'];
   /** Undefined if scheduled snapshots cannot be overdue. */
@@ -102,6 +105,21 @@ export async function gatherStatus(cluster: Cluster): Promise<ClusterStatusInput
     operatorRevoked,
   };
   return { ...facts, stale: undefined, ...(await staleFacts(cluster, agents.newerSpec)) };
+}
+
+/** The facts about the state directory itself, from local files only. */
+export interface StateDirFacts {
+  readonly keyWarnings: readonly string[];
+  readonly isRebuilding: boolean;
+  readonly backup: StateBackupStatus | undefined;
+}
+
+export async function gatherStateDirFacts(cluster: Cluster): Promise<StateDirFacts> {
+  return {
+    keyWarnings: await keyPermissionWarnings(cluster.state),
+    isRebuilding: (await readLostClusterRecord(cluster.state)) !== undefined,
+    backup: await stateBackupStatus(cluster),
+  };
 }
 
 async function checkPeerPorts(

@@ -2,15 +2,14 @@
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
-import { stateBackupLine } from '../../../cluster/status/backups/state-backup.js';
 import { statusPage } from '../../output/status.js';
 import { statusReport } from '../../status/report.js';
 
 export async function statusHandler({ stateDir }: CommandContext): Promise<CommandView> {
-  const { found, backup, document, notes } = await statusReport(await openCluster(stateDir));
+  const { found, document, notes } = await statusReport(await openCluster(stateDir));
   return {
     document,
-    table: [statusPage(found), ...(backup === undefined ? [] : [stateBackupLine(backup)])].join('\n'),
+    table: statusPage(found),
     exit: found.verdict,
     notes,
   };

@@ -26,6 +26,7 @@ import type { StatusCheck } from './finding.js';
 import { checkBlockedRepairs, checkCrashes, checkPauses, checkWebhook } from './healing.js';
 import {
   checkBootstrap,
+  checkNoSpaceWhileStale,
   checkPartialAdoption,
   checkStaleState,
   checkStateCa,
@@ -39,6 +40,7 @@ import {
   checkHardening,
   checkTrust,
 } from './security.js';
+import { checkKeyPermissions, checkRebuild, checkStateBackup } from './state-dir.js';
 import {
   checkAlarms,
   checkDiskBudgets,
@@ -49,8 +51,11 @@ import {
 
 /** Findings appear in this order in the headline, within a section of the page and in the live views. */
 export const statusChecks: readonly StatusCheck[] = [
+  checkKeyPermissions,
+  checkRebuild,
   checkStateCa,
   checkStaleState,
+  checkNoSpaceWhileStale,
   checkBootstrap,
   checkPartialAdoption,
   checkTlsOutage,
@@ -88,6 +93,7 @@ export const statusChecks: readonly StatusCheck[] = [
   checkCertificates,
   checkCaRotation,
   checkHardening,
+  checkStateBackup,
 ];
 
 /** The next steps of these checks come first, in this order. All others follow in the order of `statusChecks`. */

@@ -28,10 +28,13 @@ export interface Finding {
   readonly node?: string | undefined;
   /** `explain` describes repairs. If true, it is suggested only if another finding names a node. */
   readonly isUnrelatedToRepairs?: boolean;
+  /** Notes before and after all next steps. `overrides` does not hide them. */
+  readonly leadingNotes?: readonly OutputNote[];
+  readonly trailingNotes?: readonly OutputNote[];
   /** Replaces output that this condition makes misleading. For each field, the first finding that sets it wins. */
   readonly overrides?: {
     readonly headline?: StatusHeadline;
-    /** Replaces the text of all findings. Only the member table is still shown. */
+    /** Replaces the text of all findings. Only the member table and the footer are still shown. */
     readonly lines?: readonly string[];
     readonly notes?: readonly OutputNote[];
   };
@@ -52,4 +55,5 @@ export type PageSection =
   | 'diskBudgets'
   | 'webhook'
   | 'certificates'
-  | 'hardening';
+  | 'hardening'
+  | 'footer';

@@ -1,5 +1,6 @@
 /** Findings that the operator must resolve first, because they make all other advice misleading. */
 
+import { adviceForSituation, adviceStepTexts } from '../../../base/advice/advice.js';
 import { suggestedStageCommand } from '../../../base/advice/apply-commands.js';
 import { distinctNotes, nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
@@ -20,6 +21,14 @@ export function checkStaleState({ facts: { stale }, trust }: ClusterSummary): Fi
     json,
     overrides: { headline: { state, findings: [] }, lines: [cause], notes: [nextStep(next)] },
   };
+}
+
+/** A stale state directory hides all other advice, but the NOSPACE remedy works without a refresh and comes first. */
+export function checkNoSpaceWhileStale({ facts, alarms }: ClusterSummary): Finding {
+  if (facts.stale === undefined || !alarms.some(({ type }) => type === 'NOSPACE')) return {};
+  const evidence = { automatic: facts.cluster.topology.maintenance !== undefined };
+  const next = adviceStepTexts(adviceForSituation('noSpace', { node: 'NODE', evidence }));
+  return { leadingNotes: ['a NOSPACE alarm is active, so etcd is rejecting writes', ...next.map(nextStep)] };
 }
 
 export function checkBootstrap({ facts, record, agents }: ClusterSummary): Finding {
