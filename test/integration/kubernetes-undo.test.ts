@@ -139,6 +139,34 @@ describe.runIf(needs('root', 'kube-apiserver', 'kube-controller-manager', 'kubec
     },
   );
 
+  test('an undo fails until an object that was marked before a compaction is restored as advised', async () => {
+    await plane.create([
+      manifest('ConfigMap', 'name: pair-guarded, finalizers: [example.com/cleanup]'),
+      manifest('ConfigMap', 'name: pair-plain'),
+    ]);
+    const prefix = '/registry/configmaps/default/pair-';
+    // The advice names a whole second, which must be after the creation.
+    await plane.eventually(
+      `coordinator data restore ${prefix}guarded --until @$(($(date +%s) - 2)) --dry-run`,
+    );
+    await plane.must('kubectl delete cm pair-guarded --wait=false');
+    await compact();
+    await plane.must(`kubectl delete cm pair-plain
+      kubectl patch cm pair-guarded -p '{"metadata":{"finalizers":null}}'`);
+    const [{ revision: first }] = await logOf(`${prefix}plain --limit 1`);
+    const [{ revision: last }] = await logOf(`${prefix}guarded --limit 1`);
+    const undo = `coordinator data restore ${prefix} --deleted ${first}-${last} --yes`;
+    const partial = await plane.run(undo);
+    expectExit(partial, 1);
+    expect(partial.stdout).toMatch(/1 key restored.*; 1 skipped/);
+    const rerun = await plane.run(`${undo} -o json`);
+    expectExit(rerun, 1);
+    expect(JSON.parse(rerun.stdout)).toMatchObject({ outcome: 'incomplete', compactedObjects: 1 });
+    await plane.must(`${/^ +(.*) --dry-run$/m.exec(rerun.stderr)![1]} --yes`);
+    expect(await output(undo)).toContain('nothing to restore');
+    expect(await output('kubectl get cm pair-guarded pair-plain -o yaml')).not.toContain('deletionTimestamp');
+  });
+
   test('a minute later, the UIDs match, the claim is Bound, the Pods exist, and other deletions stand', async () => {
     const minute = sleep(60_000);
     expectExit(

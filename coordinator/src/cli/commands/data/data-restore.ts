@@ -133,6 +133,13 @@ function unchangedView(
   listsAllKeys: boolean,
 ): CommandView {
   const isDryRun = kind === 'planned';
+  if (!isDryRun && comparison.compactedObjects > 0)
+    return {
+      document: documentOf(request, comparison, 'incomplete'),
+      table: 'no key was restored',
+      exit: 'failed',
+      notes: [...notes, ...compactedNotes(comparison), ...keptNotes(request, comparison)],
+    };
   return {
     document: documentOf(request, comparison, isDryRun ? 'planned' : 'nothing'),
     table: isDryRun ? differenceText(request, comparison, listsAllKeys) : 'there is nothing to restore',
@@ -151,18 +158,20 @@ function keysRestoredView(
 ): CommandView {
   const { interrupted, ...tally } = result;
   const { created, overwritten, conflicts, tooLarge, skipped, seconds } = tally;
-  const outcome = interrupted ? 'interrupted' : tooLarge > 0 ? 'incomplete' : 'restored';
+  const failed = tooLarge + comparison.compactedObjects;
+  const outcome = interrupted ? 'interrupted' : failed > 0 ? 'incomplete' : 'restored';
   const restored = created + overwritten;
   const { leased } = comparison.counts;
   return {
     document: { ...documentOf(request, comparison, outcome), ...tally },
-    table: `${interrupted ? 'interrupted: ' : ''}${restored} key${restored === 1 ? '' : 's'} restored in ${seconds.toFixed(1)} s (${created} created, ${overwritten} overwritten); ${leased + conflicts + tooLarge} skipped`,
-    exit: interrupted ? 'interrupted' : tooLarge > 0 ? 'failed' : 'ok',
+    table: `${interrupted ? 'interrupted: ' : ''}${restored} key${restored === 1 ? '' : 's'} restored in ${seconds.toFixed(1)} s (${created} created, ${overwritten} overwritten); ${leased + conflicts + failed} skipped`,
+    exit: interrupted ? 'interrupted' : failed > 0 ? 'failed' : 'ok',
     notes: [
       ...(overwritten === 0
         ? []
         : [`the overwritten values remain at revision ${comparison.revision} until the next compaction`]),
       ...(leased === 0 ? [] : [`${leased} skipped because of a lease`]),
+      ...compactedNotes(comparison),
       ...(conflicts === 0
         ? []
         : [
@@ -193,6 +202,12 @@ function documentOf(
     source: { ...('file' in request.source ? { file: request.source.file } : {}), revision: sourceRevision },
     ...comparison,
   };
+}
+
+function compactedNotes({ compactedObjects }: PrefixComparison): string[] {
+  return compactedObjects === 0
+    ? []
+    : [`${compactedObjects} skipped because of a compaction; the warning above lists the commands to run`];
 }
 
 function keptNotes({ overwrite }: KeyRestoreRequest, { counts }: PrefixComparison): string[] {

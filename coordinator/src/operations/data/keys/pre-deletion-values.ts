@@ -19,13 +19,13 @@ export function isMarkedForDeletion(value: Uint8Array): boolean {
 export async function* withPreDeletionValues(
   pairs: AsyncIterable<SourceAndLiveKey>,
   keyClient: Pick<FailoverKeyClient, 'call'>,
-  onSkip?: (marked: StoredKey) => void,
+  onSkip?: (marked: StoredKey, live: LiveKey | undefined) => void,
 ): AsyncGenerator<SourceAndLiveKey> {
   for await (const pair of pairs) {
     let source = pair.source;
     while (source !== undefined && keyDiffStateOf(pair) !== 'leased' && isMarkedForDeletion(source.value))
       source = await previousValue(keyClient, source);
-    if (source === undefined) onSkip?.(pair.source!);
+    if (source === undefined) onSkip?.(pair.source!, pair.live);
     else yield { ...pair, source };
   }
 }
@@ -49,10 +49,13 @@ async function previousValue(
 /** Collects the objects that `withPreDeletionValues` omits. */
 export class SkippedObjects {
   count = 0;
+  /** Excludes the objects that exist again, so that a rerun succeeds after they have been restored separately. */
+  missing = 0;
   private readonly commands: string[] = [];
 
-  add({ key, value }: StoredKey): void {
+  add({ key, value }: StoredKey, live: LiveKey | undefined): void {
     this.count += 1;
+    if (live === undefined) this.missing += 1;
     if (this.commands.length === commandsMax) return;
     const markedSeconds = kubernetes.deletionTimestampMsOf(value)! / 1_000;
     this.commands.push(`${dataRestoreCommand(formatKey(key))} --until @${markedSeconds} --dry-run`);

@@ -40,6 +40,8 @@ export interface PrefixComparison extends KeyDiffSummary {
   /** The cluster revision that the source was compared with. */
   readonly revision: string;
   readonly sourceRevision: string;
+  /** The number of missing Kubernetes objects that cannot be restored, because their intact value was compacted. */
+  readonly compactedObjects: number;
   readonly warnings: readonly string[];
 }
 
@@ -178,7 +180,8 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
   }
 
   audit({ skipped: _, ...after }: KeyRestoreResult) {
-    return { outcome: after.interrupted || after.tooLarge > 0 ? 'failed' : 'ok', after } as const;
+    const isIncomplete = after.tooLarge + this.shown!.comparison.compactedObjects > 0;
+    return { outcome: after.interrupted || isIncomplete ? 'failed' : 'ok', after } as const;
   }
 
   close(): void {
@@ -234,7 +237,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
           ]
         : []),
     ];
-    return { ...difference, revision, sourceRevision, warnings };
+    return { ...difference, revision, sourceRevision, compactedObjects: skipped.missing, warnings };
   }
 
   private async *pairs(
@@ -257,8 +260,8 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
         const after =
           (this.snapshotAfter ?? this.snapshot)?.keys(range) ??
           keysAtRevision(keyClient, range, deleted.lastRevision);
-        yield* withPreDeletionValues(pairDeletedKeys(source, after, live), keyClient, (marked) =>
-          skipped?.add(marked),
+        yield* withPreDeletionValues(pairDeletedKeys(source, after, live), keyClient, (marked, current) =>
+          skipped?.add(marked, current),
         );
       }
     }
