@@ -16,7 +16,8 @@ import {
   resolveRecoveryTarget,
   withHistoryAgents,
 } from '../../backup/history/resolve-recovery-target.js';
-import { openKeyClient } from '../keys/failover-key-client.js';
+import { type FailoverKeyClient, openKeyClient } from '../keys/failover-key-client.js';
+import { keyAccessFailure } from '../keys/restore-failures.js';
 
 const anyKey = { from: Uint8Array.of(0), end: keyAfter(Uint8Array.of(0)) };
 
@@ -32,19 +33,25 @@ export async function resolveUncompactedRevision(
     const point = await pointOf(context, cluster, until);
     if (point === undefined || point.target === 'end') return undefined;
     const { revision } = point.target;
-    // The comparison reports a future revision and any other error, with advice.
-    const error = await keyClient
-      .call(async (client) => {
-        const current = await client.count(anyKey, '0');
-        if (revision < Number(current.revision)) await client.count(anyKey, String(revision));
-      })
-      .catch((thrown: unknown) => thrown);
-    if (!(error instanceof EtcdError && error.kind === 'compacted'))
-      return toResolvedPointInTime(until, revision, point);
+    if (!(await isCompacted(keyClient, revision))) return toResolvedPointInTime(until, revision, point);
     context.terminal.show(`etcd has compacted revision ${revision}`);
     return undefined;
   } finally {
     keyClient.close();
+  }
+}
+
+async function isCompacted(keyClient: FailoverKeyClient, revision: number): Promise<boolean> {
+  try {
+    await keyClient.call(async (client) => {
+      const current = await client.count(anyKey, '0');
+      // The comparison reports a future revision, with advice.
+      if (revision < Number(current.revision)) await client.count(anyKey, String(revision));
+    });
+    return false;
+  } catch (error) {
+    if (error instanceof EtcdError && error.kind === 'compacted') return true;
+    throw keyAccessFailure(error, `cannot read revision ${revision}`);
   }
 }
 
