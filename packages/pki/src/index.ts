@@ -24,6 +24,7 @@ export {
   classifyExpiry,
   type ExpiryStatus,
   expiryMsMax,
+  expiryMsMin,
   expiryUrgentFromMs,
   isDueForRenewal,
   parseExpiry,

@@ -1,5 +1,9 @@
 /** Tests that topology errors report the file, line, key and offending value. */
-import { describe, expect, it } from 'vitest';
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { Failure } from '../../base/failure.js';
 import { formatFailure } from '../../cli/output/format-failure.js';
 import { threeNodeTopology } from '../../testing/topologies.js';
@@ -334,3 +338,18 @@ function caught(act: () => unknown): unknown {
   }
   throw new Error('expected an error, but none was thrown');
 }
+
+it.each(['expiry', 'caExpiry'])(
+  'pki.%s below 6 minutes is rejected in an edited file, but opens in a stored one',
+  (key) => {
+    const dir = mkdtempSync(join(tmpdir(), 'topology-'));
+    onTestFinished(() => rmSync(dir, { recursive: true }));
+    const file = join(dir, 'c.yaml');
+    const text = `${nodes('{ name: a, address: 10.0.0.1 }')}pki: { ${key}: 3m }\n`;
+    expect(parse(text).topology.pki).toMatchObject({ [key]: '3m' });
+    writeFileSync(file, text);
+    expect(() => readTopology(file)).toThrow('has a problem');
+    writeFileSync(file, text.replace('3m', '6m'));
+    expect(readTopology(file).topology.pki).toMatchObject({ [key]: '6m' });
+  },
+);

@@ -5,7 +5,9 @@ import { cipherSuiteProblems } from '@etcd-agent/etcd';
 import {
   chainToRoot,
   decodeCertificateFile,
+  expiryMsMin,
   PkiError,
+  parseExpiry,
   readCfsslConfigJson,
   readCsrJson,
   splitCertificates,
@@ -45,13 +47,28 @@ export function readTopology(
   file: string,
   storedCopy?: (name: string) => string | undefined,
 ): ParsedTopology {
-  return parseTopology(readText(file), file, (name, kind) => {
+  const parsed = parseTopology(readText(file), file, (name, kind) => {
     const path = resolve(dirname(file), name);
     const copy = existsSync(path) ? undefined : storedCopy?.(name);
     if (copy !== undefined) return copy;
     // A CA file may be in a binary format or include the private key, so decode it and keep only the certificates.
     return kind === 'text' ? readText(path) : decodeCertificateFile(readBytes(path), name).join('');
   });
+  rejectShortLifetimes(file, parsed.topology.pkiSettings);
+  return parsed;
+}
+
+/** This is not part of the schema, because a stored topology with such a lifetime must still open. */
+function rejectShortLifetimes(file: string, { leaf, ca }: PkiSettings): void {
+  const problems = Object.entries({ 'pki.expiry': leaf.expiry, 'pki.caExpiry': ca.expiry })
+    .filter(([, expiry]) => parseExpiry(expiry) < expiryMsMin)
+    .map(([path, expiry]) => ({
+      where: file,
+      path,
+      message: `is ${expiry}, but the minimum is 6 minutes; for months, use days, such as 90d`,
+    }));
+  // By default, the CA lifetime follows from the certificate lifetime.
+  if (problems.length > 0) throw topologyFailure(file, problems.slice(0, 1));
 }
 
 type ReadNamed = (name: string, kind: 'text' | 'certificates') => string;

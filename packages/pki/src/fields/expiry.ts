@@ -7,6 +7,9 @@ import { PkiError } from '../pki-error.js';
 
 const unitMs = { h: 3_600_000, m: 60_000, s: 1_000 } as const;
 
+/** The validity period starts up to 5.5 minutes in the past, so a shorter one could already have expired. */
+export const expiryMsMin = 6 * unitMs.m;
+
 /** Maximum certificate lifetime. As in cfssl, this is the longest Go duration: 2^63 nanoseconds, or about 292 years. */
 export const expiryMsMax = Math.floor(2 ** 63 / 1e6);
 

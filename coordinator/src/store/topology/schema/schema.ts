@@ -241,8 +241,12 @@ export const topologySchema = z.strictObject({
         .max(4)
         .optional()
         .describe('Subject of the CAs and certificates: C, ST, L, O, OU.'),
-      expiry: lifetime.describe('Certificate lifetime. Defaults to ten years.'),
-      caExpiry: lifetime.describe('CA lifetime. Defaults to twice the certificate lifetime.'),
+      expiry: lifetime.describe(
+        'Certificate lifetime; a new value must be at least 6m. Defaults to ten years.',
+      ),
+      caExpiry: lifetime.describe(
+        'CA lifetime; a new value must be at least 6m. Defaults to twice the certificate lifetime.',
+      ),
       defaultHosts: z
         .array(z.enum(defaultHostKinds))
         .max(defaultHostKinds.length)

@@ -1,5 +1,5 @@
 /** Plans `certs client`. On renewal, any omitted option defaults to the value used for the previous certificate. */
-import { PkiError, parseExpiry, readCertificate } from '@etcd-agent/pki';
+import { expiryMsMin, PkiError, parseExpiry, readCertificate } from '@etcd-agent/pki';
 import { nameSchema } from '@etcd-agent/protocol';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
@@ -41,8 +41,6 @@ export interface ClientCertificatePlan {
 
 /** Tolerance when comparing certificate lifetimes, because CAs may backdate the start of the validity period. */
 const backdateMsMax = 15 * 60_000;
-/** The validity period starts up to 5.5 minutes in the past, so a shorter one could already have expired. */
-const expiryMsMin = 6 * 60_000;
 
 export function planClientCertificate(
   request: ClientCertificateRequest,
