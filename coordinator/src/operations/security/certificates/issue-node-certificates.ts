@@ -61,7 +61,7 @@ export async function issueCertificatesForNodes(
   const isKnown = isIssuedBy((await state.text('admin', 'etcd-client.pem'))!, etcdCa.known);
   const { algo, size } = pkiSettings.leaf.key;
   const pending = new Set(links.map(({ nodeAddress }) => nodeAddress.name));
-  report.note(`generating ${algo} ${size} keys on ${[...pending].join(', ')}`);
+  report.note(`loading or generating ${algo} ${size} keys on ${[...pending].join(', ')}`);
   const nodes = links.map(async (link): Promise<IssuedNodeCertificates> => {
     const { nodeAddress } = link;
     try {
@@ -101,7 +101,8 @@ export async function issueCertificatesForNodes(
       await assertNotRevoked(state, 'etcd', forEtcd! + (forAgent ?? ''), node.name);
       await assertNotRevoked(state, 'peer', forPeer!, node.name);
       pending.delete(nodeAddress.name);
-      if (pending.size > 0) report.note(`generating ${algo} ${size} keys on ${[...pending].join(', ')}`);
+      if (pending.size > 0)
+        report.note(`loading or generating ${algo} ${size} keys on ${[...pending].join(', ')}`);
       return {
         nodeAddress,
         keepsServer: kept.etcd !== undefined,
