@@ -189,6 +189,14 @@ describe('playground', () => {
     expect(JSON.parse(readFileSync(join(dir, 'playground.json'), 'utf8'))).toMatchObject({ etcd });
   });
 
+  test('up does not report a removed member as unhealthy', async () => {
+    const remove = ['member', 'remove', 'etcd2', '--yes'];
+    expectExit(await coordinator('--state', join(dir, 'coordinator'), ...remove), 0);
+    const outcome = await coordinator('playground', 'up', '--detach', '--dir', dir);
+    expectExit(outcome, 0);
+    expect(outcome.stdout.match(/ is (un)?healthy/g)).toEqual([' is healthy', ' is healthy']);
+  });
+
   test('down removes the directory and leaves no process', async () => {
     expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
     expect(processesUsingDir(dir)).toEqual([]);

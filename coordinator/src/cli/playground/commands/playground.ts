@@ -10,6 +10,8 @@ import { Failure } from '../../../base/failure.js';
 import type { Progress } from '../../../base/progress.js';
 import type { CommandView } from '../../../base/view.js';
 import { probeCluster } from '../../../cluster/members/probe-members.js';
+import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
+import { readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { memberRows } from '../../../cluster/status/members.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { nodesMax } from '../../../store/topology/schema/schema.js';
@@ -91,8 +93,9 @@ export async function playgroundUpHandler(
 async function startUp(dir: string, progress: Progress, etcd: string, nodes: number) {
   const { state } = playgroundPaths(dir);
   const cluster = await startPlayground({ dir, nodes, etcd, progress });
-  const observed = await probeCluster(cluster.nodeAddresses, await readAdminCredentials(cluster.state));
-  const members = memberRows(cluster.nodeAddresses, observed);
+  const desired = desiredNodes(cluster.nodeAddresses, await readClusterRecord(cluster.state));
+  const observed = await probeCluster(desired, await readAdminCredentials(cluster.state));
+  const members = memberRows(desired, observed);
   return {
     document: { kind: 'Playground', dir, state, members },
     table: [memberTable(members), '', ...observed.endpoints.map(endpointHealthLine)].join('\n'),
