@@ -91,7 +91,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/defrag.test.ts': 170,
   'test/integration/disk-budget.test.ts': 50,
   'test/integration/etcd-install.test.ts': 40,
-  'test/integration/previous-format.test.ts': 270,
+  'test/integration/previous-format.test.ts': 290,
   'test/integration/grow.test.ts': 160,
   'test/integration/heal-address.test.ts': 10,
   'test/integration/heal-data.test.ts': 100,

@@ -20,7 +20,7 @@ const hasS3 = needs('s3');
  * Every run opens every format. A script continues past `exit_unless_selected`, with an operation that restarts the
  * members, only for these formats.
  */
-const selected = rotatingSample([1, 2, 3, 5, 6, 9], 6);
+const selected = rotatingSample([1, 2, 3, 5, 6, 9, 11], 6);
 
 /** Serves a fixture's copy of its bucket. */
 const serveBucket = `
@@ -312,6 +312,33 @@ test.runIf(isRoot && hasS3)(
       expect(stdout).toContain(setting);
     expect(stdout).toContain('from a host: value-1 value-2 value-3 after-snapshot\n');
     expect(stdout).toContain('from the bucket: value-1 value-3 after-snapshot after-delete\n');
+  },
+);
+
+test.runIf(isRoot)(
+  'format 11 opens after a restore that paused Patroni, and the restore can be undone',
+  () => {
+    const stdout = runFixture(
+      11,
+      '3.5.30',
+      `
+    values() (eval "$(coordinator env)"; "$ETCDCTL" get "$1" --prefix --print-value-only | xargs)
+    echo "keys: $(values key/)"
+    echo "config: $(values /service/pg/config)"
+    coordinator audit list -o json
+    coordinator --state imported state import state.sealed --passphrase-file passphrase
+    grep pausedPatroni imported/bootstrap.json
+    coordinator snapshot verify snapshot.db
+    exit_unless_selected
+    coordinator restore undo --yes --confirm playground
+    echo "undone: $(values key/)"
+  `,
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3\n');
+    expect(stdout).toMatch(/^config: .*pause:true/m);
+    expect(stdout).toContain('"restoredRevision": "15"');
+    if (selected.includes(11))
+      expect(stdout).toContain('undone: value-1 value-2 value-3 lost-by-the-restore\n');
   },
 );
 
