@@ -19,7 +19,7 @@ import {
   refusalAdvice,
   stopOtherEtcdAdvice,
 } from '../../base/advice/refusals.js';
-import { coordinator } from '../../base/advice/suggested-commands.js';
+import { coordinator, formatStoredCommand } from '../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { newestVersion } from '../agents/plan/versions.js';
@@ -263,6 +263,10 @@ export function checkDataDir(
 ): PreflightFinding {
   const check = 'data-dir';
   const where = { node: nodeAddress.name, dataDir: nodeAddress.dataDir };
+  // A restore assigns the new IDs first, so the live data looks foreign until the restore moves it aside.
+  const resume = expected?.underWay && {
+    next: `${formatStoredCommand(expected.underWay.command)}   # this operation is unfinished; do not move the data`,
+  };
   switch (found.kind) {
     case 'missing':
     case 'empty':
@@ -281,9 +285,7 @@ export function checkDataDir(
         check,
         'fail',
         `${nodeAddress.dataDir} contains data from a different bootstrap (${found.bootstrapId ?? 'unknown'})`,
-        expected === undefined
-          ? refusalAdvice.otherState()
-          : { next: `${coordinator()} bootstrap --reset   # moves the data aside` },
+        resume ?? otherBootstrapAdvice(where, expected),
       );
     }
     case 'foreign':
@@ -292,11 +294,7 @@ export function checkDataDir(
         check,
         'fail',
         `${nodeAddress.dataDir}: ${found.why}`,
-        runsOtherEtcd(service)
-          ? {
-              next: `only if that etcd is no longer needed, and after you have stopped it, on ${where.node}: mv ${where.dataDir} ${where.dataDir}.old`,
-            }
-          : refusalAdvice.foreignData(where),
+        resume ?? (runsOtherEtcd(service) ? dataInUseAdvice(where) : refusalAdvice.foreignData(where)),
       );
     case 'unknown':
       return preflightFinding(
@@ -307,6 +305,18 @@ export function checkDataDir(
         dataDirUnreadableAdvice(where),
       );
   }
+}
+
+function otherBootstrapAdvice(where: AdviceContext, expected: PreflightExpectation | undefined): Remedy {
+  if (expected === undefined) return refusalAdvice.otherState();
+  if (expected.completedAt !== undefined) return refusalAdvice.memberUnhealthy(where);
+  return { next: `${coordinator()} bootstrap --reset   # moves the data aside` };
+}
+
+function dataInUseAdvice({ node, dataDir }: AdviceContext): Remedy {
+  return {
+    next: `only if that etcd is no longer needed, and after you have stopped it, on ${node}: mv ${dataDir} ${dataDir}.old`,
+  };
 }
 
 function otherEtcdRunsBeforeBootstrapAdvice({ node }: AdviceContext): Remedy {

@@ -75,6 +75,8 @@ export interface PreflightExpectation {
   readonly etcdVersion: string;
   /** The time at which all members became healthy. Undefined if the bootstrap has not finished. */
   readonly completedAt?: string | undefined;
+  /** An unfinished restore or recovery, with the command that resumes it. */
+  readonly underWay?: { readonly command: string } | undefined;
 }
 
 export function preflightFinding(
