@@ -195,6 +195,7 @@ describe('playground', () => {
     const outcome = await coordinator('playground', 'up', '--detach', '--dir', dir);
     expectExit(outcome, 0);
     expect(outcome.stdout.match(/ is (un)?healthy/g)).toEqual([' is healthy', ' is healthy']);
+    expect(outcome.stderr, 'two members cannot survive a wipe').not.toContain('--wipe');
   });
 
   test('down removes the directory and leaves no process', async () => {

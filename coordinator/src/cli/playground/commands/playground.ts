@@ -59,7 +59,8 @@ export async function playgroundUpHandler(
     throw await stopPartiallyStarted(dir, progress, { remove: !keep && !flags.detach, leave, coming });
   }
   if (flags.detach) {
-    const more = ['break leader --wipe', 'down'].map(
+    const toleratesFault = view.document.members.length >= 3;
+    const more = [...(toleratesFault ? ['break leader --wipe'] : []), 'down'].map(
       (words) => `      ${coordinatorExecutable} playground ${words} --dir ${shellQuote(dir)}`,
     );
     return { ...view, notes: [...view.notes, ...more] };
