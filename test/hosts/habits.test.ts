@@ -196,8 +196,11 @@ function defineTests(lab: Lab): void {
       await host.sh(`timeout 1 sh -c '${/skip the wait: (.*)/.exec(status)![1]}' || true`);
     }
     await application.waitForWrite(etcd0);
-    const events = eventsSince(lab, sinceMs);
-    expect(events.filter(({ kind, rule }) => kind === 'done' && rule === 'startEtcd')).toEqual([]);
+    // An agent may see the new quorum before it sees its own etcd, and request a start that has no effect.
+    const startsAfterTimeout = eventsSince(lab, sinceMs).filter(
+      ({ rule, message }) => rule === 'startEtcd' && message.includes('be reached for'),
+    );
+    expect(startsAfterTimeout).toEqual([]);
     await etcd2.boot();
     await expectIntact();
   });
