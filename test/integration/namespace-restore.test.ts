@@ -84,7 +84,7 @@ test('an undo skips only the object whose intact value is compacted, and names t
     cluster.coordinator(['data', 'restore', keys, '--deleted', String(revision), '--yes']);
   const advice = `${prefix}slow --until @1700000000`;
   expectExit(await undo(`${prefix}slow`), 1, advice);
-  expectExit(await undo(prefix), 0, advice);
+  expectExit(await undo(prefix), 1, advice);
   expect(await read('configmaps/default/intact')).toEqual(intact);
   expect(await read('configmaps/default/slow')).toBeUndefined();
 });
