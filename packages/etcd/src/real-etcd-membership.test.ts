@@ -140,6 +140,8 @@ describe.each(sampledEtcdVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.1
         return (await leaderOf(members)).leader === next;
       };
       await expect.poll(move, { timeout: 60_000 }).toBe(true);
+      // A new leader on 3.3 drops reads until it has committed an entry in its term.
+      for (const member of members) await waitForHealthyMember(member.admin);
     });
 
     if (!learners) {
