@@ -60,15 +60,11 @@ export function readTopology(
 
 /** This is not part of the schema, because a stored topology with such a lifetime must still open. */
 function rejectShortLifetimes(file: string, { leaf, ca }: PkiSettings): void {
-  const problems = Object.entries({ 'pki.expiry': leaf.expiry, 'pki.caExpiry': ca.expiry })
-    .filter(([, expiry]) => parseExpiry(expiry) < expiryMsMin)
-    .map(([path, expiry]) => ({
-      where: file,
-      path,
-      message: `is ${expiry}, but the minimum is 6 minutes; for months, use days, such as 90d`,
-    }));
-  // By default, the CA lifetime follows from the certificate lifetime.
-  if (problems.length > 0) throw topologyFailure(file, problems.slice(0, 1));
+  for (const [path, expiry] of Object.entries({ 'pki.expiry': leaf.expiry, 'pki.caExpiry': ca.expiry })) {
+    if (parseExpiry(expiry) >= expiryMsMin) continue;
+    const message = `is ${expiry}, but the minimum is 6 minutes; for months, use days, such as 90d`;
+    throw topologyFailure(file, [{ where: file, path, message }]);
+  }
 }
 
 type ReadNamed = (name: string, kind: 'text' | 'certificates') => string;
