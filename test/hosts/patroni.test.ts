@@ -15,7 +15,7 @@ import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { createCluster, eventsSince, openEtcdctl, waitForHealthyCluster } from './lab/operator.js';
 import { runDir } from './lab/paths.js';
-import { runSql, startPatroni, waitForLockRenewal } from './lab/patroni.js';
+import { renewLocksDuring, runSql, startPatroni, waitForLockRenewal } from './lab/patroni.js';
 import { mainPid, probeEquals, unitProperty, waitForNewPid } from './lab/services.js';
 
 const password = 'not-a-secret';
@@ -76,19 +76,26 @@ function defineTests(lab: Lab): void {
     const sinceMs = Date.now();
     for (let at = 0; at < 44; at += 1) await etcdctl(['put', `/big/${at % 20}`], 'x'.repeat(1_000_000));
     const { header } = JSON.parse(await etcdctl(['put', '/last', 'x', '-w', 'json']));
-    await etcdctl(['compact', '--physical', String(header.revision)]);
-    await pollUntil('every member is defragmented', 300_000, async () => {
-      await insertRow();
-      await sleep(2_000);
-      await etcdctl(['put', '/last', 'x']).catch(() => {});
-      const done = eventsSince(lab, sinceMs).filter(({ evidence }) => evidence?.method !== undefined);
-      const methods = done.map(({ node, evidence }) => `${node} ${evidence!.method}`).sort();
-      return probeEquals(methods.join(), 'etcd0 offline,etcd1 online,etcd2 online');
+    await renewLocksDuring(etcd0, async () => {
+      await etcdctl(['compact', '--physical', String(header.revision)]);
+      await pollUntil('every member is defragmented', 300_000, async () => {
+        await insertRow();
+        await sleep(2_000);
+        await etcdctl(['put', '/last', 'x']).catch(() => {});
+        const done = eventsSince(lab, sinceMs).filter(({ evidence }) => evidence?.method !== undefined);
+        const methods = done.map(({ node, evidence }) => `${node} ${evidence!.method}`).sort();
+        return probeEquals(methods.join(), 'etcd0 offline,etcd1 online,etcd2 online');
+      });
     });
     expect(JSON.stringify(eventsSince(lab, sinceMs))).toContain('BindsTo= would stop lab-bound.service');
     expect(await units()).toEqual(before);
     expect(await primary()).toEqual(firstPrimary);
     await etcdctl(['del', '--prefix', '/big/']);
+  });
+
+  test('a restart of its member does not fail a lock renewal that is in flight', async () => {
+    await renewLocksDuring(etcd0, () => lab.expect(0, 'restart', 'etcd0', '--yes'));
+    expect(await primary()).toEqual(firstPrimary);
   });
 
   test('the restart of a hung etcd does not restart Patroni', async () => {

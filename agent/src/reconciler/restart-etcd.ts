@@ -10,16 +10,22 @@ import { gracefulStopMsMax } from '../member/service/stop-deadlines.js';
 import { summarizeService } from '../member/service/summarize-service.js';
 import type { Reconciler } from './reconciler.js';
 
+interface RestartOptions {
+  readonly binary?: BinarySelector | undefined;
+  /** The grace period of the stop. */
+  readonly deadlineMs?: number;
+}
+
 export async function restartEtcd(
   host: AgentHost,
   { healer, onStart }: Pick<Reconciler, 'healer' | 'onStart'>,
   spec: MemberSpec,
-  binary?: BinarySelector,
+  { binary, deadlineMs = gracefulStopMsMax }: RestartOptions = {},
 ): Promise<void> {
   const { pid } = summarizeService(await host.services.observeCached());
   const movesWal = await isWalMisplaced(host.files, spec.etcd);
   if (movesWal) await requireWalDisk(host, spec);
-  await host.services.stop(gracefulStopMsMax);
+  await host.services.stop(deadlineMs);
   const failure = movesWal ? await tryMoveWal(host, spec) : undefined;
   await activateEtcdBinary(host, spec, binary);
   // Verify the WAL before starting, as usual. If etcd fails to start, the healing loop takes over.

@@ -7,6 +7,7 @@ import type { Healer } from '../heal/healer.js';
 import { quorumBlocker, restartBlocker } from '../heal/plan/maintenance/offline-defrag.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { lockFailureReason, membershipLock, withClusterLock } from '../member/cluster-lock.js';
+import { stopDeadlineMs } from '../member/service/stop-deadlines.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
 import { missingSpecFault } from './guarded-restart.js';
 
@@ -90,6 +91,7 @@ async function begin(healer: Healer, tool: string, by: string): Promise<Result |
     tool,
     fileBytes: own.dbSizeBytes,
     connection: localConnection({ spec, observation, credentials: healer.credentials }),
+    stopDeadlineMs: stopDeadlineMs(observation.endpoints, spec.node),
     stillFresh: () => {
       const why = healer.staleReason(assessment);
       if (why !== undefined) throw new StaleObservation(why);

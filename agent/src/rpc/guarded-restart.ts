@@ -15,7 +15,7 @@ import type { ObservedState } from '../heal/plan/observed-state.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { lockFailureReason, membershipLock, withClusterLock } from '../member/cluster-lock.js';
 import { resolveBinarySelector } from '../member/install/activate-binary.js';
-import { gracefulStopMsMax } from '../member/service/stop-deadlines.js';
+import { stopDeadlineMs } from '../member/service/stop-deadlines.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
 import { restartEtcd } from '../reconciler/restart-etcd.js';
 import { beginRestartTrial } from '../reconciler/rollback/begin-trial.js';
@@ -55,10 +55,11 @@ export async function guardedRestart(
     );
     await beginRestartTrial(host, evaluation.spec, program);
     if (!isAllowed()) return;
+    const { deadlineMs } = evaluation;
     // Stop etcd before releasing the cluster lock, so that the next agent to acquire the lock sees that this member is
     // down.
-    if (wholeHost) await host.services.stop(gracefulStopMsMax);
-    else await restartEtcd(host, reconciler, (await healer.spec())!, program);
+    if (wholeHost) await host.services.stop(deadlineMs);
+    else await restartEtcd(host, reconciler, (await healer.spec())!, { binary: program, deadlineMs });
     restarted = true;
   };
 
@@ -105,7 +106,7 @@ async function evaluateRestart(healer: Healer, request: RestartRequest, version:
   const assessment = await healer.assess();
   if (assessment === undefined) throw missingSpecFault();
   const { observed, observation, spec, atMs } = assessment;
-  const latest = { observed, spec, atMs };
+  const latest = { observed, spec, atMs, deadlineMs: stopDeadlineMs(observation.endpoints, spec.node) };
   const { cluster, journal, own, fencedBy, localNode, data } = observed;
   const blocker = version === undefined ? localNode.versionBlocker : await healer.versionBlocker(version);
   const guards: GuardResultView[] = [

@@ -202,6 +202,7 @@ export type {
   VersionSupport,
 } from './versions/versions.js';
 export {
+  abortsRequestsOnShutdown,
   authFixedIn,
   checkVersionSupport,
   compareVersions,

@@ -20,7 +20,7 @@ import {
 } from '../../member/data/wal-links.js';
 import { etcdUnit } from '../../member/service/etcd-unit.js';
 import { etcdFileOwner, markDiskVerified, waitForStartJob } from '../../member/service/start-etcd.js';
-import { gracefulStopMsMax } from '../../member/service/stop-deadlines.js';
+import { stopDeadlineMs } from '../../member/service/stop-deadlines.js';
 import { isMarkedForQuarantine } from '../plan/repair/continue-repair.js';
 import type { HealStep } from '../plan/step.js';
 import { compact, defragment, measurePrefixes, transferLeadershipForDefrag } from './execute-maintenance.js';
@@ -97,14 +97,14 @@ export const healExecutors: Executors = {
     if (typeof fencedBy === 'number') await heal.change((memory) => ({ ...memory, fencedBy }));
     if (context.observed.journal !== undefined) await journal(context, { stage: 'stopping' });
     context.stillFresh();
-    await context.host.services.stop(gracefulStopMsMax);
+    await context.host.services.stop(stopDeadlineMs(context.observation.endpoints, context.spec.node));
     await context.host.files.remove(context.host.paths.firstStartPermit);
   },
 
   async stopVoter(context) {
     await journal(context, { stage: 'stopping' });
     context.stillFresh();
-    await context.host.services.stop(gracefulStopMsMax);
+    await context.host.services.stop(stopDeadlineMs(context.observation.endpoints, context.spec.node));
     await context.host.files.remove(context.host.paths.firstStartPermit);
   },
 

@@ -14,6 +14,7 @@ import {
 } from '@etcd-agent/etcd';
 import { type DecisionEvidence, formatBytes, formatDuration, formatStepMessage } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
+import { stopDeadlineMs } from '../../member/service/stop-deadlines.js';
 import { observeTimeoutMs } from '../observe/cluster/etcd-clients.js';
 import {
   type MaintenanceScope,
@@ -148,6 +149,7 @@ async function beginOffline(context: HealStepContext, own: MemberDbSize) {
       tool: readiness.tool,
       fileBytes,
       connection: localConnection(context),
+      stopDeadlineMs: stopDeadlineMs(context.observation.endpoints, spec.node),
       stillFresh,
     });
   }

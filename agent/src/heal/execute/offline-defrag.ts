@@ -14,7 +14,6 @@ import { effectiveSpec } from '../../member/config/effective-spec.js';
 import type { WalTracker } from '../../member/data/wal-tracker.js';
 import { pendingRestart } from '../../member/service/pending-restart.js';
 import { markDiskVerified, waitForStartJob } from '../../member/service/start-etcd.js';
-import { gracefulStopMsMax } from '../../member/service/stop-deadlines.js';
 import { summarizeService } from '../../member/service/summarize-service.js';
 import type { HealAssessment } from '../assessment.js';
 import type { MaintenanceState } from '../observe/maintenance-state.js';
@@ -36,6 +35,7 @@ interface Job {
   readonly tool: string;
   readonly fileBytes: number;
   readonly connection: EtcdConnection;
+  readonly stopDeadlineMs: number;
   /** Throws if the observation that allowed the stop is stale. */
   readonly stillFresh: () => void;
 }
@@ -181,7 +181,7 @@ export class OfflineDefrag {
   }
 
   /** Returns the PID that etcd had. */
-  private async stop({ spec, stillFresh }: Job): Promise<number | undefined> {
+  private async stop({ spec, stopDeadlineMs, stillFresh }: Job): Promise<number | undefined> {
     const { database, services } = this.host;
     const { pid } = summarizeService(await services.observeCached());
     await this.needsStart;
@@ -189,7 +189,7 @@ export class OfflineDefrag {
     await database.stage(spec.etcd.dataDir).catch((error: unknown) => this.fail(error));
     this.closing.signal.throwIfAborted();
     stillFresh();
-    await services.stop(gracefulStopMsMax);
+    await services.stop(stopDeadlineMs);
     return pid;
   }
 

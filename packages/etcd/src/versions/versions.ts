@@ -246,6 +246,14 @@ export function divergesWithAuth({ major, minor, patch }: EtcdVersion): boolean 
 }
 
 /**
+ * Whether this release aborts the requests in flight when it receives SIGTERM, instead of finishing them. Its JSON
+ * gateway answers them with the gRPC code `Unknown`, which clients do not retry.
+ */
+export function abortsRequestsOnShutdown(version: EtcdVersion): boolean {
+  return !isAtLeast(version, '3.5.18');
+}
+
+/**
  * Before 3.5.37, an active alarm disables permission checks. Before 3.5.37, 3.6.18 and 3.7.5, an empty range end
  * selects all later keys, although only the first is checked. No 3.4 release has either fix.
  */

@@ -179,8 +179,8 @@ export interface ServiceManager {
    * Under systemd, an operator cannot start etcd afterward until the agent has verified the disk again. Units that
    * depend on etcd keep running, unless they use `BindsTo=`.
    *
-   * Sends SIGTERM, then SIGKILL after `deadlineMs`. If `deadlineMs` is 0 or the process is suspended, there is no grace
-   * period (systemd still sends SIGTERM just before SIGKILL).
+   * Sends SIGTERM, then SIGKILL after `deadlineMs`. If `deadlineMs` is 0, etcd receives only SIGKILL, unless it runs in
+   * a unit that the agent did not install. A suspended process gets no grace period.
    */
   stop(deadlineMs: number): Promise<void>;
   /**

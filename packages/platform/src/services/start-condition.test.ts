@@ -1,5 +1,6 @@
 /** Checks that the built-in supervisor and the systemd shell scripts evaluate the start conditions identically. */
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import {
   appendFileSync,
   closeSync,
@@ -92,6 +93,19 @@ function runHooks(unit: EtcdUnit, setting: string, variables: Record<string, str
 function conditionBySystemd(unit: EtcdUnit, variables?: Record<string, string>): 'met' | 'unmet' {
   return runHooks(unit, 'ExecStartPre', variables) ? 'met' : 'unmet';
 }
+
+test.each([
+  ['names its process', (pid: number) => pid, 'SIGKILL'],
+  ['is left over from an earlier process', () => 2 ** 30, 'SIGTERM'],
+])('if a kill request %s, a stop ends etcd with the matching signal', async (_, requested, signal) => {
+  const { unit, at } = world();
+  const etcd = spawn('sleep', ['60']);
+  writeFileSync(at('kill-request'), `${requested(etcd.pid!)}\n`);
+  runHooks(unit, 'ExecStop', { MAINPID: String(etcd.pid) });
+  etcd.kill('SIGTERM');
+  expect(await once(etcd, 'exit')).toEqual([null, signal]);
+  expect(existsSync(at('kill-request'))).toBe(false);
+});
 
 test('etcd does not start if a read error prevents comparing its WAL with the verified one', async () => {
   const { unit, markDiskVerified } = world();

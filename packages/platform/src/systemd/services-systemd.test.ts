@@ -302,19 +302,22 @@ test('an etcd that does not stop is killed after the grace period', async () => 
   expect(calls.filter((verb) => verb !== 'show')).toEqual(['stop', 'kill']);
 });
 
-test('a stop with no grace period runs systemctl stop and then kills etcd immediately', async () => {
+test('a stop with no grace period requests the kill before systemd can send SIGTERM, and leaves no failed unit', async () => {
+  const directory = temporaryDirectory();
+  const at = (name: string) => join(directory, name);
   const verbs: string[] = [];
-  let active = 'active';
   const services = systemdServices({
     clock: skippingClock(),
-    async systemctl(args) {
-      verbs.push(args[0] ?? '');
-      active = verbs.includes('kill') ? 'failed' : 'active';
-      return exited(args[0] === 'show' ? `${loaded}ActiveState=${active}\nMainPID=4\nResult=signal\n` : '');
+    markers: { diskVerifiedFile: at('cleared'), firstStartPermitFile: at('permit') },
+    async systemctl([verb = '']) {
+      if (verb === 'stop') expect(readFileSync(at('kill-request'), 'utf8')).toBe('4\n');
+      if (verb !== 'show') verbs.push(verb);
+      const active = verbs.includes('kill') ? 'failed' : 'active';
+      return exited(verb === 'show' ? `${loaded}ActiveState=${active}\nMainPID=4\nResult=signal\n` : '');
     },
   });
   await services.stop(0);
-  expect(verbs.slice(0, 3)).toEqual(['show', 'stop', 'kill']);
+  expect(verbs).toEqual(['stop', 'kill', 'reset-failed']);
 });
 
 test('a restart kills the process without stopping the unit, so that systemd restarts it', async () => {

@@ -3,6 +3,8 @@
  * files.
  */
 import { join } from 'node:path';
+import { ignoreErrors } from '../errors/ignore-errors.js';
+import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';
 import { linuxFiles } from '../files/linux-files.js';
 import { type Clock, observeUntil, systemClock } from '../host/clock.js';
@@ -24,6 +26,7 @@ import {
 import { startBlockedFile } from '../services/start-condition.js';
 import { stopMarkPaths } from '../services/stop-mark.js';
 import { defaultUnitDirectory, defaultUnitName, installUnit } from './install-unit.js';
+import { killRequestFile } from './start-scripts.js';
 import {
   type CommandRunner,
   callSystemctl,
@@ -200,9 +203,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   }
 
   async function start(): Promise<void> {
-    // Clear any failed state and reset the start rate limit. Ignore errors, because `reset-failed` fails if the unit
-    // has never run.
-    await systemctl.call(['reset-failed', '--no-ask-password', name], systemctlTimeoutMs);
+    await resetFailed();
     // This releases a start that is waiting for the agent. systemd merges the two jobs.
     if (blockedFile !== undefined) await files.remove(blockedFile);
     await act('start', ['start', '--no-block', '--no-ask-password', name]);
@@ -227,11 +228,28 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
       return;
     }
     const frozen = 'pid' in before && before.pid !== undefined && (await processStat(before.pid))?.frozen;
+    if (deadlineMs === 0 && before.kind === 'active') await requestKill(before.pid);
     await act('stop', ['stop', '--no-block', '--no-ask-password', withoutDependents, name]);
     if (deadlineMs > 0 && frozen !== true && (await goneWithin(deadlineMs))) {
       return;
     }
     await kill(() => goneWithin(killGraceMs));
+    // systemd records the kill as a failure, although this stop was requested.
+    if (before.kind === 'active') await resetFailed();
+  }
+
+  /** Killing etcd before the stop job exists would trigger an automatic restart, so the unit's stop hook does it. */
+  async function requestKill(pid: number): Promise<void> {
+    if (markers === undefined) return;
+    // A full run directory must not prevent the stop.
+    await files
+      .writeAtomic(killRequestFile(markers.diskVerifiedFile), `${pid}\n`, { mode: 0o644, volatile: true })
+      .catch(ignoreErrors(FileError));
+  }
+
+  /** Clears a failed state and the start limit counter. Ignores errors, because it fails if the unit has never run. */
+  async function resetFailed(): Promise<void> {
+    await systemctl.call(['reset-failed', '--no-ask-password', name], systemctlTimeoutMs);
   }
 
   async function restart(): Promise<void> {
@@ -241,7 +259,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     const observedProcess = await processIdentity(pid);
     if (observedProcess.kind === 'gone') return;
     // Reset systemd's start limit counter, so that earlier failures cannot block this deliberate restart.
-    await systemctl.call(['reset-failed', '--no-ask-password', name], systemctlTimeoutMs);
+    await resetFailed();
     const gone = () => exitsWithin(observedProcess.identity, killGraceMs);
     const shown = await systemctl.show(stopPropagationProperties);
     if (typeof shown === 'string' || relatedUnits(shown).length === 0)

@@ -6,6 +6,7 @@
  * The script must work while the agent is broken, so it needs only a POSIX shell, coreutils and grep, and writes files only
  * to the run directory. Paths are single-quoted, so the caller must reject quotes.
  */
+import { dirname, join } from 'node:path';
 import { agentGraceSeconds, agentUnresponsiveSeconds, bootFilePaths } from '../services/boot-files.js';
 import { startBlockedFile } from '../services/start-condition.js';
 import { stopMarkPaths } from '../services/stop-mark.js';
@@ -49,6 +50,11 @@ export function renderStartScript(paths: StartScriptPaths): string {
   return [variables(paths), queries, refusals, waiting, checks, stops, dispatch].join('\n');
 }
 
+/** The file with the PID of an etcd that the next stop kills, before systemd can send SIGTERM. */
+export function killRequestFile(diskVerifiedFile: string): string {
+  return join(dirname(diskVerifiedFile), 'kill-request');
+}
+
 function variables(paths: StartScriptPaths): string {
   const { mark, suspended } = stopMarkPaths(paths.diskVerifiedFile);
   const { firstAttempt, verdict, unverified } = bootFilePaths(paths.diskVerifiedFile);
@@ -65,6 +71,7 @@ function variables(paths: StartScriptPaths): string {
     verified: paths.diskVerifiedFile,
     stop_mark: mark,
     suspended,
+    kill_request: killRequestFile(paths.diskVerifiedFile),
     first_attempt: firstAttempt,
     verdict_file: verdict,
     unverified,
@@ -329,6 +336,12 @@ before_stop() {
     rm -f "$verified"
 }
 
+kill_on_request() {
+    test -e "$kill_request" && read -r pid <"$kill_request" || return 0
+    rm -f "$kill_request"
+    test "$pid" != "$MAINPID" || kill -KILL "$pid"
+}
+
 # Keeps the verification only after a crash that left the WAL intact. After a requested stop, writes the stop mark. The
 # agent ends the verification before its own stops, so they leave no mark. EXIT_CODE is unset if etcd did not run.
 after_stop() {
@@ -350,7 +363,7 @@ const commands: Readonly<Record<StartScriptCommand, string>> = {
   'check-data': 'require_data; reclaim_package_home; rm -f "$blocked"',
   record: 'record_start',
   fallback: 'run_cleared_checks',
-  stopping: 'before_stop',
+  stopping: 'before_stop; kill_on_request',
   stopped: 'after_stop',
 };
 
