@@ -40,8 +40,8 @@ export interface CommandDefinition<Options> {
   renewsCertificates?(options: NoInfer<Options>): boolean;
   /** Whether the handler reacts to SIGINT and SIGTERM itself. By default, they exit the process with code 130. */
   handlesSignals?(options: NoInfer<Options>): boolean;
-  /** Omits the advice to resume the command after an interruption. */
-  readonly hasNothingToResume?: boolean;
+  /** The message after an interruption. By default, it advises running the command again. */
+  interruptMessage?(): string;
   /** Skips the backup of a changed state directory that follows a command. Also set it if the command uses none. */
   readonly skipsStateBackup?: boolean;
 }

@@ -94,7 +94,7 @@ export const maintenanceCommands = {
       ).default(10),
     },
     examples: ['data top', 'data top --sample 30s --limit 20 -o json'],
-    hasNothingToResume: true,
+    interruptMessage: () => 'interrupted',
   }),
   'data log': defineSubcommand({
     summary: 'list the changes to the keys under a prefix, and the commands that undo deletes',
@@ -118,7 +118,7 @@ export const maintenanceCommands = {
       values: flagOption('--values', 'also print the values, which may be secret'),
     },
     examples: ['data log /app/', 'data log /app/config --since 2h --values'],
-    hasNothingToResume: true,
+    interruptMessage: () => 'interrupted',
   }),
   'data delete': defineSubcommand({
     summary: 'take a verified snapshot, then delete all keys with the given prefixes',

@@ -1,5 +1,6 @@
 /** The commands that control automatic repair, replace members and recover a cluster. */
 
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import { exactFlag } from './backup.js';
 import { defineCommand, defineParentCommand, defineSubcommand } from './define.js';
 import {
@@ -86,6 +87,9 @@ export const repairCommands = {
       timeoutMs: timeoutOption('stop watching after this time; the agent continues the repair', 10 * 60_000),
     },
     examples: ['member replace etcd2 --dry-run', 'member replace etcd2 --timeout 30m'],
+    // A rerun would replace the new member again.
+    interruptMessage: () =>
+      `interrupted; if the repair has started, the agent finishes it\nnext: ${coordinator()} status`,
   }),
   'member move-leader': defineSubcommand({
     summary: "transfer leadership to a node's member",

@@ -60,3 +60,17 @@ it('a command that needs no state directory succeeds if the default path cannot 
   expect(await optionsOf('playground status')).toBeDefined();
   expect(resolvePath).not.toHaveBeenCalled();
 });
+
+it.each([
+  ['check', /^\ninterrupted; run the same command again to resume\n$/],
+  ['data top', /^\ninterrupted\n$/],
+  ['member replace etcd0', /the agent finishes it\nnext: .* --state \/nonexistent status\n$/],
+])('Ctrl-C during "%s" prints advice that is safe to follow', async (line, expected) => {
+  await optionsOf(line);
+  const [, interrupt] = vi.mocked(process.on).mock.calls.find(([event]) => event === 'SIGINT')!;
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  const exit = vi.spyOn(process, 'exit').mockReturnValue(undefined as never);
+  interrupt();
+  expect(write.mock.lastCall![0]).toMatch(expected);
+  expect(exit).toHaveBeenCalledWith(130);
+});

@@ -26,7 +26,7 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
   const definition = runnable[name];
   const options = readOptions<CliOptions<Name>>(definition, parsed);
   const cancellation = new Cancellation();
-  if (!definition.handlesSignals?.(options)) exitOnSignals(cancellation, !definition.hasNothingToResume);
+  if (!definition.handlesSignals?.(options)) exitOnSignals(cancellation, definition.interruptMessage);
   let context: Context | undefined;
   try {
     const handler = await commandHandlers[name](options);
@@ -50,7 +50,10 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
 }
 
 /** Exiting on Ctrl-C is safe because every command can be rerun. A step may still defer it. */
-function exitOnSignals(cancellation: Cancellation, isResumable: boolean): void {
+function exitOnSignals(
+  cancellation: Cancellation,
+  message = () => `interrupted; ${rerunToResumeAdvice}`,
+): void {
   for (const name of ['SIGINT', 'SIGTERM'] as const) {
     process.on(name, () => {
       const response = cancellation.request();
@@ -59,7 +62,7 @@ function exitOnSignals(cancellation: Cancellation, isResumable: boolean): void {
           `\n${response.step}; the command will stop after this step. Press Ctrl-C again to stop immediately.\n`,
         );
       if (response.kind !== 'now') return;
-      process.stderr.write(`\ninterrupted${isResumable ? `; ${rerunToResumeAdvice}` : ''}\n`);
+      process.stderr.write(`\n${message()}\n`);
       process.exit(exitCodes.interrupted);
     });
   }
