@@ -213,18 +213,18 @@ function defineTests(lab: Lab): void {
       await waitUntilHealthy(lab);
     });
 
-    test('kills an etcd that does not exit by the deadline, and reports the signal', async () => {
+    test('kills an etcd that does not exit by the deadline, and leaves the unit stopped instead of failed', async () => {
       // etcd ignores this signal.
       etcd2.write(ignoredSignalDropIn, '[Service]\nKillSignal=SIGWINCH\n');
       await etcd2.must('systemctl', 'daemon-reload');
       const states = await runWithSystemdAdapter(etcd2, `await services.stop(500); await see('killed');`);
       expect(states.killed).toEqual({
-        kind: 'failed',
-        result: 'signal',
-        lastExit: { kind: 'signalled', signal: 'SIGKILL' },
-        exitsInARow: 0,
+        kind: 'inactive',
+        result: 'success',
+        stoppedCleanly: true,
         enabled: 'yes',
       });
+      expect(await unitProperty(etcd2, 'etcd', 'ExecMainStatus'), 'the number of SIGKILL').toBe('9');
       await etcd2.must('rm', ignoredSignalDropIn);
       await etcd2.must('systemctl', 'daemon-reload');
       await runWithSystemdAdapter(etcd2, verifyAndStart);
