@@ -18,7 +18,7 @@ const healingPins: Readonly<Record<string, Pin>> = {
   noQuorumGuard: { seed: 1, breaks: 'I3' },
   emptyStart: { seed: 5, breaks: 'I4' },
   wipeBeforeRemove: { seed: 1, breaks: 'I5' },
-  lockTrusted: { seed: 65, breaks: 'I3' },
+  lockTrusted: { seed: 38, breaks: 'I3' },
   rolledBackStarted: { seed: 246, breaks: 'I4' },
   topologyAsInitialCluster: { seed: 58, breaks: 'I6' },
 };
