@@ -155,3 +155,17 @@ test('a unit that ran again and was then stopped while the agent was down stays 
   await tick();
   expect(started).toEqual([]);
 });
+
+test.each([
+  ['the agent sees the failed unit', [{ kind: 'failed', exitsInARow: 1 }, active]],
+  ['etcd runs again before the next check', [{ kind: 'active', pid: 8 }]],
+] as const)('a start that another exit of etcd prevented is repeated if %s', async (_, later) => {
+  const { stop, tick, started, states, failures } = await host();
+  await stop();
+  await tick({ ...active, exitsInARow: 1 });
+  states.bound = 'stopped';
+  // The unit's start job replaces the automatic restart of etcd, so systemd does not count this exit.
+  for (const service of later) await tick(service as ServiceState);
+  expect(started).toEqual(['bound', 'bound']);
+  expect(failures).toEqual([]);
+});

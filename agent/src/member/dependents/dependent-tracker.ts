@@ -35,6 +35,7 @@ export class DependentTracker implements DependentServices {
   private readonly file: StateFile<z.infer<typeof recordSchema>>;
   private saved = '';
   private lastCrash: string | undefined;
+  private lastPid: number | undefined;
   private checkedMs = Number.NEGATIVE_INFINITY;
 
   private constructor(
@@ -93,6 +94,7 @@ export class DependentTracker implements DependentServices {
       const crash = crashOf(service);
       if (crash !== undefined && crash !== this.lastCrash) await this.recordCrash();
       this.lastCrash = crash;
+      if (service.kind === 'active') this.followProcess(service.pid);
       const nowMs = this.host.clock.monotonicMs();
       const intervalMs = this.pending().length > 0 ? checkMs : idleCheckMs;
       if (service.kind !== 'active' || this.tracked.size === 0 || nowMs - this.checkedMs < intervalMs) return;
@@ -118,6 +120,13 @@ export class DependentTracker implements DependentServices {
     const affected = (await this.observe()).filter(({ isUp, wasUpAtExit }) => isUp || wasUpAtExit);
     for (const name of [...this.pending(), ...affected.map((unit) => unit.name)]) this.enter(name, 'stopped');
     await this.save();
+  }
+
+  /** A start that was requested under an earlier etcd process may have failed because that process exited. */
+  private followProcess(pid: number): void {
+    if (pid === this.lastPid) return;
+    this.lastPid = pid;
+    for (const [name, { phase }] of this.tracked) if (phase === 'starting') this.enter(name, 'stopped');
   }
 
   private async advance(unit: DependentUnit, events: EventLog): Promise<void> {
@@ -183,5 +192,7 @@ function failureText(name: string): string {
 function crashOf(service: ServiceState): string | undefined {
   if (service.kind === 'conditionFailed' || service.kind === 'restarting') return service.kind;
   const exits = 'exitsInARow' in service ? (service.exitsInARow ?? 0) : 0;
-  return exits > 0 ? `exit ${exits}` : undefined;
+  if (exits === 0) return undefined;
+  // systemd may not count the exit at which it gives up.
+  return `${service.kind === 'failed' ? 'last exit' : 'exit'} ${exits}`;
 }
