@@ -1,5 +1,6 @@
 /** The commands that control automatic repair, replace members and recover a cluster. */
 
+import { nextStep } from '../../base/advice/next-step.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { exactFlag } from './backup.js';
 import { defineCommand, defineParentCommand, defineSubcommand } from './define.js';
@@ -89,7 +90,7 @@ export const repairCommands = {
     examples: ['member replace etcd2 --dry-run', 'member replace etcd2 --timeout 30m'],
     // A rerun would replace the new member again.
     interruptMessage: () =>
-      `interrupted; if the repair has started, the agent finishes it\nnext: ${coordinator()} status`,
+      `interrupted; if the repair has started, the agent finishes it\n${nextStep(`${coordinator()} status`)}`,
   }),
   'member move-leader': defineSubcommand({
     summary: "transfer leadership to a node's member",
