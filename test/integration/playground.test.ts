@@ -1,6 +1,14 @@
 /** One command starts a complete local cluster, and another removes all of it. */
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
@@ -196,6 +204,14 @@ describe('playground', () => {
     expectExit(outcome, 0);
     expect(outcome.stdout.match(/ is (un)?healthy/g)).toEqual([' is healthy', ' is healthy']);
     expect(outcome.stderr, 'two members cannot survive a wipe').not.toContain('--wipe');
+  });
+
+  test('up with another etcd says that the running agents must be stopped first', async () => {
+    const other = join(home, 'tmp', 'other-etcd');
+    symlinkSync(etcd, other);
+    const outcome = await coordinator('playground', 'up', '--detach', '--dir', dir, '--etcd', other);
+    rmSync(other);
+    expectExit(outcome, 0, `playground down --keep --dir ${dir}`);
   });
 
   test('down removes the directory and leaves no process', async () => {

@@ -3,7 +3,7 @@
  * the etcd binaries unpacked by the setup script are on the PATH. To let this module find them, the launcher
  * (scripts/setup/run-program.mjs) sets `COORDINATOR_CHECKOUT` to the checkout directory.
  */
-import { accessSync, constants } from 'node:fs';
+import { accessSync, constants, statSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { shellQuote } from './shell-quote.js';
 
@@ -32,7 +32,7 @@ export function findUnpackedBinary(binary: string): string | undefined {
 export function isExecutable(file: string): boolean {
   try {
     accessSync(file, constants.X_OK);
-    return true;
+    return statSync(file).isFile();
   } catch {
     return false;
   }

@@ -49,6 +49,10 @@ export async function playgroundUpHandler(
   const keep = before !== undefined;
   const interruption = trapInterruptSignals();
   const etcd = findEtcdBinary(flags.etcd, before?.etcd);
+  if (before !== undefined && etcd !== before.etcd && (await runningAgents(before)).size > 0)
+    context.terminal.show(
+      `the running agents keep their etcd binary; to use ${etcd}, first run: ${playgroundCommand('down --keep', dir)}`,
+    );
   const coming = startUp(dir, abortableProgress(progress, interruption.signal), etcd, flags.nodes);
   const view = await Promise.race([coming, interruption.happened]).catch((error: unknown) => {
     if (!interruption.signal.aborted) throw error;
