@@ -3,7 +3,6 @@ import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
-  compareVersions,
   divergesWithAuth,
   type EtcdVersion,
   effectiveQuota,
@@ -30,6 +29,7 @@ import { readSnapshotBackend } from '../../backup/snapshots/snapshot-file.js';
 import { stageEtcdOnNodes } from '../../install-etcd/install-on-nodes.js';
 import type { ResourceScope } from '../../runner/change.js';
 import { downgradeTarget } from './downgrade.js';
+import { commonInstalledVersion } from './plan/installed-version.js';
 import {
   crossesVersion,
   type MemberUpgradeFacts,
@@ -128,22 +128,9 @@ async function findTarget(
     );
     return { version: parseEtcdVersion(text)!, sha256: install.sha256 };
   }
-  const installed = await installedEtcdVersions(connections);
-  const [version, ...others] = installed.values();
-  if (
-    version !== undefined &&
-    installed.size === connections.links.length &&
-    others.every((each) => compareVersions(each, version) === 0)
-  )
-    return { version, sha256: undefined };
-  throw new Failure({
-    exit: 'refused',
-    what: 'the hosts have different versions of etcd',
-    where: connections.links.map(
-      ({ nodeAddress: { name } }) => `${name} has ${installed.get(name)?.text ?? 'none'}`,
-    ),
-    ...refusalAdvice.etcdVersionsDiffer(),
-  });
+  const nodes = connections.links.map(({ nodeAddress }) => nodeAddress.name);
+  const version = commonInstalledVersion(nodes, await installedEtcdVersions(connections));
+  return { version, sha256: undefined };
 }
 
 async function readMember(
