@@ -74,6 +74,12 @@ describe('a command that waits for a member repair to finish', () => {
     expect(seconds).toBe(30);
   });
 
+  it('distinguishes a repair that has not started from one that was abandoned', async () => {
+    const { end, notes } = await after([status(), status({ repair }), status()]);
+    expect(notes[0]).toBe('the repair has not started');
+    expect(end).toEqual({ kind: 'failed', why: 'the repair stopped before it was complete' });
+  });
+
   it('reports a timeout, not a failure, if the repair takes too long', async () => {
     const { end } = await after([status({ repair })], 5_000);
     expect(end.kind).toBe('timeout');

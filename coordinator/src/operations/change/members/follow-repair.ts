@@ -9,6 +9,7 @@ import { postponedHealingText, repairProgressText } from '../../../cluster/statu
 const pollMs = 1_000;
 /** How long the agent may report no repair in progress before the requested repair is considered to have failed. */
 const quietMsMax = 30_000;
+const notStarted = 'the repair has not started';
 
 export interface FollowRepairOptions {
   /** Fetches the agent's repair status. Rejects if the agent is unreachable. */
@@ -29,7 +30,8 @@ export async function followRepair(options: FollowRepairOptions): Promise<Repair
   const previousEndedAt = before.history.at(-1)?.endedAt;
   const startedMs = clock.monotonicMs();
   let quietFromMs = startedMs;
-  let last = 'the repair has not started';
+  let idleText = notStarted;
+  let last = notStarted;
   while (clock.monotonicMs() - startedMs < timeoutMs) {
     const status = await query().catch((error: unknown) => error as Error);
     if (status instanceof Error) {
@@ -39,6 +41,7 @@ export async function followRepair(options: FollowRepairOptions): Promise<Repair
       last = status.message;
     } else if (status.repair !== null) {
       quietFromMs = clock.monotonicMs();
+      idleText = 'the repair stopped before it was complete';
       last = [
         repairProgressText(status.repair, clock.now()),
         ...status.waiting.map(postponedHealingText),
@@ -50,7 +53,7 @@ export async function followRepair(options: FollowRepairOptions): Promise<Repair
         return { kind: 'healthy', oldMemberId: newest.oldMemberId, newMemberId: newest.newMemberId };
       last = isOver
         ? `repaired; etcd is ${status.view.etcd}`
-        : status.waiting.map(postponedHealingText).join('; ') || 'no repair is in progress';
+        : status.waiting.map(postponedHealingText).join('; ') || idleText;
       if (!isOver && clock.monotonicMs() - quietFromMs >= quietMsMax) return { kind: 'failed', why: last };
     }
     note(last);
