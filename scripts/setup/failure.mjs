@@ -22,7 +22,10 @@ export async function runScript(main) {
   try {
     process.exitCode = (await main()) ?? 0;
   } catch (error) {
-    process.stderr.write(error instanceof Failure ? explain(error) : `${error?.stack ?? error}\n`);
+    const failure = String(error?.code).startsWith('ERR_PARSE_ARGS_')
+      ? new Failure({ what: error.message, next: 'see the options in docs/dev/testing.md' })
+      : error;
+    process.stderr.write(failure instanceof Failure ? explain(failure) : `${failure?.stack ?? failure}\n`);
     process.exitCode = 1;
   }
 }
