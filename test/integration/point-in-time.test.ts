@@ -1,6 +1,7 @@
 /** `data log` and `--until`, as an operator uses them on real etcd. */
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import type { HealStatus } from '@etcd-agent/protocol';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { runSuggestedCommand } from '../support/advice.js';
 import {
@@ -143,6 +144,42 @@ describe('a cluster without an archive', () => {
     await cluster.must(['restore', '--until', time, ...confirmed]);
     expect(await valuesWithPrefix(cluster, '/auth/')).toEqual(['allowed', 'root']);
     expect((await etcdctl(cluster, 'user', 'list')).users).toEqual(['alice', 'early', 'root']);
+  });
+});
+
+describe('a cluster whose first agent has missed a delete', () => {
+  let cluster: TestCluster;
+
+  beforeAll(async () => {
+    cluster = await testCluster({ nodes: 2 });
+    await cluster.prepare();
+    await cluster.must(['bootstrap', '--yes']);
+    const timelineOf = (node: string) => join(cluster.node(node).stateDir, 'timeline');
+    await waitFor('the first sample', () => existsSync(timelineOf('etcd1')), waitMs);
+    await cluster.node('etcd0').terminateAgent();
+    rmSync(timelineOf('etcd0'), { recursive: true, force: true });
+    await putKey(cluster, '/app/key');
+    await etcdctl(cluster, 'del', '/app/key');
+    await cluster.startAgents();
+    // `data log` tries the first of the healthy hosts.
+    const areHealthy = async () => {
+      const { nodes } = JSON.parse((await cluster.coordinator(['heal', 'status', '-o', 'json'])).stdout);
+      return nodes.filter(({ view }: HealStatus) => view?.etcd === 'healthy').length === 2;
+    };
+    await waitFor('both agents to report a healthy member', areHealthy, waitMs, 500);
+    return () => cluster.close();
+  });
+
+  test('data log takes the time and the user from another host', async () => {
+    const log = await cluster.must(['data', 'log', '/app/']);
+    expect(log.stderr).toContain('Read the history on etcd0');
+    expect(log.stdout).toMatch(/^\d{4}-\S+ +\d+ +delete +root +\/app\/key$/m);
+  });
+
+  test('data log lists the delete without them if the other agent is down', async () => {
+    await cluster.node('etcd1').terminateAgent();
+    const log = await cluster.must(['data', 'log', '/app/']);
+    expect(log.stdout).toMatch(/^- +\d+ +delete +- +\/app\/key$/m);
   });
 });
 

@@ -57,6 +57,7 @@ describe("the agent's RPC methods", () => {
       'snapshot.readBinary': 'coordinator',
       'history.ranges': 'coordinator',
       'history.resolve': 'coordinator',
+      'history.countDated': 'coordinator',
       'history.log': 'coordinator',
       'history.changes': 'coordinator',
       'history.replay': 'coordinator',

@@ -122,6 +122,16 @@ export class KeyHistory implements LogArchive {
     return this.run('resolve', { ...request, logDir, timelineDir: this.timeline.directory }, signal);
   }
 
+  async countDated(
+    { history, revisions }: RpcParams<AgentMethods, 'history.countDated'>,
+    signal: AbortSignal,
+  ): ReturnType<HistoryJobs['countDated']> {
+    const { cluster } = await this.spec();
+    await this.timeline.poll(true);
+    const job = { timelineDir: this.timeline.directory, history: history ?? historyIdOf(cluster), revisions };
+    return this.run('countDated', job, signal);
+  }
+
   async changes(
     request: RpcParams<AgentMethods, 'history.changes'> & { readonly isUnfiltered?: boolean },
     signal: AbortSignal,

@@ -4,6 +4,7 @@ import {
   contiguousSegmentsAfter,
   logExtent,
   resolveTimeToRevision,
+  revisionSamplesAround,
   segmentAtTime,
   type TimeResolution,
 } from '@etcd-agent/etcd';
@@ -15,7 +16,7 @@ import { listChanges } from './changes/list-changes.js';
 import { convertToSnapshot, type ReplayOptions, readUploadedSegments, replayLog } from './replay/replay.js';
 import { type KeySelection, keepSelectedKeys } from './replay/select-keys.js';
 
-const historyJobs = { ranges, resolve, changes: listChanges, replay: replayToSnapshot };
+const historyJobs = { ranges, resolve, countDated, changes: listChanges, replay: replayToSnapshot };
 export type HistoryJobs = typeof historyJobs;
 
 export function runHistoryWorker(): Promise<void> {
@@ -62,6 +63,15 @@ async function resolve(job: {
     if (archived.kind === 'resolved') return archived;
   }
   return recent;
+}
+
+async function countDated(job: {
+  timelineDir: string;
+  history: string;
+  revisions: readonly number[];
+}): Promise<{ dated: number }> {
+  const samples = await readTimeline(job.timelineDir, job.history);
+  return { dated: job.revisions.filter((revision) => revisionSamplesAround(samples, revision)).length };
 }
 
 interface ReplayJob {

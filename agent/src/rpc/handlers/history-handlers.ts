@@ -10,6 +10,7 @@ export const historyHandlers: RpcHandlers<HistoryMethods, RpcCallContext> = {
     ranges: await context.keyHistory.ranges(disconnectSignal(context)),
   }),
   'history.resolve': (params, context) => context.keyHistory.resolve(params, disconnectSignal(context)),
+  'history.countDated': (params, context) => context.keyHistory.countDated(params, disconnectSignal(context)),
   'history.log': async (params, context) => {
     const { changes, more, historyAfter } = await context.keyHistory.changes(
       { ...params, history: null, isUnfiltered: true },

@@ -167,6 +167,16 @@ export const historyMethods = defineMethods({
     params: z.strictObject({ history: historySchema, atMs: count }),
     result: timeResolutionSchema,
   },
+  /** Counts the revisions whose time this host knows. Requires level 11. */
+  'history.countDated': {
+    roles: ['coordinator'],
+    /** A `history` of null is the current one. */
+    params: z.strictObject({
+      history: historySchema.nullable(),
+      revisions: z.array(count).max(historyLimits.changesMax),
+    }),
+    result: z.strictObject({ dated: count }),
+  },
   /** Lists the newest changes under a prefix. The result has keys and values, so it must not be logged or stored. */
   'history.log': {
     roles: ['coordinator'],

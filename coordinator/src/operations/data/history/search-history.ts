@@ -11,12 +11,11 @@ import {
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { PointInTime } from '../../../base/point-in-time.js';
-import { agentFeatureLevel } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { type ArchiveRange, recoveryWindowsOf } from '../../backup/history/plan/recovery-windows.js';
+import type { ArchiveRange } from '../../backup/history/plan/recovery-windows.js';
 import { tryHostsInOrder } from '../../backup/history/replay-on-hosts.js';
-import { clockSkewProblem } from '../../backup/history/resolve-recovery-target.js';
 import { parseEscapedKey } from '../keys/key-text.js';
+import { findHostWithMoreTimes, type HistoryHost, rankHosts } from './choose-host.js';
 import { type KeyUndoPlan, planKeyUndo } from './plan/undo.js';
 import {
   defaultSearchBaseSnapshot,
@@ -60,12 +59,6 @@ export interface KeyHistorySearchResult extends Omit<KeyChangeLog, 'changes'> {
   readonly snapshot: string | undefined;
 }
 
-interface Host {
-  readonly link: NodeLink;
-  readonly warnings: readonly string[];
-  readonly ranges: readonly ArchiveRange[];
-}
-
 type Bound = { atMs: number } | { revision: number } | null;
 
 export async function searchKeyHistory(
@@ -73,8 +66,25 @@ export async function searchKeyHistory(
   links: readonly NodeLink[],
   search: Search,
 ): Promise<KeyHistorySearchResult> {
+  const hosts = await rankHosts(links, search.ranges, search.abandoned !== undefined);
+  const log = await searchHosts(context, hosts, search);
+  // A restore does not need the time of its deletion.
+  if (search.deletion !== undefined) return log;
+  const preferred = await findHostWithMoreTimes(hosts, log, search.abandoned);
+  if (preferred === undefined) return log;
+  const reordered = [preferred, ...hosts.filter((host) => host !== preferred)];
+  const second = await searchHosts(context, reordered, search);
+  // The changes matter more than their times.
+  const isShorter = (second.historyAfter?.revision ?? 0) >= log.changes[0]!.revision;
+  return isShorter ? log : second;
+}
+
+async function searchHosts(
+  context: CommandContext,
+  hosts: readonly HistoryHost[],
+  search: Search,
+): Promise<KeyHistorySearchResult> {
   const { since, until, abandoned } = search;
-  const hosts = await rankHosts(links, search);
   const archives = hosts.filter(({ ranges }) => ranges.length > 0);
   const readRecentArchive = (revision: number) =>
     tryHostsInOrder(context, archives, async (host) => {
@@ -106,53 +116,14 @@ export function describeSearchFailure(error: unknown): string {
   return error.parts.where?.join('; ') ?? error.parts.what;
 }
 
-async function isReplaySlow({ link }: Host): Promise<boolean> {
+async function isReplaySlow({ link }: HistoryHost): Promise<boolean> {
   const listed = await link.call('snapshot.list', {}).catch(ignoreErrors(Fault, LinkError));
   return listed?.snapshots.some(({ bytes }) => bytes > quickReplayBytesMax) === true;
 }
 
-/** Prefers a healthy host, then a current agent, then the most complete archive. */
-async function rankHosts(links: readonly NodeLink[], search: Search): Promise<Host[]> {
-  const isAbandoned = search.abandoned !== undefined;
-  const hosts = await Promise.all(
-    links.map(async (link) => {
-      const ranges = search.ranges.filter(({ where }) => where === link.nodeAddress.name);
-      const window = recoveryWindowsOf(ranges, undefined).at(-1);
-      return {
-        link,
-        ranges,
-        warnings: [isAbandoned ? [] : await healthWarnings(link), clockSkewProblem(link) ?? []].flat(),
-        level: (await agentFeatureLevel(link).catch(ignoreErrors(Fault, LinkError))) ?? 0,
-        first: window?.from.revision ?? Number.MAX_SAFE_INTEGER,
-        last: isAbandoned ? (window?.until.revision ?? 0) : 0,
-      };
-    }),
-  );
-  return hosts.sort(
-    (a, b) =>
-      a.warnings.length - b.warnings.length || b.level - a.level || b.last - a.last || a.first - b.first,
-  );
-}
-
-async function healthWarnings(link: NodeLink): Promise<string[]> {
-  const view = await link.call('peer.view', {}).catch(ignoreErrors(Fault, LinkError));
-  if (view?.etcd === 'healthy') return archiveWarnings(link);
-  return [`etcd is not healthy on ${link.nodeAddress.name}, so the newest changes may be missing`];
-}
-
-/** A paused archive looks like a gap, although it still has the older changes and may catch up. */
-async function archiveWarnings(link: NodeLink): Promise<string[]> {
-  const problem = (await link.call('peer.archive', {}).catch(ignoreErrors(Fault, LinkError)))?.archive
-    ?.problem;
-  if (problem?.kind !== 'archive') return [];
-  return [
-    `archived changes may be missing until the archive on ${link.nodeAddress.name} resumes: ${problem.text}`,
-  ];
-}
-
 async function read(
   { progress }: CommandContext,
-  { link, warnings, ranges }: Host,
+  { link, warnings, ranges }: HistoryHost,
   search: Search,
   since: Bound,
 ): Promise<KeyHistorySearchResult> {
