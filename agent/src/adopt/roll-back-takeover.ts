@@ -5,6 +5,7 @@ import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { readWal } from '../member/data/data-dir.js';
+import { databasePath } from '../member/data/read-database.js';
 import { walPathOf } from '../member/data/wal-links.js';
 import { gracefulStopMsMax } from '../member/service/stop-deadlines.js';
 import { removeTakeoverJournal, saveTakeoverJournal, type TakeoverJournal } from './journal.js';
@@ -86,7 +87,7 @@ export async function takeoverRollbackBlocker(
   const wal = await readWal(files, walDir).catch(ignoreErrors(FileError));
   if (wal?.kind !== 'present' || wal.clusterId !== clusterId)
     return `${walDir} has no WAL of cluster ${clusterId}`;
-  if (!(await files.exists(join(dataDir, 'member', 'snap', 'db')))) return `${dataDir} has no database`;
+  if (!(await files.exists(databasePath(dataDir)))) return `${dataDir} has no database`;
   const [previous, current] = await Promise.all([files.stat(walDir), files.stat(walPathOf(dataDir))]);
   const hasMoved =
     current.kind === 'directory' &&

@@ -7,6 +7,7 @@ import type { HealAssessment } from '../../heal/assessment.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
 import { Mutex } from '../../host/mutex.js';
+import { databasePath } from '../../member/data/read-database.js';
 import { ensureDirectory, listDirectory, timelinePaths } from './archive/layout.js';
 
 const pollMs = 2_000;
@@ -85,7 +86,7 @@ export class RevisionTimeline {
     if (spec === undefined || spec.hold !== undefined || own?.admin === undefined) return undefined;
     const history = historyIdOf(spec.cluster);
     const previous = this.isCurrent && this.position?.history === history ? this.position : undefined;
-    const file = await this.host.files.stat(join(spec.etcd.dataDir, 'member', 'snap', 'db'));
+    const file = await this.host.files.stat(databasePath(spec.etcd.dataDir));
     const isUnchanged = file.kind === 'file' && file.changedMs === this.changedMs;
     this.changedMs = file.kind === 'file' ? file.changedMs : undefined;
     const nowMs = () => this.host.clock.now().getTime();

@@ -11,6 +11,7 @@ import { BoltError, checkBoltPages, lastTransaction } from '@etcd-agent/etcd';
 import { PartialFile, withFileReader } from '@etcd-agent/platform';
 import { Fault, type StoredSnapshot } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
+import { databasePath } from '../../member/data/read-database.js';
 import type { SnapshotStore } from './snapshot-store.js';
 
 /** Maximum number of copy attempts. Retries give a newly started etcd a few seconds to finish replaying its WAL. */
@@ -29,7 +30,7 @@ export async function copyDatabase(
 ): Promise<StoredSnapshot> {
   const { clock } = host;
   await store.prepare();
-  const path = join(dataDir, 'member', 'snap', 'db');
+  const path = databasePath(dataDir);
   for (let tries = 0; tries < triesMax; tries += 1) {
     if (tries > 0) await clock.sleep(retryMs);
     const growing = await PartialFile.begin(join(store.uploadDir, 'database.part'));

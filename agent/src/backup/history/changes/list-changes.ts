@@ -1,6 +1,5 @@
 /** Lists key changes from the member's database, and then from ever older replays of the archive. */
 
-import { join } from 'node:path';
 import {
   allocatedBytes,
   applicationKeyRanges,
@@ -27,6 +26,7 @@ import {
 } from '@etcd-agent/etcd';
 import { withFileReader } from '@etcd-agent/platform';
 import type { AgentMethods, KeyChange, RpcParams, RpcResult } from '@etcd-agent/protocol';
+import { databasePath } from '../../../member/data/read-database.js';
 import { walFiles } from '../../../member/data/wal-files.js';
 import { walPathOf } from '../../../member/data/wal-links.js';
 import { type BaseSnapshot, listSegments, readSegments, readTimeline } from '../archive/layout.js';
@@ -117,7 +117,8 @@ export async function listChanges(job: ListChangesJob): Promise<RpcResult<AgentM
     changes,
     more: more || changes.length < described.length,
     historyAfter: floor === undefined || floor <= after ? null : { revision: floor, at: timeOf(floor) },
-    compacted: job.dataDir === null ? null : await withFileReader(databaseIn(job.dataDir), compactedRevision),
+    compacted:
+      job.dataDir === null ? null : await withFileReader(databasePath(job.dataDir), compactedRevision),
     omitsRoutine: filter.hasFoundRoutine,
   };
 }
@@ -132,7 +133,7 @@ async function scanFiles(
   let floor =
     dataDir === null
       ? Math.min(until, archiveEnd(archive!.bases, segments))
-      : await withFileReader(databaseIn(dataDir), (readAt) => scan(readAt, until, member));
+      : await withFileReader(databasePath(dataDir), (readAt) => scan(readAt, until, member));
   for (const base of archive?.bases.toReversed() ?? []) {
     if (floor === undefined || floor <= after) break;
     const chain = contiguousSegmentsAfter(segments, base.index);
@@ -145,10 +146,6 @@ async function scanFiles(
     floor = await withFileReader(path, (readAt) => scan(readAt, floor!));
   }
   return floor;
-}
-
-function databaseIn(dataDir: string): string {
-  return join(dataDir, 'member', 'snap', 'db');
 }
 
 function archiveEnd(bases: readonly BaseSnapshot[], segments: readonly SegmentName[]): number {

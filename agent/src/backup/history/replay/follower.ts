@@ -6,7 +6,6 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
@@ -25,6 +24,7 @@ import {
 } from '@etcd-agent/etcd';
 import { freeLoopbackPorts, type LauncherConfig, linuxFiles, systemClock } from '@etcd-agent/platform';
 import type { RestoreTool } from '../../../member/binary/restore-tool.js';
+import { databasePath } from '../../../member/data/read-database.js';
 import { runRestoreTool } from '../../snapshots/restore-snapshot.js';
 import {
   createCredentials,
@@ -193,7 +193,7 @@ export class ReplayFollower {
   }
 
   private get path(): string {
-    return join(temporaryDataDir(this.options.directory), 'member', 'snap', 'db');
+    return databasePath(temporaryDataDir(this.options.directory));
   }
 
   private async save(): Promise<void> {

@@ -23,7 +23,7 @@ import type { DataDirRecord } from '../../../host/state/store.js';
 import { damagedFiles, type NodePems } from '../../../member/config/etcd-files.js';
 import { isDataEntry, readWal } from '../../../member/data/data-dir.js';
 import { compareFileSystems, unmountedWalDisk } from '../../../member/data/file-systems.js';
-import { readDatabase } from '../../../member/data/read-database.js';
+import { databasePath, readDatabase } from '../../../member/data/read-database.js';
 import { summarizeService } from '../../../member/service/summarize-service.js';
 import type {
   ConfigFileFacts,
@@ -172,7 +172,7 @@ export async function findDatabaseReadError(
   files: Pick<Files, 'readRange'>,
   dataDir: string,
 ): Promise<string | undefined> {
-  const path = join(dataDir, 'member', 'snap', 'db');
+  const path = databasePath(dataDir);
   try {
     for (let offset = 0; ; offset += databaseChunkBytes) {
       const { length } = await files.readRange(path, offset, databaseChunkBytes);

@@ -2,10 +2,10 @@
  * Determines why etcd keeps exiting. Reads the etcd log first, then scans the data files if the log is inconclusive.
  * Scans run in the background, because the files can be gigabytes in size.
  */
-import { join } from 'node:path';
 import { databaseDamage } from '@etcd-agent/etcd';
 import { FileError } from '@etcd-agent/platform';
 import type { AgentHost } from '../../../host/agent-host.js';
+import { databasePath } from '../../../member/data/read-database.js';
 import type { ExitFacts, ServiceFacts } from '../../plan/observed-state.js';
 import { corruptExitsMin } from '../../plan/repair/rejoin-evidence.js';
 import {
@@ -157,7 +157,7 @@ async function findDamage(
   { files, clock }: Pick<AgentHost, 'files' | 'clock'>,
   dataDir: string,
 ): Promise<string | undefined> {
-  const path = join(dataDir, 'member', 'snap', 'db');
+  const path = databasePath(dataDir);
   const untilMs = clock.monotonicMs() + searchMsMax;
   try {
     const log = await damageOfLog({ files }, dataDir);
