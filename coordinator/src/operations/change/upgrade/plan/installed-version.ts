@@ -18,7 +18,7 @@ export function commonInstalledVersion(
     throw new Failure({
       exit: 'refused',
       what: `cannot determine the installed etcd version on ${unknown.join(', ')}`,
-      cause: 'the etcd binary is missing or does not run',
+      cause: 'the etcd binary is missing or does not run, or the agent did not respond',
       next: `${coordinator()} check`,
     });
   if (others.some((other) => compareVersions(other, version) !== 0))
