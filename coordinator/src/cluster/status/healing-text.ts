@@ -2,12 +2,13 @@
 import type { RepairView, WaitReason } from '@etcd-agent/protocol';
 import { ageText } from '../../base/durations.js';
 
-/** Describes a repair's stage, member IDs and duration, as in `join 8e9e05c52164694d -> 1408afb048a27fe7 for 12s`. */
+/** Describes a repair's stage, member IDs and duration, as in `joining 8e9e05c52164694d -> 1408afb048a27fe7 for 12s`. */
 export function repairProgressText(
   { stage, oldMemberId, newMemberId, startedAt }: RepairView,
   now: Date,
 ): string {
-  const ids = newMemberId === undefined ? oldMemberId : `${oldMemberId} -> ${newMemberId}`;
+  const withoutNewId = stage === 'adding' ? `(replaces ${oldMemberId})` : oldMemberId;
+  const ids = newMemberId === undefined ? withoutNewId : `${oldMemberId} -> ${newMemberId}`;
   return `${stage} ${ids} for ${ageText(now.getTime() - Date.parse(startedAt))}`;
 }
 
