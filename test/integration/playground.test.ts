@@ -178,6 +178,16 @@ describe('playground', () => {
         90_000,
       );
     });
+
+    test('a hung agent is reported as unreachable, and no fault is injected', async () => {
+      const before = pidOf('etcd1');
+      const { nodes } = JSON.parse(readFileSync(join(dir, 'playground.json'), 'utf8'));
+      const { pid } = nodes.find(({ name }: { name: string }) => name === 'etcd1').agent;
+      kill(pid, 'SIGSTOP');
+      const outcome = await breakIt('etcd1', '--kill').finally(() => kill(pid, 'SIGCONT'));
+      expectExit(outcome, 5, 'the agent on etcd1 is slow or hung');
+      expect(pidOf('etcd1')).toBe(before);
+    });
   });
 
   test('down --keep stops every process, and up resumes with the same data', async () => {

@@ -9,6 +9,7 @@ import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { readEventsAfter } from '../../cluster/events/read-events.js';
 import { connectToNode } from '../../cluster/link/connect-node.js';
+import { toNodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { findMemberEntry } from '../../cluster/members/plan/member-states.js';
 import { type AdminCredentials, probeCluster } from '../../cluster/members/probe-members.js';
@@ -52,11 +53,14 @@ export interface HealingResult {
 
 /** Returns the sequence number of the agent's latest event. */
 export async function latestEventSequence(cluster: Cluster, nodeAddress: NodeAddress): Promise<number> {
-  const link = await connect(cluster, nodeAddress);
+  let link: NodeLink | undefined;
   try {
+    link = await connect(cluster, nodeAddress);
     return (await link.call('events.read', { after: 0, limit: 1 })).newest;
+  } catch (error) {
+    throw toNodeFailure(nodeAddress, error);
   } finally {
-    link.close();
+    link?.close();
   }
 }
 
