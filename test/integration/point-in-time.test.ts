@@ -178,8 +178,9 @@ describe('a cluster whose first agent has missed a delete', () => {
 
   test('data log lists the delete without them if the other agent is down', async () => {
     await cluster.node('etcd1').terminateAgent();
-    const log = await cluster.must(['data', 'log', '/app/']);
+    const log = await cluster.must(['data', 'log', '/app/', '--since', '1h']);
     expect(log.stdout).toMatch(/^- +\d+ +delete +- +\/app\/key$/m);
+    expect(log.stderr).toContain('was not monitoring etcd, and may be outside the period');
   });
 });
 

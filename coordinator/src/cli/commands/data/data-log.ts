@@ -60,6 +60,7 @@ export async function dataLogHandler(
     table: changes.length === 0 ? 'no changes found' : changeTable(changes, request.values),
     notes: [
       ...warnings.map((warning) => `warning: ${warning}`),
+      ...missingTimeNotes(log, request),
       ...olderNotes(log, cluster.topology.snapshots?.continuous === true),
       ...(log.omitsRoutine
         ? ['Kubernetes events and Lease renewals are listed only under their own prefix']
@@ -141,6 +142,14 @@ function undoNotes(changes: readonly ListedKeyChange[]): string[] {
 function subjectText({ keys, cascade }: ListedKeyChange): string {
   if (cascade !== undefined) return `${cascade.target.kind} ${escapedKey(cascade.target.name)}`;
   return `${keys} key${keys === 1 ? '' : 's'}`;
+}
+
+function missingTimeNotes({ changes }: KeyHistoryReport, { since, until }: KeyHistoryRequest): string[] {
+  if (changes.every(({ at }) => at !== null)) return [];
+  const hasPeriod = since?.kind === 'time' || until?.kind === 'time';
+  return [
+    `changes without a time were made while the agent was not monitoring etcd${hasPeriod ? ', and may be outside the period' : ''}`,
+  ];
 }
 
 function missingUndoNotes(changes: readonly ListedKeyChange[]): string[] {
