@@ -23,6 +23,7 @@ const reading = /^(alarm list|explain etcd\d+)$/;
 const optional = /^(or\b|if |once |no action|to roll back)/;
 /** A refusal that tells the operator what must happen before another attempt. */
 const precondition = /^on etcd\d+: |\bonce |^getent /;
+const allVotersHealthy = /\b(\d+) of \1 voters healthy/;
 const otherState = /newer state|after the CA change/;
 
 /** Timeout for a stuck test. Without quorum, an agent waits a minute for a dead host before it starts etcd. */
@@ -69,11 +70,16 @@ export class AdviceFollower {
     const attempts = new Map<string, Attempt>();
     const needed: string[] = [];
     let advised: string[] = [];
+    let wasHealthy = true;
     for (const untilMs = performance.now() + phaseMsMax; performance.now() < untilMs; ) {
       const status = await this.run('status');
       const isReached = await phase.isReached(status);
       if (isReached && (phase.exhaustsAdvice !== true || status.code === 0)) return needed;
       if (this.switchesState(status)) continue;
+      // The agents may have met a precondition, by starting the last member.
+      const isHealthy = allVotersHealthy.test(status.stdout);
+      if (isHealthy && !wasHealthy) forgetDeferred(attempts);
+      wasHealthy = isHealthy;
       const ofStatus = await this.commandsOf(status, phase);
       const untried = [...advised, ...ofStatus].filter((each) => !attempts.has(each));
       // Removing a lost host meets the precondition of the other advice.
@@ -97,8 +103,7 @@ export class AdviceFollower {
       const isDeferred =
         outcome.code !== 0 && adviceLines(outcome.stderr).some((line) => precondition.test(line));
       // A command that succeeded may have met the precondition of another.
-      for (const [each, attempt] of attempts)
-        if (outcome.code === 0 && attempt.isDeferred) attempts.delete(each);
+      if (outcome.code === 0) forgetDeferred(attempts);
       attempts.set(command, { atMs: performance.now(), isDeferred });
       advised = await this.commandsOf(outcome, phase);
     }
@@ -152,6 +157,11 @@ export class AdviceFollower {
     this.log(`$ coordinator ${command}   # exit ${outcome.code}\n${output.replace(/^/gm, '    ')}`);
     return outcome;
   }
+}
+
+/** Lets the operator try the deferred commands again. */
+function forgetDeferred(attempts: Map<string, Attempt>): void {
+  for (const [command, { isDeferred }] of attempts) if (isDeferred) attempts.delete(command);
 }
 
 function nameOf(command: string): string | undefined {
