@@ -87,7 +87,10 @@ const coordinator = {
       ['0', 'success'],
       ['1', 'failure'],
       ['2', 'invalid command line or topology, or confirmation is required but there is no terminal'],
-      ['3', 'degraded: for example, a voter or an agent is down, or an alarm is active'],
+      [
+        '3',
+        'degraded: for example, a voter or an agent is down, an alarm is active, or a salvage is incomplete',
+      ],
       ['4', 'no quorum'],
       ['5', 'unreachable'],
       ['6', 'refused by a safety check'],

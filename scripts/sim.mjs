@@ -3,7 +3,7 @@
 // code 0 only when every seed passed. `--scenarios` runs the scenarios instead, `--scenario NAME [--version V]` those whose
 // names contain NAME. `--restores`: each seed restores the whole cluster, under faults;
 // `--changes`: each changes its settings, version, addresses or nodes; `--maintenance`: a write load fills each database.
-// `--slowness`: the leader's disk becomes slow.
+// `--slowness`: the leader's disk becomes slow. `--damage`: a value changes silently, and other members copy it.
 // `--pairs` runs each modelled pair of faults with N seeds (default 3), and `--pair NAME` those whose names contain NAME.
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -29,6 +29,7 @@ await runScript(async () => {
       changes: { type: 'boolean', default: false },
       maintenance: { type: 'boolean', default: false },
       slowness: { type: 'boolean', default: false },
+      damage: { type: 'boolean', default: false },
       pairs: { type: 'boolean', default: false },
       pair: { type: 'string' },
       verbose: { type: 'boolean', default: false },
@@ -53,13 +54,15 @@ await runScript(async () => {
   const { plantedChangeBugs } = await import(join(worlds, 'change-bugs.js'));
   const { plantedMaintenanceBugs } = await import(join(worlds, 'maintenance-bugs.js'));
   const { plantedSlownessBugs } = await import(join(worlds, 'slowness-bugs.js'));
+  const { plantedDamageBugs } = await import(join(worlds, 'run-damage.js'));
   const plantNames = Object.keys({
     ...plantedBugs,
     ...plantedChangeBugs,
     ...plantedMaintenanceBugs,
     ...plantedSlownessBugs,
+    ...plantedDamageBugs,
   });
-  const { maintenanceSeedPrefix, operatorSeedPrefixes, slownessSeedPrefix } = await import(
+  const { damageSeedPrefix, maintenanceSeedPrefix, operatorSeedPrefixes, slownessSeedPrefix } = await import(
     join(worlds, 'run-seed.js')
   );
   const { describeFailure } = await import(join(worlds, 'describe-failure.js'));
@@ -69,22 +72,19 @@ await runScript(async () => {
       where: 'npm run sim',
       next: `--plant one of: ${plantNames.join(', ')}`,
     });
-  const kind = Object.keys(operatorSeedPrefixes).find((name) => values[name]);
+  const prefixes = {
+    maintenance: maintenanceSeedPrefix,
+    slowness: slownessSeedPrefix,
+    damage: damageSeedPrefix,
+    ...operatorSeedPrefixes,
+  };
+  const kind = Object.keys(prefixes).find((name) => values[name]);
   const areScenarios = values.scenarios || values.scenario !== undefined;
   const jobs = areScenarios
     ? chosen(scenarioJobs('all'), values.scenario, values.version)
     : arePairs
       ? faultPairJobs(from, seeds, values.pair)
-      : seedJobs(
-          from,
-          seeds,
-          values.plant,
-          values.maintenance
-            ? maintenanceSeedPrefix
-            : values.slowness
-              ? slownessSeedPrefix
-              : operatorSeedPrefixes[kind],
-        );
+      : seedJobs(from, seeds, values.plant, prefixes[kind]);
   if (arePairs) {
     const { unmodelledFaults } = await import(join(worlds, 'run-pair.js'));
     console.log(`not modelled: ${unmodelledFaults.join(', ')}`);

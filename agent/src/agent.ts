@@ -5,11 +5,16 @@
 
 import { agentMethods, closeCodes, type MemberSpec, serveRpc } from '@etcd-agent/protocol';
 import { Adoption } from './adopt/adoption.js';
+import { DamagedBackups } from './backup/damage/damaged-backups.js';
+import { Scrubber } from './backup/damage/scrubber.js';
+import { HostSalvage } from './backup/history/host-salvage.js';
 import { KeyHistory } from './backup/history/key-history.js';
+import { SnapshotContents } from './backup/history/snapshot-contents.js';
 import { SnapshotSchedule } from './backup/snapshots/schedule.js';
 import { SnapshotHistory } from './backup/snapshots/snapshot-history.js';
 import { Snapshots } from './backup/snapshots/snapshots.js';
 import { DiskBudget } from './backup/space/disk-budget.js';
+import { SnapshotGrants } from './backup/transfer/snapshot-grants.js';
 import { runUploadJob } from './backup/uploads/job.js';
 import { Uploader } from './backup/uploads/uploader.js';
 import { CertificateWatch } from './certificates/certificate-watch.js';
@@ -32,6 +37,7 @@ import { MetricsEndpoint } from './report/metrics/endpoint.js';
 import { PlannedChanges } from './report/metrics/planned-changes.js';
 import type { ManagedFiles } from './report/rewrites/managed-files.js';
 import { FileRewriteWatcher } from './report/rewrites/rewrite-watch.js';
+import { watchStateFiles } from './report/state-files/state-file-watch.js';
 import { deliverWebhook } from './report/webhook/delivery-job.js';
 import { WebhookNotifier } from './report/webhook/notifier.js';
 import { problemObserver } from './report/webhook/observe-problems.js';
@@ -100,12 +106,17 @@ export async function startAgent(
     events: reconciler.healer.events,
     runJob: runUploadJob,
     locate: (sha256) => snapshots.locate(sha256),
+    store: () => snapshots.store(),
     isDiscarded: (takenAt) => history.isDiscarded(takenAt),
   });
   uploader.start();
   const keyHistory = new KeyHistory(host, reconciler.healer, snapshots);
   keyHistory.start();
+  const contents = new SnapshotContents(host, snapshots, keyHistory);
+  const salvage = new HostSalvage(host, reconciler.healer, snapshots, history, keyHistory);
+  const grants = new SnapshotGrants(clock);
   const budget = new DiskBudget(host, reconciler.healer, snapshots, keyHistory.archiver);
+  const damage = new DamagedBackups(host, reconciler.healer, snapshots);
   const schedule = new SnapshotSchedule(
     host,
     reconciler.healer,
@@ -114,10 +125,21 @@ export async function startAgent(
     history,
     keyHistory,
     budget,
+    damage,
   );
   schedule.start();
+  const scrubber = new Scrubber(host, snapshots, keyHistory.archiver);
+  scrubber.start();
+  keyHistory.onFailure = () => scrubber.request();
+  keyHistory.archiver.onLoss = () => damage.suspectArchive();
+  snapshots.marks.onMarked = async () => {
+    await damage.refresh();
+    schedule.wake();
+    uploader.wake();
+  };
   const certificates = new CertificateWatch(host, reconciler.healer.events);
   certificates.start();
+  const stateFiles = watchStateFiles(host, reconciler.healer.conditions);
   const rewrites = new FileRewriteWatcher(host, host.managed, reconciler.healer.events, reconciler.mutex);
   rewrites.start();
   const plannedChanges = new PlannedChanges(clock);
@@ -154,7 +176,9 @@ export async function startAgent(
         uploader.close(),
         keyHistory.close(),
         schedule.close(),
+        scrubber.close(),
         certificates.close(),
+        stateFiles.close(),
         activity.close(),
       ]);
       await reconciler.close();
@@ -178,6 +202,9 @@ export async function startAgent(
       adoption,
       installer,
       snapshots,
+      contents,
+      salvage,
+      grants,
       keyHistory,
       budget,
       schedule,

@@ -25,6 +25,10 @@ export type * from './backup/history/core.js';
 /** Lazily loads the backup loops, for the simulated decade. */
 export const loadBackupCore = () => import('./backup/core.js');
 
+/** Lazily loads the code that salvages and tests data on a machine without an agent. */
+export const loadOfflineCore = () => import('./backup/offline.js');
+export type { RestoreTool, SalvageResult } from './backup/offline.js';
+
 /** Path of the executable in the etcd-agent package. */
 const installedBinary = '/usr/bin/etcd-agent';
 

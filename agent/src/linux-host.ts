@@ -39,6 +39,7 @@ import { HealStore } from './host/state/heal-store.js';
 import { ensureReservedSpace, withReservedSpace } from './host/state/reserved-space.js';
 import { AgentStore } from './host/state/store.js';
 import { installedVersionReader } from './member/binary/etcd-binary.js';
+import { databaseRestartBlocker } from './member/data/check-database-file.js';
 import { scanLargestPrefixes } from './member/data/largest-prefixes.js';
 import { linuxDatabaseFile } from './member/data/replace-database.js';
 import { DependentTracker } from './member/dependents/dependent-tracker.js';
@@ -164,6 +165,7 @@ async function openServices(
       ? withSelinuxLabels(systemdServices({ files, markers }), { files, paths, log })
       : await openProcessServices({
           stateFile: paths.processState,
+          restartBlocker: databaseRestartBlocker,
           logger: log.child({ part: 'supervisor' }),
         }),
   );

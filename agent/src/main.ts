@@ -27,6 +27,8 @@ async function main(): Promise<number> {
       (await import('./backup/history/archive/worker.js')).runArchiveWorker();
     else if (process.argv[2] === workerArguments.history)
       await (await import('./backup/history/worker.js')).runHistoryWorker();
+    else if (process.argv[2] === workerArguments.database)
+      await (await import('./member/data/check-database-file.js')).runDatabaseWorker();
     else await program.parseAsync();
     return exit.ok;
   } catch (error) {

@@ -61,6 +61,16 @@ export const shortRuns = {
       beside('restore, start to exit', oursMs, floorMs, commandRatio, '≤ 3'),
     ],
   },
+  'data-log': {
+    args: ['--keys', '300000'],
+    rows: ({ rows, floorSeconds }) =>
+      rows.map(({ what, seconds }) => ({
+        what: `data log, ${what}`,
+        median: `${seconds.toFixed(1)} s`,
+        floor: `${floorSeconds.toFixed(1)} s`,
+        ratio: seconds / floorSeconds,
+      })),
+  },
   defrag: {
     args: ['--keys', '100000'],
     rows: ({ oursMs, floorMs, ratio, ratioMax }) => [
@@ -73,6 +83,16 @@ export const shortRuns = {
       faults.map(({ name, oursMs, floorMs, ratio, beyondMs }) =>
         beside(name, oursMs, floorMs, ratio, `≤ floor + ${beyondMs} ms`),
       ),
+  },
+  integrity: {
+    args: ['--megabytes', '100', '--only', 'idle,snapshot'],
+    rows: ({ results: [idle, ...checks] }) =>
+      checks.map(({ name, renewalGapMs }) => ({
+        what: `${name} check, longest lease renewal gap`,
+        median: `${renewalGapMs} ms`,
+        floor: `${idle.renewalGapMs} ms`,
+        target: 'no lease lost',
+      })),
   },
   rolling: {
     args: ['--rounds', '3'],
@@ -93,7 +113,7 @@ export const shortRuns = {
     ],
   },
   scale: {
-    args: ['--keys', '150000'],
+    args: ['--keys', '150000', '--cases', 'routine,until'],
     rows: ({ results: [{ rows }] }) =>
       rows.map(({ what, seconds, floorSeconds, ratioMax }) => ({
         what,
@@ -125,6 +145,17 @@ export const shortRuns = {
         ratio: ratio.value,
         target: `≥ ${ratioMin}`,
       },
+    ],
+  },
+  salvage: {
+    args: ['--keys', '60000'],
+    rows: ({ megabytes, pairs: [{ oursMs, floorMs }] }) => [
+      beside(
+        `salvage, ${megabytes} MB`,
+        { median: oursMs },
+        { median: floorMs },
+        { median: oursMs / floorMs },
+      ),
     ],
   },
 };

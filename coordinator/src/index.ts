@@ -10,6 +10,9 @@ export const loadOfflineCommands = async () => ({
   ...(await import('./cli/commands/setup/token.js')),
 });
 
+/** Lets tests seal a damaged state, as earlier releases did. */
+export const loadStateEncryption = () => import('./store/state/state-encryption.js');
+
 /** Lazily loads the commands that the simulator runs. */
 export const loadCoordinatorCore = () => import('./cli/core.js');
 

@@ -1,6 +1,6 @@
-/** Measures `data restore --namespace`, including its search. The floor restores the same keys from a known revision. */
+/** Measures `data restore --namespace`, including its search. The floor is a script with one put per object. */
 import { testCluster } from '../support/index.js';
-import { StoredNamespace } from '../worlds/kubernetes/stored-namespace.js';
+import { encodeObject, StoredNamespace } from '../worlds/kubernetes/stored-namespace.js';
 import { measureSeconds } from './support/manual-restore.js';
 import { readOptions } from './support/options.js';
 import { PeakMemory } from './support/peak-memory.js';
@@ -20,8 +20,8 @@ try {
   await cluster.must(['bootstrap', '--yes']);
   const shop = await StoredNamespace.create(cluster, '/registry/', objects);
   for (let pair = 1; pair <= pairs; pair += 1) {
-    const floorSeconds = await measure(shop, (revision) => ['/registry/', '--until', revision]);
-    const seconds = await measure(shop, () => ['--namespace', 'shop']);
+    const floorSeconds = await measure(shop, () => putEachObject(shop));
+    const seconds = await measure(shop, restoreNamespace);
     runs.push({ seconds, floorSeconds, ratio: seconds / floorSeconds });
   }
   shop.client.close();
@@ -38,18 +38,30 @@ const peaks = Object.entries(memory.peaks).map(([role, megabytes]) => `${role} $
 process.stdout.write(
   asJson
     ? `${JSON.stringify({ objects, runs, peakMB: memory.peaks })}\n`
-    : `${objects} objects: ${median('seconds')} s  floor ${median('floorSeconds')} s  ratio ${median('ratio')}  target 1.5\npeak MB: ${peaks.join(', ')}\n`,
+    : `${objects} objects: ${median('seconds')} s  floor ${median('floorSeconds')} s  ratio ${median('ratio')}  target 1.5\npeak MB: ${peaks.join(', ')}  target 250\n`,
 );
 
+async function putEachObject(shop: StoredNamespace): Promise<void> {
+  for (let item = 0; item < objects; item += 1) {
+    const key = `${shop.prefix}item-${item}`;
+    await shop.client.putIfUnchanged([
+      { key: Buffer.from(key), value: encodeObject('ConfigMap', key), modRevision: '0' },
+    ]);
+  }
+  await shop.put('namespaces/shop', encodeObject('Namespace', 'shop'));
+}
+
 /** Prints the durations of the phases as a profile. */
-async function measure(shop: StoredNamespace, argsFor: (revision: string) => string[]): Promise<number> {
+async function restoreNamespace(): Promise<void> {
+  const { stderr } = await cluster.must(['data', 'restore', '--namespace', 'shop', '--yes']);
+  process.stderr.write(`${stderr.match(/.*: done .*/g)?.join('; ')}\n`);
+}
+
+async function measure(shop: StoredNamespace, restore: () => Promise<void>): Promise<number> {
   const { revision } = await shop.count();
   await cluster.etcdctl(['compact', '--physical', revision]);
   await shop.delete();
-  const seconds = await measureSeconds(async () => {
-    const { stderr } = await cluster.must(['data', 'restore', ...argsFor(revision), '--yes']);
-    process.stderr.write(`${stderr.match(/.*: done .*/g)?.join('; ')}\n`);
-  });
+  const seconds = await measureSeconds(restore);
   const { count } = await shop.count();
   if (count !== objects) throw new Error(`${count} of ${objects} objects were restored`);
   return seconds;

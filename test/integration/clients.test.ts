@@ -14,6 +14,7 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
+import { runsCase } from '../support/rotating-cases.js';
 import {
   type ClientTlsFiles,
   issueClientCertificate,
@@ -69,31 +70,33 @@ test('a client certificate, with a generated key or from a CSR, is accepted unti
   expect(readFileSync(app.ETCDCTL_KEY, 'utf8')).not.toBe(previousKey);
 });
 
-test('a connected client keeps its watch after revocation, until its member restarts', async () => {
-  const { cluster, nodes } = world;
-  const env = {
-    ...(await client('watcher')),
-    ...etcdctlTimeouts,
-    ETCDCTL_API: '3',
-    ETCDCTL_ENDPOINTS: nodes[0]!.clientURL,
-  };
-  const watch = startProgram(cluster.binaries.etcdctl, ['watch', 'watched'], { env });
-  const put = (value: string) => etcdctl(cluster, nodes[0]!, ['put', 'watched', value]);
-  const watchReports = (value: string) => async () => {
-    await put(value);
-    return watch.stdout().includes(value);
-  };
-  await waitFor('the watch to report a change', watchReports('before'), 60_000, 100);
-  const revoked = await cluster.must(['certs', 'revoke', 'watcher', '--yes']);
-  expect(revoked.stderr).toContain('established connections stay open');
-  await waitFor('the watch to report another change', watchReports('meanwhile'), 60_000, 100);
-  await cluster.must(['restart', nodes[0]!.name, '--yes']);
-  await put('afterwards');
-  await sleep(1_000);
-  expect(watch.stdout()).not.toContain('afterwards');
-  watch.kill('SIGKILL');
-  await watch.ended;
-});
+if (runsCase('watchAfterRevocation')) {
+  test('a connected client keeps its watch after revocation, until its member restarts', async () => {
+    const { cluster, nodes } = world;
+    const env = {
+      ...(await client('watcher')),
+      ...etcdctlTimeouts,
+      ETCDCTL_API: '3',
+      ETCDCTL_ENDPOINTS: nodes[0]!.clientURL,
+    };
+    const watch = startProgram(cluster.binaries.etcdctl, ['watch', 'watched'], { env });
+    const put = (value: string) => etcdctl(cluster, nodes[0]!, ['put', 'watched', value]);
+    const watchReports = (value: string) => async () => {
+      await put(value);
+      return watch.stdout().includes(value);
+    };
+    await waitFor('the watch to report a change', watchReports('before'), 60_000, 100);
+    const revoked = await cluster.must(['certs', 'revoke', 'watcher', '--yes']);
+    expect(revoked.stderr).toContain('established connections stay open');
+    await waitFor('the watch to report another change', watchReports('meanwhile'), 60_000, 100);
+    await cluster.must(['restart', nodes[0]!.name, '--yes']);
+    await put('afterwards');
+    await sleep(1_000);
+    expect(watch.stdout()).not.toContain('afterwards');
+    watch.kill('SIGKILL');
+    await watch.ended;
+  });
+}
 
 test('a corrupt CRL is repaired, and the members accept clients again', async () => {
   const [node] = world.nodes as [TestNode];

@@ -198,6 +198,28 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
       expect(await contents(key)).toEqual({ [key]: value });
   });
 
+  test('one exact key is read in full at an earlier point, and reverted without the keys that it prefixes', async () => {
+    const key = '/app/small/3';
+    for (const each of [key, `${key}0`, '/app/large/0']) await etcdctl('put', each, 'edited');
+    for (const source of [
+      ['--until', revision],
+      ['--from', snapshot],
+    ])
+      expect((await cluster.must(['data', 'get', '/app/large/0', ...source])).stdout).toBe(
+        original['/app/large/0'],
+      );
+    expectExit(
+      await cluster.coordinator(['data', 'get', '/app/large/', '--revision', revision]),
+      1,
+      `does not exist in revision ${revision}`,
+    );
+    await restore(2, '--all', '--exact', '--until', revision);
+    expect(await restore(0, key, '--exact', '--until', revision, '--overwrite', ...confirmed)).toMatchObject({
+      overwritten: 1,
+    });
+    expect(await contents(key)).toMatchObject({ [key]: 'secret-value', [`${key}0`]: 'edited' });
+  });
+
   test('an interrupted restore is completed by a rerun', async () => {
     const many = numbered('/many/', 400, 'value');
     await create(many);

@@ -82,6 +82,7 @@ sampledTest('a follower that is removed with etcdctl rejoins', async () => {
 });
 
 test('a leader with a diverged store rejoins, and the CORRUPT alarm is cleared', async () => {
+  await world.waitForVotes();
   const [divergedNode, other] = await assignRoles('leader');
   const oldId = await world.memberId(divergedNode);
   await withEtcdAdmin(world.cluster, other, (admin) => admin.put('watched', 'value-to-be-changed'));

@@ -174,6 +174,7 @@ sampledTest(
 );
 
 test('a member whose store silently diverges is detected and rejoins, and healthy members can restart', async () => {
+  await world.waitForVotes();
   const [diverged, ...good] = world.nodes as [TestNode, TestNode, TestNode];
   const oldId = await world.memberId(diverged);
   const value = 'a-value-of-which-a-byte-will-be-another';

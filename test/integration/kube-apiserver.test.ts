@@ -1,13 +1,21 @@
-/** A real kube-apiserver, whose files, restarts and etcd user come only from the steps that the coordinator prints. */
+/** A real kube-apiserver, whose files, restarts and etcd user come only from the steps that the coordinator prints, or from a guide. */
 
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { expectExit, type ProgramOutcome, waitFor } from '../support/index.js';
+import {
+  defaultEtcdVersion,
+  etcdBinaries,
+  expectExit,
+  type ProgramOutcome,
+  waitFor,
+} from '../support/index.js';
 import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
+import { damageDatabase } from '../worlds/damage/page-faults.js';
 import { continuousBackupYaml, waitMs } from '../worlds/history/archived-cluster.js';
 import { KubernetesWorld, lifetimeMsMax } from '../worlds/kubernetes/kubernetes-world.js';
+import { UnmanagedEtcd } from '../worlds/kubernetes/unmanaged-etcd.js';
 
 const createCompanyCa = `
 ca() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -addext keyUsage=critical,keyCertSign,cRLSign "$@"; }
@@ -23,6 +31,60 @@ describe.runIf(needs('root', 'kube-apiserver'))('kube-apiserver', { timeout: lif
     world = new KubernetesWorld();
     await world.start();
   });
+
+  if (etcdBinaries(defaultEtcdVersion).etcdutl !== undefined)
+    test('serves the same objects from a data directory that was salvaged as the guide describes', async () => {
+      const etcd = new UnmanagedEtcd(world);
+      const shop = '/api/v1/namespaces/shop';
+      const eventually = (script: string) =>
+        waitFor(script, async () => (await world.run(script)).code === 0, waitMs, 500);
+      const startApiServer = async () => {
+        await world.startApiServer([`--etcd-servers=${etcd.clientURL} --etcd-compaction-interval=1s`]);
+        await eventually('api /readyz');
+      };
+      const create = (prefix: string) =>
+        world.must(`for n in $(seq 5); do for kind in configmaps secrets; do
+          api ${shop}/$kind -d '{"metadata":{"name":"${prefix}-'$n'"},"data":{"price":"abc'$n'"}}'
+        done; done`);
+      const list = async (path: string) =>
+        JSON.parse((await world.must(`api ${path} --retry 5`)).stdout).items;
+      const objects = async () => ({
+        configMaps: await list(`${shop}/configmaps`),
+        secrets: await list(`${shop}/secrets`),
+        namespaces: await list('/api/v1/namespaces'),
+        services: await list('/api/v1/services'),
+      });
+
+      etcd.start();
+      await startApiServer();
+      await world.must(`api /api/v1/namespaces -d '{"metadata":{"name":"shop"}}'`);
+      await create('old');
+      await world.must(`etcdctl --endpoints=${etcd.clientURL} snapshot save backup.db`);
+      await create('new');
+      await world.must(`api ${shop}/configmaps/old-1 -X DELETE`);
+      const [{ metadata }] = await list(`${shop}/secrets`);
+      await eventually(
+        `etcdctl --endpoints=${etcd.clientURL} get key --rev=${metadata.resourceVersion} 2>&1 | grep compacted`,
+      );
+      const before = await objects();
+      expect(before.configMaps).toHaveLength(9);
+      await etcd.kill();
+      await world.killApiServer();
+      damageDatabase(etcd.dataDir, 'zeroedLeaf');
+      expect((await etcd.start().ended).stderr).toContain('panic');
+
+      await etcd.followGuide('Stop etcd and copy its data');
+      expect(await etcd.followGuide('Salvage the data')).toContain('Exact up to raft entry');
+      await etcd.followGuide('Plain etcd');
+      await startApiServer();
+      // This includes every UID and resource version.
+      expect(await objects()).toEqual(before);
+      await create('later');
+      await world.must(`api ${shop}/secrets/${metadata.name} -X PUT -d '${JSON.stringify({ metadata })}'`);
+      expect(await list(`${shop}/configmaps`)).toHaveLength(14);
+      await world.killApiServer();
+      await etcd.kill();
+    });
 
   test('keeps writing and compacting through a CA rotation and auth enable', async () => {
     const { dir } = world;
@@ -102,7 +164,7 @@ describe.runIf(needs('root', 'kube-apiserver'))('kube-apiserver', { timeout: lif
       expect(await objects()).toEqual([]);
 
       const log = await world.must('coordinator data log /registry/configmaps/shop/');
-      expectExit(log, 0, 'to undo the delete of 8 keys');
+      expectExit(log, 0, 'to undo the delete of configmap/shop/item-');
       await world.must(
         `${/^to undo [^:]+: (.* data restore .* --deleted [\d-]+)$/m.exec(log.stderr)![1]} --yes`,
       );

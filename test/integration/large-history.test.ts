@@ -33,7 +33,8 @@ beforeAll(async () => {
   });
   await cluster.prepare();
   await cluster.must(['bootstrap', '--yes']);
-  await write(140, (at) => [`/app/other/${at}`, 'x'.repeat(1e6)]);
+  await write(3, (at) => [`/old/${at}`, 'oldest']);
+  await write(160, (at) => [`/app/other/${at}`, 'x'.repeat(1e6)]);
   await write(values.length, (at) => [`/app/${10 + at}`, values[at]!]);
   cluster.writeTopology(
     cluster.topologyText(undefined, '{ hang: 5s, hangUptime: 5s }') + continuousBackupYaml,
@@ -41,6 +42,26 @@ beforeAll(async () => {
   await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
   await waitForTestReplays(cluster);
   return () => cluster.close();
+});
+
+test('data log shows a recent delete without reading an uncompacted history to its start', async () => {
+  // Within 5 s of a delete, the search continues in case it is the end of a larger one.
+  await sleep(8_000);
+  const { revision } = (await etcdctl(cluster, 'del', '--prefix', '/old/')).header;
+  const list = async (...options: string[]) =>
+    JSON.parse((await cluster.must(['data', 'log', '/old/', '-o', 'json', ...options])).stdout);
+  const deleted = { operation: 'delete', keys: 3 };
+  const created = [0, 1, 2].map((at) => ({ operation: 'create', key: `/old/${at}` }));
+  expect(await list()).toMatchObject({ changes: [deleted], more: true });
+  expect(await list('--until', String(revision))).toMatchObject({
+    changes: [...created, deleted],
+    more: false,
+  });
+  expect(await list('--since', '1h')).toMatchObject({ changes: [...created, deleted], more: false });
+
+  const log = await cluster.must(['data', 'log', '/old/']);
+  expect(log.stderr).toContain(`data log /old/ --until ${revision - 1}`);
+  expect((await runSuggestedUndo(log)).stdout).toContain('3 keys restored');
 });
 
 test('data log shows a recent delete without a replay, and its undo downloads only those keys', async () => {

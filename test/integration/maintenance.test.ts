@@ -162,6 +162,9 @@ class Site {
         expectExit(await this.cluster.etcdctl(['defrag']), 0);
         for (const alarm of await admin.alarms()) await admin.disarm(alarm);
         while (await this.tryPut(keyOf(written), written)) written += 1;
+        // etcd can apply the write that it rejects for the quota. Repeating it would fill the rest with uncounted history.
+        const last = await admin.get(keyOf(written)).catch(() => undefined);
+        if (last?.kind === 'found' && Number.parseInt(last.value, 10) === written) written += 1;
         return (written + present) * valueBytes >= 0.93 * quotaBytes && (await admin.alarms()).length > 0;
       },
       waitMs,

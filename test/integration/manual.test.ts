@@ -63,6 +63,8 @@ const tested = new Set([
   'data restore PREFIX --until N --dry-run',
   'data restore PREFIX --until N',
   'data restore PREFIX --from FILE',
+  'data get KEY --until N',
+  'data restore KEY --exact --until N --overwrite',
   // Need an S3 server: test/integration/total-loss.test.ts.
   'state import s3:latest --recovery-file recovery.txt --credentials-file s3.ini',
   'backup init --recovery-file recovery.txt',

@@ -1,8 +1,17 @@
 /** `data restore --namespace` on a real etcd with a custom prefix, no archive and no API server. The tests run in order. */
 import { join } from 'node:path';
+import { acquireLock } from '@etcd-agent/platform';
 import { beforeAll, expect, test } from 'vitest';
 import { expectExit, type TestCluster, testCluster, waitFor } from '../support/index.js';
-import { etcdctl } from '../worlds/history/archived-cluster.js';
+import { runWithoutProc } from '../support/without-proc.js';
+import { needs } from '../tools/needs.js';
+import {
+  continuousBackupYaml,
+  etcdctl,
+  putKey,
+  valuesWithPrefix,
+  waitForTestReplays,
+} from '../worlds/history/archived-cluster.js';
 import { encodeObject, StoredNamespace } from '../worlds/kubernetes/stored-namespace.js';
 
 let cluster: TestCluster;
@@ -53,6 +62,8 @@ test('a killed restore can be repeated, and writes the original bytes', async ()
   await running.ended;
   expectExit(await restore('--confirm', cluster.name), 0);
   expect((await shop.count()).count).toBe(objects);
+  const { kvs } = await etcdctl(cluster, 'get', '--prefix', '--keys-only', shop.prefix);
+  expect(new Set(kvs?.map((kv: { mod_revision: unknown }) => kv.mod_revision)).size).toBe(objects);
   expect(await read('secrets/shop/login')).toEqual(ciphertext);
   expect(await read('namespaces/shop')).toEqual(encodeObject('Namespace', 'shop'));
 });
@@ -82,9 +93,35 @@ test('an undo skips only the object whose intact value is compacted, and names t
   const { revision } = (await etcdctl(cluster, 'del', '--prefix', prefix)).header;
   const undo = (keys: string) =>
     cluster.coordinator(['data', 'restore', keys, '--deleted', String(revision), '--yes']);
-  const advice = `${prefix}slow --until @1700000000`;
+  const advice = `${prefix}slow --exact --until @1700000000`;
   expectExit(await undo(`${prefix}slow`), 1, advice);
   expectExit(await undo(prefix), 1, advice);
   expect(await read('configmaps/default/intact')).toEqual(intact);
   expect(await read('configmaps/default/slow')).toBeUndefined();
 });
+
+test.runIf(needs('root'))(
+  'without /proc, every kind of restore works, and the playground says that it needs Linux',
+  async () => {
+    const run = (...args: string[]) => runWithoutProc(cluster, args);
+    const confirmed = ['--yes', '--confirm', cluster.name];
+    expectExit(await run('playground', 'up', '--dir', join(cluster.dir, 'playground')), 6, 'requires Linux');
+    await putKey(cluster, '/portable', 'in the snapshot');
+    cluster.writeTopology(`${cluster.topologyText()}${continuousBackupYaml}`);
+    const apply = () => run('apply', '-f', cluster.topologyFile, '--yes');
+    const lock = await acquireLock(join(cluster.stateDir, 'lock'), 'another command');
+    expect((await apply()).stderr).toContain('another command');
+    await lock.release();
+    expectExit(await apply(), 0);
+    await waitForTestReplays(cluster);
+    await shop.delete();
+    expectExit(await run(...command, '--from', 'latest', '--confirm', cluster.name), 0);
+    expect((await shop.count()).count).toBe(objects);
+    const revision = await putKey(cluster, '/portable', 'in the log');
+    expectExit(await run('restore', '--until', String(revision), '--dry-run'), 0);
+    expectExit(await run('restore', 'latest', ...confirmed), 0);
+    expect(await valuesWithPrefix(cluster, '/portable')).toEqual(['in the snapshot']);
+    expectExit(await run('restore', 'undo', ...confirmed), 0);
+    expect(await valuesWithPrefix(cluster, '/portable')).toEqual(['in the log']);
+  },
+);

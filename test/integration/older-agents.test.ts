@@ -14,12 +14,24 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
+import { startProgram } from '../support/programs.js';
 import { type ReleasedPrograms, releasedPrograms } from '../support/releases.js';
 import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
+import {
+  continuousBackupYaml,
+  putKey,
+  valuesWithPrefix,
+  waitForRecoveryWindows,
+} from '../worlds/history/archived-cluster.js';
 
-/** 49b20a35 supports every setting, so it runs together with a release that must refuse one. */
-const commits = rotatingVariant([['49b20a35', '27d9949'], ['15b0a96f'], ['9bfa68d']]);
+/** 4f304201 and 49b20a35 support every setting, so each runs together with a release that must refuse one. */
+const commits = rotatingVariant([
+  ['4f304201', '27d9949'],
+  ['49b20a35', '27d9949'],
+  ['15b0a96f'],
+  ['9bfa68d'],
+]);
 const wipedNode = rotatingVariant(['etcd1', 'etcd2']);
 
 let cluster: TestCluster;
@@ -44,6 +56,52 @@ function withAgentsOf(commit: string, tests: () => void): void {
     },
   );
 }
+
+withAgentsOf('4f304201', () => {
+  const confirmed = ['--yes', '--confirm', 'test'];
+  const restore = (...args: string[]) => cluster.must(['restore', ...args], { timeoutMs: 240_000 });
+  const value = async () => (await valuesWithPrefix(cluster, 'key')).join();
+
+  test.each([
+    ['undone', ['undo', ...confirmed], 'later'],
+    ['resumed', ['--resume'], 'saved'],
+  ])("a restore that the older release's coordinator began can be %s", async (verb, args, expected) => {
+    const file = join(cluster.dir, `${verb}.db`);
+    await putKey(cluster, 'key', 'saved');
+    await cluster.must(['snapshot', 'save', file]);
+    await putKey(cluster, 'key', 'later');
+    const running = startProgram(release.coordinator, [
+      '--state',
+      cluster.stateDir,
+      'restore',
+      file,
+      ...confirmed,
+    ]);
+    running.onLine((line) => {
+      if (line.startsWith('Stop etcd')) running.kill('SIGKILL');
+    });
+    expect((await running.ended).signal).toBe('SIGKILL');
+    await restore(...args);
+    expect(await value()).toBe(expected);
+  });
+
+  test('a replay on an older or a current agent is restored on all of them', async () => {
+    expectExit(await apply((text) => text + continuousBackupYaml), 0);
+    for (const node of ['etcd0', 'etcd2']) {
+      await waitForRecoveryWindows(cluster);
+      const revision = await putKey(cluster, 'key', node);
+      const windows = await waitForRecoveryWindows(cluster, await putKey(cluster, 'key', 'later'));
+      const { snapshot } = windows.find(({ where, current }) => where === node && current)!;
+      await restore(snapshot, '--until', String(revision), ...confirmed);
+      expect(await value()).toBe(node);
+    }
+  });
+
+  test(
+    "the older release's coordinator can still read the state directory and query the current agent",
+    expectOlderCoordinatorReads,
+  );
+});
 
 withAgentsOf('49b20a35', () => {
   test('a settings change restarts the members of older and current agents', async () => {

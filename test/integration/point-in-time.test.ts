@@ -239,26 +239,28 @@ describe('a cluster with snapshots.continuous', () => {
     );
   });
 
-  test('a missing, truncated or altered segment is never skipped, and an intact host is used instead', async () => {
+  test('a missing, truncated or altered segment is never skipped, and an intact host or the WAL is used instead', async () => {
     const paths = cluster.nodes.map(
       (node) => archiveSegmentPaths(node).find((path) => basename(path).includes(`-rev${revisions[1]}-`))!,
     );
     const saved = paths.map((path) => readFileSync(path));
-    const restore = (until: string) => cluster.coordinator(['restore', '--until', until, ...confirmed]);
-    const { clusterId } = cluster.record()!;
+    const verify = (until: string) => cluster.coordinator(['snapshot', 'verify', '--until', until]);
+    const last = await putKey(cluster, '/later', 'later');
     rmSync(paths[0]!);
     expect((await json(cluster, 'snapshot', 'verify', '--until', beforeDelete)).path).toMatch(/^etcd1:/);
+    for (const path of paths) rmSync(path, { force: true });
+    expectOutput(await verify('end'), 0, `is revision ${last},`, 'has a missing or damaged segment');
     writeFileSync(paths[0]!, saved[0]!.subarray(0, -1));
     writeFileSync(paths[1]!, saved[1]!.with(50, saved[1]![50]! ^ 1));
     expectOutput(
-      await restore(beforeDelete),
-      1,
-      /etcd0.*truncated or altered/,
-      /etcd1.*truncated or altered/,
+      await verify(beforeDelete),
+      0,
+      `is revision ${revisions[2]},`,
+      /etcd0 has .* damaged segment/,
+      /etcd1 has .* damaged segment/,
     );
-    for (const path of paths) rmSync(path, { force: true });
-    expectOutput(await restore('end'), 6, 'the log has a gap', `--until ${revisions[0]} `);
-    expect(cluster.record()!.clusterId).toBe(clusterId);
+    const isMarked = (path: string) => existsSync(path.replace(/log$/, 'damaged'));
+    await waitFor('the agents to record the damage', () => paths.every(isMarked), waitMs, 200);
     for (const [at, path] of paths.entries()) writeFileSync(path, saved[at]!);
   });
 

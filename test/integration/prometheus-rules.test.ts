@@ -3,6 +3,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadMonitoringFiles } from '@etcd-agent/coordinator';
+import { conditions } from '@etcd-agent/protocol';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { createWorkspace } from '../support/index.js';
@@ -16,6 +17,7 @@ import {
   warningScenarios,
 } from '../worlds/prometheus/alert-scenarios.js';
 import { promtool } from '../worlds/prometheus/binaries.js';
+import { conditionScenarios } from '../worlds/prometheus/condition-scenarios.js';
 import { alertRuleTest } from '../worlds/prometheus/rule-test.js';
 import { ClusterMetricSamples } from '../worlds/prometheus/sampled-cluster.js';
 
@@ -37,7 +39,8 @@ test('every rule has a scenario in which it fires and one in which it stays sile
     generateMonitoringFiles({ cluster: 'prod', nodes, authority: '' }).get('rules.yml')!,
   );
   const alerts = new Set((groups[0].rules as { alert: string }[]).map(({ alert }) => alert));
-  const scenarios = [...plannedWorkScenarios, ...outageScenarios, ...warningScenarios];
+  const scenarios = [...plannedWorkScenarios, ...outageScenarios, ...warningScenarios, ...conditionScenarios];
+  for (const { alert } of Object.values(conditions)) expect(alerts).toContain(alert);
   expect(new Set(scenarios.flatMap(({ fires = [] }) => fires.map((each) => each.split(' ')[0])))).toEqual(
     alerts,
   );
@@ -50,6 +53,7 @@ if (needs('prometheus')) {
     ['planned work fires no alert', plannedWorkScenarios],
     ['an outage fires its alert', outageScenarios],
     ['warnings', warningScenarios],
+    ['the table of conditions', conditionScenarios],
   ])('%s', (_group, scenarios) => {
     for (const scenario of scenarios) test(scenario.name, () => evaluate(scenario));
   });

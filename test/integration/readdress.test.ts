@@ -1,11 +1,10 @@
 /** `coordinator apply` after all hosts have changed addresses and the cluster has lost quorum. */
-import { once } from 'node:events';
+
 import { readFileSync } from 'node:fs';
-import { createServer } from 'node:net';
-import { expect, type TestContext, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { clusterForTest, expectExit, rotatingEtcdVersion, type TestCluster } from '../support/index.js';
 import { rotatingSample, rotatingVariant } from '../support/rotation.js';
-import { powerOff } from '../worlds/loopback/faults.js';
+import { loseAddresses, powerOff } from '../worlds/loopback/faults.js';
 import { BackgroundWriter } from '../worlds/loopback/writer.js';
 
 const confirmed = ['--yes', '--confirm', 'test'];
@@ -86,23 +85,6 @@ if (secondCase === 'lost host') {
     );
     expect((await cluster.etcdctl(['get', 'key'], cluster.nodes.slice(0, 2))).stdout).toBe('key\nvalue\n');
   });
-}
-
-/** Reboots the hosts at new addresses and returns the `apply` command. Loopback cannot lose an address, so the old ports are occupied instead. */
-async function loseAddresses(cluster: TestCluster, { onTestFinished }: TestContext): Promise<string[]> {
-  await cluster.killEverything();
-  for (const [at, node] of cluster.nodes.entries()) {
-    for (const port of [node.ports.client, node.ports.peer]) {
-      const server = createServer((socket) => socket.destroy()).listen(port, node.address);
-      onTestFinished(() => void server.close());
-      await once(server, 'listening');
-    }
-    node.address = `127.0.0.${21 + at}`;
-    node.configure({});
-  }
-  await cluster.startAgents();
-  cluster.writeTopology(cluster.topologyText());
-  return ['apply', '-f', cluster.topologyFile];
 }
 
 async function killAt(cluster: TestCluster, args: readonly string[], phase: string): Promise<void> {

@@ -1,4 +1,6 @@
 /** Tests the output and effects of `coordinator recover` after a majority is killed, wiped or unreachable. */
+
+import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
   describeOutcome,
@@ -7,6 +9,7 @@ import {
   rotatingEtcdVersion,
   waitFor,
 } from '../support/index.js';
+import { listDirectory } from '../support/list-directory.js';
 import { rotatingSample, rotatingVariant } from '../support/rotation.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { powerOff, wipeDataDir } from '../worlds/loopback/faults.js';
@@ -86,6 +89,8 @@ describe(`a cluster of ${count} members`, () => {
     const shown = await recover('--dry-run', '-o', 'json');
     expect(shown.code, describeOutcome(shown)).toBe(0);
     const report = view(shown);
+    const stored = world.nodes.flatMap(({ stateDir }) => listDirectory(join(stateDir, 'snapshots')));
+    expect(stored.filter((name) => name.endsWith('.db'))).toEqual([]);
     expect(report.outcome).toBe('recover');
     expect(report.survivors).toHaveLength(count - majority);
 

@@ -22,6 +22,7 @@ import {
 } from '../support/index.js';
 import { freePorts } from '../support/ports.js';
 import { repoRoot, runProgram, startProgram } from '../support/programs.js';
+import { runsCase } from '../support/rotating-cases.js';
 import { rotatingSample } from '../support/rotation.js';
 import { type S3FaultProxy, startS3FaultProxy } from '../support/s3-fault-proxy.js';
 import { ageBinary, credentialsText, startS3Server } from '../support/s3-server.js';
@@ -191,18 +192,20 @@ describe.runIf(needs('s3'))('snapshots in a bucket', () => {
     expectExit(await verify('latest'), 1, 'snapshot verify s3:latest');
   });
 
-  test("if the bucket hangs, snapshot list still shows the agents' snapshots, and snapshot verify times out", async () => {
-    front.fault = 'hang';
-    onTestFinished(() => {
-      front.fault = 'none';
+  if (runsCase('hungBucket')) {
+    test("if the bucket hangs, snapshot list still shows the agents' snapshots, and snapshot verify times out", async () => {
+      front.fault = 'hang';
+      onTestFinished(() => {
+        front.fault = 'none';
+      });
+      const [list, verified] = await Promise.all([
+        cluster.coordinator(['snapshot', 'list', '-o', 'json']),
+        verify('s3:latest'),
+      ]);
+      expect(documentOf(list, 3)).toMatchObject({ nodes: [{ node: 'etcd0' }], s3: { snapshots: null } });
+      expectExit(verified, 1);
     });
-    const [list, verified] = await Promise.all([
-      cluster.coordinator(['snapshot', 'list', '-o', 'json']),
-      verify('s3:latest'),
-    ]);
-    expect(documentOf(list, 3)).toMatchObject({ nodes: [{ node: 'etcd0' }], s3: { snapshots: null } });
-    expectExit(verified, 1);
-  });
+  }
 
   test('a snapshot that exceeds the free space is not downloaded', async () => {
     const keys = keysOf(await uploadNewer());

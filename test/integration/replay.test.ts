@@ -2,11 +2,12 @@
  * Replays the log of a disturbed cluster to random revisions, and compares each result with what the cluster had.
  * ETCD_AGENT_TEST_TARGETS sets the number of revisions.
  */
-import { copyFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { silentContext } from '@etcd-agent/coordinator';
 import { connectEtcd, readBackend } from '@etcd-agent/etcd';
-import { linuxFiles } from '@etcd-agent/platform';
+import { linuxFiles, streamFile } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
 import {
   BareEtcd,
@@ -76,7 +77,7 @@ async function replayedState(cluster: TestCluster, revision: string) {
     { ...context, terminal },
     await openCluster(cluster.stateDir),
     { until },
-    async ({ path }: { path: string }) => copyFileSync(path, file),
+    ({ path }: { path: string }) => writeFile(file, streamFile(path)),
   );
   expect((await readBackend((offset, length) => linuxFiles.readRange(file, offset, length))).revision).toBe(
     revision,

@@ -1,6 +1,7 @@
 /** Early undos, killed agents and corrupt data during a restore of etcd 3.4, whose undo moves the previous data back. */
 import { readdirSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
+import { CoordinatorLink } from '../support/coordinator-link.js';
 import { describeOutcome, kill } from '../support/index.js';
 import { flipWalByte } from '../worlds/loopback/faults.js';
 import {
@@ -53,6 +54,36 @@ test('a restore completes with --resume after an agent, and sometimes its etcd, 
   expect(await world.keys()).toBe(snapshotKeys);
 });
 
+test('a restore finishes if its connections are reset during the upload and just after it has stopped etcd', async ({
+  onTestFinished,
+}) => {
+  const link = await CoordinatorLink.start(world.cluster);
+  onTestFinished(() => link.close());
+  // The hosts must not have this snapshot yet.
+  const file = `${world.file}.large`;
+  for (let index = 0; index < 30; index++) await world.put('changed', 'x'.repeat(120_000));
+  await world.put('changed', 'of the snapshot');
+  await world.etcdctl('snapshot', 'save', file);
+  await world.put('changed', 'later');
+  link.onTraffic = () => {
+    if (link.bytes < 2_500_000) return;
+    link.onTraffic = () => {};
+    link.reset();
+  };
+  const running = world.cluster.startCoordinator(['restore', file, '--yes', '--confirm', 'test'], {
+    env: link.env,
+  });
+  const stopped = 'Stop etcd and move its data aside: done';
+  running.onLine((line) => {
+    if (line.startsWith(stopped)) link.reset();
+  });
+  const outcome = await running.ended;
+  expect(outcome.code, describeOutcome(outcome)).toBe(0);
+  expect(outcome.stderr).toMatch(new RegExp(`reconnected to etcd.*${stopped}`, 's'));
+  await world.settled();
+  expect(await world.keys()).toBe(snapshotKeys);
+});
+
 test('undo rolls back an interrupted restore, and a member whose previous data is corrupt is repaired', async () => {
   const previousId = world.cluster.record()!.clusterId;
   const before = await world.keys();
@@ -61,7 +92,7 @@ test('undo rolls back an interrupted restore, and a member whose previous data i
   expect(cut.signal).toBe('SIGKILL');
   const status = await world.cluster.coordinator(['status']);
   expect(status.stdout).toMatch(
-    /restore or recovery is in progress on etcd0, etcd1, etcd2 .*coordinator --state \S+ restore --resume/,
+    /a restore is in progress on etcd0, etcd1, etcd2 .*coordinator --state \S+ restore --resume/,
   );
   const damaged = world.nodes[1]!;
   flipWalByte(`${damaged.dataDir}.quarantine-${world.cluster.record()!.bootstrapId}`, 'bootstrap/');

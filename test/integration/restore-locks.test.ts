@@ -1,6 +1,7 @@
 /** The plans of `restore` and `restore undo` name the locks that move. hosts/patroni-restore runs real Patroni. */
 import { readFileSync } from 'node:fs';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { CoordinatorLink } from '../support/coordinator-link.js';
 import { expectExit, rotatingEtcdVersion } from '../support/index.js';
 import { watchKeys } from '../worlds/loopback/etcd-access.js';
 import { RestoreWorld } from '../worlds/loopback/restore-world.js';
@@ -48,18 +49,25 @@ test('the plans of a restore and its undo name the leased keys that change, and 
 
 test('an interrupted restore of Patroni keys resumes with the same command, and prints how to resume Patroni', async () => {
   await world.put('/service/db/initialize', '7312345678901234567');
-  await world.put('/service/db/config', '{"ttl":30}');
+  await world.put('/service/db/config', '{"ttl":30,"standby_cluster":{"host":"secret"}}');
+  await putLeased('/service/db/members/pg1', '{"state":"running"}');
   await putLeased('/service/db/leader', 'pg1');
   await world.etcdctl('snapshot', 'save', world.file);
   const saved = readFileSync(world.file);
   await putLeased('/service/db/leader', 'pg2');
+  await world.put('/service/db/config', '{"ttl":30}');
 
   const killed = await world.interruptAt(['restore', world.file, '--yes', '--confirm', 'test'], 'Stop etcd');
   expect(killed.signal).toBe('SIGKILL');
   expect(killed.stderr).toContain('/service/db/ (leader now: pg2; in the restored data: pg1)');
+  expect(killed.stderr).toMatch(/are not restored:\s+standby_cluster\n/);
+  expect(killed.stderr).not.toContain('secret');
   expect(killed.stderr).not.toContain('from another cluster');
   expectExit(await world.restore('--exact'), 6, 'started without --exact');
-  expectExit(await world.restore(), 0, 'patronictl resume db');
+  const resumed = await world.restore();
+  expectExit(resumed, 0, 'patronictl resume db');
+  expect(resumed.stderr).not.toContain('show-config');
+  expect(await get('/service/db/members/pg1')).toBe('');
   expect(await get('/service/db/leader')).toBe('');
   expect(await get('/service/db/config')).toBe('{"ttl":30,"pause":true}');
   expect(readFileSync(world.file).equals(saved)).toBe(true);
@@ -83,6 +91,26 @@ test('an interrupted --exact restore is not resumed without that option, and its
   expect(await get('/service/db/leader')).toBe('pg2');
 });
 
+test("data restore warns if it would write Patroni's configuration", async () => {
+  const args = ['data', 'restore', '/service/', '--from', world.file, '--dry-run'];
+  expect((await world.cluster.must(args)).stderr).not.toContain('Patroni');
+  expectExit(await world.cluster.must([...args, '--overwrite']), 0, 'appears to use /service/db/config;');
+});
+
+test('the plan warns about Stolon clusters, whether they are in the snapshot or only running', async () => {
+  const clusterData = '{"formatVersion":1,"keepers":{}}';
+  await world.put('/app/clusterdata', '{}');
+  await world.put('stolon/cluster/old/clusterdata', clusterData);
+  await world.etcdctl('snapshot', 'save', world.file);
+  await world.put('stolon/cluster/new/clusterdata', clusterData);
+  await putLeased('stolon/cluster/new/keepers/info/a', '{}');
+  const { stdout, stderr } = await world.cluster.must(['restore', world.file, '--dry-run']);
+  expect((stdout + stderr).match(/(?<=warning: Stolon's )\S+/g)).toEqual([
+    'stolon/cluster/new/clusterdata',
+    'stolon/cluster/old/clusterdata',
+  ]);
+});
+
 test('a restore kills etcd, because a graceful shutdown would wait for watchers', async () => {
   const shutdowns = () =>
     world.nodes[0]!.read('agent', 'etcd.log')!.match(/received .*signal.* shutting down/g);
@@ -92,4 +120,19 @@ test('a restore kills etcd, because a graceful shutdown would wait for watchers'
   for (const watch of watches) watch.kill('SIGKILL');
   expectExit(outcome, 0);
   expect(shutdowns()).toEqual(before);
+});
+
+test("if Patroni's configuration changes while a restore is interrupted, the steps say to repeat the change", async () => {
+  // The link runs in this process, so the command cannot reach the next phase before it is killed.
+  const link = await CoordinatorLink.start(world.cluster);
+  onTestFinished(() => link.close());
+  const running = world.cluster.startCoordinator(['restore', world.file, '--yes', '--confirm', 'test'], {
+    env: link.env,
+  });
+  running.onLine((line) => {
+    if (line.startsWith('Pause the agents')) running.kill('SIGKILL');
+  });
+  await running.ended;
+  await world.put('/service/db/config', '{"ttl":80}');
+  expectExit(await world.restore(), 0, '/service/db/ has changed since the plan', 'patronictl edit-config');
 });

@@ -12,6 +12,7 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
+import { runsCase } from '../support/rotating-cases.js';
 import { needs } from '../tools/needs.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
@@ -77,34 +78,39 @@ describe('a running three-member cluster', () => {
     expect(await pending()).toEqual([]);
   });
 
-  test('the test client for leases and watches detects expired leases and missed events when its member hangs', async () => {
-    const { cluster } = world;
-    const [stalled, other] = (await world.followers()) as [TestNode, TestNode];
-    const writer = await BackgroundWriter.start(cluster, 'stalled/');
-    const endpoints = [stalled.clientURL];
-    const streams = await StreamClient.start(cluster, writer, { ttlSeconds: 3, endpoints: () => endpoints });
-    const pid = stalled.etcdPid()!;
-    // The agent would restart the member, which closes its connections.
-    stalled.pauseAgent();
-    suspendEtcd(stalled);
-    try {
-      const hasNoLease = async () => (await etcdctl(cluster, other, ['lease', 'list'])).includes('found 0');
-      await waitFor('the leases to expire', hasNoLease, 60_000, 500);
-      await writer.waitForWrites(3);
-      const { revision } = await waitFor('a status', () => world.status(other));
-      await etcdctl(cluster, other, ['compact', revision]);
-      endpoints.push(other.clientURL);
-      expect((await streams.stop()).problems).toEqual([
-        '3 of 3 leases of 3 s expired',
-        expect.stringMatching(/^the watch missed \d+ writes because its revision was compacted/),
-      ]);
-    } finally {
-      kill(pid, 'SIGCONT');
-      stalled.resumeAgent();
-      await Promise.all([streams.close(), writer.stop()]);
-    }
-    await world.waitUntilHealthy(60_000);
-  });
+  if (runsCase('streamClientSelfTest')) {
+    test('the test client for leases and watches detects expired leases and missed events when its member hangs', async () => {
+      const { cluster } = world;
+      const [stalled, other] = (await world.followers()) as [TestNode, TestNode];
+      const writer = await BackgroundWriter.start(cluster, 'stalled/');
+      const endpoints = [stalled.clientURL];
+      const streams = await StreamClient.start(cluster, writer, {
+        ttlSeconds: 3,
+        endpoints: () => endpoints,
+      });
+      const pid = stalled.etcdPid()!;
+      // The agent would restart the member, which closes its connections.
+      stalled.pauseAgent();
+      suspendEtcd(stalled);
+      try {
+        const hasNoLease = async () => (await etcdctl(cluster, other, ['lease', 'list'])).includes('found 0');
+        await waitFor('the leases to expire', hasNoLease, 60_000, 500);
+        await writer.waitForWrites(3);
+        const { revision } = await waitFor('a status', () => world.status(other));
+        await etcdctl(cluster, other, ['compact', revision]);
+        endpoints.push(other.clientURL);
+        expect((await streams.stop()).problems).toEqual([
+          '3 of 3 leases of 3 s expired',
+          expect.stringMatching(/^the watch missed \d+ writes because its revision was compacted/),
+        ]);
+      } finally {
+        kill(pid, 'SIGCONT');
+        stalled.resumeAgent();
+        await Promise.all([streams.close(), writer.stop()]);
+      }
+      await world.waitUntilHealthy(60_000);
+    });
+  }
 
   test('an apply dry run lists the planned restarts, and --no-restart leaves them pending', async () => {
     const file = edited('maxRequestBytes: 2000000');

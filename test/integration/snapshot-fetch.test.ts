@@ -1,4 +1,5 @@
 /** Scheduled snapshots on a real cluster: `status` reports their failure, and the coordinator downloads them. */
+import { randomBytes } from 'node:crypto';
 import {
   copyFileSync,
   existsSync,
@@ -14,10 +15,12 @@ import {
 import { basename, join } from 'node:path';
 import { acquireLock } from '@etcd-agent/platform';
 import { beforeAll, expect, test } from 'vitest';
+import { CoordinatorLink } from '../support/coordinator-link.js';
 import {
   describeOutcome,
   expectExit,
   mountSmallDisk,
+  runProgram,
   type TestCluster,
   testCluster,
   waitFor,
@@ -76,6 +79,18 @@ beforeAll(async () => {
   await cluster.prepare();
   expectExit(await cluster.bootstrap(), 0);
   expectExit(await cluster.etcdctl(['put', 'key', 'in the snapshot']), 0);
+  // A download of this database takes many chunks.
+  const env = await cluster.etcdctlVariables();
+  for (let index = 0; index < 16; index++) {
+    const stdin = randomBytes(500_000).toString('hex');
+    expectExit(
+      await runProgram(cluster.binaries.etcdctl, ['put', `large/${index}`, '--command-timeout=60s'], {
+        env,
+        stdin,
+      }),
+      0,
+    );
+  }
   return () => cluster.close();
 });
 
@@ -139,7 +154,7 @@ test('snapshot fetch copies the newest snapshot only once, works while the state
   const first = await fetch(0).finally(() => lock.release());
   expect(first).toMatchObject({ copied: true, name: stored.name, sha256: stored.sha256, overdue: false });
   file = first.file as string;
-  expect(readFileSync(file)).toEqual(readFileSync(join(agentDir, stored.name)));
+  expect(readFileSync(file).equals(readFileSync(join(agentDir, stored.name)))).toBe(true);
   const { ino, mode } = statSync(file);
   expect(mode & 0o777).toBe(0o600);
 
@@ -153,6 +168,22 @@ test('snapshot fetch copies the newest snapshot only once, works while the state
   expect(await fetch(0, '--keep', '1')).toMatchObject({ copied: false, pruned: [join(target, older)] });
   expect(readdirSync(target).sort()).toEqual([basename(file), ...others].sort());
   expect(statSync(file).ino).toBe(ino);
+});
+
+test('a download resumes at its offset after a connection reset', async ({ onTestFinished }) => {
+  const link = await CoordinatorLink.start(cluster);
+  onTestFinished(() => link.close());
+  const original = readFileSync(file);
+  rmSync(file);
+  link.onTraffic = () => {
+    if (link.bytes < 0.75 * original.length) return;
+    link.onTraffic = () => {};
+    link.reset();
+  };
+  const outcome = await cluster.coordinator(['snapshot', 'fetch', '--to', target], { env: link.env });
+  expectExit(outcome, 0, 'reconnected to etcd0');
+  expect(readFileSync(file).equals(original)).toBe(true);
+  expect(link.bytes).toBeLessThan(1.3 * original.length);
 });
 
 test('concurrent fetches into one directory all succeed', async () => {
@@ -178,10 +209,13 @@ test('a damaged local copy is moved aside and replaced', async () => {
   writeFileSync(file, 'damaged');
   const { damaged } = await fetch(3);
   expect((damaged as string[]).map((path) => readFileSync(path, 'utf8'))).toEqual(['damaged']);
-  expect(readFileSync(file)).toEqual(readFileSync(join(agentDir, stored.name)));
+  expect(readFileSync(file).equals(readFileSync(join(agentDir, stored.name)))).toBe(true);
 });
 
 test("if the agents' newest snapshot is damaged, snapshot fetch falls back to an older one, but restore latest fails", async () => {
+  // From here on, keep the agent from replacing a damaged or old snapshot.
+  schedule('1h', '900000GiB');
+  await cluster.must(['apply', '-f', cluster.topologyFile]);
   const name = stored.name.replace(/\d{8}T/, '20990101T');
   copyFileSync(metadataOf(stored.name), metadataOf(name));
   editJson(metadataOf(name), { name, sha256: '0'.repeat(64), at: new Date() });
@@ -190,14 +224,16 @@ test("if the agents' newest snapshot is damaged, snapshot fetch falls back to an
   expect(await fetch(3, '--keep', '1')).toMatchObject({ file, skipped: [{ name }], pruned: [] });
   expect(readdirSync(target)).toEqual(before);
   expectExit(await cluster.coordinator(['restore', 'latest', '--dry-run']), 1);
+  expectExit(
+    await cluster.coordinator(['data', 'restore', 'key', '--from', 'latest', '--yes']),
+    1,
+    'is damaged',
+  );
   rmSync(join(agentDir, name));
 });
 
 test('if the newest snapshot is too old for the schedule, snapshot fetch copies it but exits with code 3', async () => {
   rmSync(file);
-  // Keep the agent from replacing the snapshot that is about to become old.
-  schedule('1h', '900000GiB');
-  await cluster.must(['apply', '-f', cluster.topologyFile]);
   editJson(metadataOf(stored.name), { at: longAgo });
   expect(await fetch(3)).toMatchObject({ file, copied: true, overdue: true });
 });
@@ -205,7 +241,7 @@ test('if the newest snapshot is too old for the schedule, snapshot fetch copies 
 test.runIf(needs('root'))(
   'if the target disk is full, snapshot fetch fails and keeps the older copies',
   async (context) => {
-    const disk = mountSmallDisk(join(cluster.dir, 'small'), '1m', (why) => context.skip(why));
+    const disk = mountSmallDisk(join(cluster.dir, 'small'), '32m', (why) => context.skip(why));
     try {
       const older = withOldTime(basename(file));
       copyFileSync(file, join(disk.path, older));

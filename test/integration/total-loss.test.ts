@@ -10,6 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { loadStateEncryption } from '@etcd-agent/coordinator';
 import {
   Bucket,
   listSnapshots,
@@ -167,6 +168,44 @@ describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
     const outcome = await old.coordinator(['state', 'import', 's3:latest', ...keys], { stateDir });
     expectExit(outcome, 7, `state import s3:${real.at(-1)!.split('/').at(-1)}`);
     expect(existsSync(stateDir)).toBe(false);
+    await bucket.delete(planted);
+  });
+
+  test('an empty CA key is reported, and never displaces a good backup', async () => {
+    const path = 'ca/etcd-root-ca-key.pem';
+    const file = join(old.stateDir, path);
+    const key = readFileSync(file);
+    const good = await stateBackups();
+    writeFileSync(file, '');
+    for (const command of [['status'], ['check'], ['certs', 'check'], ['backup', 'verify', ...keys]])
+      expectExit(await old.coordinator(command), 3, `${file} is damaged`);
+    const exported = join(safe, 'damaged.state');
+    const passphraseFile = join(safe, 'passphrase');
+    writeFileSync(passphraseFile, 'correct horse battery staple');
+    for (const command of [
+      ['backup', 'state'],
+      ['state', 'export', exported, '--passphrase-file', passphraseFile],
+    ])
+      expectExit(await old.coordinator(command), 1, `${file} is damaged`);
+    expect(existsSync(exported)).toBe(false);
+    expect(await stateBackups()).toEqual(good);
+    writeFileSync(file, key);
+
+    // Earlier releases uploaded such a state.
+    const { decryptStateFiles, encryptStateFiles } = await loadStateEncryption();
+    const { passphrase } = JSON.parse(readFileSync(join(old.stateDir, 'backup-key.json'), 'utf8'));
+    const files = await decryptStateFiles(String(await bucket.get(good.at(-1)!, 1e7)), passphrase, 'backup');
+    const at = new Date().toISOString();
+    const planted = stateBackupObjectKey(bucket.destination, 'test', at);
+    await bucket.put(
+      planted,
+      Buffer.from(await encryptStateFiles({ ...files, [path]: '' }, 'test', passphrase, at)),
+    );
+    const nameOf = (objectKey: string) => `s3:${objectKey.split('/').at(-1)}`;
+    const importState = (name: string) =>
+      old.coordinator(['state', 'import', name, ...keys], { stateDir: join(safe, 'damaged') });
+    expectExit(await importState('s3:latest'), 7, `${path} is damaged`, nameOf(good.at(-1)!));
+    expectExit(await importState(nameOf(planted)), 3, `${path} is damaged`);
     await bucket.delete(planted);
   });
 

@@ -7,6 +7,7 @@ import { json } from 'node:stream/consumers';
 import { beforeAll, expect, test } from 'vitest';
 import { type BotRequest, chatBotPaths, mockChatBotResponse } from '../support/chat-bots.js';
 import { describeOutcome, type TestNode, waitFor } from '../support/index.js';
+import { runsCase } from '../support/rotating-cases.js';
 import { listenOnFreePort, selfSignedCertificate, startConnectProxy } from '../support/s3-fault-proxy.js';
 import { testSampler } from '../support/test-sampler.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
@@ -217,17 +218,19 @@ sampledTest(
   },
 );
 
-test('a lost quorum sends firing and resolved notifications with the same deduplication key, even across an agent restart', async () => {
-  const [first, second, third] = nodes();
-  // Their agents cannot restart the hung members, because they are not running.
-  await Promise.all([second.terminateAgent(), third.terminateAgent()]);
-  for (const node of [second, third]) suspendEtcd(node);
-  await received('test/quorumLost', 'firing', first);
-  await first.terminateAgent();
-  for (const node of [second, third]) process.kill(node.etcdPid()!, 'SIGCONT');
-  await Promise.all(nodes().map((node) => node.startAgent()));
-  await waitFor('the end of the outage', () => statusesOf('test/quorumLost').includes('resolved'), waitMs);
-});
+if (runsCase('webhookAgentRestart')) {
+  test('a lost quorum sends firing and resolved notifications with the same deduplication key, even across an agent restart', async () => {
+    const [first, second, third] = nodes();
+    // Their agents cannot restart the hung members, because they are not running.
+    await Promise.all([second.terminateAgent(), third.terminateAgent()]);
+    for (const node of [second, third]) suspendEtcd(node);
+    await received('test/quorumLost', 'firing', first);
+    await first.terminateAgent();
+    for (const node of [second, third]) process.kill(node.etcdPid()!, 'SIGCONT');
+    await Promise.all(nodes().map((node) => node.startAgent()));
+    await waitFor('the end of the outage', () => statusesOf('test/quorumLost').includes('resolved'), waitMs);
+  });
+}
 
 sampledTest(
   'a dead host is reported once and resolved once, although both surviving agents see it',
@@ -245,27 +248,29 @@ sampledTest(
   },
 );
 
-test('an outage that all agents see sends one message when it starts and one when it ends, even if the first sender dies', async () => {
-  const key = 'test/quorumLost';
-  await noOpenProblems();
-  await apply(
-    withWebhook(world.cluster.dir, { delay: '5s' }).replace('healing: {', 'healing: { mode: watch,'),
-  );
-  const [, ...stopped] = nodes();
-  const started = watchDeliveries(nodes(), key);
-  for (const node of stopped) suspendEtcd(node);
-  await started('firing');
-  expect(receiver.messages).toMatchObject([{ key, status: 'firing' }]);
-  const sender = nodes().find(({ name }) => name === receiver.messages[0]!.reporter)!;
-  const ended = watchDeliveries(nodes(), key);
-  await waitFor('an empty queue', () => outboxOf(sender).queue.length === 0, waitMs);
-  await sender.terminateAgent();
-  for (const node of stopped) process.kill(node.etcdPid()!, 'SIGCONT');
-  await waitFor('the end of the outage', () => statusesOf(key).includes('resolved'), waitMs);
-  await sender.startAgent();
-  await ended('resolved');
-  expect(statusesOf(key)).toEqual(['firing', 'resolved']);
-});
+if (runsCase('webhookSenderDies')) {
+  test('an outage that all agents see sends one message when it starts and one when it ends, even if the first sender dies', async () => {
+    const key = 'test/quorumLost';
+    await noOpenProblems();
+    await apply(
+      withWebhook(world.cluster.dir, { delay: '5s' }).replace('healing: {', 'healing: { mode: watch,'),
+    );
+    const [, ...stopped] = nodes();
+    const started = watchDeliveries(nodes(), key);
+    for (const node of stopped) suspendEtcd(node);
+    await started('firing');
+    expect(receiver.messages).toMatchObject([{ key, status: 'firing' }]);
+    const sender = nodes().find(({ name }) => name === receiver.messages[0]!.reporter)!;
+    const ended = watchDeliveries(nodes(), key);
+    await waitFor('an empty queue', () => outboxOf(sender).queue.length === 0, waitMs);
+    await sender.terminateAgent();
+    for (const node of stopped) process.kill(node.etcdPid()!, 'SIGCONT');
+    await waitFor('the end of the outage', () => statusesOf(key).includes('resolved'), waitMs);
+    await sender.startAgent();
+    await ended('resolved');
+    expect(statusesOf(key)).toEqual(['firing', 'resolved']);
+  });
+}
 
 test('webhook secrets are stored only in a private file on each agent, which is deleted when the webhook leaves the topology', async () => {
   await world.waitUntilHealthy(waitMs);

@@ -80,7 +80,11 @@ export async function killProcessesUsingDir(dir: string): Promise<void> {
     if (left.length === 0) return;
     // Kill the agents first, or they would restart etcd.
     const agents = left.filter(({ dataDir }) => dataDir === undefined);
+    // An agent's workers do not mention `dir`, and would keep writing there until they notice its exit.
+    for (const { pid } of agents) kill(pid, 'SIGSTOP');
+    const workers = agents.flatMap(({ pid }) => childrenOf(pid));
     for (const { pid } of agents.length > 0 ? agents : left) kill(pid, 'SIGKILL');
+    for (const pid of workers) kill(pid, 'SIGKILL');
     await sleep(20);
   }
   throw new Error(
@@ -94,6 +98,10 @@ export async function killProcessesUsingDir(dir: string): Promise<void> {
 export function killProcessesUsingDirSync(dir: string): void {
   for (let round = 0; round < 5; round += 1)
     for (const { pid } of processesUsingDir(dir)) kill(pid, 'SIGKILL');
+}
+
+function childrenOf(pid: number): number[] {
+  return readProc(String(pid), `task/${pid}/children`).split(' ').filter(Boolean).map(Number);
 }
 
 function readProc(pid: string, name: string): string {

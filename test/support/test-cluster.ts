@@ -133,7 +133,8 @@ export class TestCluster {
     return startProgram(
       programPaths.coordinator,
       ['--state', options.stateDir ?? this.stateDir, ...args],
-      options,
+      // Many tests kill an agent and wait for the command to fail.
+      { ...options, env: { ETCD_AGENT_TEST_TIMERS: 'agentDownMsMax=2000', ...options.env } },
     );
   }
 

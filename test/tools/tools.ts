@@ -10,6 +10,8 @@ import { hasRelease } from '../support/releases.js';
 import { chromiumBinary } from '../worlds/browser/chromium.js';
 import {
   controllerManager,
+  helm,
+  helmVersion,
   kubeApiserver,
   kubeadmBinary,
   kubectl,
@@ -41,6 +43,7 @@ export const installableTools = {
     install: installElLibraries,
   },
   'etcd 3.2': fromConda(`etcd=${legacyVersion}`, 'etcd', legacyEtcd),
+  helm: fromConda(`kubernetes-helm=${helmVersion}`, 'helm', helm, 'version'),
   'kube-apiserver': fromConda(`kubernetes-server=${kubernetesVersion}`, 'kube-apiserver', kubeApiserver),
   'kube-controller-manager': fromConda(
     `kubernetes-server=${kubernetesVersion}`,

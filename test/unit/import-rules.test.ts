@@ -62,6 +62,7 @@ const textMatch = new RegExp(
 const allowedMatches = [
   // What happens to a Kubernetes object, not a command.
   "verdict.action === 'restore'",
+  "verdict.action === 'keep'",
   // Text that etcd, systemd, OpenSSL, Node.js, zod or yaml wrote.
   ...['authentication failed', 'authentication is not enabled', 'etcdserver: ', 'staleToken.test', 'argv'],
   ...['CERT_', '/alert/', 'getaddrinfo', 'at position'],
@@ -157,8 +158,9 @@ const rules: readonly ImportRule[] = [
     violation: (source) => imports(source, (from) => from.startsWith('@etcd-agent/coordinator')),
   },
   {
-    name: 'coordinator imports agent in the playground only',
-    of: (path) => inFolder('coordinator')(path) && !path.startsWith('coordinator/src/cli/playground/'),
+    name: 'coordinator imports agent only in the playground and the offline commands',
+    of: (path) =>
+      inFolder('coordinator')(path) && !/^coordinator\/src\/cli\/(playground|offline)\//.test(path),
     violation: (source) => imports(source, (from) => from.startsWith('@etcd-agent/agent')),
   },
   {

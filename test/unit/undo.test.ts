@@ -130,7 +130,9 @@ function listDeletes(model: Model, limit = 1_000) {
 
 /** Returns the writes of a printed command in a cluster that has the keys in `live`. */
 async function paste(model: Model, command: string, live: Map<string, Entry>): Promise<string[]> {
-  const [, prefix, first, last = first] = /data restore (\S+) --deleted (\d+)(?:-(\d+))?$/.exec(command)!;
+  const [, prefix, first, last = first] = /data restore (\S+)(?: --exact)? --deleted (\d+)(?:-(\d+))?$/.exec(
+    command,
+  )!;
   async function* read(state: Map<string, Entry>) {
     for (const key of model.keysUnder(prefix!, state)) {
       const { value, hasLease } = state.get(key)!;

@@ -37,6 +37,8 @@ export async function rollBackTakeover(
   for (const path of [
     paths.servedVersion,
     paths.uncheckedAlarm,
+    paths.independence,
+    paths.dispute,
     paths.startedWith,
     paths.diskVerified,
     paths.observedLog,

@@ -11,11 +11,15 @@ import { readOptionalText } from '../host/read-optional-text.js';
 type Purpose = 'etcd' | 'peer';
 const purposes = ['etcd', 'peer'] as const;
 
-const pathOf = ({ paths }: AgentHost, purpose: Purpose) => join(paths.keysDir, `adopted-${purpose}.pem`);
+export function adoptedKeyPath({ paths }: AgentHost, purpose: Purpose): string {
+  return join(paths.keysDir, `adopted-${purpose}.pem`);
+}
 
 /** Stores the certificate and its key in one file, so that they are replaced together. */
 export function saveAdoptedKey(host: AgentHost, purpose: Purpose, chain: string, key: string): Promise<void> {
-  return host.files.writeAtomic(pathOf(host, purpose), splitCertificates(chain)[0] + key, { mode: 0o600 });
+  return host.files.writeAtomic(adoptedKeyPath(host, purpose), splitCertificates(chain)[0] + key, {
+    mode: 0o600,
+  });
 }
 
 /** Returns the imported key of `certificate`, or undefined if it is not the adopted certificate. */
@@ -24,7 +28,7 @@ export async function adoptedKeyOf(
   purpose: Purpose,
   certificate: string | undefined,
 ): Promise<string | undefined> {
-  const text = await readOptionalText(host.files, pathOf(host, purpose));
+  const text = await readOptionalText(host.files, adoptedKeyPath(host, purpose));
   if (text === undefined || certificate === undefined) return undefined;
   const [leaf, key] = text.split(/(?=-----BEGIN )/);
   return leaf !== undefined && leafId(leaf) === leafId(certificate) ? key : undefined;
@@ -45,5 +49,5 @@ export async function dropReplacedKeys(
 ): Promise<void> {
   for (const purpose of purposes)
     if ((await adoptedKeyOf(host, purpose, installed[purpose])) === undefined)
-      await host.files.remove(pathOf(host, purpose));
+      await host.files.remove(adoptedKeyPath(host, purpose));
 }

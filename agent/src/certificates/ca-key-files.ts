@@ -1,33 +1,40 @@
 /** Remembers where adoption found CA keys on this host, so that `status` can report them while etcd trusts them. */
 import { join } from 'node:path';
-import { readCertificate, splitCertificates } from '@etcd-agent/pki';
+import { isCertificateFile, readCertificate, splitCertificates } from '@etcd-agent/pki';
 import * as z from 'zod';
 import type { AgentHost } from '../host/agent-host.js';
 import { StateFile } from '../host/state/state-file.js';
 import { findMatchingKey, nearbyFiles } from '../member/inspect/tls-files.js';
 import { readCertificateFile } from './stored-pems.js';
 
-const recordSchema = z.object({ authorities: z.array(z.string()), paths: z.array(z.string()) });
+const recordSchema = z.object({
+  authorities: z.array(z.string().refine(isCertificateFile)),
+  paths: z.array(z.string()),
+});
 type CaKeyRecord = z.infer<typeof recordSchema>;
 
-const recordFile = ({ files, paths }: AgentHost) =>
+export const caKeyRecordFile = ({
+  files,
+  paths,
+}: Pick<AgentHost, 'files' | 'paths'>): StateFile<CaKeyRecord> =>
   new StateFile(files, join(paths.certificatesDir, 'ca-key-files.json'), {
     schema: recordSchema,
-    onDamage: 'rethrow',
+    onDamage: 'fail',
+    afterLoss: 'status then no longer reports CA keys that remain on this host',
     layout: 'compact',
   });
 
 export function recordCaKeyFiles(host: AgentHost, record: CaKeyRecord): Promise<void> {
-  return recordFile(host).save(record);
+  return caKeyRecordFile(host).save(record);
 }
 
 export function wasAdopted(host: AgentHost): Promise<boolean> {
-  return host.files.exists(recordFile(host).path);
+  return host.files.exists(caKeyRecordFile(host).path);
 }
 
 /** Returns the files that still contain a CA key, including copies in the same directories and in the backup. */
 export async function caKeyFiles(host: AgentHost): Promise<string[]> {
-  const record = await recordFile(host).read();
+  const record = await caKeyRecordFile(host).read();
   if (record === undefined) return [];
   const { authorities, paths } = record;
   if (await areRotatedOut(host, authorities)) return [];

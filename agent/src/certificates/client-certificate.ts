@@ -5,10 +5,19 @@
  */
 import { join } from 'node:path';
 import { type Login, parseLogin } from '@etcd-agent/etcd';
-import { createCsr, keyMatches, verifyChain } from '@etcd-agent/pki';
+import {
+  createCsr,
+  isCertificateFile,
+  isIntactCaBundle,
+  isIntactChain,
+  isPrivateKey,
+  keyMatches,
+  verifyChain,
+} from '@etcd-agent/pki';
 import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { readOptionalText } from '../host/read-optional-text.js';
+import { StateError } from '../host/state/state-file.js';
 import { ensureNodeKey, keyPath, readCertificateFile, readKey } from './stored-pems.js';
 
 export interface ClientCredentials {
@@ -84,6 +93,32 @@ async function tlsCredentials(host: Host): Promise<ClientCredentials | undefined
   if (cert !== undefined && key !== undefined) return { ca, cert, key };
   const [etcd, etcdKey] = await Promise.all([readCertificateFile(host, 'etcd.pem'), readKey(host, 'etcd')]);
   return etcd === undefined || etcdKey === undefined ? undefined : { ca, cert: etcd, key: etcdKey };
+}
+
+/** Throws StateError if the client certificate or its key is damaged. etcd's directory has no copy of either. */
+export async function checkClientCertificate(host: Host): Promise<void> {
+  const path = join(host.paths.certificatesDir, file);
+  const certificate = await readOptionalText(host.files, path);
+  if (certificate === undefined) return;
+  const afterLoss = 'then run coordinator certs renew';
+  const keyFile = keyPath(host, 'etcd-client');
+  const key = await readOptionalText(host.files, keyFile);
+  if (key !== undefined && !isPrivateKey(key))
+    throw new StateError(keyFile, 'is not a valid private key', afterLoss);
+  const ca = (await readCertificateFile(host, 'etcd-root-ca.pem')) ?? '';
+  const isIntact = isIntactCaBundle(ca) ? isIntactChain(certificate, ca) : isCertificateFile(certificate);
+  if (!isIntact) throw new StateError(path, 'is not a valid certificate', afterLoss);
+}
+
+/** Throws StateError if the login is damaged. */
+export async function checkLogin(host: Host): Promise<void> {
+  const text = await readOptionalText(host.files, loginPath(host));
+  if (text !== undefined && parseLogin(text) === undefined)
+    throw new StateError(
+      loginPath(host),
+      'is not in the format name:password',
+      'then run coordinator bootstrap',
+    );
 }
 
 /** Returns the agent's etcd user and password, which exist only if members do not identify clients by certificate. */

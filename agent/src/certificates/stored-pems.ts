@@ -3,10 +3,9 @@ import { join } from 'node:path';
 import {
   createCsr,
   generateKey,
+  isCertificateFile,
   isLeafKey,
   type KeyRequest,
-  PkiError,
-  readCertificate,
   readCertificateRequest,
 } from '@etcd-agent/pki';
 import type { AgentHost } from '../host/agent-host.js';
@@ -21,7 +20,7 @@ type Host = Pick<AgentHost, 'files' | 'paths'>;
 export type KeyName = 'etcd' | 'peer' | 'etcd-client';
 
 /** The agent's copies of etcd's certificates and keys. A field is undefined if its file is missing. */
-export type StoredPems = { readonly [K in keyof NodePems]: string | undefined };
+type StoredPems = { readonly [K in keyof NodePems]: string | undefined };
 
 /** Returns the agent's copies of etcd's certificates and keys, or undefined if any is missing. */
 export async function readCompletePems(host: AgentHost): Promise<NodePems | undefined> {
@@ -29,19 +28,12 @@ export async function readCompletePems(host: AgentHost): Promise<NodePems | unde
 }
 
 /** Returns the PEM files if all six are present, or undefined otherwise. */
-export function asCompletePems({
-  etcdCa,
-  etcd,
-  etcdKey,
-  peerCa,
-  peer,
-  peerKey,
-}: StoredPems): NodePems | undefined {
+function asCompletePems({ etcdCa, etcd, etcdKey, peerCa, peer, peerKey }: StoredPems): NodePems | undefined {
   if (!etcdCa || !etcd || !etcdKey || !peerCa || !peer || !peerKey) return undefined;
   return { etcdCa, etcd, etcdKey, peerCa, peer, peerKey };
 }
 
-export async function storedPems(host: AgentHost): Promise<StoredPems> {
+async function storedPems(host: AgentHost): Promise<StoredPems> {
   const copy = (name: string) => readCertificateFile(host, name);
   const [etcdCa, etcd, peerCa, peer] = await Promise.all(
     ['etcd-root-ca.pem', 'etcd.pem', 'peer-ca.pem', 'peer.pem'].map(copy),
@@ -98,12 +90,4 @@ export async function readCertificateFile(host: Host, name: string): Promise<str
 }
 
 const isKey = memoizeByText(isLeafKey);
-const isCertificate = memoizeByText((text) => {
-  try {
-    readCertificate(text);
-    return true;
-  } catch (error) {
-    if (error instanceof PkiError) return false;
-    throw error;
-  }
-});
+const isCertificate = memoizeByText(isCertificateFile);

@@ -21,7 +21,7 @@ interface Parts {
 }
 
 export class BootGuard {
-  private isComparing = false;
+  private unverified: 'unreported' | 'reported' | 'comparing' = 'unreported';
   private lastFailure: string | undefined;
 
   constructor(
@@ -74,19 +74,27 @@ export class BootGuard {
     const { files, paths, log } = this.host;
     const { events } = this.parts;
     const path = bootFilePaths(paths.diskVerified).unverified;
-    const startedAt = this.isComparing ? undefined : await readOptionalText(files, path);
+    const startedAt = this.unverified === 'comparing' ? undefined : await readOptionalText(files, path);
     if (startedAt === undefined) return;
     const hasPeers = observed.peers.length > 0;
     const message = `systemd started etcd at ${startedAt.trim()} without verifying the disk, because no agent was working`;
-    await events.record('started', 'unverifiedStart', message);
+    if (this.unverified === 'unreported') await events.record('started', 'unverifiedStart', message);
+    this.unverified = 'reported';
     if (!hasPeers) return files.remove(path);
-    this.isComparing = true;
+    const { disk, own } = observed;
+    if (disk.kind === 'checked' && disk.behind) {
+      await events.record('failed', 'unverifiedStart', `the unverified disk was rolled back: ${disk.why}`);
+      return files.remove(path);
+    }
+    // Until the member serves, a returning agent may still show that its disk was rolled back.
+    if (own.kind !== 'answers') return;
+    this.unverified = 'comparing';
     void this.parts
       .compare()
       .then(async (result) => {
         const isEqual = result === 'equal';
         const outcome = isEqual
-          ? "this member's data matches another member's"
+          ? "this member's data matches another running member's; a member that is down may still have newer writes"
           : 'the data differs between members';
         await events.record(
           isEqual ? 'done' : 'failed',
@@ -94,7 +102,7 @@ export class BootGuard {
           `after the unverified start, ${outcome}`,
         );
         await files.remove(path);
-        this.isComparing = false;
+        this.unverified = 'unreported';
       })
       .catch((error: unknown) =>
         log.warn({ err: error }, 'cannot record the comparison after an unverified start'),

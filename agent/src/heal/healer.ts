@@ -13,6 +13,7 @@ import { type EventLog, openEventLog } from '../host/state/events.js';
 import type { StoredIdentity } from '../host/state/store.js';
 import { effectiveSpec } from '../member/config/effective-spec.js';
 import type { WalTracker } from '../member/data/wal-tracker.js';
+import { ActiveConditions } from './active-conditions.js';
 import type { HealAssessment } from './assessment.js';
 import { BootGuard } from './boot-guard.js';
 import { OfflineDefrag } from './execute/offline-defrag.js';
@@ -25,6 +26,8 @@ import { type ObservationMode, Observer } from './observe/observer.js';
 import type { TransferHistory } from './observe/transfer-history.js';
 import { stopClaimOf } from './plan/guards/precedence.js';
 import { forbidsManualStart, isBriefPlannedStop } from './plan/manual-start.js';
+import type { DatabaseFacts } from './plan/observed-state.js';
+import { damageRefusal } from './plan/repair/database-rules.js';
 import { busyMs, hasSlowReads, idleMs, isQuiet, pollIntervalMs, retryMs } from './poll-interval.js';
 import { isStale, staleReason } from './staleness.js';
 import { StateRecorder } from './state-recorder.js';
@@ -39,10 +42,14 @@ const suspendMsMax = 10_000;
  */
 const resumeDelayMs = 500;
 
+/** A start that the coordinator requests holds the agent's mutex, and must finish within the call's timeout. */
+const requestedCheckMsMax = 10_000;
+
 export class Healer {
   readonly observationHistory: ObservationHistory;
   readonly served: ServedReadTracker;
   readonly offline: OfflineDefrag;
+  readonly conditions: ActiveConditions;
   ownState: LocalMemberState | undefined;
   private readonly observer: Observer;
   private readonly stepRunner: StepRunner;
@@ -65,6 +72,7 @@ export class Healer {
   ) {
     this.observationHistory = observationHistory;
     this.served = served;
+    this.conditions = new ActiveConditions(host.clock);
     this.observer = new Observer(host, observationHistory, served, walTracker, () => this.wake());
     this.offline = new OfflineDefrag(host, {
       mutex,
@@ -219,9 +227,30 @@ export class Healer {
     if (stoppedPid !== undefined && (await this.walTracker.isIntact(spec.etcd.dataDir, stoppedPid)))
       return undefined;
     const disk = await this.observer.compareDisk(spec, identity);
+    if (disk.kind === 'checked' && disk.comparison?.lostWrites !== undefined)
+      return disk.comparison.lostWrites;
     return disk.kind === 'checked' && disk.behind
       ? `${disk.why}, but ${disk.remembered?.by ?? 'an agent'} recorded a later raft log position for this member`
       : undefined;
+  }
+
+  /** See `KeyComparison.request`. */
+  compareKeys(): Promise<'equal' | 'different'> {
+    return this.observer.compareKeys();
+  }
+
+  /** Like `startBlocker`, but also checks the database. This is for an etcd that may have crashed. */
+  async startBlockerWithDatabase(): Promise<string | undefined> {
+    const database = await this.checkDatabase(requestedCheckMsMax);
+    return database?.kind === 'damaged' ? damageRefusal(database) : this.startBlocker();
+  }
+
+  /** Waits up to `waitMs` for the verdict on the database. Returns undefined if etcd has the database open. */
+  async checkDatabase(waitMs: number): Promise<DatabaseFacts | undefined> {
+    const spec = await this.spec();
+    const service = await this.host.services.observe();
+    if (spec === undefined || ('pid' in service && service.pid !== undefined)) return undefined;
+    return this.observer.database.run(spec.etcd.dataDir, waitMs);
   }
 
   /** Invalidates the cached WAL check. Call this after an operator command has started etcd. */

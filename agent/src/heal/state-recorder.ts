@@ -6,7 +6,7 @@ import type { AgentHost } from '../host/agent-host.js';
 import type { EventLog } from '../host/state/events.js';
 import type { StoredHealState } from '../host/state/heal-store.js';
 import { pendingReplaceRequest } from '../host/state/heal-store.js';
-import { recordFileSystems } from '../member/data/file-systems.js';
+import { areDevicesRenamed, recordFileSystems } from '../member/data/file-systems.js';
 import type { HealAssessment } from './assessment.js';
 import type { ObservationHistory } from './observe/cluster/observation-history.js';
 import type { ServedReadTracker } from './observe/cluster/served-reads.js';
@@ -40,10 +40,12 @@ export class StateRecorder {
 
   private async saveFileSystems({ spec, observed }: HealAssessment, memory: StoredHealState): Promise<void> {
     const { data, localNode } = observed;
+    if (data.fileSystem === 'same') return;
     const { dataDir } = spec.etcd;
     const hasClusterData = data.wal.kind === 'present' && data.wal.clusterId === localNode.clusterId;
     const isServing = observed.own.kind === 'answers' && observed.own.memberId === localNode.memberId;
-    if (hasClusterData && data.fileSystem !== 'same' && (memory.fileSystem?.dataDir !== dataDir || isServing))
+    const isConfirmed = hasClusterData && (memory.fileSystem?.dataDir !== dataDir || isServing);
+    if (isConfirmed || (data.fileSystem === 'other' && (await areDevicesRenamed(this.host, spec))))
       await recordFileSystems(this.host, spec.etcd);
   }
 

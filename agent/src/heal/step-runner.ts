@@ -180,7 +180,8 @@ export class StepRunner {
       offline: this.context.offline,
       credentials: this.observer.credentials,
       wake: () => this.context.wake(),
-      checkDisk: () => this.observer.checkDisk(spec),
+      checkDisk: () =>
+        this.observer.checkDisk(spec, assessment.observed.cluster.kind === 'known' ? assessment : undefined),
       onStart: () => this.context.onStart(),
       stillFresh: () => {
         const reason = staleReason(assessment, this.nowMs, ageMsMaxOf(plan));

@@ -2,7 +2,13 @@
  * Bundles the agent's configuration with the interfaces to all its external dependencies. `main` supplies the Linux
  * implementations. Tests and the simulation supply their own.
  */
-import type { EtcdAdmin, EtcdConnection, LargestPrefixes, LatencyMetrics } from '@etcd-agent/etcd';
+import type {
+  DatabaseVerdict,
+  EtcdAdmin,
+  EtcdConnection,
+  LargestPrefixes,
+  LatencyMetrics,
+} from '@etcd-agent/etcd';
 import type {
   Accounts,
   Clock,
@@ -85,6 +91,8 @@ export interface PeerLinks {
   ): Promise<PeerMonitoring | undefined>;
   /** Fetches the latency of the peer's member. Returns undefined if the peer is too old to provide it. */
   latency(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<MemberLatency | undefined>;
+  /** See `peer.independence`. Returns null if the peer is too old to know. */
+  independence(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<string | null>;
   /** See `peer.claimTransfer`. */
   claimTransfer(
     peer: AgentSpecEntry,
@@ -94,13 +102,22 @@ export interface PeerLinks {
   ): Promise<LeaderTransferClaim>;
   /** Fetches the peer's recent webhook deliveries. Rejects if the peer is too old to provide them. */
   deliveries(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<PeerDeliveries>;
+  /** See `peer.logEntry`. Rejects if the peer is too old to provide it. */
+  logEntry(
+    peer: AgentSpecEntry,
+    self: StoredIdentity,
+    index: number,
+    deadlineMs: number,
+  ): Promise<string | null>;
   /** Fetches the state of the peer's log archive. Rejects if the peer is too old to provide it. */
   archive(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<ArchiveStatus | null>;
   close(): void;
 }
 
-/** Operations on the database file in a data directory, for defragmentation. */
+/** Operations on the database file in a data directory. */
 export interface DatabaseFileOperations {
+  /** Checks a database that no etcd has open. Takes up to about a minute, and never rejects. */
+  check(path: string): Promise<DatabaseVerdict>;
   /** Returns the path of the program for offline defragmentation. Rejects with the reason if it is not possible. */
   findTool(host: AgentHost, dataDir: string): Promise<string>;
   /** Durably creates an empty staging directory. */

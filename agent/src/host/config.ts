@@ -206,6 +206,9 @@ export function agentPaths(config: AgentConfig) {
     repair: state('repair.json'),
     /** Exists from an alarm during which etcd did not check permissions until the members' data has matched. */
     uncheckedAlarm: state('unchecked-alarm'),
+    independence: state('independence.json'),
+    lostWrites: state('lost-writes.json'),
+    dispute: state('dispute.json'),
     /** The etcd version that last ran on this node. */
     servedVersion: state('served-version'),
     /**

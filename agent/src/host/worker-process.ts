@@ -6,6 +6,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { json } from 'node:stream/consumers';
 import { setFlagsFromString } from 'node:v8';
 import { minimalEnvironment, type ProgramResult, runProgram } from '@etcd-agent/platform';
+import { rpcLimits } from '@etcd-agent/protocol';
 import type * as z from 'zod';
 
 /** The arguments that turn the program into a worker. */
@@ -15,6 +16,7 @@ export const workerArguments = {
   load: 'load-worker',
   archive: 'archive-worker',
   history: 'history-worker',
+  database: 'database-worker',
 } as const;
 
 const parentPollMs = 1_000;
@@ -40,6 +42,7 @@ export async function runInWorker<Result>(
     [process.argv[1]!, workerArguments[worker], String(process.pid)],
     {
       input: JSON.stringify(job),
+      maxBytes: rpcLimits.frameBytesMax,
       timeoutMs,
       signal,
     },
@@ -49,6 +52,11 @@ export async function runInWorker<Result>(
   } catch {
     return onNoResult(exit);
   }
+}
+
+/** The command with which another program can run a worker. */
+export function workerCommand(worker: keyof typeof workerArguments): readonly string[] {
+  return [process.execPath, process.argv[1]!, workerArguments[worker]];
 }
 
 /** The worker's side: executes the job on stdin, prints the result and exits. */

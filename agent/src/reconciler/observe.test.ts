@@ -4,17 +4,20 @@
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { createAuthority, issueCertificate, readCertificateRequest } from '@etcd-agent/pki';
 import { linuxAccounts, linuxFiles, silentLogger, systemClock } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { saveAdoptedKey } from '../certificates/adopted-keys.js';
 import { clientCredentials } from '../certificates/client-certificate.js';
 import { certificateViews, installCertificates, requestCertificates } from '../certificates/node-keys.js';
+import { restoreTlsFiles } from '../certificates/restore-tls-files.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { agentPaths, configSchema } from '../host/config.js';
 import { AgentStore } from '../host/state/store.js';
 import { installConf } from '../member/config/etcd-files.js';
+import { extendRevocationLists, readRevocations } from '../member/config/revocation-files.js';
 import { observeFiles } from './observe.js';
 
 const key = { algo: 'ecdsa', size: 256 } as const;
@@ -118,7 +121,7 @@ it('etcd.conf follows the installed etcd version, not the version in the spec', 
 });
 
 it.each(['keys', 'copies'])(
-  "a corrupt file among the agent's %s is reported as lost instead of failing every poll",
+  "a corrupt file among the agent's %s is reported as lost if etcd's file is damaged too",
   async (where) => {
     await certify();
     await installConf(host, spec, 'existing');
@@ -127,7 +130,9 @@ it.each(['keys', 'copies'])(
         ? join(host.paths.keysDir, 'etcd-key.pem')
         : join(host.paths.certificatesDir, 'etcd.pem');
     writeFileSync(path, '-----BEGIN \0\0\0');
-    expect(await observeFiles(host, spec)).toMatchObject({ kind: 'lost' });
+    writeFileSync(join(host.paths.etcdConfigDir, basename(path)), '');
+    expect(await observeFiles(host, spec)).toEqual({ kind: 'lost', why: expect.stringContaining(path) });
+    expect(await restoreTlsFiles(host)).toBe(false);
     expect(await clientCredentials(host)).toBeUndefined();
     expect(await certificateViews(host)).toBeDefined();
     await certify();
@@ -137,4 +142,47 @@ it.each(['keys', 'copies'])(
 
 it("the status of etcd's files is unknown until the agent has received its configuration", async () => {
   expect(await observeFiles(host, undefined)).toMatchObject({ kind: 'unknown' });
+});
+
+it.each(['certificates/peer-ca.pem', 'certificates/etcd.pem', 'keys/peer-key.pem', 'keys/adopted-etcd.pem'])(
+  "a changed character on any line of %s never reaches etcd, and the copy is restored from etcd's file",
+  async (name) => {
+    await certify();
+    await installConf(host, spec, 'existing');
+    const { etcdCert, etcdKey, peerCa, peerKey, stateDir } = host.paths;
+    const read = (path: string) => readFileSync(path, 'utf8');
+    await saveAdoptedKey(host, 'etcd', read(etcdCert), read(etcdKey));
+    rmSync(join(stateDir, 'keys/etcd-key.pem'));
+    const path = join(stateDir, name);
+    const contents = () => [path, etcdCert, etcdKey, peerCa, peerKey].map(read);
+    const before = contents();
+    const text = read(path);
+    for (const { index } of text.matchAll(/(?<=^.{8}).(?=.{4})/gm)) {
+      const damaged = `${text.slice(0, index)}${text[index] === 'A' ? 'B' : 'A'}${text.slice(index + 1)}`;
+      writeFileSync(path, damaged);
+      expect(await observeFiles(host, spec), `at ${index}`).toEqual({ kind: 'damaged', which: [path] });
+      await restoreTlsFiles(host);
+      expect(contents()).toEqual(before);
+      expect(read(`${path}.damaged`)).toBe(damaged);
+    }
+  },
+);
+
+it('a new key is neither installed nor discarded before its certificate arrives', async () => {
+  await certify();
+  const installed = readFileSync(host.paths.peerKey, 'utf8');
+  await requestCertificates(host, { key: { algo: 'ecdsa', size: 384 } });
+  expect(await restoreTlsFiles(host)).toBe(false);
+  expect(readFileSync(host.paths.peerKey, 'utf8')).toBe(installed);
+  expect(readFileSync(join(host.paths.keysDir, 'peer-key.pem'), 'utf8')).not.toBe(installed);
+});
+
+it('a renewal does not install an empty copy of a revocation list, and keeps the revocations', async () => {
+  await certify();
+  await extendRevocationLists(host, { etcd: ['0a'], peer: [] });
+  const installed = readFileSync(host.paths.etcdCrl);
+  writeFileSync(join(host.paths.certificatesDir, 'etcd.crl'), '');
+  await certify();
+  expect(readFileSync(host.paths.etcdCrl)).toEqual(installed);
+  expect(await readRevocations(host)).toEqual({ etcd: ['0a'], peer: [] });
 });

@@ -12,8 +12,7 @@ import type {
 } from '@etcd-agent/protocol';
 import { clientCredentials } from '../certificates/client-certificate.js';
 import { certificateViews } from '../certificates/node-keys.js';
-import { readCompletePems } from '../certificates/stored-pems.js';
-import { configFileFacts } from '../heal/observe/local/local-facts.js';
+import { checkEtcdFiles } from '../certificates/restore-tls-files.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { effectiveSpec } from '../member/config/effective-spec.js';
 import { summarizeEtcdConf } from '../member/config/etcd-files.js';
@@ -127,8 +126,7 @@ export function summarizeSpec(spec: MemberSpec | undefined): NodeObservation['sp
 export async function observeFiles(host: AgentHost, spec: MemberSpec | undefined): Promise<ConfigFilesView> {
   if (spec === undefined) return { kind: 'unknown', why: 'this node has not been configured yet' };
   try {
-    const facts = await configFileFacts(host, spec, await readCompletePems(host));
-    return facts.kind === 'damaged' ? { ...facts, which: [...facts.which] } : facts;
+    return await checkEtcdFiles(host, spec);
   } catch (error) {
     return { kind: 'unknown', why: (error as Error).message };
   }

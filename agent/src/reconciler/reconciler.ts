@@ -32,7 +32,7 @@ export interface Reconciler {
   readonly mutex: Mutex;
   readonly healer: Healer;
   readonly trial: ConfigTrialWatch;
-  /** Returns the conditions that the agent is waiting for before it can update this node's files. */
+  /** Returns every wait that is not part of the healing plan. */
   waiting(): readonly ReconcileWait[];
   /** Temporarily speeds up polling. Call this after an operator starts etcd. */
   onStart(): void;
@@ -81,7 +81,7 @@ export async function startReconciler(
   return {
     mutex,
     healer,
-    waiting: () => waiting,
+    waiting: () => [...waiting, ...healer.conditions.waiting()],
     trial: trialWatch,
     onStart: onOperatorStart,
     heartbeats: () => [
@@ -108,6 +108,12 @@ export async function startReconciler(
     if (isStopped((await services.observe()).kind)) await host.files.remove(host.paths.diskVerified);
   }
 
+  function trackConditions(): void {
+    const assessment = healer.lastAssessment();
+    const waits = [...waiting, ...healer.conditions.waiting(), ...(assessment?.plan.waiting ?? [])];
+    healer.conditions.track(waits, assessment?.observed.pause !== undefined);
+  }
+
   async function tick(): Promise<void> {
     const observed = withSingleStat(host.files);
     const watched = { ...host, files: withReadCache(observed, clock, readCache) };
@@ -121,6 +127,7 @@ export async function startReconciler(
       log.info({ step }, 'reconciliation step completed');
     }
     waiting = [...decided.waiting, ...(await trialWatch.waiting()), ...(host.dependents?.waiting() ?? [])];
+    trackConditions();
     await withdrawDiskVerified(view.service.kind);
     const { service, dataDir, spec } = view;
     // Record the WAL position only once etcd is serving requests, because only then is the WAL known to be intact.

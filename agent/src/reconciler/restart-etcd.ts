@@ -29,7 +29,9 @@ export async function restartEtcd(
   const failure = movesWal ? await tryMoveWal(host, spec) : undefined;
   await activateEtcdBinary(host, spec, binary);
   // Verify the WAL before starting, as usual. If etcd fails to start, the healing loop takes over.
-  await startEtcd(host, spec.cluster.bootstrapId, () => healer.startBlocker(pid));
+  await startEtcd(host, spec.cluster.bootstrapId, () =>
+    pid === undefined ? healer.startBlockerWithDatabase() : healer.startBlocker(pid),
+  );
   onStart();
   if (failure !== undefined) throw failure;
 }

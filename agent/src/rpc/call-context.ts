@@ -2,10 +2,13 @@
 
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { Adoption } from '../adopt/adoption.js';
+import type { HostSalvage } from '../backup/history/host-salvage.js';
 import type { KeyHistory } from '../backup/history/key-history.js';
+import type { SnapshotContents } from '../backup/history/snapshot-contents.js';
 import type { SnapshotSchedule } from '../backup/snapshots/schedule.js';
 import type { Snapshots } from '../backup/snapshots/snapshots.js';
 import type { DiskBudget } from '../backup/space/disk-budget.js';
+import type { SnapshotGrants } from '../backup/transfer/snapshot-grants.js';
 import type { Uploader } from '../backup/uploads/uploader.js';
 import type { Preflight } from '../checks/preflight/preflight.js';
 import type { AgentHost } from '../host/agent-host.js';
@@ -34,6 +37,9 @@ export interface RpcCallContext {
   readonly adoption: Adoption;
   readonly installer: Installer;
   readonly snapshots: Snapshots;
+  readonly contents: SnapshotContents;
+  readonly salvage: HostSalvage;
+  readonly grants: SnapshotGrants;
   readonly keyHistory: KeyHistory;
   readonly budget: DiskBudget;
   readonly schedule: SnapshotSchedule;

@@ -60,7 +60,7 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
     };
   },
 
-  'agent.level': async () => ({ level: 11 }),
+  'agent.level': async () => ({ level: 12 }),
 
   async 'peer.whoami'(_params, { self, caller }) {
     return { node: self.node, sourceAddress: caller.channel.remoteAddress };
@@ -148,7 +148,7 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
       await refuseDuringOperation(host);
       await preflight.end();
       if ((await host.store.dataDirRecord())?.stage !== 'begun') onFirstStart();
-      const outcome = await startEtcd(host, bootstrapId, () => healer.startBlocker());
+      const outcome = await startEtcd(host, bootstrapId, () => healer.startBlockerWithDatabase());
       host.log.info({ bootstrapId, ...outcome }, 'handled a request to start etcd');
       onStart();
       return outcome;

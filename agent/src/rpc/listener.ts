@@ -36,6 +36,7 @@ const enrolmentsMax = 4;
 export interface AuthenticatedCaller {
   readonly role: CallerRole;
   readonly name: string;
+  readonly certificateSha256: string;
   readonly channel: LinkChannel;
 }
 
@@ -138,7 +139,7 @@ export async function openListener(
       serve: (channel) => {
         if (role === 'peer') connectedPeers.set(channel, peer);
         channel.onClose(() => connectedPeers.delete(channel));
-        events.serve({ role, name: claimed.name, channel });
+        events.serve({ role, name: claimed.name, certificateSha256: certificate.fingerprint256, channel });
       },
     };
   }

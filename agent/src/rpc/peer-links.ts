@@ -17,9 +17,12 @@ import {
   rpcLimits,
   subprotocols,
 } from '@etcd-agent/protocol';
+import type { PeerConnection } from '../backup/transfer/pull-snapshot.js';
 import { isCurrentCertificate } from '../certificates/current-certificate.js';
 import type { AgentSpecEntry, PeerLinks } from '../host/agent-host.js';
 import type { StoredIdentity } from '../host/state/store.js';
+
+type PeerAddress = Omit<AgentSpecEntry, 'clientURLs'>;
 
 interface OpenLink {
   readonly channel: LinkChannel;
@@ -97,9 +100,18 @@ export function openPeerLinks(): PeerLinks {
       const { caller } = await linkTo(peer, self, Math.min(deadlineMs, sharedDialMsMax));
       return caller.call('peer.deliveries', {}, deadlineMs);
     },
+    async logEntry(peer, self, index, deadlineMs) {
+      const { caller } = await linkTo(peer, self, sharedDialMsMax);
+      return (await caller.call('peer.logEntry', { index }, deadlineMs)).digest;
+    },
     async archive(peer, self, deadlineMs) {
       const { caller } = await linkTo(peer, self, sharedDialMsMax);
       return (await caller.call('peer.archive', {}, deadlineMs)).archive;
+    },
+    async independence(peer, self, deadlineMs) {
+      const { caller } = await linkTo(peer, self, sharedDialMsMax);
+      const response = await ignoreUnknownMethod(caller.call('peer.independence', {}, deadlineMs));
+      return response?.memberId ?? null;
     },
     async claimTransfer(peer, self, term, deadlineMs) {
       const { caller } = await linkTo(peer, self, deadlineMs);
@@ -112,8 +124,14 @@ export function openPeerLinks(): PeerLinks {
   };
 }
 
+/** Opens a separate connection, because a transfer would delay the healing loop's requests on the shared one. */
+export async function connectForTransfer(peer: PeerAddress, self: StoredIdentity): Promise<PeerConnection> {
+  const { channel, caller } = await dial(peer, self, rpcLimits.handshakeMsMax, '');
+  return { ...caller, close: () => channel.close(closeCodes.normal, '') };
+}
+
 async function dial(
-  peer: AgentSpecEntry,
+  peer: PeerAddress,
   self: StoredIdentity,
   deadlineMs: number,
   key: string,
@@ -135,7 +153,7 @@ async function dial(
   return { channel, caller: rpcClient<AgentMethods>(channel, agentMethods), key };
 }
 
-function identityMismatch(pem: string, peer: AgentSpecEntry, cluster: string): string | undefined {
+function identityMismatch(pem: string, peer: PeerAddress, cluster: string): string | undefined {
   const certificate = readCertificate(pem);
   const found = identityFromUris(certificate.uris);
   if (found?.role !== 'agent' || found.cluster !== cluster || found.name !== peer.name)

@@ -31,6 +31,7 @@ async function call(
       state === undefined ? undefined : { observed: typeof state === 'function' ? state(nowMs) : state },
     spec: async () => undefined,
     startBlocker: async () => undefined,
+    startBlockerWithDatabase: async () => undefined,
     events: { record: async (...event: unknown[]) => void events.push(event) },
     wake() {},
   };

@@ -8,6 +8,8 @@ import type { Progress } from './progress.js';
 export interface CommandContext {
   /** The resolved state directory. */
   readonly stateDir: string;
+  /** Whether `--state` or `COORDINATOR_STATE` selected the state directory. */
+  readonly isStateDirExplicit: boolean;
   readonly progress: Progress;
   readonly terminal: Terminal;
   readonly cancellation: Cancellation;
@@ -27,6 +29,7 @@ export interface Terminal {
 export function silentContext(stateDir: string): CommandContext {
   return {
     stateDir,
+    isStateDirExplicit: true,
     progress: { phase: (_title, run) => run({ note: () => {} }) },
     terminal: { show: () => {}, prompt: undefined },
     cancellation: new Cancellation(),

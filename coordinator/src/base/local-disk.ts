@@ -1,6 +1,9 @@
-/** File access for the state directory, topology files and snapshots. The simulator replaces these properties. */
-import { createReadStream, readFileSync, readSync, type Stats, statSync } from 'node:fs';
-import { open, rm, stat } from 'node:fs/promises';
+/**
+ * File access for the state directory, topology files and snapshots. The simulator replaces these properties. The path of
+ * an unnamed file works with `stat`, `statSync`, `open`, `createReadStream` and `readChunks`, but not with `node:fs`.
+ */
+import { readFileSync, readSync, type Stats } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import {
   acquireLock,
@@ -9,8 +12,13 @@ import {
   type Files,
   linuxFiles,
   lockHolder,
+  openForReading,
   PartialFile,
   readChunks,
+  statFile,
+  statFileSync,
+  streamFile,
+  type UnnamedFile,
 } from '@etcd-agent/platform';
 
 type Status = Pick<Stats, 'size' | 'isFile' | 'isDirectory'>;
@@ -34,7 +42,7 @@ interface LocalDisk {
   readFileSync(path: string): Buffer;
   createReadStream(path: string, options?: { end: number }): Readable;
   readonly readChunks: typeof readChunks;
-  readonly createUnnamedFile: typeof createUnnamedFile;
+  createUnnamedFile(directory: string): Promise<Omit<UnnamedFile, 'fd'>>;
   beginPartialFile(path: string, onBlock: (block: Uint8Array) => void): Promise<AppendableFile>;
   rm(path: string, options: { force: true }): Promise<void>;
 }
@@ -43,12 +51,12 @@ export const localDisk: LocalDisk = {
   files: linuxFiles,
   acquireLock,
   lockHolder,
-  stat,
-  statSync,
-  open,
+  stat: statFile,
+  statSync: statFileSync,
+  open: openForReading,
   readSync,
   readFileSync,
-  createReadStream,
+  createReadStream: streamFile,
   readChunks,
   createUnnamedFile,
   beginPartialFile: (path, onBlock) => PartialFile.begin(path, onBlock),

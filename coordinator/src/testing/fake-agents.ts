@@ -43,6 +43,7 @@ export function fakeLink(nodeAddress: NodeAddress, handlers: Handlers, generatio
       if (handler === undefined) throw new Fault('unknownMethod', method);
       return handler(params);
     },
+    reconnections: () => 0,
     close() {},
   };
 }

@@ -38,7 +38,7 @@ export interface HealthInputs {
   readonly tlsHidesQuorum?: boolean;
   readonly snapshotsOverdue?: boolean;
   readonly archiveDegraded?: boolean;
-  readonly diskSpaceLow?: boolean;
+  readonly needsOperator?: boolean;
   /** Whether an agent reports that its member is slow. */
   readonly anySlow?: boolean;
   /** Whether reads time out although the quorum is not lost. See `trackQuorum`. */
@@ -73,7 +73,7 @@ export function evaluateHealth(inputs: HealthInputs): HealthVerdict {
     !inputs.archiveDegraded &&
     !inputs.anySlow &&
     !inputs.isOnlySlow &&
-    !inputs.diskSpaceLow;
+    !inputs.needsOperator;
   if (healthy === voters) return isWhole ? 'ok' : 'degraded';
   if (healthy >= quorum(voters)) return 'degraded';
   if (inputs.tlsHidesQuorum === true) return 'identity';

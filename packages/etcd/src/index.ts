@@ -23,6 +23,7 @@ export { clearAuthTokens, formatLogin, type Login, parseLogin } from './client/l
 export { connectMemberClient, type EtcdReader, healthKey } from './client/member-client.js';
 export type { RangePage } from './client/read-range.js';
 export type { EtcdConnection } from './client/rpc.js';
+export { compareKeyspaces, type KeyspaceSource } from './client/scan/compare-keyspaces.js';
 export {
   keyPrefixOf,
   type LargestPrefixes,
@@ -67,8 +68,8 @@ export { classifyUnit, parseUnit } from './config/unit-style.js';
 export type { BackendSummary } from './disk/backend.js';
 export { isMemberRemoved, readBackend } from './disk/backend.js';
 export type { ReadAt } from './disk/bolt.js';
-export { allocatedBytes, BoltError, checkBoltPages, lastTransaction } from './disk/bolt.js';
-export { databaseDamage } from './disk/database-damage.js';
+export { allocatedBytes, lastTransaction } from './disk/bolt.js';
+export { BoltError } from './disk/bolt-page.js';
 export type { RaftMembers, RaftRole } from './disk/raft-members.js';
 export { applyConfChanges, emptyRaftMembers, readSnapMembers } from './disk/raft-members.js';
 export {
@@ -92,6 +93,7 @@ export { compareRaftPositions, isWalBehind, WalTailReader } from './disk/wal-tai
 export { type BoltOverlay, withOverlay } from './edit/append-entries.js';
 export { type EditedSnapshot, editSnapshot, type KeyEdit } from './edit/edit-snapshot.js';
 export { extractKeys } from './edit/extract-keys.js';
+export { emptyDatabase } from './edit/page-writer.js';
 export { countVoters, evaluateHealth, type HealthVerdict, type VoterCounts } from './health.js';
 export { readCompaction } from './history/compaction.js';
 export {
@@ -116,8 +118,10 @@ export {
   isSegmentIntact,
   type LogEntry,
   type LogSegment,
+  readSegmentFile,
   segmentBytesMax,
 } from './history/segment.js';
+export { firstConflict, type LogPart } from './history/segment-conflict.js';
 export {
   contiguousSegmentsAfter,
   type IndexRange,
@@ -131,10 +135,12 @@ export {
 } from './history/segment-names.js';
 export {
   compactedRevision,
+  type ScanProgress,
   type StoredChange,
   scanStoredChanges,
   scanStoredRecords,
 } from './history/stored-changes.js';
+export { readWalRanges } from './history/wal-ranges.js';
 export type { ClusterId, MemberId } from './ids.js';
 export {
   bootstrapMemberId,
@@ -144,6 +150,7 @@ export {
   memberId,
   memberIdFromUint64,
 } from './ids.js';
+export { checkDatabase, type DatabaseVerdict } from './integrity/check-database.js';
 export type {
   GuardedPut,
   KeyClient,
@@ -172,9 +179,29 @@ export type { CorruptionCode, ExitCause, OtherExitCause } from './logs/exit-patt
 export { describeExitCause, isCorruption } from './logs/exit-patterns.js';
 export { exitMessage } from './logs/log-lines.js';
 export { type SlowRead, slowReads } from './logs/slow-reads.js';
-export { encodeMessage, MalformedDataError } from './protobuf.js';
+export { encodeMessage, MalformedDataError, ProtobufMessage } from './protobuf.js';
 export { failureTolerance, hasQuorum, quorum } from './quorum.js';
 export { type QuorumProbe, type QuorumProgress, type QuorumState, trackQuorum } from './quorum-state.js';
+export {
+  canBeLockKey,
+  controlsPostgres,
+  isKubernetesKey,
+  isStolonClusterData,
+  parseJsonObject,
+  patroniPrefix,
+  stolonKeyOfKeeper,
+} from './review/applications.js';
+export {
+  leasedKeyBytes,
+  leasedKeyBytesMax,
+  leasedKeysMax,
+  type SnapshotScan,
+  type SnapshotScanQuery,
+  scanSnapshot,
+  valueDigest,
+} from './review/scan-snapshot.js';
+export * as salvage from './salvage/index.js';
+export { hasWalHole } from './salvage/wal-hole.js';
 export { boltFile } from './testing/bolt-writer.js';
 export { elfArchitecture, elfHeadBytes } from './versions/elf.js';
 export {

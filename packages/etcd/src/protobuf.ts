@@ -77,7 +77,7 @@ export class ProtobufMessage {
     return this.repeated(field).map((bytes) => new ProtobufMessage(bytes));
   }
 
-  private repeated(field: number): Uint8Array[] {
+  repeated(field: number): Uint8Array[] {
     return this.#strings.filter(([each]) => each === field).map(([, bytes]) => bytes);
   }
 }
@@ -91,7 +91,8 @@ export class ProtobufFieldReader {
   field = 0;
   private at = 0;
   private number: number | bigint = 0;
-  private string: Uint8Array | undefined;
+  /** Where the current byte string begins, or -1 for a number. A view is created only on request. */
+  private stringAt = -1;
 
   constructor(private readonly message: Uint8Array) {}
 
@@ -106,13 +107,12 @@ export class ProtobufFieldReader {
       throw new MalformedDataError('a protobuf message has an invalid field number');
     this.field = tag >>> 3;
     this.number = this.varint();
-    this.string = undefined;
+    this.stringAt = -1;
     if ((tag & 7) === 2) {
       if (this.number > this.message.length - this.at)
         throw new MalformedDataError('a field extends past the end of its protobuf message');
-      const end = this.at + Number(this.number);
-      this.string = this.message.subarray(this.at, end);
-      this.at = end;
+      this.stringAt = this.at;
+      this.at += Number(this.number);
     } else if ((tag & 7) !== 0) {
       throw new MalformedDataError('a protobuf message has a field with an unexpected wire type');
     }
@@ -120,19 +120,19 @@ export class ProtobufFieldReader {
   }
 
   get isNumber(): boolean {
-    return this.string === undefined;
+    return this.stringAt < 0;
   }
 
   uint64(): number | bigint {
-    if (this.string !== undefined)
+    if (!this.isNumber)
       throw new MalformedDataError(`field ${this.field} of a protobuf message is not a number`);
     return this.number;
   }
 
   bytes(): Uint8Array {
-    if (this.string === undefined)
+    if (this.isNumber)
       throw new MalformedDataError(`field ${this.field} of a protobuf message is a number, expected bytes`);
-    return this.string;
+    return this.message.subarray(this.stringAt, this.at);
   }
 
   private varint(): number | bigint {

@@ -1,7 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createSecureServer } from 'node:http2';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { EtcdAdmin } from './client/admin.js';
 import { etcd3Transport, withEtcd3 } from './client/etcd3-client.js';
 import { connectKeyClient } from './client/etcd3-keys.js';
@@ -101,6 +104,12 @@ describe.each(installedEtcdVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6
       await keys.deleteRange(prefixRange(Buffer.from('lease')));
     });
 
+    it('are unchanged by a padded ping, which adds no raft entry', async () => {
+      const { raftIndex } = await maintenance.status();
+      await keys.ping(128 * 1024);
+      expect(await maintenance.status()).toMatchObject({ raftIndex });
+    });
+
     it('fail with tooLarge if a page exceeds the response size limit', async () => {
       const long = Buffer.alloc(40 * 1024, 'k');
       for (const tail of ['1', '2'])
@@ -132,6 +141,32 @@ describe.each(installedEtcdVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6
     });
   },
 );
+
+it('the key client lets a distant member send a megabyte per round trip', async () => {
+  const { certFile, keyFile } = certificates.server;
+  const server = createSecureServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
+  let windowBytes = 0;
+  server.on('stream', (stream) => {
+    const { remoteSettings, state } = stream.session!;
+    windowBytes = Math.min(remoteSettings.initialWindowSize!, state.remoteWindowSize!);
+    stream.respond({ 'content-type': 'application/grpc', 'grpc-status': '12' }, { endStream: true });
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const endpoint = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const client = await connectKeyClient({
+    endpoint,
+    ...certificates.client,
+    deadlineMs,
+    responseBytesMax: 1e6,
+  });
+  onTestFinished(() => {
+    client.close();
+    server.close();
+  });
+  // The first request may precede the window update.
+  for (let call = 0; call < 2; call += 1) await expect(client.ping(0)).rejects.toThrow('UNIMPLEMENTED');
+  expect(windowBytes).toBeGreaterThan(1e6);
+});
 
 /** Writes binary data, which the admin client does not support. */
 async function put({ settings }: RealEtcdMember, key: Buffer, value: Buffer): Promise<void> {

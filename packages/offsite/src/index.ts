@@ -12,6 +12,7 @@ export {
   deleteSnapshot,
   downloadSnapshot,
   listSnapshots,
+  markSnapshotDefective,
   type RemoteSnapshot,
   readSnapshotDescription,
   uploadSnapshot,

@@ -20,6 +20,8 @@ export interface RemoteSnapshot extends SnapshotNameParts {
   readonly modifiedAt: string;
   /** Whether both the data and the description exist. */
   readonly complete: boolean;
+  /** Set if its host found the data wrong or damaged after the upload. */
+  readonly defective?: true;
 }
 
 const descriptionBytesMax = 64 * 1024;
@@ -64,6 +66,7 @@ export async function listSnapshots(bucket: Bucket, cluster: string): Promise<Re
       encryptedBytes: data?.sizeBytes ?? 0,
       modifiedAt: data?.modifiedAt ?? modifiedAt,
       complete: data !== undefined && objects.has(keys.description),
+      ...(objects.has(markKey(bucket, cluster, name)) && { defective: true }),
     });
   }
   // S3 tolerates 15 minutes of skew, so a date that is further beyond the upload came from a wrong clock.
@@ -111,11 +114,34 @@ export async function downloadSnapshot(
   }
 }
 
+/**
+ * Marks a snapshot as wrong or damaged. The mark is an object of its own, so it shows in a listing and needs no
+ * permission to read or overwrite.
+ */
+export function markSnapshotDefective(
+  bucket: Bucket,
+  cluster: string,
+  name: string,
+  reason: string,
+): Promise<void> {
+  return bucket.put(markKey(bucket, cluster, name), Buffer.from(`${reason}\n`));
+}
+
 /** Deletes the description first, so that an interruption leaves an incomplete snapshot instead of a false one. */
-export async function deleteSnapshot(bucket: Bucket, cluster: string, name: string): Promise<void> {
+export async function deleteSnapshot(
+  bucket: Bucket,
+  cluster: string,
+  name: string,
+  isDefective = false,
+): Promise<void> {
   const keys = snapshotObjectKeys(bucket.destination, cluster, name);
   await bucket.delete(keys.description);
   await bucket.delete(keys.data);
+  if (isDefective) await bucket.delete(markKey(bucket, cluster, name));
+}
+
+function markKey({ destination }: Bucket, cluster: string, name: string): string {
+  return `${snapshotsPrefix(destination, cluster)}${name}.defect`;
 }
 
 /** Each chunk is valid only until the next one is requested, because they share a buffer. */

@@ -44,6 +44,7 @@ export {
 } from './issue/revocation-list.js';
 export { PkiError, type PkiErrorCode, type PkiProblem } from './pki-error.js';
 export { type AuthorityProblem, authorityProblems, signatureProblem } from './read/authority-problems.js';
+export { isCertificateFile, isIntactCaBundle, isIntactChain, isKeyPair } from './read/damage.js';
 export { decodeCertificateFile, decodeKeyFile } from './read/file-formats.js';
 export {
   type Certificate,

@@ -1,5 +1,5 @@
 export { ignoreErrors } from './errors/ignore-errors.js';
-export { allocatePage, collectGarbage } from './files/buffers.js';
+export { allocatePage, collectGarbage, trackGarbageBytes } from './files/buffers.js';
 export { FileError, missingAsUndefined } from './files/file-error.js';
 export type { FileOwner, FileStatus, Files, WriteOptions } from './files/files.js';
 export { chownAndSyncTree, syncDirectory } from './files/fsync.js';
@@ -12,7 +12,7 @@ export {
   withFileReader,
 } from './files/large-file.js';
 export { linuxFiles } from './files/linux-files.js';
-export { type FileSystemInfo, fileSystemOf } from './files/mounts.js';
+export { type FileSystemInfo, fileSystemOf, mayBeSameFileSystem } from './files/mounts.js';
 export { PartialFile } from './files/partial-file.js';
 export { modifiedAt } from './files/path-status.js';
 export {
@@ -21,10 +21,18 @@ export {
   withSymlinkSafeEntry,
   withSymlinkSafeTarget,
 } from './files/symlink-guard.js';
-export { createUnnamedFile } from './files/temporary-file.js';
+export {
+  createUnnamedFile,
+  openForReading,
+  type ReadableFile,
+  statFile,
+  statFileSync,
+  streamFile,
+  type UnnamedFile,
+} from './files/unnamed-file.js';
 export { openGrpcClient } from './grpc/grpc-client.js';
 export { type GrpcCall, grpcStream } from './grpc/grpc-stream.js';
-export { GrpcError, grpcStatus, ResponseTooLarge } from './grpc/grpc-wire.js';
+export { GrpcError, grpcStatus } from './grpc/grpc-wire.js';
 export { openReconnectingGrpc } from './grpc/reconnecting-grpc.js';
 export { type Accounts, linuxAccounts } from './host/accounts.js';
 export { type Clock, observeUntil, systemClock } from './host/clock.js';
@@ -57,6 +65,7 @@ export { redactForSharing } from './log/redaction.js';
 export { findTaskInDiskWait } from './process/disk-wait.js';
 export {
   acquireLock,
+  DamagedLockError,
   type FileLock,
   LockedError,
   lockHolder,
@@ -87,6 +96,12 @@ export {
   type StartVerdict,
   startVerdictText,
 } from './services/boot-files.js';
+export {
+  damageOverrideFile,
+  databaseCheckKillSeconds,
+  databaseCheckPaths,
+  databaseCheckSeconds,
+} from './services/database-check.js';
 export { conflictingVariables, proxyVariablesIn } from './services/excluded-variables.js';
 export {
   type EtcdUnit,
@@ -108,6 +123,7 @@ export {
   type WalMark,
   walChecksumMatches,
 } from './services/wal-mark.js';
+export { shellWord } from './shell-word.js';
 export { openProcessServices } from './supervisor/services-process.js';
 export { findSupervisedProcess } from './supervisor/supervision-record.js';
 export { startTemporaryEtcdProcess } from './supervisor/temporary-etcd-process.js';

@@ -1,4 +1,25 @@
 export { isBackupOverdue, snapshotGracePeriods } from './backup-overdue.js';
+export { type WaitCause, waitCauses } from './conditions/causes.js';
+export type { Condition, PlannedWork } from './conditions/condition.js';
+export {
+  conditionOf,
+  degradesCluster,
+  isWaitRule,
+  needsOperator,
+  type ProblemType,
+  problemTypes,
+  type WaitName,
+  waitRules,
+  webhookPolicy,
+} from './conditions/lookup.js';
+export {
+  type ConditionName,
+  conditionClasses,
+  conditions,
+  type RaisedCondition,
+  raisedConditions,
+  type WaitRule,
+} from './conditions/table.js';
 export {
   archiveMinFreeBytes,
   etcdReserveBytes,
@@ -22,7 +43,8 @@ export {
   tlsExporterBytes,
   tlsExporterLabel,
 } from './enrolment/proof.js';
-export type { DiskBudgetView } from './methods/disk-methods.js';
+export type { DataDamage, DiskBudgetView } from './methods/disk-methods.js';
+export type { KeySelection } from './methods/history-methods.js';
 export {
   type ArchiveStatus,
   type CascadeDeleteSummary,
@@ -149,7 +171,6 @@ export {
   slowCauses,
   sortSlowMembersLast,
 } from './schemas/member/latency.js';
-export { needsOperator } from './schemas/member/needs-operator.js';
 export type {
   ConfigFilesView,
   DataDirView,
@@ -158,13 +179,6 @@ export type {
   PendingRestart,
   ServiceStateView,
 } from './schemas/member/node-observation.js';
-export {
-  type WaitCause,
-  type WaitName,
-  type WaitRule,
-  waitCauses,
-  waitRules,
-} from './schemas/member/waits.js';
 export {
   hexIdSchema,
   instantSchema,
@@ -224,13 +238,17 @@ export {
 } from './schemas/spec/s3.js';
 export {
   clusterFromSnapshotName,
+  describeDefect,
   isFutureTimestamp,
+  revisionFromSnapshotName,
   type SnapshotContent,
+  type SnapshotDefect,
   type SnapshotPolicy,
   type SnapshotScheduleView,
   type StoredSnapshot,
   snapshotBytesMax,
   snapshotContentSchema,
+  snapshotDefectSchema,
   snapshotNameSchema,
   snapshotPolicySchema,
   snapshotsToPrune,

@@ -17,6 +17,8 @@ import { monitoringMethods } from './methods/monitoring-methods.js';
 import { nodeMethods } from './methods/node-methods.js';
 import { operationMethods } from './methods/operation-methods.js';
 import { preflightMethods } from './methods/preflight-methods.js';
+import { restoreSourceMethods } from './methods/restore-source-methods.js';
+import { salvageMethods } from './methods/salvage-methods.js';
 import { snapshotMethods } from './methods/snapshot-methods.js';
 import { defineMethods, pemSchema } from './rpc/method-table.js';
 import { sha256Schema } from './schemas/scalars.js';
@@ -33,6 +35,8 @@ export const agentMethods = {
   ...nodeMethods,
   ...operationMethods,
   ...preflightMethods,
+  ...restoreSourceMethods,
+  ...salvageMethods,
   ...snapshotMethods,
   ...diskMethods,
 };

@@ -3,10 +3,16 @@
  * `ETCD_AGENT_TEST_TIMERS=alarmPollMs=5000,settleMsMax=9000`. It is read once, so the values are constants.
  */
 const defaults = {
+  /** How long a command tries to reconnect while a host responds but its agent does not. Allows for an agent restart. */
+  agentDownMsMax: 10_000,
   /** Alarm polling interval for etcd 3.3 and earlier. It is long because each poll writes to the raft log. */
   alarmPollMs: 60_000,
   /** A longer lag of the log archive makes `status` degraded. */
   archiveLagMsMax: 60_000,
+  /** A wait that needs an operator makes `status` degraded after this long. */
+  blockedMs: 60_000,
+  /** How often stored snapshots and log segments are reread. A pass may take as long again, which makes a day. */
+  scrubMs: 12 * 3_600_000,
   /** How long a rolling operation waits for a healthy cluster after each member, before it fails. */
   settleMsMax: 60_000,
   /**
@@ -14,6 +20,8 @@ const defaults = {
    * the only ones with a record of this member's latest writes.
    */
   someUnaskedMsMax: 60_000,
+  /** How often the agent checks its state files for damage. */
+  stateCheckMs: 60_000,
   /** How long a latency figure must exceed its limit, and the period over which members are compared. */
   sustainedMs: 30_000,
 };

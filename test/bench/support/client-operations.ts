@@ -1,5 +1,6 @@
 /** The operations of the `clients` benchmark, in the order in which they run. */
 import { connectEtcd, hashAtRevision } from '@etcd-agent/etcd';
+import { hashCheckDbBytesMax } from '@etcd-agent/protocol';
 import { runProgram, sleep, type TestNode, waitFor } from '../../support/index.js';
 import { eventLines } from '../../worlds/loopback/agent-record.js';
 import { etcdCredentials, withEtcdAdmin } from '../../worlds/loopback/etcd-access.js';
@@ -63,7 +64,7 @@ function compact(loaded: LoadedCluster): Promise<unknown> {
   return loaded.run('compact', '--yes');
 }
 
-/** Requests the same hashes as `upgrade` does after each restart, and as `alarm disarm CORRUPT` does once. */
+/** Requests the same hashes as `upgrade` does after each restart up to 1 GiB, and as `alarm disarm CORRUPT` does once. */
 async function hashAllMembers({ cluster }: LoadedCluster): Promise<void> {
   const credentials = await etcdCredentials(cluster);
   await Promise.all(
@@ -80,26 +81,15 @@ async function evictDatabases({ cluster }: LoadedCluster): Promise<void> {
     await runProgram('dd', [`if=${dataDir}/member/snap/db`, 'iflag=nocache', 'count=0']);
 }
 
-/** After a member has started, each agent compares its own member's hash with that member's. */
+/** After a member has started, its agent compares it with a peer. For a small database, the other agents do too. */
 async function awaitComparisons(loaded: LoadedCluster): Promise<void> {
   const { follower } = await loaded.roles();
-  const others = loaded.cluster.nodes.filter((node) => node !== follower);
-  const before = await hashCounts(loaded, others);
+  const { dbSizeBytes } = await withEtcdAdmin(loaded.cluster, follower, (etcd) => etcd.status());
+  const nodes = dbSizeBytes > hashCheckDbBytesMax ? [follower] : loaded.cluster.nodes;
+  const counts = () => nodes.map((node) => node.agentLog().split('compared data between members').length);
   await loaded.run('restart', follower.name, '--yes');
-  await until('a hash on the other members', async () =>
-    (await hashCounts(loaded, others)).every((count, at) => count > before[at]!),
-  );
-}
-
-async function hashCounts({ cluster }: LoadedCluster, nodes: readonly TestNode[]): Promise<number[]> {
-  const { ETCDCTL_CACERT, ETCDCTL_CERT, ETCDCTL_KEY } = await cluster.etcdctlVariables();
-  const tls = ['--cacert', ETCDCTL_CACERT!, '--cert', ETCDCTL_CERT!, '--key', ETCDCTL_KEY!];
-  return Promise.all(
-    nodes.map(async ({ clientURL }) => {
-      const { stdout } = await runProgram('curl', ['--silent', ...tls, `${clientURL}/metrics`]);
-      return Number(/^etcd_mvcc_hash_rev_duration_seconds_count (\d+)/m.exec(stdout)?.[1]);
-    }),
-  );
+  const before = counts();
+  await until('the comparisons', () => counts().every((count, at) => count > before[at]!));
 }
 
 async function areAllDefragmented({ cluster }: LoadedCluster): Promise<boolean> {

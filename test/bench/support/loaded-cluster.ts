@@ -77,19 +77,7 @@ export class LoadedCluster {
   async write(count: number): Promise<void> {
     const { leader } = await this.roles();
     const client = openGrpcClient({ endpoint: leader.clientURL, ...(await etcdCredentials(this.cluster)) });
-    let next = 0;
-    const send = async () => {
-      while (next < count) {
-        const puts: Buffer[] = [];
-        for (; next < count && puts.length < keysPerTransaction; next++) {
-          const key = Buffer.from(`${keyPrefix}${String(next).padStart(8, '0')}`);
-          // TxnRequest.success, RequestOp.request_put, PutRequest.key and PutRequest.value.
-          puts.push(field(2, field(2, Buffer.concat([field(1, key), field(2, randomBytes(valueBytes))]))));
-        }
-        await client.call('/etcdserverpb.KV/Txn', Buffer.concat(puts), 60_000);
-      }
-    };
-    await Promise.all(Array.from({ length: 4 }, send)).finally(() => client.close());
+    await writeBenchKeys(client, count);
   }
 
   async observe(operation: () => Promise<unknown>): Promise<ClientImpact> {
@@ -112,12 +100,32 @@ export class LoadedCluster {
   }
 
   /** Omits the timings that test clusters set, so the template's defaults apply. */
-  private writeTopology(change: Readonly<Record<string, object | undefined>>): void {
+  writeTopology(change: Readonly<Record<string, object | undefined>>): void {
     const lines = Object.entries(Object.assign(this.sections, change))
       .filter(([, value]) => value !== undefined)
       .map(([name, value]) => `${name}: ${JSON.stringify(value)}\n`);
     this.cluster.writeTopology(this.cluster.topologyText().replace(/^etcd: .*\n/m, lines.join('')));
   }
+}
+
+/** Writes or overwrites the first `count` keys, and closes the client. */
+export async function writeBenchKeys(
+  client: ReturnType<typeof openGrpcClient>,
+  count: number,
+): Promise<void> {
+  let next = 0;
+  const send = async () => {
+    while (next < count) {
+      const puts: Buffer[] = [];
+      for (; next < count && puts.length < keysPerTransaction; next++) {
+        const key = Buffer.from(`${keyPrefix}${String(next).padStart(8, '0')}`);
+        // TxnRequest.success, RequestOp.request_put, PutRequest.key and PutRequest.value.
+        puts.push(field(2, field(2, Buffer.concat([field(1, key), field(2, randomBytes(valueBytes))]))));
+      }
+      await client.call('/etcdserverpb.KV/Txn', Buffer.concat(puts), 60_000);
+    }
+  };
+  await Promise.all(Array.from({ length: 4 }, send)).finally(() => client.close());
 }
 
 /** A length-delimited protobuf field of less than 16 KiB. */

@@ -6,6 +6,7 @@ const roles: readonly (readonly [name: string, commandLine: RegExp])[] = [
   ['agent', /etcd-agent\.js.run/],
   ['archive worker', /archive-worker/],
   ['history worker', /history-worker/],
+  ['other worker', /\w-worker/],
   ['temporary etcd', /etcd.--name.*--data-dir=\S*trial/],
 ];
 

@@ -86,6 +86,7 @@ export class BackupHost {
       events: this.events,
       runJob: (async (job) => this.runJob(job)) as RunJob,
       locate: (sha256) => snapshots.locate(sha256),
+      store: () => snapshots.store(),
       isDiscarded: (at) => discarded.isDiscarded(at),
     });
     this.budget = new agentModules.DiskBudget(host, healer, snapshots, {
@@ -115,6 +116,7 @@ export class BackupHost {
       discarded,
       archive,
       this.budget,
+      { pending: () => undefined, refresh: async () => {}, onSnapshot: () => {} },
     );
     await this.uploader.configure(uploadConfig);
     this.uploader.start();
@@ -174,7 +176,7 @@ export class BackupHost {
   /** Like S3, the bucket rejects a host whose clock is wrong. */
   private runJob(job: Parameters<RunJob>[0]): object {
     const { world } = this;
-    if (!world.isBucketUp || this.clock.skewMs !== 0 || job.kind === 'check')
+    if (!world.isBucketUp || this.clock.skewMs !== 0 || job.kind === 'check' || job.kind === 'mark')
       return { kind: 'failed', problem: { kind: 'unreachable', message: 'no route', likelyCause: '' } };
     if (job.kind === 'prune') {
       const names = agentModules.remoteSnapshotsToPrune(world.bucket, job.after, bucketRetentionCount);

@@ -7,6 +7,8 @@ import type { TestCluster } from '../../support/test-cluster.js';
 import type { TestNode } from '../../support/test-node.js';
 import { sleep, waitFor } from '../../support/wait.js';
 import { eventLines } from '../loopback/agent-record.js';
+import { etcdCredentials } from '../loopback/etcd-access.js';
+import { base64, EtcdGatewayClient } from './gateway.js';
 
 export const waitMs = 240_000;
 export const continuousBackupYaml = 'snapshots: { every: 6h, minFreeBytes: 0, continuous: true }\n';
@@ -103,4 +105,18 @@ export async function valuesWithPrefix(cluster: TestCluster, prefix: string): Pr
 export function runSuggestedUndo(log: ProgramOutcome): Promise<ProgramOutcome> {
   const command = log.stderr.match(/(?<=^to undo [^:]+: ).*/gm)!.at(-1);
   return runSuggestedCommand({ ...log, stderr: `  next: ${command}\n` }, '--yes');
+}
+
+/** Makes the database large enough to distinguish a copy of it from other traffic. */
+export async function writeBallast(cluster: TestCluster, bytes: number): Promise<void> {
+  const gateway = new EtcdGatewayClient(cluster.node('etcd0').clientURL, await etcdCredentials(cluster));
+  // With larger values, each later write would copy megabytes of pages.
+  const value = 'x'.repeat(10_000);
+  for (let done = 0; done < bytes; done += 100 * value.length) {
+    const success = Array.from({ length: 100 }, (_, at) => ({
+      request_put: { key: base64(`/ballast/${done}/${at}`), value: base64(value) },
+    }));
+    await gateway.call('kv/txn', { success });
+  }
+  gateway.close();
 }

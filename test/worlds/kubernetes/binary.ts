@@ -12,3 +12,5 @@ export const controllerManager = join(
   `kube-controller-manager-${kubernetesVersion}`,
 );
 export const kubectl = join(repoRoot, '.cache', 'kubernetes', `kubectl-${kubernetesVersion}`);
+export const helmVersion = '3.19.0';
+export const helm = join(repoRoot, '.cache', 'kubernetes', `helm-${helmVersion}`);

@@ -1,7 +1,7 @@
 /** An API server that encrypts Secrets and a controller manager, without a kubelet, on an etcd that archives its log. */
 import { randomBytes } from 'node:crypto';
-import { cpSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { type RunningProgram, waitFor } from '../../support/index.js';
 import { continuousBackupYaml, waitMs } from '../history/archived-cluster.js';
 import { controllerManager } from './binary.js';
@@ -40,6 +40,7 @@ export class ControlPlane extends KubernetesWorld {
     await this.startApiServer([
       ...issued.stdout.replaceAll('=/etc/', `=${dir}/etc/`).trim().split('\n'),
       '--encryption-provider-config=encryption.yaml --etcd-compaction-interval=0',
+      '--service-cluster-ip-range=10.0.0.0/16',
     ]);
     await this.eventually('api /readyz');
     await this.eventually('coordinator events | grep "a test replay of"');
@@ -50,6 +51,7 @@ export class ControlPlane extends KubernetesWorld {
     const flags = [
       `--kubeconfig=${this.dir}/kubeconfig --secure-port=0 --service-account-private-key-file=accounts.pem`,
       '--leader-elect-lease-duration=120s --leader-elect-renew-deadline=110s',
+      '--kube-api-qps=100 --kube-api-burst=100',
     ];
     this.controllers = this.spawn(`exec "${controllerManager}" ${flags.join(' ')}`);
   }
@@ -59,8 +61,22 @@ export class ControlPlane extends KubernetesWorld {
     await this.controllers!.ended;
   }
 
+  write(file: string, manifests: readonly string[]): void {
+    const path = join(this.dir, file);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, manifests.map((each) => `---\n${each}\n`).join(''));
+  }
+
+  async output(script: string): Promise<string> {
+    return (await this.must(script)).stdout;
+  }
+
+  async revision(): Promise<number> {
+    return Number(JSON.parse(await this.output('api /api/v1/podtemplates')).metadata.resourceVersion);
+  }
+
   async create(manifests: readonly string[]): Promise<void> {
-    writeFileSync(join(this.dir, 'objects.yaml'), manifests.map((each) => `---\n${each}\n`).join(''));
+    this.write('objects.yaml', manifests);
     await this.must('kubectl create --validate=false -f objects.yaml');
   }
 

@@ -11,7 +11,7 @@ import {
   startProgram,
   waitFor,
 } from '../../support/index.js';
-import { kubeApiserver, kubectl } from './binary.js';
+import { helm, kubeApiserver, kubectl } from './binary.js';
 
 export const lifetimeMsMax = 1_200_000;
 const waitMsMax = 240_000;
@@ -20,6 +20,7 @@ const functions = `
 coordinator() { "$NODE" "$COORDINATOR" "$@"; }
 etcdctl() { "$ETCDCTL" "$@"; }
 kubectl() { "$KUBECTL" --kubeconfig=kubeconfig --cache-dir=cache "$@"; }
+helm() { HOME="$PWD" "$HELM" --kubeconfig=kubeconfig "$@"; }
 api() { curl -fsSk -m 15 -H 'Authorization: Bearer test' -H 'Content-Type: application/json' "https://127.0.0.1:6443$@"; }`;
 
 export class KubernetesWorld {
@@ -51,8 +52,7 @@ export class KubernetesWorld {
   }
 
   async startApiServer(ownFlags: readonly string[]): Promise<void> {
-    this.server?.kill('SIGKILL');
-    await this.server?.ended;
+    await this.killApiServer();
     const flags = [
       ...ownFlags,
       `--cert-dir=${this.dir}/serving --token-auth-file=tokens.csv`,
@@ -60,6 +60,11 @@ export class KubernetesWorld {
       '--service-account-issuer=test --service-account-key-file=accounts.pem --service-account-signing-key-file=accounts.pem',
     ];
     this.server = this.spawn(`exec "$KUBE_APISERVER" ${flags.join(' ')}`);
+  }
+
+  async killApiServer(): Promise<void> {
+    this.server?.kill('SIGKILL');
+    await this.server?.ended;
   }
 
   /** The first call also starts a client that creates ConfigMaps until the end of the test. */
@@ -114,6 +119,7 @@ export class KubernetesWorld {
         COORDINATOR: programPaths.coordinator,
         COORDINATOR_STATE: `${this.dir}/playground/coordinator`,
         ETCD: etcd,
+        HELM: helm,
         KUBECTL: kubectl,
         ETCDCTL: etcdctl,
         KUBE_APISERVER: kubeApiserver,

@@ -26,11 +26,12 @@ export function secretManifest(metadata: string): string {
   return manifest('Secret', metadata, `stringData: { password: ${password} }`);
 }
 
-export function serviceManifest(metadata: string, nodePort: number): string {
+export function serviceManifest(metadata: string, nodePort?: number): string {
+  const type = nodePort === undefined ? 'ClusterIP' : 'NodePort';
   return manifest(
     'Service',
     metadata,
-    `spec: { type: NodePort, selector: { app: web }, ports: [{ port: 80, nodePort: ${nodePort} }] }`,
+    `spec: { type: ${type}, selector: { app: web }, ports: [{ port: 80, nodePort: ${nodePort ?? 0} }] }`,
   );
 }
 
@@ -43,13 +44,34 @@ export function volumeManifest(name: string): string {
   );
 }
 
-export function volumeClaimSpec(volumeName: string): string {
+export function claimManifest(metadata: string, volumeName: string): string {
+  return manifest('PersistentVolumeClaim', metadata, volumeClaimSpec(volumeName));
+}
+
+function volumeClaimSpec(volumeName: string): string {
   return `spec: { storageClassName: ${volumeName}, accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }`;
 }
 
-export function statefulSetManifest(metadata: string, volumeName: string): string {
+export function statefulSetManifest(metadata: string, volumeName: string, whenDeleted = 'Retain'): string {
+  const policy = `persistentVolumeClaimRetentionPolicy: { whenDeleted: ${whenDeleted} }`;
   const claims = `volumeClaimTemplates: [{ metadata: { name: data }, ${volumeClaimSpec(volumeName)} }]`;
-  return manifest('StatefulSet apps/v1', metadata, `spec: { ${podsOf('db')}, ${claims} }`);
+  return manifest('StatefulSet apps/v1', metadata, `spec: { ${podsOf('db')}, ${claims}, ${policy} }`);
+}
+
+export function clusterRoleManifests(name: string): string[] {
+  const group = 'rbac.authorization.k8s.io';
+  return [
+    manifest(
+      `ClusterRole ${group}/v1`,
+      `name: "${name}"`,
+      'rules: [{ apiGroups: [""], resources: [pods], verbs: [get] }]',
+    ),
+    manifest(
+      `ClusterRoleBinding ${group}/v1`,
+      `name: "${name}"`,
+      `roleRef: { apiGroup: ${group}, kind: ClusterRole, name: "${name}" }`,
+    ),
+  ];
 }
 
 function podsOf(app: string): string {

@@ -1,4 +1,6 @@
 /** Faults to inject into a node of a loopback cluster. Healing them is left to the agents. */
+
+import { once } from 'node:events';
 import {
   closeSync,
   cpSync,
@@ -10,8 +12,11 @@ import {
   truncateSync,
   writeSync,
 } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
+import type { TestContext } from 'vitest';
 import { kill, killAndWait, type TestNode } from '../../support/index.js';
+import type { TestCluster } from '../../support/test-cluster.js';
 
 /** Sends SIGSTOP to etcd, so that it holds its ports but does not respond until it is killed. */
 export function suspendEtcd(node: TestNode): void {
@@ -178,4 +183,25 @@ export function divergeStore(node: TestNode, value: string): number {
   const offsets = offsetsOf(bytes, value);
   for (const at of offsets) overwrite(path, at, Buffer.of(bytes[at]! ^ 0x20));
   return offsets.length;
+}
+
+/** Reboots the hosts at new addresses and returns the `apply` command. Loopback cannot lose an address, so the old ports are occupied instead. */
+export async function loseAddresses(
+  cluster: TestCluster,
+  { onTestFinished }: TestContext,
+): Promise<string[]> {
+  await cluster.killEverything();
+  for (const [at, node] of cluster.nodes.entries()) {
+    for (const port of [node.ports.client, node.ports.peer]) {
+      const server = createServer((socket) => socket.destroy()).listen(port, node.address);
+      onTestFinished(() => void server.close());
+      await once(server, 'listening');
+    }
+    node.address = `127.0.0.${21 + at}`;
+    node.configure({});
+  }
+  await cluster.startAgents();
+  const stored = readFileSync(cluster.topologyFile, 'utf8');
+  cluster.writeTopology(cluster.topologyText() + (/^snapshots:.*\n/m.exec(stored)?.[0] ?? ''));
+  return ['apply', '-f', cluster.topologyFile];
 }

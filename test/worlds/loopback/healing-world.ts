@@ -222,6 +222,15 @@ export class HealingWorld {
     }
   }
 
+  /** Waits until every member can help to outvote another. A repaired member cannot until all members have matched. */
+  async waitForVotes(): Promise<void> {
+    for (const node of this.nodes) {
+      const id = await this.memberId(node);
+      const hasVote = () => node.read('agent', 'independence.json')?.includes(id);
+      await this.withEventsOnFailure(waitFor(`${node.name} to have a vote`, hasVote, 180_000, healthPollMs));
+    }
+  }
+
   /** Waits until `explain` prints `what`. Events are unsuitable: the agent does not repeat one from the last minute. */
   async waitForExplanation(node: TestNode, what: string): Promise<void> {
     let last = '';

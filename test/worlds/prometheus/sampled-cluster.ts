@@ -75,6 +75,13 @@ export class ClusterMetricSamples {
       this.set('repair_blocked{rule="slowMember",cause="none",needs_person="true"}', 1, ...nodes);
   }
 
+  /** Adds a healthy node that reports one wait, and is named after its rule. */
+  addWaitingNode(rule: string, needsOperator: boolean): void {
+    this.values.set(rule, new Map([['up', 1]]));
+    this.set('member_healthy', 1, rule);
+    this.set(`repair_blocked{rule="${rule}",cause="none",needs_person="${needsOperator}"}`, 1, rule);
+  }
+
   memberDown(node: string): void {
     this.set('member_healthy', 0, node);
     this.setForPeers(node, 'peer_member_healthy', 0);

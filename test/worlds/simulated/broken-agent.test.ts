@@ -100,6 +100,28 @@ test('a disk that an agent found to be rolled back is not started after a boot w
   expect(follower.service.process).toBeUndefined();
 });
 
+test('a fixed agent stops a reverted member that started unverified, before a lagging member can form a quorum with it', async () => {
+  const { cluster, run, faults, follower, events } = await start('reverted');
+  const leader = cluster.host(faults.nodesOf('leader')[0]!);
+  const lagging = cluster.host(faults.nodesOf('secondFollower')[0]!);
+  await faults.inject({ kind: 'copyDisk', on: 'follower' });
+  await cluster.settle(cluster.client(leader.node).put('witnessed', 'write'), 5_000);
+  await run(30_000);
+  lagging.powerCut(250_000);
+  await cluster.settle(cluster.client(leader.node).put('missed', 'write'), 5_000);
+  leader.powerCut(500_000);
+  follower.isAgentBroken = true;
+  await faults.inject({ kind: 'rollBack', on: 'follower' });
+  await run(200_000);
+  expect(follower.service.process).toBeDefined();
+  follower.isAgentBroken = false;
+  follower.startAgent();
+  await run(200_000);
+  expect(follower.service.process).toBeUndefined();
+  expect(await cluster.becomesHealthy(400_000), await cluster.healthProblem()).toBe(true);
+  expect(events()).toEqual(['started', 'failed']);
+});
+
 const operations: Record<string, Fault> = {
   'a repair': { kind: 'replaceMember', on: 'follower' },
   'a restore': { kind: 'restore' },

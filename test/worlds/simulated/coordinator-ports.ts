@@ -18,7 +18,12 @@ export interface RunningCommand {
   readonly chance: SimChance;
   /** Reports a step that has just been taken. The listener may kill the process. */
   readonly onStep: (what: string) => void;
+  /** For each open connection to an agent, a function that resets it. */
+  readonly connections: Set<(requests: RequestsInFlight) => void>;
 }
+
+/** Whether the requests that were sent just before a reset still reach the agent. Their responses never arrive. */
+export type RequestsInFlight = 'delivered' | 'dropped';
 
 /** A connection across a partition fails quickly, so that a command can finish while the partition lasts. */
 const noRouteMs = 200;

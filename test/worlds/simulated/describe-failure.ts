@@ -1,7 +1,12 @@
 /** Formats a failed run: the injected faults, the violations, the log tail and the command that reproduces it. */
 
 import { testRotation } from '../../support/rotation.js';
-import { maintenanceSeedPrefix, operatorActivityOf, slownessSeedPrefix } from './run-seed.js';
+import {
+  damageSeedPrefix,
+  maintenanceSeedPrefix,
+  operatorActivityOf,
+  slownessSeedPrefix,
+} from './run-seed.js';
 import type { SimulationJob, SimulationJobResult } from './seed-worker.js';
 
 /** Matches the log lines that describe the run's setup and faults. */
@@ -38,6 +43,7 @@ function commandOf(job: SimulationJob): string {
       ? [
           job.seed.startsWith(maintenanceSeedPrefix) ? 'maintenance' : operatorActivityOf(job.seed),
           job.seed.startsWith(slownessSeedPrefix) ? 'slowness' : undefined,
+          job.seed.startsWith(damageSeedPrefix) ? 'damage' : undefined,
           'seeds 1',
           `from ${job.seed.replace(/^\D/, '')}`,
           job.plant && `plant ${job.plant}`,

@@ -127,6 +127,11 @@ export function simulatedAdmin(world: EtcdWorld, connection: SimClientOptions): 
     memberUpdate: (id, peerURLs) => call(service.memberUpdate(id, peerURLs)),
     moveLeader: (to) => call(service.moveLeader(to)),
     hashKV: (revision) => call(service.hashKV(revision)),
+    // The model keeps no old values, so one record with the hash stands for all keys.
+    records: async ({ from }, _limit, revision) => {
+      const { hash } = await call(service.hashKV(revision, 'range'));
+      return { keys: [{ key: from, modRevision: 1n, bytes: Buffer.from(String(hash)) }], count: 1, revision };
+    },
     preload: async () => {},
     lock: async (key, owner, ttlSeconds) => {
       const { lease, taken } = await call(service.lock(key, owner, ttlSeconds));

@@ -91,6 +91,10 @@ export interface EtcdDisk {
   log: LogEntry[];
   hardState: { term: number; vote: MemberId | undefined; commit: number };
   applied: AppliedState;
+  /** The newest raft snapshot, whether taken locally or received. */
+  raftSnapshot?: { readonly term: number; readonly index: number };
+  /** The index at which the leader's database last replaced this member's. */
+  receivedAt?: number;
   /** If set, etcd exits this way immediately at startup. */
   damage?: DiskCorruption;
   /** The WAL bytes as of the last read. Replaced, never mutated. */

@@ -35,6 +35,8 @@ export interface EtcdModelOptions {
   readonly observer?: EtcdObserver;
   /** Returns the duration of the next defragmentation. The default is one second. */
   readonly defragmentMs?: (() => number) | undefined;
+  /** The entries between raft snapshots, and the lag at which a follower receives one. By default there are none. */
+  readonly snapshotCount?: number | undefined;
 }
 
 /** Called synchronously in the middle of model operations, so it must only record. */

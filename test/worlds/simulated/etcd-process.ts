@@ -255,6 +255,7 @@ export class SimEtcd implements EtcdProcess {
       heartbeatMs: this.conf.heartbeatInterval,
       electionMs: this.conf.electionTimeout,
       preVote: this.rules.preVote,
+      snapshotCount: this.world.snapshotCount,
       active: () => this.active,
       send: (to, message) => this.#send(to, message),
       peer: (id) => this.#peerRaft(id),

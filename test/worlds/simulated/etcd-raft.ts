@@ -11,7 +11,15 @@ import type { MemberId } from '@etcd-agent/etcd';
 import type { SimChance } from './chance.js';
 import type { SimClock } from './clock.js';
 import { type ApplyResult, applyCommand, isMembershipChange } from './etcd-apply.js';
-import { type EtcdDisk, type LogEntry, lastLogEntry, type MemberRow, type RaftCommand } from './etcd-disk.js';
+import {
+  type AppliedState,
+  cloneDisk,
+  type EtcdDisk,
+  type LogEntry,
+  lastLogEntry,
+  type MemberRow,
+  type RaftCommand,
+} from './etcd-disk.js';
 import { majority } from './majority.js';
 
 export type RaftMessage =
@@ -29,6 +37,8 @@ export type RaftMessage =
       readonly term: number;
       readonly previous: { readonly index: number; readonly term: number };
       readonly entries: readonly LogEntry[];
+      /** Models a raft snapshot: the follower ends up with the leader's keys, including any damage. */
+      readonly database: AppliedState | undefined;
       readonly commit: number;
     }
   | { readonly kind: 'accepted'; readonly term: number; readonly match: number }
@@ -47,6 +57,7 @@ export interface RaftEnvironment {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly preVote: boolean;
+  readonly snapshotCount: number;
   /** Whether the process is running and not suspended. */
   active(): boolean;
   send(to: MemberId, message: RaftMessage): void;
@@ -363,12 +374,14 @@ export class Raft {
     const progress = this.progress.get(id);
     if (progress === undefined || id === this.id || progress.sentAtMs !== undefined) return;
     const index = progress.next - 1;
+    const isTooFarBehind = this.disk.applied.index - index > this.outside.snapshotCount;
     progress.sentAtMs = this.outside.clock.nowMs;
     this.outside.send(id, {
       kind: 'append',
       term: this.term,
       previous: { index, term: this.#termAt(index) },
-      entries: this.disk.log.slice(index, index + entriesPerMessageMax),
+      entries: this.disk.log.slice(index, isTooFarBehind ? undefined : index + entriesPerMessageMax),
+      database: isTooFarBehind ? cloneDisk(this.disk).applied : undefined,
       commit: this.disk.hardState.commit,
     });
   }
@@ -517,9 +530,19 @@ export class Raft {
       disk.log.length = entry.index - 1;
       disk.log.push(entry);
     }
+    if (message.database !== undefined) this.#install(message.database);
     const match = previous.index + entries.length;
     this.#commitTo(Math.min(message.commit, match));
     this.outside.send(from, { kind: 'accepted', term, match });
+  }
+
+  #install({ index, store, hashes }: AppliedState): void {
+    const { disk } = this;
+    if (index <= disk.applied.index) return;
+    this.#commitTo(index);
+    Object.assign(disk.applied, { store, hashes });
+    disk.raftSnapshot = { term: this.#termAt(index), index };
+    disk.receivedAt = index;
   }
 
   #commitTo(commit: number): void {
@@ -542,6 +565,7 @@ export class Raft {
       const entry = log[applied.index]!;
       const outcome = applyCommand(applied, entry.command);
       applied.index = entry.index;
+      if (entry.index % this.outside.snapshotCount === 0) this.disk.raftSnapshot = entry;
       if (this.role === 'leader') this.#onAppliedAsLeader(entry, outcome);
       this.outside.applied(entry, outcome);
     }

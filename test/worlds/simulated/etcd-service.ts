@@ -207,7 +207,8 @@ export function moveLeader(to: MemberId): EtcdCallHandler<void> {
   });
 }
 
-export function hashKV(revision: string): EtcdCallHandler<KeyHash> {
+/** Unlike HashKV, a range request can read the compaction revision. */
+export function hashKV(revision: string, request: 'hash' | 'range' = 'hash'): EtcdCallHandler<KeyHash> {
   return forVoters((server, reply) => {
     const { applied } = server.disk!;
     const requestedRevision = revision === '0' ? applied.revision : Number(revision);
@@ -215,7 +216,8 @@ export function hashKV(revision: string): EtcdCallHandler<KeyHash> {
       reply(futureRevisionError);
       return;
     }
-    if (revision !== '0' && requestedRevision <= applied.space.compacted) {
+    const oldest = applied.space.compacted + (request === 'hash' ? 1 : 0);
+    if (revision !== '0' && requestedRevision < oldest) {
       reply(compactedError);
       return;
     }

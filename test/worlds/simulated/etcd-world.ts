@@ -21,6 +21,7 @@ export class EtcdWorld {
   readonly observer: EtcdObserver | undefined;
   readonly hostOf: (url: string) => string;
   readonly defragmentMs: () => number;
+  readonly snapshotCount: number;
   readonly #disks = new Map<string, EtcdDisk>();
   readonly #processes = new Set<SimEtcd>();
   /** The same processes, indexed by peer URL. */
@@ -42,6 +43,7 @@ export class EtcdWorld {
     this.network = options.network;
     this.observer = options.observer;
     this.defragmentMs = options.defragmentMs ?? (() => 1_000);
+    this.snapshotCount = options.snapshotCount ?? Number.POSITIVE_INFINITY;
     this.hostOf = options.hostOf ?? ((url) => new URL(url).hostname);
   }
 

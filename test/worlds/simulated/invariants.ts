@@ -14,7 +14,7 @@ import { hasWrittenDecision } from './sim-events.js';
 import type { AgentAction } from './sim-host.js';
 
 export interface InvariantViolation {
-  readonly invariant: `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19 | 20 | 21 | 22 | 23}`;
+  readonly invariant: `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19 | 20 | 21 | 22 | 23 | 24}`;
   readonly atMs: number;
   readonly what: string;
 }

@@ -116,7 +116,10 @@ export class OperationInvariants {
       .members()
       .filter((each) => each.path === path || each.path.startsWith(`${path}/`));
     if (kind === 'removeTree') {
-      if (this.isOfOperation(path) && moved.length > 0) this.breach('I12', `${node} deletes ${path}`);
+      // Staged data moves aside with its data directory. It has never served, and an undo discards it.
+      const isStaged = /\/\.restore-[^/]+\.part$/.test(path);
+      if (this.isOfOperation(path) && !isStaged && moved.length > 0)
+        this.breach('I12', `${node} deletes ${path}`);
     }
     if (kind !== 'move' || to === undefined || moved.length === 0) return;
     const { clusterId, previous = [] } = spec.cluster;

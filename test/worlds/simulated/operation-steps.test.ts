@@ -8,7 +8,12 @@ import { expectNoFailures } from './expect-no-failures.js';
 import { faultSweepJob } from './jobs.js';
 import type { OperationTestCase } from './run-operation.js';
 
-function sweep(victim: 'host' | 'coordinator', kind: OperationTestCase['kind'], version: string, stride = 1) {
+function sweep(
+  victim: 'host' | 'coordinator' | 'link',
+  kind: OperationTestCase['kind'],
+  version: string,
+  stride = 1,
+) {
   const flavour = version === '3.3.25' ? 'process' : 'systemd';
   return faultSweepJob({ victim, operation: { kind, version, flavour }, stride });
 }
@@ -35,6 +40,26 @@ describe('an operation resumes and completes after a fault at any step', { timeo
       sweep('coordinator', 'add', '3.3.25', 12),
       sweep('coordinator', 'remove', '3.5.30'),
       sweep('coordinator', 'upgrade', '3.4.23'),
+    ]);
+  });
+});
+
+describe('a command finishes in one run if its connections are reset at any step', {
+  timeout: 40 * 60_000,
+}, () => {
+  it('a restore and its undo', async () => {
+    await expectNoFailures([sweep('link', 'restore', '3.5.30'), sweep('link', 'undo', '3.4.23', 12)]);
+  });
+
+  it('a rolling change, which restarts no member twice', async () => {
+    await expectNoFailures([sweep('link', 'settings', '3.5.30'), sweep('link', 'upgrade', '3.4.23', 12)]);
+  });
+
+  it('a change of address or members', async () => {
+    await expectNoFailures([
+      sweep('link', 'remove', '3.5.30', 2),
+      sweep('link', 'move', '3.5.30', 12),
+      sweep('link', 'replace', '3.5.30', 12),
     ]);
   });
 });

@@ -5,7 +5,13 @@ import { collectFailedJobs } from './expect-no-failures.js';
 import { faultSweepJob, plantedBugJobs, seedJobs } from './jobs.js';
 import { plantedMaintenanceBugs } from './maintenance-bugs.js';
 import { plantedBugs, plantedScenarioBugs } from './planted-bugs.js';
-import { maintenanceSeedPrefix, operatorSeedPrefixes, slownessSeedPrefix } from './run-seed.js';
+import { plantedDamageBugs } from './run-damage.js';
+import {
+  damageSeedPrefix,
+  maintenanceSeedPrefix,
+  operatorSeedPrefixes,
+  slownessSeedPrefix,
+} from './run-seed.js';
 import { plantedSlownessBugs } from './slowness-bugs.js';
 
 interface Pin {
@@ -15,10 +21,10 @@ interface Pin {
 }
 
 const healingPins: Readonly<Record<string, Pin>> = {
-  noQuorumGuard: { seed: 1, breaks: 'I3' },
+  noQuorumGuard: { seed: 25, breaks: 'I3' },
   emptyStart: { seed: 5, breaks: 'I4' },
   wipeBeforeRemove: { seed: 1, breaks: 'I5' },
-  lockTrusted: { seed: 38, breaks: 'I3' },
+  lockTrusted: { seed: 76, breaks: 'I3' },
   rolledBackStarted: { seed: 246, breaks: 'I4' },
   topologyAsInitialCluster: { seed: 58, breaks: 'I6' },
 };
@@ -36,6 +42,7 @@ const groups = [
   { pins: changePins, prefix: operatorSeedPrefixes.changes, option: ' --changes' },
   { pins: plantedMaintenanceBugs, prefix: maintenanceSeedPrefix, option: ' --maintenance' },
   { pins: plantedSlownessBugs, prefix: slownessSeedPrefix, option: ' --slowness' },
+  { pins: plantedDamageBugs, prefix: damageSeedPrefix, option: ' --damage' },
 ];
 
 function breachOf(breaks: Pin['breaks']): RegExp {

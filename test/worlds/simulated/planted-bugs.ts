@@ -169,7 +169,10 @@ export const plantedScenarioBugs: Readonly<Record<string, ScenarioBug>> = {
       const { data, localNode } = observed;
       if (data.wal.kind !== 'present' || !localNode.previousIds.includes(data.wal.clusterId)) return observed;
       const { clusterId, memberId } = localNode;
-      return { ...observed, data: { ...data, wal: { kind: 'present', clusterId, memberId } } };
+      // The comparison with the new cluster's log would also prevent the start.
+      const comparison = { hadQuorum: true, lostWrites: undefined };
+      const disk = observed.disk.kind === 'checked' ? { ...observed.disk, comparison } : observed.disk;
+      return { ...observed, disk, data: { ...data, wal: { kind: 'present', clusterId, memberId } } };
     }),
     scenario: 'a majority excluded from a restore',
     breaks: 'I10',

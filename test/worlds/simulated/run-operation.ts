@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { readCertificate } from '@etcd-agent/pki';
 import { SimChance } from './chance.js';
+import type { RequestsInFlight } from './coordinator-ports.js';
 import type { EtcdDisk } from './etcd-disk.js';
 import { ActionRecorder, type FaultPoint, type RepairAction } from './fault-points.js';
 import { SafetyInvariants } from './invariants.js';
@@ -31,13 +32,19 @@ export interface OperationTestCase {
   readonly flavour: SimClusterOptions['flavour'];
 }
 
-/** A fault at an action of one host, or a kill of the coordinator after one of its steps. */
-export type OperationFault = FaultPoint | { readonly victim: 'coordinator'; readonly step: number };
+/** A fault at an action of one host, or after one of the coordinator's steps: a kill, or else a `reset` of its connections. */
+export type OperationFault =
+  | FaultPoint
+  | { readonly victim: 'coordinator'; readonly step: number; readonly reset?: RequestsInFlight };
 
 export interface OperationRunResult extends SimulationResult {
   /** The actions of the target host's agent. */
   readonly steps: readonly RepairAction[];
   readonly commandSteps: readonly string[];
+  /** Includes the reruns of failed commands. */
+  readonly commandRuns: number;
+  /** The number of times that any agent has stopped etcd. */
+  readonly etcdStops: number;
 }
 
 const watchMs = 1_000;
@@ -56,6 +63,7 @@ export async function runOperation(
   const watch = new ActionRecorder(injectedFault?.victim === 'coordinator' ? undefined : injectedFault);
   /** Every data set that has been in the target host's data directory. */
   const knownDataSets = new Set<EtcdDisk>();
+  let etcdStops = 0;
   let keep = () => {};
   const cluster = await SimCluster.start({
     chance: new SimChance(seed),
@@ -66,6 +74,7 @@ export async function runOperation(
     observer: invariants.observer,
     onAction: (node, action) => {
       if (watch.onAction(node, action)) invariants.onAction(node, action);
+      if (action.kind === 'stopEtcd') etcdStops += 1;
       keep();
     },
   });
@@ -95,8 +104,10 @@ export async function runOperation(
     )
       return;
     isInjected = true;
-    cluster.log.add('inject', `coordinator at ${what}`);
-    operator.interrupt(downtimeMs);
+    const { reset } = injectedFault;
+    cluster.log.add('inject', `${reset === undefined ? 'coordinator' : `reset (${reset})`} at ${what}`);
+    if (reset === undefined) operator.interrupt(downtimeMs);
+    else coordinator.resetConnections(reset);
   };
   watch.begin(cluster, targetNode);
   const work = operations[kind](operator);
@@ -123,6 +134,8 @@ export async function runOperation(
     acts,
     steps: watch.acts,
     commandSteps,
+    commandRuns: coordinator.runs,
+    etcdStops,
   };
 }
 

@@ -43,6 +43,8 @@ export const operatorSeedPrefixes: Readonly<Record<OperatorActivity, string>> = 
 export const maintenanceSeedPrefix = 'm';
 /** The prefix of the seeds that run-slowness.ts runs. */
 export const slownessSeedPrefix = 's';
+/** The prefix of the seeds that run-damage.ts runs. */
+export const damageSeedPrefix = 'd';
 
 export function operatorActivityOf(seed: string): OperatorActivity | undefined {
   return (['restores', 'changes'] as const).find((each) => seed.startsWith(operatorSeedPrefixes[each]));

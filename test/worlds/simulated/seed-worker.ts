@@ -6,10 +6,17 @@ import { scenarios } from '../../scenarios/index.js';
 import { type PlantedBugOptions, plantedChangeBugs } from './change-bugs.js';
 import { plantedMaintenanceBugs } from './maintenance-bugs.js';
 import { forgottenMemberEntryBug, plantedBugs, plantedScenarioBugs } from './planted-bugs.js';
+import { plantedDamageBugs, runDamageSeed } from './run-damage.js';
 import { runMaintenance } from './run-maintenance.js';
 import { runFaultPair } from './run-pair.js';
 import { runScenario } from './run-scenario.js';
-import { maintenanceSeedPrefix, runSeed, type SimulationResult, slownessSeedPrefix } from './run-seed.js';
+import {
+  damageSeedPrefix,
+  maintenanceSeedPrefix,
+  runSeed,
+  type SimulationResult,
+  slownessSeedPrefix,
+} from './run-seed.js';
 import { runSlownessSeed } from './run-slowness.js';
 import type { ServiceManagerKind } from './sim-services.js';
 import { plantedSlownessBugs } from './slowness-bugs.js';
@@ -117,6 +124,8 @@ function once(job: SimulationJob): Promise<SimulationResult> {
   if (job.kind === 'pair') return runFaultPair(job.name, job.seed);
   if (job.kind === 'seed' && job.seed.startsWith(slownessSeedPrefix))
     return runSlownessSeed(job.seed, plantedIn(job.plant ?? ''));
+  if (job.kind === 'seed' && job.seed.startsWith(damageSeedPrefix))
+    return runDamageSeed(job.seed, plantedIn(job.plant ?? ''));
   if (job.kind === 'seed')
     return (job.seed.startsWith(maintenanceSeedPrefix) ? runMaintenance : runSeed)(
       job.seed,
@@ -128,7 +137,11 @@ function once(job: SimulationJob): Promise<SimulationResult> {
 }
 
 function plantedIn(name: string): PlantedBugOptions {
-  const parts = plantedBugs[name] ?? plantedMaintenanceBugs[name]?.plant ?? plantedSlownessBugs[name]?.plant;
+  const parts =
+    plantedBugs[name] ??
+    plantedMaintenanceBugs[name]?.plant ??
+    plantedSlownessBugs[name]?.plant ??
+    plantedDamageBugs[name]?.plant;
   return parts === undefined ? (plantedChangeBugs[name] ?? {}) : { parts };
 }
 

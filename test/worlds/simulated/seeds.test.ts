@@ -7,7 +7,12 @@ import { describe, expect, it } from 'vitest';
 import { scenarios } from '../../scenarios/index.js';
 import { expectNoFailures } from './expect-no-failures.js';
 import { faultPairJobs, scenarioJobs, seedJobs } from './jobs.js';
-import { maintenanceSeedPrefix, operatorSeedPrefixes, slownessSeedPrefix } from './run-seed.js';
+import {
+  damageSeedPrefix,
+  maintenanceSeedPrefix,
+  operatorSeedPrefixes,
+  slownessSeedPrefix,
+} from './run-seed.js';
 
 const seeds = 300;
 /** Regression seeds that restore the whole cluster under faults. `npm run sim -- --restores` runs any number. */
@@ -24,6 +29,8 @@ const lateReplacements = [991_088_716, 991_089_088];
 const maintenanceSeeds = 15;
 /** One seed for each situation. `npm run sim -- --slowness` runs any number. */
 const slownessSeeds = 6;
+/** One seed for each way to receive a database. `npm run sim -- --damage` runs any number. */
+const damageSeeds = 7;
 const minutes = 60_000;
 
 describe('a cluster under random faults', () => {
@@ -42,6 +49,12 @@ describe('a cluster under random faults', () => {
 describe('automatic maintenance', () => {
   it('reclaims space under faults without costing quorum or data', { timeout: 40 * minutes }, async () => {
     await expectNoFailures(seedJobs(1, maintenanceSeeds, undefined, maintenanceSeedPrefix));
+  });
+});
+
+describe('silent damage', () => {
+  it('never makes the agents discard the last correct copy', { timeout: 40 * minutes }, async () => {
+    await expectNoFailures(seedJobs(1, damageSeeds, undefined, damageSeedPrefix));
   });
 });
 

@@ -34,6 +34,7 @@ export interface SimClusterOptions {
   readonly policy?: Partial<HealingPolicy>;
   readonly maintenance?: MaintenancePolicy | undefined;
   readonly quotaBytes?: number;
+  readonly snapshotCount?: number;
   readonly defragmentMs?: () => number;
   /** If omitted, the agents cannot read etcd's counters. */
   readonly slowDisks?: SimSlowDisks;
@@ -48,6 +49,7 @@ export interface SimClusterOptions {
 const outsideHost = 'operator';
 const dataDir = '/var/lib/etcd/default.etcd';
 const agentStartMs = 500;
+export const keysDiffer = 'the keys of the members differ';
 const adminMs = 1_000;
 
 export class SimCluster {
@@ -85,6 +87,7 @@ export class SimCluster {
       hostOf: (url) => this.nodeOf(url),
       observer: options.observer,
       defragmentMs: options.defragmentMs,
+      snapshotCount: options.snapshotCount,
     });
     const [first] = specs.values();
     this.coordinator = new SimCoordinator(this, chance.stream('coordinator'), first!);
@@ -274,7 +277,7 @@ export class SimCluster {
     const voters = members.filter(({ role, started }) => role === 'voter' && started).map(({ name }) => name);
     if (members.length !== this.nodes.length || [...voters].sort().join() !== [...this.nodes].sort().join())
       return `members: ${members.map(({ name, role, started }) => `${name || '?'} ${role} ${started}`).join(', ')}`;
-    if (this.#keysDiffer()) return 'the keys of the members differ';
+    if (this.#keysDiffer()) return keysDiffer;
     for (const node of this.nodes) {
       const admin = this.client(node);
       try {

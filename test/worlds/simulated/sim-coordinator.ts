@@ -6,7 +6,12 @@ import type { SimChance } from './chance.js';
 import { epochMs } from './clock.js';
 import type { ClusterRecord } from './coordinator-core.js';
 import { coordinatorDisk } from './coordinator-disk.js';
-import { restoreRealPorts, simulatePorts } from './coordinator-ports.js';
+import {
+  type RequestsInFlight,
+  type RunningCommand,
+  restoreRealPorts,
+  simulatePorts,
+} from './coordinator-ports.js';
 import type { SimCluster } from './sim-cluster.js';
 import { SimDisk } from './sim-disk.js';
 import { SimProcess } from './sim-process.js';
@@ -26,7 +31,10 @@ export class SimCoordinator {
   onRecord: (record: ClusterRecord) => void = () => undefined;
   /** Every restore and undo so far by ID, with the record that preceded it. */
   readonly operations = new Map<string, ClusterRecord>();
+  /** The number of commands that have been started. */
+  runs = 0;
   readonly #disk = new SimDisk();
+  readonly #connections: RunningCommand['connections'] = new Set();
   #record: ClusterRecord;
   #running: SimProcess | undefined;
 
@@ -68,13 +76,25 @@ export class SimCoordinator {
     this.#running?.kill();
   }
 
+  /** Resets all connections between the running command and the agents. */
+  resetConnections(requests: RequestsInFlight): void {
+    for (const reset of [...this.#connections]) reset(requests);
+  }
+
   /** Returns the name of the exit status. Rejects if the command throws or is killed. */
   async run(name: string, command: CoordinatorCommand): Promise<string> {
     if (this.isBusy) throw new Error('another command has the state locked');
     const { cluster, chance } = this;
     const process = new SimProcess(`coordinator ${name}`);
-    const running = { cluster, process, chance, onStep: (what: string) => this.#step(what) };
+    const running = {
+      cluster,
+      process,
+      chance,
+      connections: this.#connections,
+      onStep: (what: string) => this.#step(what),
+    };
     this.#running = process;
+    this.runs += 1;
     cluster.log.add('operator', process.name);
     simulatePorts(running, coordinatorDisk(running, this.#disk));
     try {
@@ -86,6 +106,7 @@ export class SimCoordinator {
       // The command's pending microtasks must finish on its own ports.
       await new Promise<void>((resolve) => cluster.clock.after(0, resolve));
       restoreRealPorts();
+      this.#connections.clear();
       this.#running = undefined;
     }
   }

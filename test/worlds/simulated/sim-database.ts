@@ -26,6 +26,8 @@ export function simDatabase({ disk, process, clock, defragmentMs, onStep }: Part
       else resolve(act(data));
     });
   return {
+    // The model has no pages.
+    check: async () => ({ kind: 'sound', warnings: [] }),
     findTool: (_host, dataDir) => withData(dataDir, () => 'etcdutl'),
     stage(dataDir) {
       onStep('stage');

@@ -294,7 +294,8 @@ export class SimDisk {
       return { kind: 'inside', file: false, names, bytes: () => new Uint8Array(), ino: inode, dev };
     const bytes = files.get(second);
     if (bytes === undefined) return undefined;
-    return { kind: 'inside', file: true, names: [], bytes, ino: inode + 1 + names.indexOf(second), dev };
+    const offset = second === 'db' ? (member.disk.receivedAt ?? 0) : names.indexOf(second);
+    return { kind: 'inside', file: true, names: [], bytes, ino: inode + 1 + offset, dev };
   }
 
   #parent(operation: string, path: string): [SimDirectory, string] {
@@ -364,9 +365,12 @@ const walSegment = '0000000000000000-0000000000000000.wal';
 const memberNames: readonly string[] = ['snap', 'wal'];
 
 function filesOf({ disk }: SimMember, directory: 'wal' | 'snap'): ReadonlyMap<string, () => Uint8Array> {
-  return directory === 'wal'
-    ? new Map([[walSegment, () => walBytes(disk)]])
-    : new Map([['db', () => database]]);
+  if (directory === 'wal') return new Map([[walSegment, () => walBytes(disk)]]);
+  const files = new Map([['db', () => database]]);
+  if (disk.raftSnapshot === undefined) return files;
+  const { term, index } = disk.raftSnapshot;
+  const name = [term, index].map((number) => number.toString(16).padStart(16, '0')).join('-');
+  return files.set(`${name}.snap`, () => new Uint8Array());
 }
 
 const knownHeads = new WeakMap<EtcdDisk, Uint8Array>();

@@ -76,6 +76,7 @@ export interface HostEnvironment {
 interface RunningAgent {
   readonly process: SimProcess;
   readonly host: AgentHost;
+  readonly startedAt: Date;
   reconciler: Reconciler | undefined;
   /** The number of operation steps in progress. */
   operating: number;
@@ -167,7 +168,12 @@ export class SimHost {
     const { process, reconciler } = this.#agent ?? {};
     if (process === undefined || process.dead || reconciler === undefined) return 'refused';
     const { healer } = reconciler;
-    return { process, healer, peerView: () => this.outside.core.peerView(this.node, healer) };
+    return {
+      process,
+      healer,
+      peerView: () => this.outside.core.peerView(this.node, healer),
+      independence: async () => (await this.handleRequest('peer.independence', {})).memberId,
+    };
   }
 
   /** Returns the spec stored on disk. */
@@ -227,7 +233,7 @@ export class SimHost {
       host,
       reconciler,
       identity: this.identity,
-      self: { node: this.node, version: 'simulated', startedAt: host.clock.now() },
+      self: { node: this.node, version: 'simulated', startedAt: agent.startedAt },
       caller: { name: 'operator', role: 'coordinator' },
       snapshots: {
         restore: (sha256: string, order: RestoreDataDirRequest) => this.#restore(host, sha256, order),
@@ -291,7 +297,8 @@ export class SimHost {
     if (!this.powered || this.isAgentBroken || this.#agent !== undefined) return;
     const process = new SimProcess(`${this.node}/agent`);
     const host = this.#hostFor(process);
-    const agent: RunningAgent = { process, host, reconciler: undefined, operating: 0, ordered: 0 };
+    const startedAt = host.clock.now();
+    const agent: RunningAgent = { process, host, startedAt, reconciler: undefined, operating: 0, ordered: 0 };
     this.#agent = agent;
     this.outside.log.add(this.node, 'agent starts');
     void this.#run(agent).catch((error: unknown) => {

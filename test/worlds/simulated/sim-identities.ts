@@ -88,7 +88,7 @@ async function createPki(): Promise<SimPki> {
     const hosts = [nodeAddress(index), movedAddress(node)];
     nodes.set(node, {
       agentCa: agentCa.certificate,
-      agent: await createLeaf(agentCa, node, hosts, [`etcd-agent://sim/peer/${node}`]),
+      agent: await createLeaf(agentCa, node, hosts, [`etcd-agent://sim/agent/${node}`]),
       etcdCa: etcdCa.certificate,
       etcd: await createLeaf(etcdCa, 'etcd', hosts),
       peerCa: peerCa.certificate,

@@ -2,9 +2,10 @@
  * Connections from a coordinator command to agents. The real RPC client and server run on both ends. A connection
  * closes when the agent exits or stops answering pings, and a request keeps running if its caller dies.
  */
+import { X509Certificate } from 'node:crypto';
 import { DialError, type dialLink } from '@etcd-agent/platform';
 import { type AgentMethods, agentMethods, type RpcHandlers, rpcLimits, serveRpc } from '@etcd-agent/protocol';
-import type { RunningCommand } from './coordinator-ports.js';
+import type { RequestsInFlight, RunningCommand } from './coordinator-ports.js';
 import type { SimCluster } from './sim-cluster.js';
 import type { SimHost } from './sim-host.js';
 import { nodeAtAddress } from './sim-identities.js';
@@ -40,19 +41,29 @@ export async function dial(
   const listening = host?.listening() ?? 'noPower';
   if (listening === 'refused')
     throw new DialError('connect', 'connection refused', undefined, 'ECONNREFUSED');
-  if (listening !== 'noPower' && listening.process.running) return open(command, host!, listening.process);
+  if (listening !== 'noPower' && listening.process.running) {
+    const { raw } = new X509Certificate(cluster.pki.nodes.get(node)!.agent.certificate);
+    const rejection = options.trust.kind === 'ca' ? options.trust.accept(raw) : undefined;
+    if (rejection !== undefined) throw new DialError('identity', rejection);
+    return open(command, host!, listening.process);
+  }
   await clock.sleep(rpcLimits.handshakeMsMax);
   throw new DialError(listening === 'noPower' ? 'timeout' : 'stalled', 'the handshake timed out');
 }
 
-function open({ cluster, process, onStep }: RunningCommand, host: SimHost, agent: SimProcess): Channel {
+function open(
+  { cluster, process, onStep, connections }: RunningCommand,
+  host: SimHost,
+  agent: SimProcess,
+): Channel {
   const { node } = host;
   const toAgent = stream(cluster, coordinatorHost, node, agent);
   const toCommand = stream(cluster, node, coordinatorHost, process);
   const methods = new Map<number, string>();
   let onRequest: FrameListener;
   let onResponse: FrameListener;
-  let onClose: Channel['close'];
+  const closeListeners: Channel['close'][] = [];
+  let afterReset: RequestsInFlight | undefined;
   let isOpen = true;
   let pongs = 0;
 
@@ -62,8 +73,16 @@ function open({ cluster, process, onStep }: RunningCommand, host: SimHost, agent
   function close(code: number, reason: string): void {
     isOpen = false;
     forget();
-    process.deliver(() => onClose(code, reason));
+    connections.delete(reset);
+    process.deliver(() => {
+      for (const listener of closeListeners) listener(code, reason);
+    });
   }
+  function reset(requests: RequestsInFlight): void {
+    afterReset = requests;
+    close(abnormalClosure, 'read ECONNRESET');
+  }
+  connections.add(reset);
   function keepAlive(pings: number): void {
     cluster.clock.after(rpcLimits.pingMs, () => {
       if (!isOpen || process.dead) return;
@@ -78,6 +97,7 @@ function open({ cluster, process, onStep }: RunningCommand, host: SimHost, agent
     send(text, attachment) {
       if (agent.dead) return;
       toCommand(() => {
+        if (afterReset !== undefined) return;
         onStep(`answer of ${methods.get(JSON.parse(text).id)} from ${node}`);
         process.deliver(() => onResponse(text, attachment));
       });
@@ -97,14 +117,16 @@ function open({ cluster, process, onStep }: RunningCommand, host: SimHost, agent
       if (process.dead) return;
       const { id, method } = JSON.parse(text);
       methods.set(id, method);
-      toAgent(() => onRequest(text, attachment));
+      toAgent(() => {
+        if (afterReset !== 'dropped') onRequest(text, attachment);
+      });
       onStep(`${method} to ${node}`);
     },
     onFrame(listener) {
       onResponse = listener;
     },
     onClose(listener) {
-      onClose = listener;
+      closeListeners.push(listener);
     },
     close,
   };

@@ -2,6 +2,8 @@
  * The agent methods that a coordinator command may call. The real handlers serve those that use only `AgentHost`. The
  * others open sockets, start programs or sign certificates, so they are modelled here.
  */
+
+import { scanSnapshot } from '@etcd-agent/etcd';
 import { type AgentMethods, Fault, type RpcHandlers } from '@etcd-agent/protocol';
 import { applyCommand } from './etcd-apply.js';
 import { cloneDisk } from './etcd-disk.js';
@@ -13,6 +15,7 @@ export const realMethods: ReadonlySet<keyof AgentMethods> = new Set([
   'etcd.restart',
   'etcd.start',
   'etcd.trial',
+  'heal.dispute',
   'heal.status',
   'maintenance.hold',
   'member.remove',
@@ -24,6 +27,7 @@ export const realMethods: ReadonlySet<keyof AgentMethods> = new Set([
   'operation.quarantine',
   'operation.stage',
   'operation.start',
+  'peer.independence',
   'peer.latency',
   'pki.installed',
   'spec.apply',
@@ -42,6 +46,24 @@ const snapshotMethods: Models = {
     return { received: attachment.length };
   },
   'snapshot.verify': async ({ sha256 }, host) => host.snapshot(sha256).stored,
+  'snapshot.test': async ({ sha256 }, host) => host.snapshot(sha256).stored,
+  'snapshot.describe': async ({ sha256 }, host) => ({
+    backend: { revision: String(host.snapshot(sha256).data.revision), members: [] },
+    auth: { enabled: false, users: [] },
+  }),
+  'snapshot.scan': ({ sha256, query }, host) =>
+    scanSnapshot(
+      async (offset, length) => host.snapshot(sha256).file.subarray(offset, offset + length),
+      query,
+    ),
+  'snapshot.check': async () => ({ defect: null }),
+  'snapshot.defects': async () => ({ defects: {} }),
+  'snapshot.progress': async () => ({ task: null, writtenBytes: 0 }),
+  'snapshot.grant': async () => ({}),
+  async 'snapshot.pull'({ sha256 }, host) {
+    host.snapshots.add(sha256);
+    return { kind: 'stored' };
+  },
   'snapshot.forget': async ({ sha256 }, host) => ({ removed: host.snapshots.delete(sha256) }),
   'snapshot.list': async (_, host) => ({
     directory: '/snapshots',

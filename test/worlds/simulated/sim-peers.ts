@@ -10,6 +10,7 @@ export interface ListeningAgent {
   readonly process: SimProcess;
   readonly healer: Reconciler['healer'];
   readonly peerView: () => PeerView;
+  readonly independence: () => Promise<string | null>;
 }
 
 export interface PeersEnvironment {
@@ -69,8 +70,11 @@ export function simPeers({
       hasLatency
         ? request(peer, deadlineMs, ({ healer }, send) => send(healer.latency()))
         : Promise.resolve(undefined),
+    independence: (peer, _self, deadlineMs) =>
+      request(peer, deadlineMs, (other, send) => void other.independence().then(send, () => {})),
     claimTransfer: (peer, _self, term, deadlineMs) =>
       request(peer, deadlineMs, ({ healer }, send) => void healer.transfers.claim(term).then(send, () => {})),
+    logEntry: () => Promise.reject(new Error('a simulated WAL has no entry data')),
     archive: () => Promise.reject(new Error('simulated agents have no log archive')),
     deliveries: () => Promise.reject(new Error('simulated agents have no webhook')),
     close: () => undefined,

@@ -1,7 +1,7 @@
 /** Repeats a repair or an operation with a fault at each step of its undisturbed run, until an invariant breaks. */
 import { rotatingSample } from '../../support/rotation.js';
 import { type FaultPoint, faultPointsOf } from './fault-points.js';
-import { type OperationTestCase, runOperation } from './run-operation.js';
+import { type OperationRunResult, type OperationTestCase, runOperation } from './run-operation.js';
 import { type RepairTestCase, runRepair } from './run-repair.js';
 import type { SimulationResult } from './run-seed.js';
 import type { SimClusterOptions } from './sim-cluster.js';
@@ -9,7 +9,7 @@ import type { SimClusterOptions } from './sim-cluster.js';
 /** `stride` selects every nth fault. It is greater than 1 if another sweep has similar steps and gets every fault. */
 export type FaultSweep = { readonly stride: number } & (
   | { readonly repair: RepairTestCase }
-  | { readonly operation: OperationTestCase; readonly victim: 'host' | 'coordinator' }
+  | { readonly operation: OperationTestCase; readonly victim: 'host' | 'coordinator' | 'link' }
 );
 
 /** Power losses and faults before an action resemble a kill of the agent after it, so only every nth is injected. */
@@ -59,6 +59,7 @@ async function* runsOf(
       yield runOperation(sweep.operation, fault);
     return;
   }
+  if (sweep.victim === 'link') return yield* resetRuns(sweep, undisturbed);
   const steps = [...undisturbed.commandSteps.entries()].filter(
     ([, what]) => !passiveSteps.some((pattern) => pattern.test(what)),
   );
@@ -67,6 +68,40 @@ async function* runsOf(
     requireSameStep(verdict.commandSteps[step], what);
     yield verdict;
   }
+}
+
+/** A reset must cost neither a rerun of the command nor another restart of a member. */
+async function* resetRuns(
+  sweep: Extract<FaultSweep, { operation: unknown }>,
+  undisturbed: OperationRunResult,
+): AsyncGenerator<SimulationResult> {
+  for (const { step, what, reset } of sample(resetPoints(undisturbed.commandSteps), sweep)) {
+    const verdict = await runOperation(sweep.operation, { victim: 'coordinator', step, reset });
+    requireSameStep(verdict.commandSteps[step], what);
+    yield verdict;
+    for (const count of ['commandRuns', 'etcdStops'] as const)
+      if (verdict[count] > undisturbed[count])
+        throw new Error(
+          `a reset (${reset}) at step ${step}, ${what}: ${count} is ${verdict[count]} instead of ${undisturbed[count]}\n${verdict.log}`,
+        );
+  }
+}
+
+/**
+ * A request that changes a node is lost, loses its response while it runs, and loses it afterward. The link treats all
+ * other requests alike, so only the first one of each method gets a reset.
+ */
+function resetPoints(steps: readonly string[]) {
+  const isPassive = (what: string) => passiveSteps.some((pattern) => pattern.test(what));
+  return steps.flatMap((what, step) => {
+    const delivered = { step, what, reset: 'delivered' } as const;
+    const dropped = { step, what, reset: 'dropped' } as const;
+    const request = /^\w+\.\w+ to /.exec(what)?.[0];
+    if (!isPassive(what.replace(/^answer of /, '')))
+      return request === undefined ? [dropped] : [delivered, dropped];
+    const isFirst = request !== undefined && steps.findIndex((each) => each.startsWith(request)) === step;
+    return isFirst ? [delivered] : [];
+  });
 }
 
 function hostFaults(all: readonly FaultPoint[]): FaultPoint[] {

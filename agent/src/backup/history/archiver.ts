@@ -3,6 +3,7 @@
  * uploading happens in the worker.
  */
 
+import { join } from 'node:path';
 import { parseEtcdVersion, type RevisionSample, replayBlocker } from '@etcd-agent/etcd';
 import {
   type ArchiveStatus,
@@ -23,7 +24,7 @@ import { UploadStore, uploadDestination } from '../uploads/upload-store.js';
 import type { BaseSnapshot } from './archive/layout.js';
 import { uploadDelayMs } from './archive/plan/upload-precedence.js';
 import type { ArchiveRound, ArchiveRoundResult, UploadRound } from './archive/round.js';
-import { listBaseSnapshots } from './base-snapshots.js';
+import { listRetainedBases } from './base-snapshots.js';
 import type { RevisionTimeline, TimelinePosition } from './timeline.js';
 
 /** An idle archive still checks the disk space and its snapshots this often. */
@@ -50,6 +51,8 @@ interface Session {
 export class Archiver {
   /** The error of the latest test replay. */
   replayFailure: string | undefined;
+  /** Called if the worker has lost a part of the log, for example to a damaged segment. */
+  onLoss: () => void = () => {};
   private readonly loop = new Loop();
   private readonly rounds = new Mutex();
   private session: Session | undefined;
@@ -59,6 +62,8 @@ export class Archiver {
   private backlog: { readonly index: number; readonly sinceMs: number }[] = [];
   private bases: { readonly list: readonly BaseSnapshot[]; readonly readMs: number } | undefined;
   private uploadSinceMs: number | undefined;
+  /** Set while the cluster is down, and the WAL may have acknowledged writes that the archive lacks. */
+  private unconfirmedSinceMs: number | undefined;
   private noBaseSinceMs: number | undefined;
   private failure: { readonly text: string; readonly count: number; readonly atMs: number } | undefined;
   private reported = { text: '', atMs: 0 };
@@ -90,7 +95,7 @@ export class Archiver {
     await this.run(true);
   }
 
-  /** Lets `change` delete segments. The next worker lists them again. */
+  /** Lets `change` delete or rename segments. The next worker lists them again. */
   whileStopped(change: () => Promise<void>): Promise<void> {
     return this.rounds.run(async () => {
       this.stopWorker();
@@ -121,11 +126,19 @@ export class Archiver {
     if (spec === undefined) return null;
     const { nowMs } = this;
     const problem = this.problem();
+    const { round, result } = this.session ?? {};
+    // The ranges of a member that is down may hold entries that the cluster has lost. Peers must not skip those indexes.
+    const isFollowing = round?.history === this.history && round?.isSampling === true;
+    const sinceMs = Math.min(
+      this.backlog[0]?.sinceMs ?? nowMs,
+      this.uploadSinceMs ?? nowMs,
+      this.unconfirmedSinceMs ?? nowMs,
+    );
     return {
       history: this.history ?? historyIdOf(spec.cluster),
-      lagMs: Math.round(nowMs - Math.min(this.backlog[0]?.sinceMs ?? nowMs, this.uploadSinceMs ?? nowMs)),
+      lagMs: Math.round(nowMs - sinceMs),
       problem: problem && { ...problem, text: problem.text.slice(0, 1_000) },
-      upload: this.session?.round?.history === this.history ? (this.session?.result?.upload ?? null) : null,
+      upload: isFollowing ? (result?.upload ?? null) : null,
     };
   }
 
@@ -152,7 +165,18 @@ export class Archiver {
     return spec?.snapshots?.continuous && !spec.unwanted.includes(spec.node) ? spec : undefined;
   }
 
+  /** While another member is serving, its host archives the writes. An agent that never saw its member has read no WAL. */
+  private isEndUnconfirmed(): boolean {
+    const spec = this.spec();
+    if (spec === undefined || spec.hold !== undefined || this.timeline.isCurrent) return false;
+    if (this.healer.lastAssessment()?.observation.endpoints.some(({ list }) => list !== undefined))
+      return false;
+    const result = this.session?.result;
+    return result === undefined || result.hasUncommitted || result.problem?.kind === 'archive';
+  }
+
   private onPoll(samples: readonly RevisionSample[]): void {
+    this.unconfirmedSinceMs = this.isEndUnconfirmed() ? (this.unconfirmedSinceMs ?? this.nowMs) : undefined;
     const position = this.spec() && this.timeline.position;
     if (position?.history !== this.history) {
       this.history = position?.history;
@@ -208,7 +232,7 @@ export class Archiver {
       await store.prepare();
     }
     if (this.bases === undefined || flush || this.nowMs - this.bases.readMs >= idleMs)
-      this.bases = { list: await listBaseSnapshots(store, this.host.files), readMs: this.nowMs };
+      this.bases = { list: await listRetainedBases(store, this.host.files), readMs: this.nowMs };
     const round: ArchiveRound = {
       logDir: store.logDir,
       timelineDir: this.timeline.directory,
@@ -230,15 +254,34 @@ export class Archiver {
     if (this.loop.isClosed) return;
     this.session ??= { key, worker: this.startWorker() };
     const result = await this.session.worker.request(round, roundMsMax);
+    if (result.forkIndex !== undefined) return this.restartAfterFork(round, result.forkIndex);
     Object.assign(this.session, { round, result });
     if (history === this.history) await this.note(round, result);
+  }
+
+  /** The new archive has no base, which makes the schedule take a snapshot. */
+  private async restartAfterFork({ logDir, history }: ArchiveRound, forkIndex: number): Promise<void> {
+    const { files, clock } = this.host;
+    this.stopWorker();
+    // The samples go first, because only the segments can reveal the fork again after a crash.
+    await this.timeline.forget(history);
+    const movedTo = join(logDir, `${history}.forked-${clock.now().getTime()}`);
+    await files.move(join(logDir, history), movedTo);
+    await this.healer.events.record(
+      'failed',
+      'archive',
+      `the cluster has lost archived entries, including raft index ${forkIndex}; this host's archive was moved to ${movedTo}, and restarts with a new snapshot`,
+    );
   }
 
   private async note({ history, bases }: ArchiveRound, result: ArchiveRoundResult): Promise<void> {
     this.backlog = this.backlog.filter(({ index }) => index > result.archivedIndex);
     this.uploadSinceMs = result.uploadLagMs === null ? undefined : this.nowMs - result.uploadLagMs;
-    const hasBase = bases.some((base) => base.history === history && base.index >= result.unbrokenAfter);
+    const hasBase = bases.some(
+      (base) => base.history === history && !base.isDefective && base.index >= result.unbrokenAfter,
+    );
     this.noBaseSinceMs = hasBase ? undefined : (this.noBaseSinceMs ?? this.nowMs);
+    if (result.losses.length > 0) this.onLoss();
     for (const text of result.losses) {
       if (text === this.reported.text && this.nowMs - this.reported.atMs < repeatMs) continue;
       this.reported = { text, atMs: this.nowMs };
@@ -279,7 +322,8 @@ export class Archiver {
       cluster: cluster.name,
       destination,
       delayMs,
-      confirmed: uploads.flatMap(({ ranges }) => ranges),
+      // A member that is down may later commit other entries at these indexes.
+      confirmed: this.timeline.isCurrent ? uploads.flatMap(({ ranges }) => ranges) : [],
     };
   }
 

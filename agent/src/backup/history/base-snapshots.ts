@@ -4,7 +4,7 @@ import { readBackend } from '@etcd-agent/etcd';
 import { type Files, linuxFiles } from '@etcd-agent/platform';
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
-import { type BaseSnapshot, listDirectory, listHistories } from './archive/layout.js';
+import { type BaseSnapshot, listDamagedSegments, listDirectory, listHistories } from './archive/layout.js';
 
 /**
  * Returns the snapshot's position in the log.
@@ -41,8 +41,16 @@ export async function writeBaseMarker(
   await files.writeAtomic(join(directory, `${index}-${revision}-${sha256}`), '', { mode: 0o600 });
 }
 
-/** Lists the bases whose snapshots still exist, in log order. */
+/** Lists the bases that a replay may start from, in log order. */
 export async function listBaseSnapshots(
+  store: SnapshotStore,
+  files: Files = linuxFiles,
+): Promise<BaseSnapshot[]> {
+  return (await listRetainedBases(store, files)).filter(({ isDefective }) => !isDefective);
+}
+
+/** Like `listBaseSnapshots`, and includes wrong and damaged snapshots. */
+export async function listRetainedBases(
   store: SnapshotStore,
   files: Files = linuxFiles,
 ): Promise<BaseSnapshot[]> {
@@ -51,7 +59,7 @@ export async function listBaseSnapshots(
     .sort((a, b) => a.index - b.index);
 }
 
-/** Deletes the markers of pruned snapshots, and every history without a snapshot except the one being archived. */
+/** Deletes the markers and damaged segments of pruned snapshots, and every history without a snapshot except the one being archived. */
 export async function pruneBaseSnapshots(
   store: SnapshotStore,
   archived: string | undefined,
@@ -59,21 +67,28 @@ export async function pruneBaseSnapshots(
 ): Promise<void> {
   const markers = await listMarkers(store, files);
   for (const { path, base } of markers) if (base === undefined) await files.remove(path);
-  for (const history of await listHistories(store.logDir, files))
-    if (history !== archived && !markers.some(({ base }) => base?.history === history))
-      await files.removeTree(join(store.logDir, history));
+  for (const history of await listHistories(store.logDir, files)) {
+    const bases = markers.flatMap(({ base }) => (base?.history === history ? [base] : []));
+    if (history !== archived && bases.length === 0) await files.removeTree(join(store.logDir, history));
+    for (const { path, last } of await listDamagedSegments(store.logDir, history, files))
+      if (bases.every(({ index }) => index >= last)) await files.remove(path);
+  }
 }
 
 async function listMarkers(
   store: SnapshotStore,
   files: Files,
 ): Promise<{ path: string; base: BaseSnapshot | undefined }[]> {
-  const snapshots = await store.list();
+  const snapshots = await store.listWithMarks();
   const perHistory = (await listHistories(store.logDir, files)).map(async (history) => {
     const directory = join(store.logDir, history, 'bases');
     return (await listDirectory(directory, files)).map((marker) => {
       const [, index, revision, sha256] = /^(\d+)-(\d+)-(\w+)$/.exec(marker) ?? [];
-      const found = snapshots.find((snapshot) => snapshot.sha256 === sha256);
+      const copies = snapshots.filter(({ snapshot }) => snapshot.sha256 === sha256);
+      const usable = copies.find(
+        ({ snapshot, mark }) => snapshot.origin === 'scheduled' && mark === undefined,
+      );
+      const found = (usable ?? copies[0])?.snapshot;
       const position = { history, index: Number(index), revision: Number(revision) };
       return {
         path: join(directory, marker),
@@ -83,6 +98,7 @@ async function listMarkers(
           sha256: found.sha256,
           at: found.at,
           file: store.pathOf(found),
+          isDefective: usable === undefined,
         },
       };
     });

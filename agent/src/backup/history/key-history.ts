@@ -1,9 +1,11 @@
 /** Answers requests for the key history, and connects the log archive to the snapshot schedule. */
 
+import { join } from 'node:path';
 import { effectiveQuota, replayBlocker } from '@etcd-agent/etcd';
 import { describeProgramResult, type ProcessPriority } from '@etcd-agent/platform';
 import {
   type AgentMethods,
+  describeDefect,
   Fault,
   historyIdOf,
   historyLimits,
@@ -29,8 +31,10 @@ import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
 import { Archiver } from './archiver.js';
 import { addBaseSnapshot, listBaseSnapshots, pruneBaseSnapshots } from './base-snapshots.js';
+import type { HistoryFiles } from './changes/scan-files.js';
+import type { ReplayRequest } from './kept-replays.js';
+import { KeptReplays, replayName } from './kept-replays.js';
 import type { ReplayOptions } from './replay/replay.js';
-import type { KeySelection } from './replay/select-keys.js';
 import { backendCommitMsMax, RevisionTimeline } from './timeline.js';
 import type { HistoryJobs } from './worker.js';
 
@@ -42,6 +46,9 @@ const memberMsMax = 5_000;
 
 export class KeyHistory implements LogArchive {
   readonly archiver: Archiver;
+  readonly replays: KeptReplays;
+  /** Called if a job fails, which a damaged snapshot or segment can cause. */
+  onFailure: () => void = () => {};
   private readonly timeline: RevisionTimeline;
   private readonly closing = new AbortController();
   private workers = 0;
@@ -53,6 +60,7 @@ export class KeyHistory implements LogArchive {
   ) {
     this.timeline = new RevisionTimeline(host, () => healer.lastAssessment());
     this.archiver = new Archiver(host, healer, snapshots, this.timeline);
+    this.replays = new KeptReplays(host, snapshots, (...args) => this.replay(...args));
   }
 
   start(): void {
@@ -62,6 +70,7 @@ export class KeyHistory implements LogArchive {
 
   async close(): Promise<void> {
     this.closing.abort();
+    this.replays.close();
     await Promise.all([this.archiver.close(), this.timeline.close()]);
   }
 
@@ -159,41 +168,80 @@ export class KeyHistory implements LogArchive {
         endpoint: await localEndpoint(this.host, spec),
         deadlineMs: memberMsMax,
       },
+      isQuick:
+        request.since === null &&
+        request.until === null &&
+        request.deletion === undefined &&
+        history === historyIdOf(cluster),
       until,
       history,
       dataDir: history === historyIdOf(cluster) ? etcd.dataDir : null,
       logDir: store.logDir,
       timelineDir: directory,
     };
-    const bases = (await listBaseSnapshots(store)).filter((base) => base.history === history);
-    if (job.dataDir !== null) {
-      const recent = await this.run('changes', job, signal);
-      if (recent.historyAfter === null || request.since === null || bases.length === 0) return recent;
-      // A compaction may have passed the end of the archive since the first flush.
-      await this.archiver.flush();
-    } else if (bases.length === 0)
-      throw new Fault('failed', 'the history is no longer on this host', 'coordinator snapshot list');
-    return this.withReplay('normal', (options) =>
-      this.run('changes', { ...job, archive: { options, bases } }, signal),
+    return this.search(job, request.since !== null, (files) =>
+      this.run('changes', { ...job, ...files }, signal),
     );
   }
 
-  /** The result is deleted when `signal` is aborted. */
-  replay(
-    {
-      sha256,
-      uploaded,
-      target,
-      keys,
-    }: RpcParams<AgentMethods, 'history.replay'> & { readonly keys?: KeySelection },
+  async deletedObjects(
+    request: RpcParams<AgentMethods, 'history.deletedObjects'>,
+    signal: AbortSignal,
+  ): Promise<RpcResult<AgentMethods, 'history.deletedObjects'>> {
+    const [{ cluster, etcd }, store] = await Promise.all([this.spec(), this.snapshots.store()]);
+    const history = request.history ?? historyIdOf(cluster);
+    const dataDir = history === historyIdOf(cluster) ? etcd.dataDir : null;
+    const name = `objects-${this.host.chance.uuid()}.snapshot.db`;
+    const output = join(store.uploadDir, `${name}.part`);
+    await store.prepare();
+    try {
+      const sources = { history, dataDir, logDir: store.logDir, timelineDir: this.timeline.directory };
+      const { path, digest, historyAfter } = await this.search(sources, true, async (files) => {
+        await this.host.files.remove(output);
+        return this.run('exportDeleted', { ...request, ...files, output }, signal);
+      });
+      const about = { name, at: this.host.clock.now().toISOString(), origin: 'received' } as const;
+      return { file: await store.add(path, about, digest.sha256, digest), historyAfter };
+    } finally {
+      await this.host.files.remove(output);
+    }
+  }
+
+  /** Reads the member's database first, because a replay of the archive must wait for other snapshot work. */
+  private async search<Result extends { readonly historyAfter: unknown }>(
+    files: HistoryFiles,
+    mayReplay: boolean,
+    read: (files: HistoryFiles) => Promise<Result>,
+  ): Promise<Result> {
+    const bases = (await listBaseSnapshots(await this.snapshots.store())).filter(
+      ({ history }) => history === files.history,
+    );
+    if (files.dataDir !== null) {
+      const recent = await read(files);
+      if (recent.historyAfter === null || !mayReplay || bases.length === 0) return recent;
+      // A compaction may have passed the end of the archive meanwhile.
+      await this.archiver.flush();
+    } else if (bases.length === 0)
+      throw new Fault('failed', 'the history is no longer on this host', 'coordinator snapshot list');
+    return this.withReplay('normal', (options) => read({ ...files, archive: { options, bases } }));
+  }
+
+  private replay(
+    request: ReplayRequest,
+    id: string,
     signal: AbortSignal,
   ): Promise<RpcResult<AgentMethods, 'history.replay'>> {
+    const { sha256, uploaded, target, keys } = request;
     return this.withReplay('normal', async (options, store) => {
       if (target === 'end') await this.archiver.flush();
       const stored = await store.find(sha256);
       const position = uploaded ?? (await listBaseSnapshots(store)).find((base) => base.sha256 === sha256);
       if (stored === undefined || position === undefined)
         throw new Fault('failed', 'the snapshot is no longer on this host', 'coordinator snapshot list');
+      // The result is rewritten, which could hide the damage. The coordinator checks a snapshot that it uploads.
+      const defect = uploaded ? undefined : await store.check(stored, this.host.database);
+      if (defect !== undefined)
+        throw new Fault('failed', `${stored.name} ${describeDefect(defect)}`, 'coordinator snapshot list');
       const base = { ...position, file: store.pathOf(stored) };
       const log = uploaded
         ? { ...uploaded, file: partialUploadPath(store.uploadDir, uploaded.sha256) }
@@ -206,24 +254,15 @@ export class KeyHistory implements LogArchive {
         target,
         keys,
       };
-      const { path, revision } = await this.run('replay', job, signal).finally(
+      const { path, revision, digest } = await this.run('replay', job, signal).finally(
         () => 'file' in log && this.host.files.remove(log.file),
       );
-      const name = `${keys === undefined ? 'replayed' : 'partial'}-rev${revision}-${this.host.chance.uuid().slice(0, 8)}.snapshot.db`;
-      const snapshot = await store.add(path, {
-        name,
+      const about = {
+        name: replayName(request, revision, id),
         at: this.host.clock.now().toISOString(),
         origin: 'received',
-      });
-      const remove = () =>
-        store
-          .remove(snapshot)
-          .catch((error: unknown) =>
-            this.host.log.warn({ err: error }, 'cannot remove the replayed snapshot'),
-          );
-      if (signal.aborted) await remove();
-      signal.addEventListener('abort', () => void remove());
-      return { snapshot, revision };
+      } as const;
+      return { snapshot: await store.add(path, about, digest.sha256, digest), revision };
     });
   }
 
@@ -244,10 +283,21 @@ export class KeyHistory implements LogArchive {
     priority: ProcessPriority,
     act: (options: ReplayOptions, store: SnapshotStore) => Promise<T>,
   ): Promise<T> {
-    return this.snapshots.withTestDirectory('replaying the log', async (store) => {
-      const [restoreTool, { etcd, snapshots }] = await Promise.all([findRestoreTool(this.host), this.spec()]);
-      const blocker = replayBlocker(restoreTool.etcd.version);
+    return this.withScratch('replaying the log', priority, (options, store) => {
+      const blocker = replayBlocker(options.program.etcd.version);
       if (blocker !== undefined) throw new Fault('refused', blocker);
+      return act(options, store);
+    });
+  }
+
+  /** Runs a task in the scratch directory, with the settings and the disk reserve of a replay. */
+  withScratch<T>(
+    task: string,
+    priority: ProcessPriority,
+    act: (options: ReplayOptions, store: SnapshotStore) => Promise<T>,
+  ): Promise<T> {
+    return this.snapshots.withTestDirectory(task, async (store) => {
+      const [restoreTool, { etcd, snapshots }] = await Promise.all([findRestoreTool(this.host), this.spec()]);
       const { files } = this.host;
       const reserveBytes = replayMinFreeBytes(
         this.timeline.position?.status.dbSizeBytes ?? 0,
@@ -270,14 +320,14 @@ export class KeyHistory implements LogArchive {
     });
   }
 
-  private async spec(): Promise<MemberSpec> {
+  async spec(): Promise<MemberSpec> {
     const spec = await this.healer.spec();
     if (spec !== undefined) return spec;
     throw new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
   }
 
   /** The RPC layer validates the results that leave this host. */
-  private async run<Kind extends keyof HistoryJobs>(
+  async run<Kind extends keyof HistoryJobs>(
     kind: Kind,
     job: Parameters<HistoryJobs[Kind]>[0],
     signal: AbortSignal,
@@ -301,7 +351,10 @@ export class KeyHistory implements LogArchive {
       },
     );
     this.workers -= 1;
-    if ('error' in outcome) throw new Fault('failed', outcome.error);
+    if ('error' in outcome) {
+      if (!signal.aborted) this.onFailure();
+      throw new Fault('failed', outcome.error);
+    }
     return outcome.result as Awaited<ReturnType<HistoryJobs[Kind]>>;
   }
 }

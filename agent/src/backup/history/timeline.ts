@@ -79,6 +79,16 @@ export class RevisionTimeline {
     });
   }
 
+  /** Discards the samples, because they include revisions that the cluster has lost and now reuses. */
+  forget(history: string): Promise<void> {
+    return this.polls.run(async () => {
+      for (const path of timelinePaths(this.directory, history)) await this.host.files.remove(path);
+      this.position = undefined;
+      this.isCurrent = false;
+      this.onPoll([]);
+    });
+  }
+
   private async observe(isForced: boolean): Promise<TimelinePosition | undefined> {
     const { spec, observation } = this.assessment() ?? {};
     const own = observation?.endpoints.find(({ node }) => node === spec?.node);

@@ -1,5 +1,6 @@
-/** The history worker: a child process that answers one query or runs one replay. */
+/** The history worker: a child process that answers one query, runs one replay or reads one snapshot. */
 
+import type { SnapshotDigestResult } from '@etcd-agent/etcd';
 import {
   contiguousSegmentsAfter,
   logExtent,
@@ -9,15 +10,32 @@ import {
   type TimeResolution,
 } from '@etcd-agent/etcd';
 import { sha256OfFile } from '@etcd-agent/platform';
-import type { RecoverableRange, ReplayTarget } from '@etcd-agent/protocol';
+import type { KeySelection, RecoverableRange, ReplayTarget } from '@etcd-agent/protocol';
 import { enableOptimizer, serveJob } from '../../host/worker-process.js';
-import { type BaseSnapshot, listSegments, readSegments, readTimeline } from './archive/layout.js';
+import {
+  type BaseSnapshot,
+  listDamagedSegments,
+  listSegments,
+  readSegments,
+  readTimeline,
+} from './archive/layout.js';
+import { exportDeleted } from './changes/export-deleted.js';
 import { listChanges } from './changes/list-changes.js';
 import { convertToSnapshot, type ReplayOptions, readUploadedSegments, replayLog } from './replay/replay.js';
-import { type KeySelection, keepSelectedKeys } from './replay/select-keys.js';
+import { keepSelectedKeys } from './replay/select-keys.js';
+import { salvageJobs } from './salvage/salvage-jobs.js';
+import { snapshotJobs } from './snapshot-jobs.js';
 
-const historyJobs = { ranges, resolve, countDated, changes: listChanges, replay: replayToSnapshot };
-export type HistoryJobs = typeof historyJobs;
+const logJobs = {
+  ranges,
+  resolve,
+  countDated,
+  changes: listChanges,
+  exportDeleted,
+  replay: replayToSnapshot,
+};
+export type HistoryJobs = typeof logJobs & typeof snapshotJobs & typeof salvageJobs;
+const historyJobs: HistoryJobs = { ...logJobs, ...snapshotJobs, ...salvageJobs };
 
 export function runHistoryWorker(): Promise<void> {
   enableOptimizer();
@@ -39,9 +57,15 @@ async function ranges({
   const found: RecoverableRange[] = [];
   for (const history of new Set(bases.map((base) => base.history))) {
     const segments = await listSegments(logDir, history);
+    const damaged = (await listDamagedSegments(logDir, history)).at(-1);
+    // A damaged last segment must not make the log look complete.
+    const lostEnd =
+      damaged !== undefined && damaged.last > (segments.at(-1)?.last ?? 0) ? damaged : undefined;
     for (const { name, sha256, index, revision, at } of bases.filter((base) => base.history === history)) {
       const from = { revision, at };
-      found.push({ history, name, sha256, from, ...logExtent(segments, index, from) });
+      const extent = logExtent(segments, index, from);
+      const afterGap = lostEnd !== undefined && lostEnd.last > index ? lostEnd.revision : extent.afterGap;
+      found.push({ history, name, sha256, from, ...extent, afterGap });
     }
   }
   return found;
@@ -88,7 +112,7 @@ async function replayToSnapshot({
   log,
   target,
   keys,
-}: ReplayJob): ReturnType<typeof replayLog> {
+}: ReplayJob): Promise<{ path: string; revision: number; digest: SnapshotDigestResult }> {
   const { history, index } = base;
   if ('file' in log && (await sha256OfFile(log.file)) !== log.sha256)
     throw new Error('the uploaded log is incomplete');
@@ -102,6 +126,5 @@ async function replayToSnapshot({
         );
   const result = await replayLog(options, base, segments, target);
   if (keys !== undefined) await keepSelectedKeys(result.path, keys);
-  await convertToSnapshot(result.path);
-  return result;
+  return { ...result, digest: await convertToSnapshot(result.path) };
 }

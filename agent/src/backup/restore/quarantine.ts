@@ -3,7 +3,7 @@
  * from the operation ID, so a retry can find the data without any saved state.
  */
 import { type ClusterOperation, Fault, type MemberSpec, type OperationView } from '@etcd-agent/protocol';
-import { walTail } from '../../heal/observe/local/local-facts.js';
+import { readWalEndPosition, walTail } from '../../heal/observe/local/local-facts.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import {
@@ -136,5 +136,8 @@ async function logPositionIn(
 ): Promise<Pick<NonNullable<OperationView['quarantine']>, 'log'>> {
   // The position is optional, and no damage to the quarantined WAL may block a restore.
   const tail = await walTail(host, path).catch(() => undefined);
-  return tail?.kind === 'position' ? { log: { term: tail.lastTerm, index: tail.lastIndex } } : {};
+  if (tail?.kind !== 'position') return {};
+  // A WAL with a hole ends later than it appears to.
+  if (tail.torn && (await readWalEndPosition(host, path).catch(() => undefined))?.hasHole) return {};
+  return { log: { term: tail.lastTerm, index: tail.lastIndex } };
 }

@@ -3,9 +3,8 @@
  * operation put there.
  */
 import { Fault } from '@etcd-agent/protocol';
-import { readCompletePems } from '../../certificates/stored-pems.js';
+import { restoreTlsFiles } from '../../certificates/restore-tls-files.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { installPems } from '../../member/config/etcd-files.js';
 import { etcdUnit } from '../../member/service/etcd-unit.js';
 import { startEtcd } from '../../member/service/start-etcd.js';
 import { requireOperationSpec } from './operation-spec.js';
@@ -23,8 +22,7 @@ export async function startForOperation(
       `cannot start etcd: ${spec.etcd.dataDir} contains no data for cluster ${spec.cluster.clusterId}`,
       spec.hold.command,
     );
-  const pems = await readCompletePems(host);
-  if (pems !== undefined) await installPems(host, pems);
+  await restoreTlsFiles(host);
   await host.services.install(await etcdUnit(host, spec));
   return startEtcd(host, spec.cluster.bootstrapId, findBlocker);
 }

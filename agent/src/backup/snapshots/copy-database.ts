@@ -7,8 +7,8 @@
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { BoltError, checkBoltPages, lastTransaction } from '@etcd-agent/etcd';
-import { PartialFile, withFileReader } from '@etcd-agent/platform';
+import { BoltError, lastTransaction } from '@etcd-agent/etcd';
+import { PartialFile } from '@etcd-agent/platform';
 import { Fault, type StoredSnapshot } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { databasePath } from '../../member/data/read-database.js';
@@ -24,7 +24,7 @@ const chunkBytes = 1024 * 1024;
  * Fault if it is corrupt.
  */
 export async function copyDatabase(
-  host: Pick<AgentHost, 'files' | 'clock'>,
+  host: Pick<AgentHost, 'files' | 'clock' | 'database'>,
   store: SnapshotStore,
   dataDir: string,
 ): Promise<StoredSnapshot> {
@@ -38,7 +38,8 @@ export async function copyDatabase(
       if (!(await copyOneTransaction(host, path, growing))) continue;
       await growing.sync();
       // Validate every page before relying on the copy.
-      await withFileReader(growing.part, checkBoltPages);
+      const verdict = await host.database.check(growing.part);
+      if (verdict.kind === 'damaged') throw new BoltError(verdict.reason);
       const { sha256 } = await store.verify(growing.part);
       const known = await store.find(sha256);
       if (known !== undefined) return known;
@@ -50,7 +51,11 @@ export async function copyDatabase(
       );
     } catch (error) {
       if (!(error instanceof BoltError)) throw error;
-      throw new Fault('failed', `${path} is damaged: ${error.message}`, 'coordinator recover --from NODE');
+      throw new Fault(
+        'failed',
+        `${path} is damaged: ${error.message}`,
+        'coordinator recover --from NODE\nif this is the only copy, copy the data directory to the coordinator, then: coordinator snapshot save FILE --data-dir DIR',
+      );
     } finally {
       await growing.discard();
     }

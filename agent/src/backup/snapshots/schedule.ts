@@ -8,7 +8,7 @@
 import { agentKeyPrefix, EtcdError } from '@etcd-agent/etcd';
 import type { ProcessPriority } from '@etcd-agent/platform';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
-import { Fault } from '@etcd-agent/protocol';
+import { describeDefect, Fault } from '@etcd-agent/protocol';
 import type { HealAssessment } from '../../heal/assessment.js';
 import type { Healer } from '../../heal/healer.js';
 import { isAnyDefragmenting } from '../../heal/plan/maintenance/maintenance-scope.js';
@@ -23,11 +23,17 @@ import {
   planSnapshot,
   type SnapshotCandidate,
   type SnapshotDecision,
+  type SnapshotPlanInput,
   spaceShortage,
   supersededSnapshots,
 } from './plan/plan-snapshot.js';
+import {
+  expiredDefectiveSnapshots,
+  expiredSnapshots,
+  inCreationOrder,
+  snapshotsAheadOf,
+} from './retention/snapshot-order.js';
 import type { SnapshotHistory } from './snapshot-history.js';
-import { expiredSnapshots, inCreationOrder, snapshotsAheadOf } from './snapshot-order.js';
 import type { Snapshots } from './snapshots.js';
 
 const rule = 'snapshot';
@@ -59,6 +65,16 @@ export interface SpaceBudget {
   ): Promise<void>;
 }
 
+/** The schedule's view of the wrong and damaged backups. */
+export interface DamageReport {
+  /** Set while one of them has not been replaced. */
+  pending(): SnapshotPlanInput['damage'];
+  /** Reads the marks again. Never rejects. */
+  refresh(): Promise<void>;
+  /** Reports a good snapshot that this host started at the given monotonic time. */
+  onSnapshot(startedMs: number): void;
+}
+
 export class SnapshotSchedule {
   private readonly loop = new Loop();
   private delayMs = observeMsMax;
@@ -84,6 +100,7 @@ export class SnapshotSchedule {
     private readonly history: SnapshotHistory,
     private readonly archive: LogArchive,
     private readonly budget: SpaceBudget,
+    private readonly damage: DamageReport,
   ) {
     this.dates = new BackupDateCheck(host.clock);
     this.startedMs = host.clock.monotonicMs();
@@ -99,6 +116,10 @@ export class SnapshotSchedule {
 
   close(): Promise<void> {
     return this.loop.close();
+  }
+
+  wake(): void {
+    this.loop.wake();
   }
 
   onSpec(spec: MemberSpec): void {
@@ -168,6 +189,11 @@ export class SnapshotSchedule {
     const decision = await this.decide(policy, assessment);
     await this.reportDecision(decision);
     if (decision.kind === 'wait') return;
+    const busyWith = this.snapshots.activity();
+    if (busyWith !== undefined) {
+      this.activity = `a snapshot is due, but this agent is ${busyWith}`;
+      return;
+    }
     const own = assessment.observation.endpoints.find(({ node }) => node === spec.node)?.admin;
     if (own === undefined) {
       this.activity = 'a snapshot is due, but the agent is not connected to the local etcd member';
@@ -239,6 +265,7 @@ export class SnapshotSchedule {
       historyAgeMs: this.history.ageMs(),
       isRestored: spec.cluster.previous !== undefined,
       ...(this.archive.needsBase() && { missingBase: { attempts: this.bases } }),
+      damage: this.damage.pending(),
       failures: this.failures,
       failedAgoMs: this.host.clock.monotonicMs() - this.failedMs,
     });
@@ -251,6 +278,7 @@ export class SnapshotSchedule {
     priority: ProcessPriority,
   ): Promise<void> {
     const { clock } = this.host;
+    const startedMs = clock.monotonicMs();
     const at = () => clock.now().toISOString();
     this.activity = `taking a snapshot: ${why}`;
     await this.healer.events.record('decided', rule, `take a snapshot: ${why}`);
@@ -265,7 +293,15 @@ export class SnapshotSchedule {
       });
       if (shortage !== undefined) throw new Error(shortage);
       const appliedIndex = await this.archive.beforeSnapshot(spec);
-      const taken = await this.snapshots.takeScheduled(spec, priority);
+      const taken = await this.snapshots.takeScheduled(spec, priority, this.healer);
+      const defect = await (await this.snapshots.store()).markOf(taken);
+      if (defect !== undefined) {
+        // The member's own file cannot be checked while etcd runs, but a comparison can get it replaced.
+        if (defect.kind === 'damaged') void this.healer.compareKeys();
+        await this.prune(policy, 'defective');
+        throw new Error(`${taken.name} ${describeDefect(defect)}`);
+      }
+      this.damage.onSnapshot(startedMs);
       // The operator may still need the earlier snapshots, for example after restoring the wrong one.
       const mayPrune = this.isMisdated() || this.ageMs() !== null || this.history.ageMs() > policy.everyMs;
       this.bases =
@@ -281,7 +317,7 @@ export class SnapshotSchedule {
       await this.healer.events.record('done', rule, text, { sha256: taken.sha256, revision });
       this.failures = 0;
       this.last = { at: at(), ok: true, text };
-      if (mayPrune) await this.prune(policy);
+      if (mayPrune) await this.prune(policy, 'all');
     } catch (error) {
       this.failures += 1;
       this.failedMs = clock.monotonicMs();
@@ -296,8 +332,16 @@ export class SnapshotSchedule {
     return this.newestVerified !== undefined && this.dates.isMisleading(this.newestVerified.at);
   }
 
-  private async prune(policy: SnapshotPolicy): Promise<void> {
-    const expired = expiredSnapshots(await this.ownSnapshots(), policy, this.host.clock.now().getTime());
+  private async prune(policy: SnapshotPolicy, scope: 'all' | 'defective'): Promise<void> {
+    const nowMs = this.host.clock.now().getTime();
+    const own = await this.ownSnapshots();
+    const defective = await (await this.snapshots.store()).listDefective();
+    const marks = new Map(defective.map(({ name, mark }) => [name, mark]));
+    const unmarked = own.filter(({ name }) => !marks.has(name));
+    const expired = [
+      ...expiredDefectiveSnapshots(own, marks, policy, nowMs),
+      ...(scope === 'all' ? expiredSnapshots(unmarked, policy, nowMs) : []),
+    ];
     if (expired.length === 0) return;
     await this.snapshots.remove(expired);
     const names = expired.map(({ name }) => name).join(', ');
@@ -316,7 +360,11 @@ export class SnapshotSchedule {
 
   private async refreshNewest(): Promise<StoredSnapshot[]> {
     const stored = await this.stored();
-    this.supersededBytes = supersededSnapshots(stored).reduce((sum, { bytes }) => sum + bytes, 0);
+    const store = await this.snapshots.store();
+    this.supersededBytes = 0;
+    for (const snapshot of supersededSnapshots(stored))
+      if ((await store.markOf(snapshot)) === undefined) this.supersededBytes += snapshot.bytes;
+    await this.damage.refresh();
     this.newestVerified = stored.findLast(
       ({ origin, verified, at }) =>
         origin === 'scheduled' && verified !== null && !this.history.isDiscarded(at),

@@ -11,6 +11,7 @@ import { basename, join } from 'node:path';
 import { BoltError, isWalSegment, lastTransaction, WalTailReader } from '@etcd-agent/etcd';
 import { type Files, withSymlinkSafeTarget } from '@etcd-agent/platform';
 import { Fault, formatBytes, type StoredSnapshot } from '@etcd-agent/protocol';
+import { readWalEndPosition } from '../../heal/observe/local/local-facts.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { createLauncher } from '../../host/launcher.js';
 import { inspectActiveBinary } from '../../member/binary/etcd-binary.js';
@@ -31,11 +32,14 @@ const spareBytes = 128 * 1024 ** 2;
  * Creates a snapshot from the quarantined data directory at `aside`. On failure, removes any temporary files and throws
  * a Fault.
  */
-export function snapshotQuarantinedData(
+export async function snapshotQuarantinedData(
   host: AgentHost,
   store: SnapshotStore,
   aside: string,
 ): Promise<StoredSnapshot> {
+  // etcd takes a hole for the end of the WAL, so the snapshot would lack the later writes.
+  const { hasHole, why } = await readWalEndPosition(host, aside);
+  if (hasHole) throw new Fault('refused', `cannot use ${aside}: ${why}`);
   return replayCopy(host, store, aside, copyMemberData);
 }
 

@@ -3,6 +3,8 @@
  *
  *     NAME.snapshot.db      the snapshot as sent by etcd, mode 0600
  *     NAME.snapshot.json    metadata, written before the snapshot is renamed into place
+ *     NAME.defect.json      the mark of a wrong or damaged snapshot
+ *     tested.json           the etcd version of each snapshot's last test restore
  *     incoming/             a snapshot being uploaded or taken
  *     trial/                a test restore or a replay in progress
  *     log/                  the log archive
@@ -10,8 +12,9 @@
  * Files without metadata were not created by the agent, so they are ignored and never deleted.
  */
 import { join } from 'node:path';
+import type { SnapshotDigestResult } from '@etcd-agent/etcd';
 import { SnapshotDigest } from '@etcd-agent/etcd';
-import { type Files, readChunks } from '@etcd-agent/platform';
+import { FileError, type Files, ignoreErrors, readChunks, systemClock } from '@etcd-agent/platform';
 import {
   Fault,
   type SnapshotContent,
@@ -20,12 +23,22 @@ import {
   storedSnapshotSchema,
   storedSnapshotsMax,
 } from '@etcd-agent/protocol';
+import * as z from 'zod';
+import type { AgentHost } from '../../host/agent-host.js';
 import { StateFile } from '../../host/state/state-file.js';
+import { type FoundDefect, type SnapshotMark, SnapshotMarks } from './retention/snapshot-marks.js';
+
+const testedVersionsSchema = z.record(z.string(), z.string());
+
+export type DefectiveSnapshot = StoredSnapshot & { readonly mark: SnapshotMark };
+
+type Pause = () => Promise<void>;
 
 export class SnapshotStore {
   constructor(
     private readonly files: Files,
     readonly directory: string,
+    readonly marks: SnapshotMarks = new SnapshotMarks(files, systemClock),
   ) {}
 
   get uploadDir(): string {
@@ -46,20 +59,56 @@ export class SnapshotStore {
     await this.files.makeDirectory(this.uploadDir, { mode: 0o700 });
   }
 
-  /** Returns the snapshots, oldest first. */
+  /** Returns the snapshots, oldest first. A wrong or damaged one is never verified. */
   async list(): Promise<StoredSnapshot[]> {
-    const { files, directory } = this;
+    return (await this.listWithMarks()).map(({ snapshot }) => snapshot);
+  }
+
+  async listWithMarks(): Promise<{ snapshot: StoredSnapshot; mark: SnapshotMark | undefined }[]> {
+    const { files, directory, marks } = this;
     if (!(await files.exists(directory))) return [];
-    const names = (await files.list(directory)).filter((name) => snapshotNameSchema.safeParse(name).success);
-    const read = await Promise.all(names.map((name) => this.metadataFile(name).read()));
-    return read
-      .flatMap((snapshot) => snapshot ?? [])
-      .sort((a, b) => (a.at < b.at ? -1 : 1))
+    const names = await files.list(directory);
+    const paths = new Set(names.map((name) => this.pathOf({ name })));
+    const reads = names
+      .filter((name) => snapshotNameSchema.safeParse(name).success)
+      .map(async (name) => {
+        const snapshot = await this.metadataFile(name).read();
+        if (snapshot === undefined) return [];
+        const mark = marks.mayExist(this.pathOf({ name }), paths) ? await this.markOf({ name }) : undefined;
+        return [{ snapshot: mark === undefined ? snapshot : { ...snapshot, verified: null }, mark }];
+      });
+    return (await Promise.all(reads))
+      .flat()
+      .sort((a, b) => (a.snapshot.at < b.snapshot.at ? -1 : 1))
       .slice(-storedSnapshotsMax);
   }
 
+  async listDefective(): Promise<DefectiveSnapshot[]> {
+    // The schedule polls this, so the usual case reads no metadata.
+    if (!(await this.marks.existIn(this.directory))) return [];
+    return (await this.listWithMarks()).flatMap(({ snapshot, mark }) =>
+      mark ? [{ ...snapshot, mark }] : [],
+    );
+  }
+
+  async listUnmarked(): Promise<StoredSnapshot[]> {
+    return (await this.listWithMarks()).flatMap(({ snapshot, mark }) => (mark ? [] : [snapshot]));
+  }
+
+  /** Prefers a copy without a mark. */
   async find(sha256: string): Promise<StoredSnapshot | undefined> {
-    return (await this.list()).find((snapshot) => snapshot.sha256 === sha256);
+    const copies = (await this.listWithMarks()).filter(({ snapshot }) => snapshot.sha256 === sha256);
+    return (copies.find(({ mark }) => mark === undefined) ?? copies[0])?.snapshot;
+  }
+
+  async require(sha256: string): Promise<StoredSnapshot> {
+    const snapshot = await this.find(sha256);
+    if (snapshot !== undefined) return snapshot;
+    throw new Fault(
+      'refused',
+      `no snapshot with SHA-256 ${sha256} found in ${this.directory}`,
+      'coordinator snapshot list',
+    );
   }
 
   pathOf({ name }: Pick<StoredSnapshot, 'name'>): string {
@@ -70,43 +119,120 @@ export class SnapshotStore {
    * Verifies a snapshot file and moves it into the store. The file must be fully written, synced to disk and on the
    * same file system as the store. If the contents do not match `sha256` or the embedded checksum, throws a Fault and
    * leaves the file in place.
+   * @param digest the file's digest, if the caller computed it while writing
    */
   async add(
     from: string,
     about: Pick<StoredSnapshot, 'name' | 'at' | 'origin'>,
     sha256?: string,
+    digest?: SnapshotDigestResult,
   ): Promise<StoredSnapshot> {
-    const sum = await this.verify(from, sha256);
+    const sum = digest === undefined ? await this.verify(from, sha256) : requireDigest(from, digest, sha256);
     const snapshot: StoredSnapshot = { ...about, ...sum, verified: null };
     await this.writeMetadata(snapshot);
     await this.files.move(from, this.pathOf(snapshot));
+    await this.marks.remove(this.pathOf(snapshot));
     return snapshot;
   }
 
-  /** Reads the whole file and throws a Fault on a checksum mismatch. */
-  async verify(path: string, sha256?: string): Promise<Pick<StoredSnapshot, 'sha256' | 'bytes' | 'seal'>> {
+  /**
+   * Reads the whole file and throws a Fault on a checksum mismatch.
+   * @param pause is awaited after each chunk
+   */
+  async verify(
+    path: string,
+    sha256?: string,
+    pause?: Pause,
+  ): Promise<Pick<StoredSnapshot, 'sha256' | 'bytes' | 'seal'>> {
     const digest = new SnapshotDigest();
-    await readChunks(path, (chunk) => digest.update(chunk));
-    const { seal, ...sum } = digest.sum();
-    if (sha256 !== undefined && sum.sha256 !== sha256)
-      throw new Fault('refused', `${path} has SHA-256 ${sum.sha256}, expected ${sha256}`, damaged);
-    if (seal === 'wrong')
-      throw new Fault(
-        'refused',
-        `${path} is damaged or truncated: its embedded SHA-256 checksum does not match`,
-        damaged,
-      );
-    return { ...sum, seal };
+    await readChunks(path, (chunk) => digest.update(chunk), pause);
+    return requireDigest(path, digest.sum(), sha256);
   }
 
+  /** Like `verify`, and marks an altered snapshot. A received copy is deleted instead, so that the next attempt replaces it. */
+  async verifyStored(snapshot: StoredSnapshot, pause?: Pause): Promise<void> {
+    const path = this.pathOf(snapshot);
+    try {
+      await this.verify(path, snapshot.sha256, pause);
+    } catch (error) {
+      if (!(error instanceof Fault || (error instanceof FileError && error.damaged))) throw error;
+      if (snapshot.origin === 'received') {
+        await this.remove(snapshot);
+        throw damagedCopyFault(error);
+      }
+      const reason = error instanceof Fault ? 'the file does not match its checksum' : error.message;
+      await this.markDefective(snapshot, { kind: 'altered', reason });
+      throw new Fault(
+        'refused',
+        error.message,
+        'if you specified another copy of this snapshot, run the same command again; otherwise choose one: coordinator snapshot list',
+      );
+    }
+  }
+
+  async isIntact(snapshot: StoredSnapshot, pause?: Pause): Promise<boolean> {
+    return (await this.verifyStored(snapshot, pause).then(() => true, ignoreErrors(Fault))) ?? false;
+  }
+
+  async hasIntact(sha256: string): Promise<boolean> {
+    const snapshot = await this.find(sha256);
+    return snapshot !== undefined && this.isIntact(snapshot);
+  }
+
+  /** Checks the database in a snapshot once, and returns the snapshot's mark, if any. An unknown verdict marks nothing. */
+  async check(snapshot: StoredSnapshot, database: AgentHost['database']): Promise<SnapshotMark | undefined> {
+    const path = this.pathOf(snapshot);
+    const known = await this.markOf(snapshot);
+    // The operator may have put back an intact copy, or a read error may have passed.
+    if (known?.kind === 'altered' && (await this.isIntact(snapshot))) await this.marks.remove(path);
+    else if (known !== undefined || this.marks.checked.has(path)) return known;
+    const verdict = await database.check(path);
+    if (verdict.kind === 'sound') this.marks.checked.add(path);
+    // Damage to this file alone must not discredit the copy in the bucket.
+    if (verdict.kind === 'damaged' && (await this.isIntact(snapshot)))
+      await this.markDefective(snapshot, verdict);
+    return this.markOf(snapshot);
+  }
+
+  markOf(snapshot: Pick<StoredSnapshot, 'name'>): Promise<SnapshotMark | undefined> {
+    return this.marks.read(this.pathOf(snapshot));
+  }
+
+  /**
+   * Records that a snapshot no longer counts as a backup, and returns it as unverified. The agent then reports and
+   * replaces it. Only an `altered` mark can be overwritten or cleared.
+   */
+  async markDefective(snapshot: StoredSnapshot, defect: FoundDefect): Promise<StoredSnapshot> {
+    const unverified = { ...snapshot, verified: null };
+    const path = this.pathOf(snapshot);
+    const known = await this.markOf(snapshot);
+    const isNew = known === undefined || (known.kind === 'altered' && defect.kind !== 'altered');
+    if (!isNew || !(await this.files.exists(path))) return unverified;
+    await this.marks.add(path, defect, known?.wasVerified ?? snapshot.verified !== null);
+    // Earlier releases read only the metadata. They notice an altered file themselves, and it may yet be put back.
+    if (defect.kind !== 'altered') await this.writeMetadata(unverified).catch(ignoreErrors(FileError));
+    return unverified;
+  }
+
+  /** For a wrong or damaged snapshot, the result is returned but not stored. */
   async markVerified(
     snapshot: StoredSnapshot,
-    content: SnapshotContent,
+    { etcdVersion, ...content }: SnapshotContent & { readonly etcdVersion: string },
     at: string,
   ): Promise<StoredSnapshot> {
     const verified: StoredSnapshot = { ...snapshot, verified: { at, content } };
+    if ((await this.markOf(snapshot)) !== undefined) return verified;
     await this.writeMetadata(verified);
+    const stored = new Set((await this.list()).map(({ sha256 }) => sha256));
+    const versions = Object.entries((await this.testedFile().read()) ?? {}).filter(([sha256]) =>
+      stored.has(sha256),
+    );
+    await this.testedFile().save({ ...Object.fromEntries(versions), [snapshot.sha256]: etcdVersion });
     return verified;
+  }
+
+  async isTestedWith({ sha256, verified }: StoredSnapshot, etcdVersion: string): Promise<boolean> {
+    return verified !== null && (await this.testedFile().read())?.[sha256] === etcdVersion;
   }
 
   /**
@@ -116,6 +242,13 @@ export class SnapshotStore {
   async remove(snapshot: StoredSnapshot): Promise<void> {
     await this.files.remove(this.pathOf(snapshot));
     await this.metadataFile(snapshot.name).save(undefined);
+    await this.marks.remove(this.pathOf(snapshot));
+  }
+
+  /** The versions are not in the metadata, because earlier releases ignore a snapshot with an unknown field there. */
+  private testedFile(): StateFile<Record<string, string>> {
+    const path = join(this.directory, 'tested.json');
+    return new StateFile(this.files, path, { schema: testedVersionsSchema, onDamage: 'absent' });
   }
 
   private metadataFile(name: string): StateFile<StoredSnapshot> {
@@ -129,3 +262,27 @@ export class SnapshotStore {
 }
 
 const damaged = 'use a different snapshot of this cluster, or another copy of this file';
+
+export function damagedCopyFault({ message }: Error): Fault {
+  return new Fault(
+    'refused',
+    `${message}; the damaged copy was deleted`,
+    "run the same command again; if it fails again, check this host's disk",
+  );
+}
+
+function requireDigest(
+  path: string,
+  { seal, ...sum }: SnapshotDigestResult,
+  sha256: string | undefined,
+): Pick<StoredSnapshot, 'sha256' | 'bytes' | 'seal'> {
+  if (sha256 !== undefined && sum.sha256 !== sha256)
+    throw new Fault('refused', `${path} has SHA-256 ${sum.sha256}, expected ${sha256}`, damaged);
+  if (seal === 'wrong')
+    throw new Fault(
+      'refused',
+      `${path} is damaged or truncated: its embedded SHA-256 checksum does not match`,
+      damaged,
+    );
+  return { ...sum, seal };
+}

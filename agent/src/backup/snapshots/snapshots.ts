@@ -1,12 +1,15 @@
 /** Handles snapshot requests on this host, one long-running task at a time. */
 
+import type { SnapshotDigestResult } from '@etcd-agent/etcd';
 import { FileError, ignoreErrors, type ProcessPriority, syncFile } from '@etcd-agent/platform';
 import {
   type BinaryChunk,
+  describeDefect,
   Fault,
   type FileChunk,
   fileChunkBytesMax,
   type MemberSpec,
+  type SnapshotDefect,
   type StoredSnapshot,
 } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -18,13 +21,16 @@ import {
 } from '../../host/file-upload.js';
 import { Mutex } from '../../host/mutex.js';
 import { SingleTask } from '../../host/single-task.js';
+import { findRestoreTool } from '../../member/binary/restore-tool.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { findQuarantine } from '../../member/data/data-dir.js';
+import type { ClusterAccess } from './compare-snapshot.js';
 import { copyDatabase } from './copy-database.js';
 import { assertRestorable } from './requirements.js';
 import { type RestoreRequest, restoreSnapshot } from './restore-snapshot.js';
+import { SnapshotMarks } from './retention/snapshot-marks.js';
 import { snapshotQuarantinedData } from './snapshot-quarantine.js';
-import { SnapshotStore } from './snapshot-store.js';
+import { damagedCopyFault, SnapshotStore } from './snapshot-store.js';
 import { takeScheduledSnapshot } from './take-scheduled-snapshot.js';
 import { removeTestRestores, testRestore } from './test-restore.js';
 
@@ -32,6 +38,8 @@ import { removeTestRestores, testRestore } from './test-restore.js';
 const walBytes = 64 * 1024 ** 2;
 /** Bounds the unwritten data that could delay etcd's syncs. The checksum detects a part that a power cut has lost. */
 const syncEveryBytes = 32 * fileChunkBytesMax;
+/** A transfer keeps its turn for this long after a chunk, which also covers a reconnect. */
+const transferIdleMsMax = 30_000;
 
 /**
  * Options for restoring a snapshot stored on this host. The SHA-256 checksum that identifies the snapshot is passed
@@ -41,11 +49,36 @@ export type RestoreDataDirRequest = Omit<RestoreRequest, 'file' | 'checksum'>;
 
 export class Snapshots {
   readonly task = new SingleTask();
+  readonly marks: SnapshotMarks;
   private readonly pieces = new Mutex();
   /** The directory that a restore is writing. */
   private restoring: string | undefined;
+  private uploadBytes = 0;
+  private transferUntilMs = 0;
+  private lastRead: { readonly snapshot: StoredSnapshot; readonly atMs: number } | undefined;
 
-  constructor(private readonly host: AgentHost) {}
+  constructor(private readonly host: AgentHost) {
+    this.marks = new SnapshotMarks(host.files, host.clock);
+  }
+
+  /** Describes the work that a scheduled snapshot must wait for. */
+  activity(): string | undefined {
+    const isTransferring = this.host.clock.monotonicMs() < this.transferUntilMs;
+    return this.task.current ?? (isTransferring ? 'transferring a snapshot' : undefined);
+  }
+
+  /** Call this after each chunk. A scheduled snapshot would delay the next chunk, or prune the file. */
+  recordTransfer(doneBytes: number, totalBytes: number): void {
+    this.transferUntilMs = doneBytes < totalBytes ? this.host.clock.monotonicMs() + transferIdleMsMax : 0;
+  }
+
+  isBeingRead(sha256: string): boolean {
+    const { lastRead } = this;
+    return (
+      lastRead?.snapshot.sha256 === sha256 &&
+      this.host.clock.monotonicMs() - lastRead.atMs < transferIdleMsMax
+    );
+  }
 
   /** Cleans up a test restore left by a previous agent process. Never rejects. */
   async removeInterrupted(): Promise<void> {
@@ -79,12 +112,25 @@ export class Snapshots {
 
   async beginUpload(file: UploadMetadata): Promise<{ received: number }> {
     const store = await this.store();
-    if ((await store.find(file.sha256)) !== undefined) return { received: file.bytes };
+    const known = await store.find(file.sha256);
+    // An altered snapshot must not block the restore of an intact copy.
+    if (known !== undefined && (await store.markOf(known))?.kind !== 'altered')
+      return { received: file.bytes };
     return this.task.run('receiving a snapshot', async () => {
-      await assertRestorable(this.host, store.directory);
-      await this.host.files.makeDirectory(store.directory, { mode: 0o700 });
-      const purpose = { verb: 'restore', bytes: file.bytes + walBytes };
-      return { received: await beginUpload(this.host.files, store.uploadDir, file, purpose) };
+      const received = await this.prepareToReceive(store, file);
+      this.uploadBytes = file.bytes;
+      this.recordTransfer(received, file.bytes);
+      return { received };
+    });
+  }
+
+  /** Checks that this host can store and restore the file. Returns the size of an earlier partial copy. */
+  async prepareToReceive(store: SnapshotStore, file: UploadMetadata): Promise<number> {
+    await assertRestorable(this.host, store.directory);
+    await this.host.files.makeDirectory(store.directory, { mode: 0o700 });
+    return beginUpload(this.host.files, store.uploadDir, file, {
+      verb: 'restore',
+      bytes: file.bytes + walBytes,
     });
   }
 
@@ -92,25 +138,50 @@ export class Snapshots {
   receivePiece(piece: FileChunk | BinaryChunk): Promise<{ received: number }> {
     return this.pieces.run(async () => {
       const { uploadDir } = await this.store();
-      return this.task.run('receiving a snapshot', async () => ({
-        received: await receiveUploadChunk(this.host.files, uploadDir, piece, syncEveryBytes),
-      }));
+      return this.task.run('receiving a snapshot', async () => {
+        const received = await receiveUploadChunk(this.host.files, uploadDir, piece, syncEveryBytes);
+        this.recordTransfer(received, this.uploadBytes);
+        return { received };
+      });
     });
   }
 
-  async verify(
-    sha256: string,
-    shouldTestRestore: boolean,
-    etcdBinary = this.host.config.etcdBinary,
-  ): Promise<StoredSnapshot> {
+  /** See `snapshot.verify`. */
+  async verify(sha256: string, shouldTestRestore: boolean): Promise<StoredSnapshot> {
     const store = await this.store();
     return this.task.run('verifying a snapshot', async () => {
-      const known = await store.find(sha256);
-      const snapshot = known ?? (await this.acceptUpload(store, sha256));
-      // If the snapshot was already in the store, verify it again in case it has since been corrupted.
-      if (known !== undefined) await store.verify(store.pathOf(known), sha256);
-      return shouldTestRestore ? this.testRestore(store, snapshot, etcdBinary) : snapshot;
+      const snapshot = await this.requireIntact(store, sha256);
+      if (!shouldTestRestore) return snapshot;
+      const defect = await store.check(snapshot, this.host.database);
+      if (defect !== undefined)
+        throw new Fault('refused', `${snapshot.name} ${describeDefect(defect)}`, 'coordinator snapshot list');
+      return this.testRestore(store, snapshot, this.host.config.etcdBinary);
     });
+  }
+
+  /** Like `testOnce`, this is part of a restore, for which the operator may have accepted a defect. */
+  async verifyWith(sha256: string, etcdBinary: string): Promise<StoredSnapshot> {
+    const store = await this.store();
+    return this.task.run('verifying a snapshot', async () =>
+      this.testRestore(store, await this.requireIntact(store, sha256), etcdBinary),
+    );
+  }
+
+  /** See `snapshot.check`. */
+  async check(sha256: string): Promise<SnapshotDefect | undefined> {
+    const store = await this.store();
+    return store.check(await store.require(sha256), this.host.database);
+  }
+
+  /** See `snapshot.test`. */
+  async testOnce(sha256: string): Promise<StoredSnapshot> {
+    const store = await this.store();
+    const snapshot = await store.require(sha256);
+    const { etcd } = await findRestoreTool(this.host);
+    if (await store.isTestedWith(snapshot, etcd.version.text)) return snapshot;
+    return this.task.run('testing a snapshot', () =>
+      this.testRestore(store, snapshot, this.host.config.etcdBinary),
+    );
   }
 
   /** Creates a snapshot from the local database file, for use when etcd does not respond. */
@@ -136,8 +207,16 @@ export class Snapshots {
 
   async read(sha256: string, offset: number): Promise<{ bytes: number; attachment: Uint8Array }> {
     const store = await this.store();
-    const snapshot = await this.require(store, sha256);
-    const attachment = await this.host.files.readRange(store.pathOf(snapshot), offset, fileChunkBytesMax);
+    // Finding a snapshot reads the metadata of all of them, which takes longer than a chunk.
+    const known = offset > 0 && this.isBeingRead(sha256) ? this.lastRead?.snapshot : undefined;
+    const snapshot = known ?? (await store.require(sha256));
+    this.lastRead = { snapshot, atMs: this.host.clock.monotonicMs() };
+    const attachment = await this.host.files.readRange(
+      store.pathOf(snapshot),
+      offset,
+      fileChunkBytesMax,
+      Buffer.allocUnsafe(fileChunkBytesMax),
+    );
     return { bytes: snapshot.bytes, attachment };
   }
 
@@ -163,9 +242,9 @@ export class Snapshots {
    */
   async restore(sha256: string, order: RestoreDataDirRequest): Promise<void> {
     const store = await this.store();
-    const snapshot = await this.require(store, sha256);
+    const snapshot = await store.require(sha256);
     const file = store.pathOf(snapshot);
-    await store.verify(file, sha256);
+    await store.verifyStored(snapshot);
     this.restoring = `${order.dataDir}.part`;
     try {
       await restoreSnapshot(this.host, { ...order, file, checksum: snapshot.seal });
@@ -175,9 +254,15 @@ export class Snapshots {
   }
 
   /** Takes and verifies a scheduled snapshot; see `takeScheduledSnapshot`. */
-  async takeScheduled(spec: MemberSpec, priority: ProcessPriority): Promise<StoredSnapshot> {
+  async takeScheduled(
+    spec: MemberSpec,
+    priority: ProcessPriority,
+    cluster: ClusterAccess,
+  ): Promise<StoredSnapshot> {
     const store = await this.store();
-    return this.task.run('taking a snapshot', () => takeScheduledSnapshot(this.host, store, spec, priority));
+    return this.task.run('taking a snapshot', () =>
+      takeScheduledSnapshot(this.host, store, spec, priority, cluster),
+    );
   }
 
   /** Runs a task that uses the directory of the test restores, and then removes its files and processes. */
@@ -197,10 +282,10 @@ export class Snapshots {
     for (const snapshot of snapshots) await store.remove(snapshot);
   }
 
-  /** Returns the path of a stored snapshot, or undefined if there is none with this checksum. */
+  /** Returns the path of a stored snapshot, or undefined if it is missing, wrong or damaged. */
   async locate(sha256: string): Promise<string | undefined> {
     const store = await this.store();
-    const snapshot = await store.find(sha256);
+    const snapshot = (await store.listUnmarked()).find((each) => each.sha256 === sha256);
     return snapshot && store.pathOf(snapshot);
   }
 
@@ -215,24 +300,15 @@ export class Snapshots {
   async store(): Promise<SnapshotStore> {
     const { store, files, paths } = this.host;
     const dir = (await store.spec())?.snapshots?.dir;
-    return new SnapshotStore(files, dir ?? paths.snapshotsDir);
+    return new SnapshotStore(files, dir ?? paths.snapshotsDir, this.marks);
   }
 
-  private async require(store: SnapshotStore, sha256: string): Promise<StoredSnapshot> {
-    const snapshot = await store.find(sha256);
-    if (snapshot !== undefined) return snapshot;
-    throw new Fault(
-      'refused',
-      `no snapshot with SHA-256 ${sha256} found in ${store.directory}`,
-      'coordinator snapshot list',
-    );
-  }
-
-  /**
-   * Adds a snapshot uploaded by the coordinator to this host's store. A corrupt file is deleted so that a retry does
-   * not reuse it.
-   */
-  private async acceptUpload(store: SnapshotStore, sha256: string): Promise<StoredSnapshot> {
+  /** Adds a completely transferred file to the store. A corrupt file is deleted so that a retry does not reuse it. */
+  async acceptReceived(
+    store: SnapshotStore,
+    sha256: string,
+    digest?: SnapshotDigestResult,
+  ): Promise<StoredSnapshot> {
     const { files, clock } = this.host;
     const part = partialUploadPath(store.uploadDir, sha256);
     if (!(await files.exists(part)))
@@ -244,12 +320,23 @@ export class Snapshots {
     } as const;
     await syncFile(part);
     try {
-      return await store.add(part, about, sha256);
+      return await store.add(part, about, sha256, digest);
     } catch (error) {
+      if (!(error instanceof Fault)) throw error;
       // A failed cleanup must not mask the reason for the rejection.
-      if (error instanceof Fault) await files.remove(part).catch(ignoreErrors(FileError));
-      throw error;
+      await files.remove(part).catch(ignoreErrors(FileError));
+      throw damagedCopyFault(error);
     }
+  }
+
+  private async requireIntact(store: SnapshotStore, sha256: string): Promise<StoredSnapshot> {
+    const known = await store.find(sha256);
+    if (known === undefined) return this.acceptReceived(store, sha256);
+    const isUploaded = await this.host.files.exists(partialUploadPath(store.uploadDir, sha256));
+    if (isUploaded && (await store.markOf(known))?.kind === 'altered')
+      return this.acceptReceived(store, sha256);
+    await store.verifyStored(known);
+    return known;
   }
 
   private async testRestore(

@@ -3,25 +3,31 @@
  * If the test is killed or cannot finish, the snapshot is kept as unverified until the next one replaces it.
  */
 import { join } from 'node:path';
-import { BoltError, readBackend } from '@etcd-agent/etcd';
+import { BoltError, type EtcdConnection, readBackend } from '@etcd-agent/etcd';
 import type { ProcessPriority } from '@etcd-agent/platform';
 import { collectGarbage } from '@etcd-agent/platform';
 import { Fault, type MemberSpec, type StoredSnapshot } from '@etcd-agent/protocol';
 import { clientCredentials } from '../../certificates/client-certificate.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { localEndpoint } from '../../member/local-endpoint.js';
+import { type ClusterAccess, compareSnapshot } from './compare-snapshot.js';
 import { supersededSnapshots } from './plan/plan-snapshot.js';
+import type { SnapshotVerdict } from './plan/snapshot-verdict.js';
 import { assertRestorable } from './requirements.js';
 import type { SnapshotStore } from './snapshot-store.js';
 import { streamSnapshot } from './stream-snapshot.js';
 import { testRestore } from './test-restore.js';
 
-/** Takes, stores and verifies a snapshot. On failure, throws a Fault, FileError or EtcdError. */
+/**
+ * Takes, stores and verifies a snapshot. A damaged one, or one that the other members outvote, is returned marked.
+ * On failure, throws a Fault, FileError or EtcdError.
+ */
 export async function takeScheduledSnapshot(
   host: AgentHost,
   store: SnapshotStore,
   spec: MemberSpec,
   priority: ProcessPriority,
+  cluster: ClusterAccess,
 ): Promise<StoredSnapshot> {
   const { files, clock } = host;
   await assertRestorable(host, store.directory);
@@ -33,14 +39,19 @@ export async function takeScheduledSnapshot(
     const revision = await revisionOf(host, part);
     const time = at.replace(/[-:]|\.\d+/g, '');
     const name = `${spec.cluster.name}-${time}-rev${revision}.snapshot.db`;
-    const superseded = supersededSnapshots(await store.list()).filter((each) => each.name !== name);
+    const superseded = supersededSnapshots(await store.listUnmarked()).filter((each) => each.name !== name);
     const kept = await store.add(part, { name, at, origin: 'scheduled' });
     if (kept.seal !== 'right') {
       await store.remove(kept);
       throw new Fault('failed', `the snapshot received from etcd (${kept.bytes} bytes) has no checksum`);
     }
+    // A damaged database is kept, because it may be the last copy of the data.
+    if ((await store.check(kept, host.database)) !== undefined) return kept;
     for (const snapshot of superseded) await store.remove(snapshot);
-    return await verify(host, store, kept, priority);
+    const about = { name, revision, memberId: spec.memberId, incarnationId: spec.cluster.bootstrapId };
+    return await verify(host, store, kept, priority, async (connection) =>
+      spec.agents.length > 1 ? compareSnapshot(host, cluster, { ...about, connection }) : undefined,
+    );
   } finally {
     await files
       .remove(part)
@@ -55,15 +66,23 @@ async function verify(
   store: SnapshotStore,
   snapshot: StoredSnapshot,
   priority: ProcessPriority,
+  compare: (connection: EtcdConnection) => Promise<SnapshotVerdict | undefined>,
 ): Promise<StoredSnapshot> {
+  let verdict: SnapshotVerdict | undefined;
   try {
     const content = await testRestore(host, {
       file: store.pathOf(snapshot),
       checksum: snapshot.seal,
       directory: store.testRestoreDir,
       priority,
+      async inspect(connection) {
+        verdict = await compare(connection);
+      },
     });
-    return await store.markVerified(snapshot, content, host.clock.now().toISOString());
+    const at = host.clock.now().toISOString();
+    if (verdict?.kind === 'wrong')
+      return await store.markDefective(snapshot, { kind: 'wrong', reason: verdict.reason, at });
+    return await store.markVerified(snapshot, content, at);
   } catch (error) {
     if (error instanceof Fault && error.kind === 'refused') {
       await store.remove(snapshot);

@@ -2,9 +2,10 @@
  * Verifies a snapshot by restoring it to a temporary directory, starting a real etcd on it, and reading the data. A
  * valid checksum alone proves only that the file is unchanged, not that it can be restored.
  */
-import { connectEtcd, connectSnapshotClient, minorOf } from '@etcd-agent/etcd';
+import { connectEtcd, connectSnapshotClient, type EtcdConnection, minorOf } from '@etcd-agent/etcd';
 import {
   grpcStream,
+  type LauncherConfig,
   type ProcessPriority,
   processesWithArgument,
   removeAbandonedUnits,
@@ -13,7 +14,7 @@ import {
 import { Fault, type SnapshotContent } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { createLauncher } from '../../host/launcher.js';
-import { findRestoreTool } from '../../member/binary/restore-tool.js';
+import { findRestoreTool, type RestoreTool } from '../../member/binary/restore-tool.js';
 import { runRestoreTool } from './restore-snapshot.js';
 import { startServingEtcd } from './start-serving-etcd.js';
 import {
@@ -38,27 +39,45 @@ type Host = Pick<
   'config' | 'paths' | 'services' | 'accounts' | 'files' | 'clock' | 'chance' | 'log'
 >;
 
+type TestedContent = SnapshotContent & { readonly etcdVersion: string };
+
 export interface TestRestoreRequest {
   readonly file: string;
   readonly checksum: 'right' | 'none';
   /** Scratch directory for the test restore. It must have enough free space and must not be used for anything else. */
   readonly directory: string;
   readonly priority?: ProcessPriority;
+  /** Runs after a successful test, while the temporary etcd still serves the snapshot. */
+  readonly inspect?: (connection: EtcdConnection) => Promise<void>;
 }
 
 /**
  * Runs a test restore and returns a summary of the snapshot's contents. Throws a `refused` Fault if the snapshot is
  * unusable. Any other error means that the test could not be completed on this host.
  */
-export async function testRestore(
-  host: Host,
-  { file, checksum, directory, priority }: TestRestoreRequest,
-): Promise<SnapshotContent> {
-  const { files, clock, chance } = host;
-  const startedMs = clock.monotonicMs();
+export async function testRestore(host: Host, request: TestRestoreRequest): Promise<TestedContent> {
+  const { directory, priority } = request;
   const restoreTool = await findRestoreTool(host);
   const launcher = await createLauncher(host, priority);
   await removeTestRestores(host, directory);
+  try {
+    return await runTestRestore(host, launcher, restoreTool, request);
+  } finally {
+    await host.files
+      .removeTree(directory)
+      .catch((error: unknown) => host.log.warn({ err: error }, 'cannot clean up a test restore'));
+  }
+}
+
+/** Like `testRestore`, with a given launcher and restore tool. The caller removes the directory. */
+export async function runTestRestore(
+  host: Pick<Host, 'files' | 'clock' | 'chance'>,
+  launcher: LauncherConfig,
+  restoreTool: RestoreTool,
+  { file, checksum, directory, inspect }: Omit<TestRestoreRequest, 'priority'>,
+): Promise<TestedContent> {
+  const { files, clock, chance } = host;
+  const startedMs = clock.monotonicMs();
   await files.makeDirectory(directory, { mode: 0o700 });
   const dataDir = temporaryDataDir(directory);
   let etcd: TemporaryEtcd | undefined;
@@ -83,11 +102,15 @@ export async function testRestore(
       quotaBytes: temporaryQuotaBytes,
     };
     etcd = await startServingEtcd(host, etcdOptions, credentials);
-    return {
+    const content = {
       ...(await etcd.whileProgressing(readContent(etcd, credentials))),
+      etcdVersion: restoreTool.etcd.version.text,
       etcdMinor: minorOf(restoreTool.etcd.version),
       tookMs: Math.round(clock.monotonicMs() - startedMs),
     };
+    await inspect?.({ endpoint: etcd.endpoint, ...credentials, deadlineMs: etcd.stepMsMax });
+    if (etcd.hasRejectedData()) throw new Error('etcd exited while its keys were being read');
+    return content;
   } catch (error) {
     const exitReason = etcd?.exitReason();
     await etcd?.kill();
@@ -97,9 +120,6 @@ export async function testRestore(
     throw new Fault('failed', `the temporary etcd stopped: ${exitReason}`, undefined, { cause: error });
   } finally {
     await etcd?.kill();
-    await files
-      .removeTree(directory)
-      .catch((error: unknown) => host.log.warn({ err: error }, 'cannot clean up a test restore'));
   }
 }
 

@@ -125,7 +125,7 @@ export class DiskBudget implements SpaceBudget {
     const scheduled = stored.filter(
       ({ name, origin }) => origin === 'scheduled' && clusterFromSnapshotName(name) === spec.cluster.name,
     );
-    const snapshots = snapshotDiskItems(
+    const snapshots = await snapshotDiskItems(
       store,
       scheduled,
       policy?.everyMs ?? Number.POSITIVE_INFINITY,

@@ -5,7 +5,7 @@ import { listRepairQuarantines, removeQuarantine } from '../../heal/execute/quar
 import type { AgentHost } from '../../host/agent-host.js';
 import { listDirectory, listHistories, listSegments, segmentPath } from '../history/archive/layout.js';
 import { listBaseSnapshots } from '../history/base-snapshots.js';
-import { snapshotAges } from '../snapshots/snapshot-order.js';
+import { snapshotAges } from '../snapshots/retention/snapshot-order.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { fileBytes } from './file-systems.js';
 import type { DiskItem, RetentionClass } from './plan/plan-disk.js';
@@ -23,20 +23,26 @@ const abandonedMs = 3_600_000;
 const temporaryMsMax = 24 * 3_600_000;
 
 /** @param scheduled oldest first */
-export function snapshotDiskItems(
+export async function snapshotDiskItems(
   store: SnapshotStore,
   scheduled: readonly StoredSnapshot[],
   everyMs: number,
   nowMs: number,
-): RemovableDiskItem[] {
+): Promise<RemovableDiskItem[]> {
+  const defective = new Set((await store.listDefective()).map(({ name }) => name));
   const newest = scheduled.findLastIndex(({ verified }) => verified !== null);
   const ages = snapshotAges(scheduled, everyMs, nowMs);
+  const retentionOf = ({ name }: StoredSnapshot, at: number): RetentionClass => {
+    if (!defective.has(name)) return at >= newest ? 'protected' : 'history';
+    // Without a good snapshot, this may be the last copy of the data.
+    return newest === -1 && at === scheduled.length - 1 ? 'protected' : 'abandoned';
+  };
   return scheduled.map((snapshot, at) => ({
     kind: 'snapshot',
     path: store.pathOf(snapshot),
     bytes: snapshot.bytes,
     ageMs: ages[at]!,
-    retention: at >= newest ? 'protected' : 'history',
+    retention: retentionOf(snapshot, at),
     remove: () => store.remove(snapshot),
   }));
 }

@@ -7,7 +7,7 @@ import { runInWorker } from '../../host/worker-process.js';
 import type { UploadWorkerConfig } from './credentials.js';
 
 /** The worker's own request timeouts normally expire long before these limits. */
-const jobMsMax = { check: 90_000, upload: 30 * 60_000, prune: 30 * 60_000 } as const;
+const jobMsMax = { check: 90_000, mark: 90_000, upload: 30 * 60_000, prune: 30 * 60_000 } as const;
 /** An upload gets extra time for its size, assuming 100 kB/s. */
 const bytesPerMsMin = 100;
 
@@ -36,6 +36,7 @@ export type UploadJob = UploadSource &
   (
     | { readonly kind: 'check'; readonly log?: true | undefined }
     | { readonly kind: 'upload'; readonly file: string; readonly snapshot: QueuedSnapshot }
+    | { readonly kind: 'mark'; readonly takenAt: string; readonly revision: number; readonly reason: string }
     /** `after` is the name of the snapshot that was just uploaded. */
     | { readonly kind: 'prune'; readonly after: string }
   );
@@ -43,6 +44,7 @@ export type UploadJob = UploadSource &
 const jobResultSchema = z.discriminatedUnion('kind', [
   ...s3DestinationCheckSchema.options,
   z.strictObject({ kind: z.literal('uploaded'), snapshot: uploadedSnapshotSchema }),
+  z.strictObject({ kind: z.literal('marked') }),
   z.strictObject({ kind: z.literal('pruned'), names: z.array(z.string()) }),
 ]);
 export type UploadJobResult = z.infer<typeof jobResultSchema>;
@@ -50,6 +52,7 @@ export type UploadJobResult = z.infer<typeof jobResultSchema>;
 interface SuccessKinds {
   readonly check: 'writable';
   readonly upload: 'uploaded';
+  readonly mark: 'marked';
   readonly prune: 'pruned';
 }
 type ResultOf<J extends UploadJob> = Extract<UploadJobResult, { kind: SuccessKinds[J['kind']] | 'failed' }>;

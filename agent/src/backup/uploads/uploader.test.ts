@@ -46,6 +46,9 @@ async function setUp() {
     fails: true,
     isDiscarded: false,
     file: '/snapshot' as string | undefined,
+    defective: [] as never[],
+    reread: [] as string[],
+    problem: 'unreachable',
     jobs: [] as UploadJob[],
     events: [] as string[],
     sleeps: [] as { ms: number; end(): void }[],
@@ -68,7 +71,7 @@ async function setUp() {
   const runJob = async (job: UploadJob) => {
     world.jobs.push(job);
     if (job.kind === 'prune') return { kind: 'pruned', names: [] };
-    if (world.fails) return failedJobResult('unreachable', 'no route', 'Check the network.');
+    if (world.fails) return failedJobResult(world.problem, 'no route', 'Check the network.');
     return {
       kind: 'uploaded',
       snapshot: { name: 'a', takenAt, uploadedAt: takenAt, revision: '7', bytes: 1 },
@@ -79,6 +82,13 @@ async function setUp() {
     events,
     runJob: runJob as RunUploadJob,
     locate: async () => world.file,
+    store: async () => ({
+      listDefective: async () => world.defective,
+      hasIntact: async (sha256) => {
+        world.reread.push(sha256);
+        return false;
+      },
+    }),
     isDiscarded: () => world.isDiscarded,
   });
   onTestFinished(async () => {
@@ -142,3 +152,29 @@ test('S3 credentials that a crash left behind are deleted if no upload destinati
   expect(existsSync(world.credentials)).toBe(false);
   expect(world.jobs).toEqual([]);
 });
+
+test('a file that fails its checksum during the upload is reread, which records the damage', async () => {
+  const { world, uploader } = await setUp();
+  await uploader.uploadNow();
+  expect(world.reread).toEqual([]);
+  world.problem = 'invalidFile';
+  await uploader.uploadNow();
+  expect(world.reread).toEqual([snapshot.sha256]);
+});
+
+test.each([
+  ['wrong', true, 2],
+  ['wrong', false, 0],
+  ['altered', true, 0],
+])(
+  'marking a snapshot in the bucket (%s, once verified: %s) takes %i attempts',
+  async (kind, wasVerified, count) => {
+    const { world, uploader } = await setUp();
+    world.defective = [{ ...snapshot, origin: 'scheduled', mark: { kind, wasVerified } } as never];
+    await uploader.uploadNow();
+    world.fails = false;
+    await uploader.uploadNow();
+    await uploader.uploadNow();
+    expect(world.jobs.filter((job) => job.kind === 'mark')).toHaveLength(count);
+  },
+);

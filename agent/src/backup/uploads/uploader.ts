@@ -7,6 +7,8 @@ import { createHash } from 'node:crypto';
 import {
   Fault,
   type MemberSpec,
+  revisionFromSnapshotName,
+  type SnapshotDefect,
   type StoredSnapshot,
   serializeUploadConfig,
   type UploadConfig,
@@ -31,11 +33,18 @@ const rule = 'upload';
 const retryMsMin = 5_000;
 const retryMsMax = 15 * 60_000;
 
+type MarkedSnapshot = StoredSnapshot & { readonly mark: SnapshotDefect & { readonly wasVerified: boolean } };
+
 interface Parts {
   readonly events: Pick<EventLog, 'record'>;
   readonly runJob: RunUploadJob;
-  /** Returns the path of a stored snapshot, or undefined if it has been deleted. */
+  /** Returns the path of a stored snapshot, or undefined if it is missing, wrong or damaged. */
   locate(sha256: string): Promise<string | undefined>;
+  store(): Promise<{
+    /** Marks the snapshot if it is not intact. */
+    hasIntact(sha256: string): Promise<boolean>;
+    listDefective(): Promise<readonly MarkedSnapshot[]>;
+  }>;
   /** Whether the snapshot predates the last replacement of the cluster's data. */
   isDiscarded(takenAt: string): boolean;
 }
@@ -49,7 +58,10 @@ export class Uploader {
   private readonly loop = new Loop();
   private readonly dates: BackupDateCheck;
   private failures = 0;
-  private readonly reported = { upload: '', prune: '', renewal: '' };
+  private readonly reported = { upload: '', prune: '', renewal: '', mark: '' };
+  /** The snapshots that this process has marked in the bucket. */
+  private readonly marked = new Set<string>();
+  private markFailures = 0;
 
   constructor(
     private readonly host: UploadHost,
@@ -68,8 +80,10 @@ export class Uploader {
         const result = await this.attempt();
         if (result?.kind === 'uploaded') this.dates.watch(result.snapshot.takenAt);
       },
-      delayMs: () =>
-        this.failures === 0 ? retryMsMax : Math.min(retryMsMin * 2 ** (this.failures - 1), retryMsMax),
+      delayMs: () => {
+        const failures = Math.max(this.failures, this.markFailures);
+        return failures === 0 ? retryMsMax : Math.min(retryMsMin * 2 ** (failures - 1), retryMsMax);
+      },
       onError: (error) => {
         this.failures += 1;
         this.host.log.error({ err: error }, 'uploader iteration failed');
@@ -80,6 +94,10 @@ export class Uploader {
   close(): Promise<void> {
     this.worker.abort();
     return this.loop.close();
+  }
+
+  wake(): void {
+    this.loop.wake();
   }
 
   /** Records a verified snapshot for upload. It is recorded without a destination too, in case one is added later. */
@@ -106,7 +124,8 @@ export class Uploader {
       if (digestOf(config) === digestOf(stored)) return;
       if (config !== undefined) await this.store.saveConfig(config);
       else await removeCachedCredentials(this.host);
-      this.failures = 0;
+      this.failures = this.markFailures = 0;
+      this.marked.clear();
       this.worker.abort();
       if (!this.loop.isClosed) this.worker = new AbortController();
       this.loop.wake();
@@ -154,22 +173,44 @@ export class Uploader {
       const config = await this.store.config();
       const spec = await this.host.store.spec();
       if (config === undefined || spec === undefined) return undefined;
-      const { latest, newest } = progressAt(config, await this.store.progress());
-      if (latest === null) return undefined;
-      if (newest?.takenAt === latest.takenAt) return { kind: 'uploaded', snapshot: newest };
       const sender = {
         config: uploadWorkerConfig(this.host, config),
         cluster: spec.cluster.name,
         node: spec.node,
       };
+      await this.markDefective(sender, signal);
+      const { latest, newest } = progressAt(config, await this.store.progress());
+      if (latest === null) return undefined;
+      if (newest?.takenAt === latest.takenAt) return { kind: 'uploaded', snapshot: newest };
       const file = await this.parts.locate(latest.sha256);
       if (file === undefined) return this.skip(latest);
       const result = await this.parts.runJob({ ...sender, kind: 'upload', file, snapshot: latest }, signal);
       if (signal.aborted) return undefined;
       await this.record(config, latest, result);
-      if (result.kind === 'uploaded') await this.prune(sender, result.snapshot.name, signal);
+      // Without its mark, a wrong snapshot would count toward the retention.
+      if (result.kind === 'uploaded' && this.markFailures === 0)
+        await this.prune(sender, result.snapshot.name, signal);
+      if (result.kind === 'failed' && result.problem.kind === 'invalidFile')
+        await (await this.parts.store()).hasIntact(latest.sha256);
       return result;
     });
+  }
+
+  /** Marks the snapshots that were uploaded before their defect was known. An altered file has an intact upload. */
+  private async markDefective(sender: UploadSource, signal: AbortSignal): Promise<void> {
+    for (const { name, at, origin, mark } of await (await this.parts.store()).listDefective()) {
+      if (origin !== 'scheduled' || !mark.wasVerified || mark.kind === 'altered' || this.marked.has(name))
+        continue;
+      const snapshot = { takenAt: at, revision: revisionFromSnapshotName(name), reason: mark.reason };
+      const result = await this.parts.runJob({ ...sender, kind: 'mark', ...snapshot }, signal);
+      if (signal.aborted) return;
+      if (result.kind === 'failed') {
+        this.markFailures += 1;
+        return this.report('mark', `cannot mark ${name} as ${mark.kind} in the bucket`, result.problem);
+      }
+      this.marked.add(name);
+    }
+    this.markFailures = 0;
   }
 
   private async record(config: UploadConfig, { name }: QueuedSnapshot, result: UploadResult): Promise<void> {
@@ -200,7 +241,7 @@ export class Uploader {
     await this.parts.events.record(
       'failed',
       rule,
-      `cannot upload ${name}: it is no longer in the snapshot directory`,
+      `cannot upload ${name}: it is damaged, or no longer in the snapshot directory`,
     );
   }
 

@@ -9,9 +9,11 @@ import {
   isOffsiteError,
   listSnapshots,
   logPrefix,
+  markSnapshotDefective,
   probeBucket,
   readOwnership,
   readSnapshotDescription,
+  snapshotName,
   snapshotsPrefix,
   uploadSnapshot,
 } from '@etcd-agent/offsite';
@@ -68,6 +70,9 @@ async function execute(job: UploadJob): Promise<UploadJobResult> {
         kind: 'writable',
         ...(await probeBucket(bucket, cluster, node, snapshotsPrefix(destination, cluster))),
       };
+    case 'mark':
+      await markSnapshotDefective(bucket, cluster, snapshotName(job), job.reason);
+      return { kind: 'marked' };
     case 'prune':
       return { kind: 'pruned', names: await pruneBucket(bucket, cluster, job.after, config.settings.keep) };
     case 'upload': {
@@ -104,17 +109,19 @@ async function pruneBucket(
   for (let at = 0; at < listed.length; at += concurrentRequests) {
     const batch = listed
       .slice(at, at + concurrentRequests)
-      .map(async ({ name, revision, modifiedAt, complete }) => ({
+      .map(async ({ name, revision, modifiedAt, complete, defective }) => ({
         name,
         revision,
         modifiedMs: Date.parse(modifiedAt),
         history: undefined,
+        defective,
         ...(complete && (await positionOf(bucket, cluster, name))),
       }));
     snapshots.push(...(await Promise.all(batch)));
   }
   const names = remoteSnapshotsToPrune(snapshots, uploaded, keep);
-  for (const name of names) await deleteSnapshot(bucket, cluster, name);
+  const marked = new Set(listed.filter(({ defective }) => defective).map(({ name }) => name));
+  for (const name of names) await deleteSnapshot(bucket, cluster, name, marked.has(name));
   const log = logToPrune(snapshots, uploaded, names);
   if (log !== undefined)
     await pruneLog(bucket, `${logPrefix(bucket.destination, cluster)}${log.history}/`, log.last);

@@ -1,7 +1,6 @@
 /** Reads the agent's state files one by one, so that a damaged file does not hide the others. */
 import { FileError, linuxFiles, lockHolder } from '@etcd-agent/platform';
 import type { DataDirView, JoinToken, MemberSpec } from '@etcd-agent/protocol';
-import { readTakeoverJournal } from '../../adopt/journal.js';
 import { type AgentConfig, agentPaths } from '../../host/config.js';
 import { HealStore } from '../../host/state/heal-store.js';
 import { hasLostSpec } from '../../host/state/lost-spec.js';
@@ -9,6 +8,7 @@ import { StateError } from '../../host/state/state-file.js';
 import { AgentStore, type StoredIdentity } from '../../host/state/store.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { classifyDataDir } from '../../member/data/data-dir.js';
+import { checkStateFiles } from '../../report/state-files/check-state-files.js';
 
 export interface StoredState {
   readonly agentPid: number | undefined;
@@ -41,13 +41,7 @@ export async function readState(config: AgentConfig): Promise<StoredState> {
   const token = await orUndefined(store.joinToken());
   const stored = await orUndefined(store.spec());
   const record = await orUndefined(store.dataDirRecord());
-  // Only the errors of these files matter here.
-  await orUndefined(store.trial());
-  await orUndefined(store.pendingEnrolment());
-  await orUndefined(heal.read());
-  await orUndefined(heal.journal());
-  await orUndefined(heal.observations());
-  await orUndefined(readTakeoverJournal({ files: linuxFiles, paths }));
+  for (const error of await checkStateFiles({ files: linuxFiles, paths })) errors.set(error.path, error);
   const effective = await orUndefined(effectiveSpec({ store, heal }));
   return {
     agentPid: holder?.pid,

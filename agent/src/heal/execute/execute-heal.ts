@@ -5,11 +5,11 @@
 import { join } from 'node:path';
 import type { EtcdAdmin, Member, MemberId } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
-import { readCompletePems } from '../../certificates/stored-pems.js';
+import { restoreTlsFiles } from '../../certificates/restore-tls-files.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { HealStore } from '../../host/state/heal-store.js';
 import type { RepairJournal } from '../../host/state/repair-journal.js';
-import { installConf, installPems } from '../../member/config/etcd-files.js';
+import { installConf } from '../../member/config/etcd-files.js';
 import { quarantineDataDir, readWal, recordDataDir } from '../../member/data/data-dir.js';
 import { recordFileSystems, requireWalDisk } from '../../member/data/file-systems.js';
 import {
@@ -151,8 +151,7 @@ export const healExecutors: Executors = {
     if (observed.cluster.kind === 'unknown') return;
     await requireWalDisk(host, spec);
     await prepareJoin(host, context.events, context.observation);
-    const pems = await readCompletePems(host);
-    if (pems !== undefined) await installPems(host, pems);
+    await restoreTlsFiles(host);
     const owner = await etcdFileOwner(host);
     const options = owner === undefined ? { mode: 0o700 } : { mode: 0o700, owner };
     await files.makeDirectory(spec.etcd.dataDir, options);
@@ -250,8 +249,7 @@ export const healExecutors: Executors = {
   },
 
   async startEtcd({ host, spec, onStart, observed, heal, stillFresh }) {
-    const pems = observed.files.kind === 'damaged' ? await readCompletePems(host) : undefined;
-    if (pems !== undefined) await installPems(host, pems);
+    if (observed.files.kind === 'damaged') await restoreTlsFiles(host);
     await linkExistingWal(host.files, spec.etcd);
     await host.services.install(await etcdUnit(host, spec));
     await markDiskVerified(host);
@@ -269,9 +267,7 @@ export const healExecutors: Executors = {
   },
 
   async restoreFiles({ host, spec }) {
-    const pems = await readCompletePems(host);
-    if (pems === undefined) return;
-    await installPems(host, pems);
+    if (!(await restoreTlsFiles(host))) return;
     await installConf(host, spec, 'existing');
     await host.services.install(await etcdUnit(host, spec));
   },

@@ -10,7 +10,6 @@ import {
   parseEtcdVersion,
   type QuorumProbe,
   type QuorumState,
-  quorum,
 } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { memoizeByText } from '../../host/memoize-by-text.js';
@@ -19,13 +18,12 @@ import type {
   ClusterFacts,
   ClusterMember,
   DiskCheck,
-  HashFacts,
   LocalEtcdState,
   LocalNodeFacts,
   PeerFacts,
   ServiceFacts,
 } from '../plan/observed-state.js';
-import type { ClusterObservation, EndpointObservation, MemberHash } from './cluster/observe-cluster.js';
+import type { ClusterObservation, EndpointObservation } from './cluster/observe-cluster.js';
 import type { WalEndPosition } from './local/local-facts.js';
 
 const featuresOfText = memoizeByText((version) => featuresOf(parseEtcdVersion(version)!));
@@ -207,7 +205,7 @@ export function derivePeerReachability(
  * agent or any reachable peer has recorded for the member.
  */
 export function deriveDiskCheck(
-  { position, damaged, why, isCut }: WalEndPosition & { readonly isCut: boolean },
+  { position, damaged, hasHole, why, isCut }: WalEndPosition & { readonly isCut: boolean },
   forMs: number,
   memberId: string,
   own: readonly StoredRaftPosition[],
@@ -225,6 +223,7 @@ export function deriveDiskCheck(
   );
   const behind =
     isCut ||
+    hasHole === true ||
     // etcd may truncate a damaged WAL. Without both the last valid position and a recorded position to compare it with,
     // data loss cannot be ruled out, so assume that entries are missing.
     (damaged === true && (highest === undefined || position === undefined)) ||
@@ -241,33 +240,5 @@ export function deriveDiskCheck(
     remembered:
       highest === undefined ? undefined : { term: highest.term, index: highest.index, by: highest.by },
     behind,
-  };
-}
-
-/**
- * Finds members whose keyspace hash differs from that of the majority. `voters` is the total number of voters,
- * including unreachable ones.
- */
-export function deriveHashFacts(read: readonly MemberHash[] | Error, voters: number): HashFacts {
-  if (read instanceof Error) return { kind: 'unclear', why: read.message };
-  const groups = new Map<string, MemberId[]>();
-  for (const { id, hash } of read) groups.set(hash, [...(groups.get(hash) ?? []), id]);
-  if (groups.size === 1)
-    return read.length === voters
-      ? { kind: 'equal', voters }
-      : {
-          kind: 'unclear',
-          why: 'cannot compare data between members because some voters are not responding',
-        };
-  const [largest] = [...groups.values()].sort((a, b) => b.length - a.length);
-  if (largest === undefined || largest.length < quorum(voters))
-    return {
-      kind: 'unclear',
-      why: 'the voters have diverged and no majority agrees on the data; an operator must choose which data to keep',
-    };
-  return {
-    kind: 'differ',
-    agreeing: largest.length,
-    others: read.map(({ id }) => id).filter((id) => !largest.includes(id)),
   };
 }

@@ -12,9 +12,10 @@ import type { AgentHost } from '../../host/agent-host.js';
 import { pendingReplaceRequest } from '../../host/state/heal-store.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 import { hasLocalAddress } from '../../member/addresses.js';
+import { independentMembers } from '../../member/data/independence.js';
 import type { WalTracker } from '../../member/data/wal-tracker.js';
 import { localEndpoint } from '../../member/local-endpoint.js';
-import { activeConditions } from '../plan/conditions.js';
+import { activeConditions, awaitsFirstQuorum } from '../plan/conditions.js';
 import { dnsFacts, type NodeDnsLookup } from '../plan/guards/dns-rules.js';
 import { isDefragDue } from '../plan/maintenance/defrag-rules.js';
 import { isNearQuota } from '../plan/maintenance/quota-rules.js';
@@ -22,12 +23,14 @@ import type { DataDirFacts, DiskCheck, LocalEtcdState, ObservedState } from '../
 import type { HealStep } from '../plan/step.js';
 import { AccessReader } from './checks/access-reader.js';
 import { AlarmReader } from './checks/alarm-reader.js';
+import { DatabaseCheck } from './checks/database-check.js';
 import { DivergenceWatch } from './checks/divergence-watch.js';
 import { DnsWatch } from './checks/dns-watch.js';
 import { KeyComparison } from './checks/key-comparison.js';
 import { type LatencyPoll, LatencyWatch } from './checks/latency-watch.js';
 import { MemberRecordCheck } from './checks/member-record-check.js';
 import { NodeFilesReader } from './checks/node-files.js';
+import { VoteRecords } from './checks/vote-records.js';
 import { type CheckedWalEnd, WalCheck } from './checks/wal-check.js';
 import { BackgroundProbe } from './cluster/background-probe.js';
 import { type Credentials, EtcdClients } from './cluster/etcd-clients.js';
@@ -51,6 +54,7 @@ import {
   findTempDatabaseFile,
   snapshotContainsOwnName,
 } from './local/local-facts.js';
+import type { ServingCluster } from './local/lost-writes.js';
 import { ServiceHistory } from './local/service-history.js';
 import { MaintenanceState } from './maintenance-state.js';
 import { RepairProgress } from './repair-progress.js';
@@ -69,6 +73,9 @@ export interface ObservationMode {
 /** Steps that do not count as repair progress, because they can run repeatedly. */
 const repeatedSteps: readonly HealStep['kind'][] = ['checkDisk', 'startEtcd', 'promote', 'stopEtcd'];
 
+/** A database check that takes longer continues in the background. */
+const quickCheckMs = 1_000;
+
 /** Local state, read before the cluster is queried. */
 type Stored = Awaited<ReturnType<Observer['readStored']>>;
 
@@ -76,6 +83,7 @@ export class Observer {
   readonly maintenance: MaintenanceState;
   readonly latency: LatencyWatch;
   readonly transfers: TransferHistory;
+  readonly database: DatabaseCheck;
   /** The etcd credentials that the latest observation used. */
   credentials: Credentials | undefined;
   private readonly hostReadCache: HostReadCache;
@@ -84,6 +92,7 @@ export class Observer {
   private wasRemoved = false;
   private readonly backgroundProbe: BackgroundProbe;
   private readonly rows: MemberRecordCheck;
+  private readonly votes: VoteRecords;
   private readonly keys: KeyComparison;
   private readonly divergence: DivergenceWatch;
   private readonly service: ServiceHistory;
@@ -114,11 +123,16 @@ export class Observer {
     this.transfers = new TransferHistory(host);
     this.dns = new DnsWatch(host);
     this.backgroundProbe = new BackgroundProbe(host.clock, onResponse);
-    this.keys = new KeyComparison(host);
+    this.votes = new VoteRecords(host);
+    this.keys = new KeyComparison(host, this.votes);
     this.divergence = new DivergenceWatch(host);
     this.rows = new MemberRecordCheck(host);
     this.service = new ServiceHistory(host);
     this.log = new WalCheck(host, followedLog, observationHistory);
+    this.database = new DatabaseCheck(host, {
+      onVerdict: onResponse,
+      onDoubt: () => void this.keys.request(),
+    });
     this.progress = new RepairProgress(host);
     this.busyDetector = new BusyEtcdDetector(host);
     this.version = new LastServedVersion(host);
@@ -166,7 +180,10 @@ export class Observer {
     const nowMs = this.nowMs;
     const observed = await this.join(spec, stored, observation, { nowMs, refresh: mode.refresh, lookups });
     this.wasRemoved = observed.state.localNode.removedBy !== undefined;
-    const hashes = this.keys.observe(observed.state, observation, observed.credentials);
+    await this.votes.update(spec);
+    const hashes = this.keys.observe(observed.state, observation, observed.credentials, () =>
+      independentMembers(this.host, spec, identity),
+    );
     const divergence = await this.divergence.observe({
       ...observed.state,
       hashes,
@@ -292,6 +309,9 @@ export class Observer {
     });
     const own = deriveLocalEtcd(spec, observation, service);
     this.service.noteResponse(own, service);
+    const pid = pidOf(state);
+    if (pid !== undefined && journal === undefined && awaitsFirstQuorum({ service, own, cluster }))
+      await this.log.checkUnjoined(spec, pid, observation);
     const version = ownObservation(spec, observation)?.status?.version;
     if (own.kind === 'answers' && own.clusterId === spec.cluster.clusterId && version !== undefined)
       await this.version.note(version, spec).catch(() => {});
@@ -321,6 +341,7 @@ export class Observer {
         observation,
         nowMs,
       ),
+      database: await this.database.observe(dataDir, service, pidOf(state)),
       files: files.files,
       own,
       access: await this.access.read(observation, files.credentials, nowMs),
@@ -403,9 +424,10 @@ export class Observer {
     return this.keys.request();
   }
 
-  /** Reads the last WAL position and caches it for later observations. */
-  checkDisk(spec: MemberSpec): Promise<CheckedWalEnd> {
-    return this.log.read(spec);
+  /** Reads the last WAL position, starts the database check, and caches the results for later observations. */
+  async checkDisk(spec: MemberSpec, cluster: ServingCluster | undefined): Promise<CheckedWalEnd> {
+    await this.database.run(spec.etcd.dataDir, quickCheckMs);
+    return this.log.read(spec, cluster);
   }
 
   /**
@@ -443,6 +465,7 @@ export class Observer {
     if (kind === 'restartEtcd') this.service.noteRestart();
     // Before etcd 3.4, the alarm list is polled only once a minute.
     if (kind === 'compact' || kind === 'defragment' || kind === 'disarm') this.alarms.forget();
+    if (kind === 'quarantineData') this.database.forget();
     if (kind === 'writeRow') this.rows.noteWrite();
     if (kind === 'quarantineData' || kind === 'finishRepair') await this.service.forgetData();
   }

@@ -5,12 +5,13 @@
 import type { StartVerdict } from '@etcd-agent/platform';
 import type { ObservedState } from './observed-state.js';
 import type { HealPlan } from './plan-heal.js';
+import { damageRefusal } from './repair/database-rules.js';
 import { rejoinRules } from './repair/rejoin-evidence.js';
 
 /** Rules that mean that this node must not run etcd until an operator has acted. */
-const refusingRules: readonly string[] = ['fence', 'stopFormer', 'foreignData'];
+const refusingRules: readonly string[] = ['fence', 'stopFormer', 'foreignData', 'writesLost'];
 /** Rules that mean that the local data may not be this member's current data. */
-const doubtingRules: readonly string[] = ['adoptMember', ...Object.keys(rejoinRules)];
+const doubtingRules: readonly string[] = ['adoptMember', 'damagedDatabase', ...Object.keys(rejoinRules)];
 /** An address may be assigned late during a boot. After this long, the host is taken for a clone. */
 const lateAddressMsMax = 30_000;
 
@@ -40,6 +41,8 @@ export function planStartVerdict(observed: ObservedState, plan: HealPlan): Start
   const { decision, waiting } = plan;
   const reason = decision?.why ?? waiting.at(-1)?.reason ?? 'checking the data directory';
   if (isRefused(observed, plan)) return { kind: 'refuse', reason };
+  if (decision === undefined && observed.database?.kind === 'damaged')
+    return { kind: 'repair', reason: damageRefusal(observed.database) };
   // The repair ends with a start, which a pending start job can share.
   if (observed.journal !== undefined || decision?.step.kind === 'beginRepair')
     return { kind: 'repair', reason: `replacing the member: ${reason}` };

@@ -40,6 +40,16 @@ export function isEtcdRunning({ service }: Pick<ObservedState, 'service'>): bool
   return service.kind === 'active' || service.kind === 'activating';
 }
 
+/** Whether etcd is running, but has not served since it started because the cluster has no quorum. */
+export function awaitsFirstQuorum({
+  service,
+  own,
+  cluster,
+}: Pick<ObservedState, 'service' | 'own' | 'cluster'>): boolean {
+  const hasNoQuorum = cluster.kind === 'unknown' && cluster.quorum === undefined;
+  return hasNoQuorum && isEtcdRunning({ service }) && service.hasServed === false && own.kind === 'silent';
+}
+
 /** Returns true if the cluster has other nodes but this agent cannot reach any of their agents. */
 export function isIsolated({ peers, localNode }: Pick<ObservedState, 'peers' | 'localNode'>): boolean {
   const others = desiredPeers({ peers, localNode });

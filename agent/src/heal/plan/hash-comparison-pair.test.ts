@@ -35,8 +35,15 @@ describe("without a CORRUPT alarm, the local member's key hashes", () => {
     ]);
   });
 
-  it('are not compared if the database is large, etcd versions differ, a repair is in progress or no peer is reachable', () => {
-    expect(due({}, hourMs, statuses('3.5.30', 2 * 1024 ** 3))).toBeUndefined();
+  it('are compared only after a local start and every six hours if the database is large', () => {
+    const large = statuses('3.5.30', 2 * 1024 ** 3);
+    const service = { ...observed().service, upMs: 24 * hourMs };
+    expect(due({ service }, hourMs, large)).toBeUndefined();
+    expect(due({ service }, 6 * hourMs, large)).toHaveLength(2);
+    expect(due({ service: { ...service, upMs: 60_000 } }, hourMs, large)).toHaveLength(2);
+  });
+
+  it('are not compared if etcd versions differ, a repair is in progress or no peer is reachable', () => {
     expect(due({}, hourMs, statuses('3.5.15'))).toBeUndefined();
     expect(due({ journal: journal() }, hourMs)).toBeUndefined();
     expect(due({ peers: [unreachablePeer(0), unreachablePeer(1)] }, hourMs)).toBeUndefined();

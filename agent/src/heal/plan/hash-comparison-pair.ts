@@ -7,6 +7,8 @@ import { hashCheckDbBytesMax } from '@etcd-agent/protocol';
 import type { ObservedState } from './observed-state.js';
 
 const hourMs = 60 * 60_000;
+/** Comparing a large database transfers all of the peer's keys, so it runs less often. */
+const largeIntervalMs = 6 * hourMs;
 /**
  * Base delay before comparing hashes with a newly started member. The delay is multiplied by the agent's position in
  * the sorted node list, so that the agents do not all query the member at once.
@@ -20,14 +22,13 @@ export type HashComparisonInput = Pick<
 
 /**
  * If a hash comparison is due, returns the two members to compare: the local member and the most recently started peer.
- * A comparison is due every hour and after either member starts. `sinceMs` is the time since the last comparison. Both
+ * A comparison is due at intervals and after a member starts. `sinceMs` is the time since the last comparison. Both
  * members must run the same etcd version, because hashes can differ even between patch releases.
  */
 export function hashComparisonPair(
   { access, cluster, own, service, peers, localNode, journal }: HashComparisonInput,
   statuses: readonly Pick<MemberStatus, 'memberId' | 'version' | 'dbSizeBytes'>[],
   sinceMs: number,
-  bytesMax = hashCheckDbBytesMax,
 ): readonly [MemberId, MemberId] | undefined {
   if (cluster.kind === 'unknown' || journal !== undefined || service.kind !== 'active') return undefined;
   if (access.kind === 'refused' || localNode.underOperation !== undefined) return undefined;
@@ -44,9 +45,12 @@ export function hashComparisonPair(
   if (newest === undefined) return undefined;
   const runsMs = Math.min(newest.forMs, service.upMs);
   const position = 1 + peers.filter(({ node }) => node < localNode.node).length;
-  if (runsMs < settledMs * position || (runsMs >= sinceMs && sinceMs < hourMs)) return undefined;
+  const isLarge = statuses.some(({ dbSizeBytes }) => dbSizeBytes > hashCheckDbBytesMax);
+  const intervalMs = isLarge ? largeIntervalMs : hourMs;
+  // One agent's comparison is enough after a start, and several large ones would overlap.
+  const startedAgoMs = isLarge ? service.upMs : runsMs;
+  if (runsMs < settledMs * position || (startedAgoMs >= sinceMs && sinceMs < intervalMs)) return undefined;
   const both = statuses.filter(({ memberId }) => memberId === own.memberId || memberId === newest.id);
-  const isCheap = both.every(({ dbSizeBytes }) => dbSizeBytes <= bytesMax);
   const isAlike = both.length === 2 && both[0]!.version === both[1]!.version;
-  return isCheap && isAlike ? [own.memberId, newest.id] : undefined;
+  return isAlike ? [own.memberId, newest.id] : undefined;
 }

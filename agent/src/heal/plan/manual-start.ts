@@ -13,6 +13,7 @@ const plannedStopMsMax = 10_000;
 export function forbidsManualStart(observed: ObservedState, { decision, waiting }: HealPlan): boolean {
   if (!isStopped(observed)) return false;
   const rule = decision?.rule ?? waiting.at(-1)?.rule;
+  if (observed.database?.kind === 'damaged') return true;
   return rule !== 'startEtcd' || (observed.disk.kind === 'checked' && observed.disk.behind);
 }
 

@@ -29,6 +29,8 @@ export interface ObservedState {
   readonly service: ServiceFacts;
   readonly data: DataDirFacts;
   readonly disk: DiskCheck;
+  /** Set only while etcd is stopped, or runs because of an override. */
+  readonly database?: DatabaseFacts | undefined;
   readonly files: ConfigFileFacts;
   readonly own: LocalEtcdState;
   readonly access: AccessFacts;
@@ -196,8 +198,19 @@ export type DiskCheck =
       /** The highest raft position recorded for this member, and the agent that recorded it. */
       readonly remembered: (RaftPositionView & { readonly by: string }) | undefined;
       readonly behind: boolean;
+      readonly comparison?: LogComparison;
       readonly forMs: number;
     };
+
+/** The comparison of the stopped member's last committed entry with the cluster's log. */
+export interface LogComparison {
+  /** Without a quorum, there was no log to compare with. */
+  readonly hadQuorum: boolean;
+  /** Describes the conflict if the cluster lacks that entry. */
+  readonly lostWrites: string | undefined;
+  /** The shell command that discards a stored conflict. With a quorum, the next comparison finds it again. */
+  readonly override?: string;
+}
 
 /** Whether the files in `/etc/etcd` match the agent's stored copies. */
 export type ConfigFileFacts =
@@ -318,10 +331,21 @@ export interface LeaderTransferFacts {
 /** The result of comparing the keyspace hashes of all voters. See key-comparison.ts for when this check runs. */
 export type HashFacts =
   | { readonly kind: 'notAsked' }
+  /** A CORRUPT alarm is active, and not all voters could be compared. */
   | { readonly kind: 'unclear'; readonly why: string }
   | { readonly kind: 'equal'; readonly voters: number }
-  /** A quorum of voters agrees on the hash. The members in `others` have a different hash. */
+  | DataDispute
+  /** Independent members have outvoted the member in `others`. */
   | { readonly kind: 'differ'; readonly others: readonly MemberId[]; readonly agreeing: number };
+
+/** The voters differ, and no independent majority shows which are correct. */
+export interface DataDispute {
+  readonly kind: 'disputed';
+  /** The members that have the same data, largest group first. */
+  readonly groups: readonly (readonly MemberId[])[];
+  /** The members that are not known to be independent. */
+  readonly copies: readonly MemberId[];
+}
 
 /** The effects of the etcd defect that `alarmSkipsPermissions` describes. */
 export interface DivergenceFacts {
@@ -361,3 +385,11 @@ interface PastRepair {
   readonly startedMs: number;
   readonly endedMs: number;
 }
+
+/** The state of the database check that precedes a start. */
+export type DatabaseFacts =
+  /** `accepted` covers a sound database and an unknown verdict. */
+  | { readonly kind: 'notChecked' | 'checking' | 'accepted' }
+  /** `override` is the shell command that starts etcd anyway. */
+  | { readonly kind: 'damaged'; readonly reason: string; readonly override: string }
+  | { readonly kind: 'overridden'; readonly reason: string };

@@ -3,7 +3,7 @@
  * loss.
  */
 import type { MemberId } from '@etcd-agent/etcd';
-import { waitCauses, waitRules } from '@etcd-agent/protocol';
+import { raisedConditions, waitCauses, waitRules } from '@etcd-agent/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ObservedState } from './observed-state.js';
@@ -205,6 +205,7 @@ const blockers: readonly ((state: ObservedState) => Partial<ObservedState>)[] = 
     crashes: { inARow: 3, notStarted: 'ENOENT', retryInMs: 1 },
   }),
   ({ service }) => ({ service: { ...service, kind: 'missing' } }),
+  () => ({ database: { kind: 'damaged', reason: 'page 5 is empty', override: 'touch ignore-damage' } }),
   ({ localNode }) => ({
     localNode: { ...localNode, versionBlocker: 'etcd 3.7.4 is installed, and 3.5.16 ran here last' },
   }),
@@ -227,7 +228,20 @@ const blockers: readonly ((state: ObservedState) => Partial<ObservedState>)[] = 
   ({ localNode }) => ({ localNode: { ...localNode, stateBytes: 0 }, order: { by: 'ann' } }),
   ({ policy }) => ({ policy: { ...policy, mode: 'watch' } }),
   () => ({ cluster: { kind: 'unknown', why: 'no leader', responding: 1 } }),
+  () => ({ hashes: { kind: 'disputed', groups: [[testMemberId(0)], [testMemberId(2)]], copies: [] } }),
   () => ({ hashes: { kind: 'differ', others: [testMemberId(0)], agreeing: 2 } }),
+  () => ({
+    ...stoppedState(),
+    disk: {
+      kind: 'checked',
+      position: undefined,
+      remembered: undefined,
+      why: '',
+      behind: false,
+      forMs: 0,
+      comparison: { hadQuorum: true, lostWrites: 'the logs conflict' },
+    },
+  }),
   () => ({ divergence: { skipsPermissions: true, isUnverified: true, revisions: 'etcd0 is ahead' } }),
   () => ({ fencedBy: 9 }),
   () => ({ isReenrolled: true, peers: [unreachablePeer(0), unreachablePeer(1)] }),
@@ -331,6 +345,7 @@ describe('the healing plan for any generated cluster state', () => {
       );
     // `stopFormer` never waits. The others are reported outside the planner, under the lock or by a rollback.
     const notPlanned = ['stopFormer', 'oldEntryGone', 'turn', 'rolledBack', 'dependentUnits'];
+    notPlanned.push('backupDamaged', 'backupReplaced', 'stateFileDamaged');
     // These states have no maintenance policy. maintenance-rules.test.ts has a case for each of its names.
     const maintenance =
       `compactHistory defragment disarmNoSpace quotaFull window noWindow defragBug copySpace backoff
@@ -347,7 +362,7 @@ describe('the healing plan for any generated cluster state', () => {
       'slowQuorum',
     ];
     const names = [...waitRules, ...waitCauses].filter(
-      (name) => ![...notPlanned, ...maintenance, ...slow].includes(name),
+      (name) => ![...notPlanned, ...Object.keys(raisedConditions), ...maintenance, ...slow].includes(name),
     );
     expect([...new Set(state)].sort()).toEqual([...new Set<string>(names)].sort());
   });

@@ -28,8 +28,9 @@ import { stoppedForDefragRule } from './maintenance/offline-defrag.js';
 import { compactHistoryRule, disarmNoSpaceRule, quotaFullRule } from './maintenance/quota-rules.js';
 import type { ObservedState } from './observed-state.js';
 import { continueRepair } from './repair/continue-repair.js';
+import { damagedDatabaseRule } from './repair/database-rules.js';
 import { lowDiskSpaceRule } from './repair/disk-rules.js';
-import { membersDivergedRule } from './repair/divergence-rules.js';
+import { dataDisputedRule, membersDivergedRule } from './repair/divergence-rules.js';
 import {
   adoptMemberRule,
   etcdCrashesRule,
@@ -71,9 +72,11 @@ export const healRules: Readonly<Record<string, Rule>> = {
       ? stoppedForDefragRule(observed)
       : operationInProgressRule(observed),
   stopFormer: stopPreviousClusterRule,
+  dataDisputed: dataDisputedRule,
   dnsFailure: dnsFailureRule,
   wrongAddress: wrongAddressRule,
   accessDenied: accessDeniedRule,
+  damagedDatabase: damagedDatabaseRule,
   resumeRepair: (observed) =>
     observed.journal === undefined ? noAction : continueRepair(observed, observed.journal),
   foreignData: foreignDataRule,

@@ -102,7 +102,7 @@ export function stepOutcome(
 }
 
 /**
- * Reports why a rule cannot act yet. Later rules are still evaluated. `name` must be declared in `waits.ts` in
+ * Reports why a rule cannot act yet. Later rules are still evaluated. `name` must be declared in `conditions/` in
  * packages/protocol.
  */
 export function reportOutcome(name: WaitName, reason: string, evidence: DecisionEvidence = {}): HealOutcome {

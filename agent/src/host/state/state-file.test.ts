@@ -25,7 +25,7 @@ it.each([
   writeFileSync(path, text);
   await expect(open({ onDamage: 'fail' }).read()).rejects.toThrow(`${path} ${why}`);
   await expect(open({ onDamage: 'fail', damageText: 'is bad' }).read()).rejects.toThrow(`${path} is bad`);
-  await expect(open({ onDamage: 'rethrow' }).read()).rejects.toBeInstanceOf(parserError);
+  await expect(open({ onDamage: 'fail' }).read()).rejects.toMatchObject({ cause: expect.any(parserError) });
   expect(await open({ onDamage: 'absent' }).read()).toBeUndefined();
   expect(readFileSync(path, 'utf8')).toBe(text);
 });

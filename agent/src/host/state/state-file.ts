@@ -22,6 +22,18 @@ export class StateError extends Error {
   }
 }
 
+/** Keeps the damaged content as `PATH.damaged`. It is copied, so that a power cut cannot leave `path` missing. */
+export async function replaceDamagedFile(
+  files: Files,
+  path: string,
+  content: string | Uint8Array,
+): Promise<void> {
+  const status = await files.stat(path);
+  if (status.kind === 'file' && status.size > 0)
+    await files.writeAtomic(`${path}.damaged`, await files.readRange(path, 0, status.size), { mode: 0o600 });
+  await files.writeAtomic(path, content, { mode: 0o600 });
+}
+
 const layouts = {
   indented: (value: unknown) => `${JSON.stringify(value, null, 2)}\n`,
   line: (value: unknown) => `${JSON.stringify(value)}\n`,
@@ -33,10 +45,9 @@ export interface StateFormat<T> {
   /**
    * The outcome of reading a file that is not JSON or does not match the schema:
    * - `fail` throws a StateError.
-   * - `rethrow` throws the parser's error, which an RPC caller sees only as an internal error.
    * - `absent` treats the file as missing. Nothing is logged, because the parser's message could quote a secret.
    */
-  readonly onDamage: 'fail' | 'rethrow' | 'absent';
+  readonly onDamage: 'fail' | 'absent';
   /** Replaces the diagnosis in the StateError. */
   readonly damageText?: string;
   /** Completes the StateError's advice to move the file aside. */
@@ -68,7 +79,6 @@ export class StateFile<T> {
       return schema.parse(JSON.parse(text));
     } catch (cause) {
       if (onDamage === 'absent') return undefined;
-      if (onDamage === 'rethrow') throw cause;
       const why = cause instanceof SyntaxError ? 'is not JSON' : 'does not match the expected schema';
       throw new StateError(this.path, damageText ?? why, afterLoss, { cause });
     }

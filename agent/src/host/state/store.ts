@@ -2,6 +2,8 @@
  * Typed access to the agent's persistent state: its TLS identity, the member spec and the status of etcd's data
  * directory. Writes are atomic and durable, and reads are validated.
  */
+
+import { isIntactCaBundle, isIntactChain, isKeyPair, isPrivateKey } from '@etcd-agent/pki';
 import type { Files } from '@etcd-agent/platform';
 import {
   decodeJoinToken,
@@ -14,6 +16,7 @@ import {
 } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentPaths } from '../config.js';
+import { memoizeByText } from '../memoize-by-text.js';
 import { readOptionalText } from '../read-optional-text.js';
 import { revokeBootPermit } from './boot-permit.js';
 import { CachedStateFile, StateError, StateFile } from './state-file.js';
@@ -32,6 +35,11 @@ const identitySchema = z.strictObject({
   tokenId: z.uuid(),
 });
 export type StoredIdentity = z.infer<typeof identitySchema>;
+
+const isIntactIdentity = memoizeByText((json) => {
+  const { certificate, key, agentCa } = JSON.parse(json) as StoredIdentity;
+  return isKeyPair(certificate, key) && isIntactCaBundle(agentCa) && isIntactChain(certificate, agentCa);
+});
 
 const enrolmentSchema = z.strictObject({ tokenId: z.uuid(), key: pemSchema, request: pemSchema });
 export type PendingEnrolment = z.infer<typeof enrolmentSchema>;
@@ -82,13 +90,13 @@ export class AgentStore {
   ) {
     const onDamage = 'fail';
     this.identityFile = new StateFile(files, paths.identity, {
-      schema: identitySchema,
+      schema: identitySchema.refine((identity) => isIntactIdentity(JSON.stringify(identity))),
       onDamage,
       afterLoss:
         'then enrol this host with a token from coordinator token NODE --replace, and run coordinator bootstrap',
     });
     this.enrolmentFile = new StateFile(files, paths.pendingEnrolment, {
-      schema: enrolmentSchema,
+      schema: enrolmentSchema.refine(({ key }) => isPrivateKey(key)),
       onDamage,
       afterLoss: newToken,
     });

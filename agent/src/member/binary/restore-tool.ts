@@ -31,29 +31,41 @@ export async function findRestoreTool(host: Host): Promise<RestoreTool> {
     const why = etcd.kind === 'broken' ? etcd.why : `${etcd.path} does not exist`;
     throw new Fault('failed', why, 'coordinator etcd install');
   }
-  const { restorePrograms } = featuresOf(version);
+  const { tool, others } = await searchRestoreTool({ path: etcd.path, version }, host.files, (path) =>
+    queryVersion(host, path, 'version', restoreEnvironment),
+  );
+  if (tool !== undefined) return tool;
+  throw new Fault(
+    'failed',
+    `this host has no snapshot restore tool for etcd ${version.text}${others.length === 0 ? '' : ` (${others.join(', ')})`}`,
+    `install ${featuresOf(version).restorePrograms[0]} ${minorOf(version)} next to ${etcd.path}, using coordinator etcd install or the distribution's etcd-client package`,
+  );
+}
+
+/** `others` describes the programs that were found but do not match. */
+export async function searchRestoreTool(
+  etcd: RestoreTool['etcd'],
+  files: Host['files'],
+  runVersion: (path: string) => Promise<ProgramResult>,
+): Promise<{ readonly tool: RestoreTool | undefined; readonly others: readonly string[] }> {
   const directories = [dirname(etcd.path), ...minimalEnvironment.PATH!.split(':')];
   const others: string[] = [];
   for (const directory of new Set(directories)) {
-    for (const name of restorePrograms) {
+    for (const name of featuresOf(etcd.version).restorePrograms) {
       const path = join(directory, name);
-      if (!(await host.files.exists(path))) continue;
-      const result = await queryVersion(host, path, 'version', restoreEnvironment);
+      if (!(await files.exists(path))) continue;
+      const result = await runVersion(path);
       if (result.kind !== 'exited') {
         others.push(describeProgramResult(path, result));
         continue;
       }
-      const found = versionIn(result);
-      if (found !== undefined && minorOf(found) === minorOf(version))
-        return { path, version: found, etcd: { path: etcd.path, version } };
-      others.push(`${path} is ${found === undefined ? 'not an etcd tool' : found.text}`);
+      const version = versionIn(result);
+      if (version !== undefined && minorOf(version) === minorOf(etcd.version))
+        return { tool: { path, version, etcd }, others };
+      others.push(`${path} is ${version === undefined ? 'not an etcd tool' : version.text}`);
     }
   }
-  throw new Fault(
-    'failed',
-    `this host has no snapshot restore tool for etcd ${version.text}${others.length === 0 ? '' : ` (${others.join(', ')})`}`,
-    `install ${restorePrograms[0]} ${minorOf(version)} next to ${etcd.path}, using coordinator etcd install or the distribution's etcd-client package`,
-  );
+  return { tool: undefined, others };
 }
 
 function versionIn(result: ProgramResult): EtcdVersion | undefined {

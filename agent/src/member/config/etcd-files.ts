@@ -19,7 +19,7 @@ import { memoizeByText } from '../../host/memoize-by-text.js';
 import { readOptionalText } from '../../host/read-optional-text.js';
 import { etcdWalSetting, linkExistingWal } from '../data/wal-links.js';
 import { etcdFilePermissions } from './etcd-access.js';
-import { damagedRevocationLists, hasRevocationLists, installRevocationFiles } from './revocation-files.js';
+import { hasRevocationLists, installRevocationFiles } from './revocation-files.js';
 
 const stateKey = 'ETCD_INITIAL_CLUSTER_STATE';
 
@@ -157,8 +157,7 @@ export async function damagedFiles(host: AgentHost, spec: MemberSpec, pems: Node
   const differs = await Promise.all(
     desired.map(async ([path, text]) => (await readOptionalText(host.files, path)) !== text),
   );
-  const pemsDamaged = desired.filter((_, at) => differs[at]).map(([path]) => path);
-  const damaged = [...pemsDamaged, ...(await damagedRevocationLists(host))];
+  const damaged = desired.filter((_, at) => differs[at]).map(([path]) => path);
   const conf = await readOptionalText(host.files, paths.etcdConf);
   return settingsOf(conf ?? '') === (await desiredSettings(host, spec))
     ? damaged

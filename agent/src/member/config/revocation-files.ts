@@ -8,6 +8,7 @@ import { createAuthority, createRevocationList, isRevocationListOf, revokedSeria
 import { Fault, type Revocations } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { fileChangeTag } from '../../host/cached-files.js';
+import { replaceDamagedFile } from '../../host/state/state-file.js';
 import { etcdFilePermissions } from './etcd-access.js';
 
 const bytesMax = 4 * 1024 * 1024;
@@ -115,13 +116,19 @@ export async function readSignedRevocationLists(
   return { etcd: read('etcd'), peer: read('peer') };
 }
 
-/** Copies the agent's revocation lists, if any, to etcd's configuration directory. */
+/**
+ * Copies the agent's revocation lists, if any, to etcd's configuration directory. A damaged copy is instead restored from
+ * etcd's file.
+ */
 export async function installRevocationFiles(host: AgentHost): Promise<void> {
   const access = await etcdFilePermissions(host);
   await Promise.all(
     Object.values(listsOf(host)).map(async ({ path, copy }) => {
       const bytes = await readList(host, copy);
-      if (bytes !== undefined) await host.files.writeAtomic(path, bytes, access.public);
+      if (bytes === undefined) return;
+      if (isList(bytes)) return host.files.writeAtomic(path, bytes, access.public);
+      const installed = await readList(host, path);
+      if (installed !== undefined && isList(installed)) await replaceDamagedFile(host.files, copy, installed);
     }),
   );
 }
@@ -135,16 +142,23 @@ export async function hasRevocationLists(host: AgentHost): Promise<boolean> {
   return copies.every(Boolean);
 }
 
-/** Returns the paths of any CRL files in etcd's configuration directory that differ from the agent's backup copies. */
-export async function damagedRevocationLists(host: AgentHost): Promise<string[]> {
-  const damaged = await Promise.all(
-    Object.values(listsOf(host)).map(async ({ path, copy }) => {
-      const [desired, found] = await Promise.all([readList(host, copy), readList(host, path)]);
-      const same = desired === undefined || (found !== undefined && Buffer.compare(desired, found) === 0);
-      return same ? [] : [path];
-    }),
-  );
-  return damaged.flat();
+/** Returns the CRL files that `installRevocationFiles` would repair, and the damaged copies that it cannot repair. */
+export async function checkRevocationLists(host: AgentHost): Promise<{ damaged: string[]; lost: string[] }> {
+  const damaged: string[] = [];
+  const lost: string[] = [];
+  for (const { path, copy } of Object.values(listsOf(host))) {
+    const [desired, found] = await Promise.all([readList(host, copy), readList(host, path)]);
+    if (desired === undefined) continue;
+    if (isList(desired)) {
+      if (found === undefined || Buffer.compare(desired, found) !== 0) damaged.push(path);
+    } else if (found !== undefined && isList(found)) damaged.push(copy);
+    else lost.push(copy);
+  }
+  return { damaged, lost };
+}
+
+function isList(der: Uint8Array): boolean {
+  return revokedSerials(der) !== undefined;
 }
 
 async function serialsIn(host: AgentHost, path: string): Promise<string[] | undefined> {

@@ -107,6 +107,16 @@ describe('data directory classification', () => {
     });
   });
 
+  it("recognizes its directory under another device number, unless it contains another program's files", async () => {
+    await claimDataDir(host, spec(), undefined);
+    const record = (await host.store.dataDirRecord())!;
+    await host.store.saveDataDirRecord({ ...record, dev: record.dev + 1 });
+    mkdirSync(join(dataDir(), 'member'));
+    expect(await classify()).toMatchObject({ kind: 'ours' });
+    writeFileSync(join(dataDir(), 'precious'), '1');
+    expect(await classify()).toMatchObject({ kind: 'foreign' });
+  });
+
   it('treats a regular file at the path as foreign', async () => {
     writeFileSync(dataDir(), '');
     expect(await classify()).toMatchObject({ kind: 'foreign' });

@@ -35,7 +35,9 @@ export async function classifyDataDir(
   if (status.kind === 'denied') return { kind: 'unknown', why: `no access (${status.code})` };
   if (status.kind !== 'directory') return { kind: 'foreign', why: 'it is not a directory' };
   const content = (await files.list(dataDir)).filter(isDataEntry);
-  const recorded = record?.path === dataDir && record.dev === status.dev && record.ino === status.ino;
+  // A reboot can change the device number, but another disk can have the same inode number, so the contents decide.
+  const isSameDevice = record?.dev === status.dev || (content.length === 1 && content[0] === 'member');
+  const recorded = record?.path === dataDir && record.ino === status.ino && isSameDevice;
   const wal = await readWal(files, join(dataDir, 'member', 'wal')).catch(unknownFromError);
   if (wal.kind === 'unknown') return wal;
   if (wal.kind === 'present') return evaluateWal(wal, spec);

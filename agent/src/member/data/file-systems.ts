@@ -6,9 +6,11 @@
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Files } from '@etcd-agent/platform';
+import { FileError, ignoreErrors, mayBeSameFileSystem } from '@etcd-agent/platform';
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { StoredHealState } from '../../host/state/heal-store.js';
+import { quarantinePaths, readWal } from './data-dir.js';
 import { type MemberDirectories, modifiableWalParentDir, walPathOf } from './wal-links.js';
 
 /** Compares the file systems with the recorded ones. An unmounted `walDir` always counts as `other`. */
@@ -23,6 +25,37 @@ export async function compareFileSystems(
   const isWalSame =
     known.wal === undefined || (await machine.fileSystemOf(known.wal.path)).id === known.wal.id;
   return id === known.id && isWalSame ? 'same' : 'other';
+}
+
+/**
+ * Whether the recorded file systems are mounted under other device names. If udev provides no UUID, an ID contains the
+ * device name, which can change at a boot. An empty disk could have that name too, so this cluster's WAL or the data that
+ * an unfinished repair or restore moved aside must be present.
+ */
+export async function areDevicesRenamed(
+  { machine, files, heal }: Pick<AgentHost, 'machine' | 'files' | 'heal'>,
+  { etcd, cluster, hold }: MemberSpec,
+): Promise<boolean> {
+  const known = (await heal.read()).fileSystem;
+  if (known?.dataDir !== etcd.dataDir || (await unmountedWalDisk({ machine }, etcd)) !== undefined)
+    return false;
+  if (!mayBeSameFileSystem(known.id, (await machine.fileSystemOf(etcd.dataDir)).id)) return false;
+  if (
+    known.wal !== undefined &&
+    !mayBeSameFileSystem(known.wal.id, (await machine.fileSystemOf(known.wal.path)).id)
+  )
+    return false;
+  const clusterIds = [cluster, ...(cluster.previous ?? [])].map(({ clusterId }) => clusterId);
+  const directories = [
+    etcd.dataDir,
+    ...((await heal.journal())?.quarantines ?? []),
+    ...(hold === undefined ? [] : Object.values(quarantinePaths(etcd.dataDir, hold.id))),
+  ];
+  for (const directory of directories) {
+    const wal = await readWal(files, walPathOf(directory)).catch(ignoreErrors(FileError));
+    if (wal?.kind === 'present' && clusterIds.includes(wal.clusterId)) return true;
+  }
+  return false;
 }
 
 /** Records the current file systems as the correct ones, and returns the record. */

@@ -20,9 +20,12 @@ import {
 import type { DatabaseFileOperations } from '../../host/agent-host.js';
 import { createLauncher } from '../../host/launcher.js';
 import { findRestoreTool, restoreEnvironment } from '../binary/restore-tool.js';
+import { checkDatabaseFile } from './check-database-file.js';
 import { databasePath } from './read-database.js';
 
 export const linuxDatabaseFile: DatabaseFileOperations = {
+  check: checkDatabaseFile,
+
   async findTool(host, dataDir) {
     const path = databasePath(dataDir);
     const [file, member] = await Promise.all([lstat(path), host.files.stat(join(dataDir, 'member'))]);

@@ -42,6 +42,7 @@ async function host() {
         isBound: name !== 'requires',
         isUp: state === 'running',
         wasUpAtExit: false,
+        isQueued: state === 'changing',
         activeMs: 5_000,
         ...facts,
       })),
@@ -169,3 +170,18 @@ test.each([
   expect(started).toEqual(['bound', 'bound']);
   expect(failures).toEqual([]);
 });
+
+test.each([
+  ['stopped', ['idle']],
+  ['running', []],
+] as const)(
+  "a unit that waited for etcd's refused start, and is %s afterward, causes the starts %j",
+  async (state, expected) => {
+    const { tick, started, states } = await host();
+    states.idle = 'changing';
+    await tick({ kind: 'conditionFailed', why: 'the database is damaged' });
+    states.idle = state;
+    await tick();
+    expect(started).toEqual(expected);
+  },
+);

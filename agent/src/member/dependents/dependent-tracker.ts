@@ -25,7 +25,7 @@ const recordSchema = z.object({ units: z.array(z.string()) });
 const checkMs = 900;
 /** The interval if no unit is waiting for its start. */
 const idleCheckMs = 10_000;
-const pendingPhases: readonly DependentUnitPhase[] = ['unaffected', 'stopped', 'starting'];
+const pendingPhases: readonly DependentUnitPhase[] = ['unaffected', 'queued', 'stopped', 'starting'];
 
 export class DependentTracker implements DependentServices {
   private readonly tracked = new Map<
@@ -117,8 +117,11 @@ export class DependentTracker implements DependentServices {
 
   /** systemd restarts every dependent together with a crashed etcd, and leaves it stopped if etcd's start fails. */
   private async recordCrash(): Promise<void> {
-    const affected = (await this.observe()).filter(({ isUp, wasUpAtExit }) => isUp || wasUpAtExit);
+    const units = await this.observe();
+    const affected = units.filter(({ isUp, wasUpAtExit }) => isUp || wasUpAtExit);
     for (const name of [...this.pending(), ...affected.map((unit) => unit.name)]) this.enter(name, 'stopped');
+    for (const { name, isQueued } of units)
+      if (isQueued && !this.tracked.has(name)) this.enter(name, 'queued');
     await this.save();
   }
 

@@ -213,12 +213,7 @@ export class PackageInstaller {
   }
 
   private get recordFile(): StateFile<InstallRecord> {
-    const { files, paths } = this.host;
-    return new StateFile(files, paths.packageInstall, {
-      schema: recordSchema,
-      onDamage: 'rethrow',
-      layout: 'line',
-    });
+    return packageInstallFile(this.host);
   }
 
   /** The systemd service manager. The cast is safe because package installation is available only under systemd. */
@@ -232,4 +227,17 @@ async function debianStatus(): Promise<string> {
   if (result.kind !== 'exited') return 'unknown';
   // Parse a line such as "Status: install ok installed". There is no such line if the package was never installed.
   return /^Status: \S+ \S+ (\S+)$/m.exec(result.stdout)?.[1] ?? 'not-installed';
+}
+
+export function packageInstallFile({
+  files,
+  paths,
+}: Pick<AgentHost, 'files' | 'paths'>): StateFile<InstallRecord> {
+  return new StateFile(files, paths.packageInstall, {
+    schema: recordSchema,
+    onDamage: 'fail',
+    afterLoss:
+      'then repeat the installation of etcd; if etcd.service stays masked, run systemctl unmask etcd',
+    layout: 'line',
+  });
 }

@@ -4,6 +4,7 @@ import { type EtcdUnit, recordStartupConfig } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { bootPermitFile } from '../../host/state/boot-permit.js';
+import { workerCommand } from '../../host/worker-process.js';
 import { etcdBinaryPath } from '../binary/etcd-binary.js';
 import { etcdWalSetting, walParentDirOf } from '../data/wal-links.js';
 
@@ -23,6 +24,7 @@ export async function etcdUnit(host: AgentHost, spec: MemberSpec): Promise<EtcdU
     firstStartPermitFile: paths.firstStartPermit,
     diskVerifiedFile: paths.diskVerified,
     bootPermitFile: bootPermitFile(paths),
+    ...(host.services.kind === 'systemd' && { databaseCheckCommand: workerCommand('database') }),
     startedWithFile: paths.startedWith,
     trustFiles: [paths.etcdCa, paths.peerCa],
     ...(config.etcdUser === '' ? {} : { user: config.etcdUser }),

@@ -38,7 +38,7 @@ export async function revertMember(
   // Mark this rollback step as done even if a safety check prevents etcd from starting. The healing loop takes over in
   // that case.
   try {
-    await startEtcd(host, spec.cluster.bootstrapId, () => healer.startBlocker());
+    await startEtcd(host, spec.cluster.bootstrapId, () => healer.startBlockerWithDatabase());
   } finally {
     await reverted();
     onStart();

@@ -119,6 +119,7 @@ export function openMetricsCollector(sources: MetricSources): MetricsCollector {
         spec: await spec(),
         assessment: confirmed && { ...confirmed, ageMs: healer.nowMs - confirmed.atMs },
         localWaits: reconciler.waiting(),
+        waitDurations: healer.conditions.durations(plannedChanges.unchangedMs()),
         counters,
         pause,
         isChangePlanned: plannedChanges.isActive(),

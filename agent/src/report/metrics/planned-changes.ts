@@ -3,6 +3,7 @@ import type { Clock } from '@etcd-agent/platform';
 
 export class PlannedChanges {
   private readonly untilMs = new Map<string, number>();
+  private finishedMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly clock: Pick<Clock, 'monotonicMs'>) {}
 
@@ -17,8 +18,17 @@ export class PlannedChanges {
     return this.untilMs.size > 0;
   }
 
+  /** The time since the last change finished, or 0 during a change. */
+  unchangedMs(): number {
+    return this.isActive() ? 0 : this.clock.monotonicMs() - this.finishedMs;
+  }
+
   private dropExpired(): void {
     const nowMs = this.clock.monotonicMs();
-    for (const [id, untilMs] of this.untilMs) if (untilMs <= nowMs) this.untilMs.delete(id);
+    for (const [id, untilMs] of this.untilMs) {
+      if (untilMs > nowMs) continue;
+      this.untilMs.delete(id);
+      this.finishedMs = Math.max(this.finishedMs, untilMs);
+    }
   }
 }

@@ -1,15 +1,17 @@
 /** Tests the notifier with real files, a scripted worker and a clock that runs 25 times faster. */
+
 import { existsSync, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { linuxFiles, systemClock } from '@etcd-agent/platform';
 import type { WebhookConfig, WebhookDeliveryResult } from '@etcd-agent/protocol';
+import { problemTypes } from '@etcd-agent/protocol';
 import { assert, expect, onTestFinished, test, vi } from 'vitest';
 import type { PeerDeliveries } from '../../host/agent-host.js';
 import type { WebhookDeliveryJob } from './delivery-job.js';
 import { type NotifierHost, WebhookNotifier } from './notifier.js';
-import { type ProblemChecks, problemTypes } from './plan/problems.js';
+import type { ProblemChecks } from './plan/problems.js';
 
 const config: WebhookConfig = { settings: { urlFile: '/url', delayMs: 4_000 }, url: 'http://127.0.0.1:1/' };
 const none = Object.fromEntries(problemTypes.map((type) => [type, []])) as unknown as ProblemChecks;

@@ -2,16 +2,21 @@
  * RPC handlers for healing. They accept operator requests and report status and events to the coordinator and other
  * agents. Operator requests must pass the same safety checks as automatic repairs.
  */
+
 import { memberId } from '@etcd-agent/etcd';
 import { type AgentMethods, Fault, type RpcHandlers } from '@etcd-agent/protocol';
+import { findDataDamage } from '../../backup/disk-report/data-damage.js';
 import { diskReport } from '../../backup/disk-report/disk-report.js';
 import { refuseDuringOperation } from '../../backup/restore/operation-spec.js';
 import type { Healer } from '../../heal/healer.js';
+import { disputeFile } from '../../heal/observe/checks/vote-records.js';
 import { localMemberId } from '../../heal/plan/conditions.js';
 import { failedGuards, repairStartGuards } from '../../heal/plan/guards/guards.js';
 import { healStatus, peerView } from '../../heal/views.js';
 import type { RepairJournal } from '../../host/state/repair-journal.js';
+import { committedEntryDigest } from '../../member/data/committed-entry.js';
 import { recordFileSystems, requireWalDisk } from '../../member/data/file-systems.js';
+import { independentLocalMember } from '../../member/data/independence.js';
 import { waitForSafetyChecks } from '../await-guards.js';
 import type { RpcCallContext } from '../call-context.js';
 import { recordRefusal } from '../refusals.js';
@@ -20,13 +25,18 @@ import { removeMember } from '../remove-member.js';
 type HealMethods = Pick<
   AgentMethods,
   | 'peer.view'
+  | 'peer.independence'
+  | 'peer.logEntry'
   | 'heal.status'
+  | 'heal.dispute'
+  | 'heal.durations'
   | 'heal.pause'
   | 'heal.resume'
   | 'files.rewritten'
   | 'events.read'
   | 'member.remove'
   | 'member.replace'
+  | 'disk.damage'
   | 'disk.report'
   | 'disk.accept'
 >;
@@ -48,11 +58,33 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
     snapshotAgeMs: schedule.ageMs(),
   }),
 
+  'peer.independence': async (_params, { host, reconciler }) => ({
+    memberId: await independentLocalMember(host, await reconciler.healer.spec()),
+  }),
+
+  async 'peer.logEntry'({ index }, { host }) {
+    const spec = await host.store.spec();
+    if (spec === undefined) return { digest: null };
+    return { digest: await committedEntryDigest(host.files, spec.etcd.dataDir, index) };
+  },
+
   async 'heal.status'(_params, { self, host, reconciler: { healer, trial } }) {
     const status = await healStatus(self.node, host, healer);
-    const waiting = [...(await trial.waiting()), ...status.waiting, ...(host.dependents?.waiting() ?? [])];
+    const waiting = [
+      ...(await trial.waiting()),
+      ...status.waiting,
+      ...healer.conditions.waiting(),
+      ...(host.dependents?.waiting() ?? []),
+    ];
     return { ...status, waiting: waiting.slice(0, 40) };
   },
+
+  'heal.dispute': async (_params, { host }) => ({
+    clusterId: (await disputeFile(host).read())?.clusterId ?? null,
+  }),
+
+  'heal.durations': async (_params, { reconciler, plannedChanges }) =>
+    reconciler.healer.conditions.durations(plannedChanges.unchangedMs()),
 
   async 'heal.pause'(pause, { host, reconciler: { mutex, healer } }) {
     if (Date.parse(pause.until) <= host.clock.now().getTime())
@@ -119,6 +151,8 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
     }
     return { guards, steps: repairSteps, accepted };
   },
+
+  'disk.damage': (_params, { host, reconciler }) => findDataDamage(host, reconciler.healer),
 
   'disk.report': (_params, { self, host, reconciler }) => diskReport(self.node, host, reconciler.healer),
 

@@ -1,8 +1,11 @@
-/** RPC handlers for the key history. They take no lock that healing needs. */
+/** RPC handlers for the key history and for salvage. They take no lock that healing needs. */
 import type { AgentMethods, RpcHandlers } from '@etcd-agent/protocol';
 import { disconnectSignal, type RpcCallContext } from '../call-context.js';
 
-type HistoryMethods = Pick<AgentMethods, Extract<keyof AgentMethods, `history.${string}` | 'peer.archive'>>;
+type HistoryMethods = Pick<
+  AgentMethods,
+  Extract<keyof AgentMethods, `${'history' | 'salvage'}.${string}` | 'peer.archive'>
+>;
 
 export const historyHandlers: RpcHandlers<HistoryMethods, RpcCallContext> = {
   'peer.archive': async (_params, { keyHistory }) => ({ archive: keyHistory.archiver.status() }),
@@ -20,6 +23,15 @@ export const historyHandlers: RpcHandlers<HistoryMethods, RpcCallContext> = {
     return { changes: changes.map(({ leased: _, ...change }) => change), more, historyAfter };
   },
   'history.changes': (params, context) => context.keyHistory.changes(params, disconnectSignal(context)),
-  'history.replayKeys': (params, context) => context.keyHistory.replay(params, disconnectSignal(context)),
-  'history.replay': (params, context) => context.keyHistory.replay(params, disconnectSignal(context)),
+  'history.deletedObjects': (params, context) =>
+    context.keyHistory.deletedObjects(params, disconnectSignal(context)),
+  'history.replayKeys': (params, context) =>
+    context.keyHistory.replays.untilDisconnected(params, disconnectSignal(context)),
+  'history.replay': (params, context) =>
+    context.keyHistory.replays.untilDisconnected(params, disconnectSignal(context)),
+  'history.replayAndKeep': (params, context) =>
+    context.keyHistory.replays.keep(params, disconnectSignal(context)),
+  'salvage.survey': (params, context) => context.salvage.survey(params, disconnectSignal(context)),
+  'salvage.exportLog': (params, context) => context.salvage.exportLog(params, disconnectSignal(context)),
+  'salvage.run': (params, context) => context.salvage.run(params, disconnectSignal(context)),
 };

@@ -73,7 +73,12 @@ export const operationHandlers: RpcHandlers<OperationMethods, RpcCallContext> = 
     step(context, 'start', operation, async () => {
       const { host, reconciler } = context;
       clearAuthTokens();
-      const end = await startForOperation(host, operation, () => reconciler.healer.startBlocker());
+      const { healer } = reconciler;
+      // Other operations install a snapshot, which has been checked already.
+      const isUndo = (await host.store.spec())?.hold?.kind === 'undo';
+      const end = await startForOperation(host, operation, () =>
+        isUndo ? healer.startBlockerWithDatabase() : healer.startBlocker(),
+      );
       reconciler.onStart();
       return end;
     }),

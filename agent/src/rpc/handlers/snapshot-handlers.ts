@@ -4,14 +4,19 @@ import { type AgentMethods, Fault, type RpcHandlers } from '@etcd-agent/protocol
 import { refuseDuringOperation } from '../../backup/restore/operation-spec.js';
 import { snapshotMember } from '../../backup/snapshots/snapshot-quarantine.js';
 import { readDiskCapacity } from '../../backup/space/file-systems.js';
+import { pullSnapshot } from '../../backup/transfer/pull-snapshot.js';
 import { uploadWorkerConfig } from '../../backup/uploads/credentials.js';
 import { runUploadJob } from '../../backup/uploads/job.js';
 import { resolveBinarySelector } from '../../member/install/activate-binary.js';
 import { disconnectSignal, type RpcCallContext } from '../call-context.js';
+import { connectForTransfer } from '../peer-links.js';
 
 type SnapshotMethods = Pick<
   AgentMethods,
-  Extract<keyof AgentMethods, `${'snapshot' | 's3'}.${string}`> | 'disk.budget' | 'disk.capacity'
+  | Extract<keyof AgentMethods, `${'snapshot' | 's3'}.${string}`>
+  | 'disk.budget'
+  | 'disk.capacity'
+  | 'peer.snapshot'
 >;
 
 export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
@@ -22,6 +27,13 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
       schedule: await schedule.view(),
     };
   },
+  async 'snapshot.defects'(_params, { snapshots }) {
+    const defective = await (await snapshots.store()).listDefective();
+    return { defects: Object.fromEntries(defective.map(({ name, mark }) => [name, mark])) };
+  },
+  'snapshot.check': async ({ sha256 }, { snapshots }) => ({
+    defect: (await snapshots.check(sha256)) ?? null,
+  }),
   'disk.budget': (_params, { budget }) => budget.view(),
   'disk.capacity': ({ dataDir, snapshotDir }, { host }) =>
     readDiskCapacity(host.files, dataDir, snapshotDir ?? host.paths.snapshotsDir),
@@ -32,7 +44,7 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
   'snapshot.binaryPiece': (piece, { snapshots }) => snapshots.receivePiece(piece),
   'snapshot.verify': ({ sha256, trial }, { snapshots }) => snapshots.verify(sha256, trial),
   'snapshot.verifyWith': async ({ sha256, program }, { host, snapshots }) =>
-    snapshots.verify(sha256, true, (await resolveBinarySelector(host, program)).path),
+    snapshots.verifyWith(sha256, (await resolveBinarySelector(host, program)).path),
   'snapshot.ofDatabase': (_params, { snapshots }) => snapshots.copyDatabase(),
   'snapshot.ofOperation': ({ operation }, { snapshots }) => snapshots.snapshotQuarantine(operation),
   'snapshot.ofWal': (_params, { host, snapshots }) =>
@@ -47,6 +59,24 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
     await refuseDuringOperation(host);
     return snapshots.forget(sha256);
   },
+
+  'snapshot.describe': ({ sha256 }, { contents }) => contents.describe(sha256),
+  'snapshot.scan': (params, context) => context.contents.scan(params, disconnectSignal(context)),
+  'snapshot.edit': (params, context) => context.contents.edit(params, disconnectSignal(context)),
+  'snapshot.selectKeys': (params, context) => context.contents.selectKeys(params, disconnectSignal(context)),
+  'snapshot.test': ({ sha256 }, { snapshots }) => snapshots.testOnce(sha256),
+  async 'snapshot.grant'(params, { grants }) {
+    grants.set(params);
+    return {};
+  },
+  async 'peer.snapshot'({ sha256, offset }, { grants, caller, snapshots }) {
+    grants.use(sha256, caller);
+    const chunk = await snapshots.read(sha256, offset);
+    snapshots.recordTransfer(offset + chunk.attachment.length, chunk.bytes);
+    return chunk;
+  },
+  'snapshot.pull': (params, { snapshots, identity }) =>
+    pullSnapshot(snapshots, params, () => connectForTransfer(params.from, identity)),
 
   's3.check'({ config, log }, context) {
     const { cluster, node } = context.identity;

@@ -27,8 +27,8 @@ export interface AdviceContext {
   readonly node: string;
   /** The node's etcd data directory. Defaults to /var/lib/etcd. */
   readonly dataDir?: string | undefined;
-  /** True if the restore or recovery in progress cannot be undone. */
-  readonly isResumeOnly?: boolean | undefined;
+  /** The restore or recovery that the cluster record lists as unfinished. */
+  readonly operation?: { readonly resume: string; readonly canUndo: boolean } | undefined;
   /** Details from the agent about why it has postponed self-healing. */
   readonly evidence?: DecisionEvidence | undefined;
 }

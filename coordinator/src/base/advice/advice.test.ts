@@ -57,6 +57,14 @@ describe('advice for an agent whose healing is blocked', () => {
     },
   );
 
+  it('replaces every member that is not known to have the chosen data, largest side first', () => {
+    const evidence = { side1: 'a b', side2: 'c', side3: 'd', notCompared: 'e', canReplace: true };
+    const steps = adviceStepTexts(adviceForSituation('dataDisputed', { ...about, evidence }));
+    expect(steps.at(-1)?.replaceAll('coordinator member ', '')).toBe(
+      'to keep the data of d: move-leader d && replace a && replace b && replace c && replace e',
+    );
+  });
+
   it('uses the log command that the agent reports, and defaults to journalctl', () => {
     const log = 'tail -n 100 /srv/agent/etcd.log';
     const firstStep = (evidence: DecisionEvidence) =>

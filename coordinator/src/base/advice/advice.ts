@@ -4,7 +4,7 @@
  * refused requests.
  *
  * To add an entry:
- * 1. Name the problem. If it blocks healing, add the name to packages/protocol/src/schemas/member/waits.ts and report it from
+ * 1. Name the problem. If it blocks healing, add the name to packages/protocol/src/conditions/table.ts and report it from
  *    a rule in the agent's `heal/plan`, for example with `block('startEtcd/masked', ...)`. Otherwise, add the name to
  *    `ClusterSituation` in situations.ts.
  * 2. Add the advice to a table in healing/ or to situations.ts. The code does not compile until you do. Start each

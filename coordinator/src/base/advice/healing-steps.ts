@@ -46,7 +46,7 @@ export const reissueCertificates = () => [
 export const recoverQuorum = () => [
   'if hosts or disks are offline, bring them back online; the agents then recover the cluster automatically',
   readdressAdvice(),
-  `if the data on those hosts is lost: ${coordinator()} recover --dry-run   # shows what can be recovered without making changes`,
+  `if the data on those hosts is lost or damaged: ${coordinator()} recover --dry-run   # shows what can be recovered without making changes`,
 ];
 
 /** The agents name a slow member only after 30 s. */

@@ -144,6 +144,12 @@ export const refusalAdvice = {
   snapshotDamaged: () => ({
     next: `use another copy or a different snapshot: ${coordinator()} snapshot list`,
   }),
+  snapshotAltered: () => ({
+    next: [
+      `use another copy or a different snapshot: ${coordinator()} snapshot list`,
+      `if it is your only copy, remove its checksum with head -c -32 FILE > COPY, then: ${coordinator()} restore COPY --skip-hash-check`,
+    ].join('\n'),
+  }),
   latestPredatesRestore: ({ command }: { command: string }) => ({
     cause:
       'no snapshot of the current data exists there yet; agents with a schedule take one as soon as they can',
@@ -280,13 +286,9 @@ export function removeSettingAdvice(setting: string): string {
   return `remove ${setting} from the topology, then: ${suggestedApplyCommand()}`;
 }
 
-/** Returns the `data restore` command without options. A leading dash is escaped so that the prefix is not parsed as an option. */
-export function dataRestoreCommand(prefix: string): string {
-  return `${coordinator()} data restore ${prefix === '' ? '--all' : shellQuote(prefix.replace(/^-/, '\\x2d'))}`;
-}
-
-export function restoreDataCopyAdvice(dataDir: string, node: string): string {
-  return `copy ${dataDir}/member/snap/db from ${node} to this host, then ${coordinator()} restore FILE --skip-hash-check`;
+/** Returns the `data restore` command without a source. A leading dash is escaped so that the prefix is not parsed as an option. */
+export function dataRestoreCommand(prefix: string, exact = false): string {
+  return `${coordinator()} data restore ${prefix === '' ? '--all' : shellQuote(prefix.replace(/^-/, '\\x2d'))}${exact ? ' --exact' : ''}`;
 }
 
 export function editTopologyAdvice(what: string): string {

@@ -7,6 +7,7 @@ import {
   listOption,
   parsedOption,
   positionalArgument,
+  requiresFlag,
   stringOption,
 } from './parameters.js';
 import {
@@ -41,7 +42,7 @@ export const exactFlag = flagOption(
 );
 const skipHashCheck = flagOption(
   '--skip-hash-check',
-  "accept a copy of a member's database, which has no checksum",
+  "accept a damaged database, or a copy of a member's database, which has no checksum",
 );
 const passphraseFile = stringOption(
   '--passphrase-file <file>',
@@ -54,7 +55,7 @@ export const backupCommands = {
     summary: 'save, fetch, upload, list, verify and prune snapshots',
   }),
   'snapshot save': defineSubcommand({
-    summary: 'save a snapshot, from a follower if possible',
+    summary: 'save a snapshot, from a follower if possible, or salvage one from damaged data directories',
     options: {
       file: positionalArgument('[file]'),
       from: stringOption(
@@ -62,9 +63,29 @@ export const backupCommands = {
         'take the snapshot from this node, even if it has lost contact with the cluster',
       ),
       verify: flagOption('--verify', 'verify the snapshot with a test restore'),
+      dataDirs: listOption(
+        '--data-dir <dir>',
+        "salvage a stopped etcd's data or WAL directory; repeat it for each member",
+        { conflicts: ['from', 'verify'] },
+      ),
+      base: requiresFlag(
+        'data-dir',
+        stringOption('--base <snapshot>', 'an older snapshot of the same cluster'),
+      ),
+      until: requiresFlag(
+        'data-dir',
+        parsedOption('--until <revision>', 'stop at this revision', parseRevision),
+      ),
+      etcd: requiresFlag(
+        'data-dir',
+        stringOption('--etcd <path>', 'the etcd binary; by default, ETCD_BIN or etcd on the PATH'),
+      ),
     },
-    examples: ['snapshot save --verify', 'snapshot save backup.db --from etcd2'],
-    renewsCertificates: () => true,
+    details: `
+With --data-dir, the command needs no state directory, agent, root or network, and never changes its inputs.
+It exits with code 3 if the result is incomplete.`,
+    examples: ['snapshot save --verify', 'snapshot save out.db --data-dir etcd-copy --base backup.db'],
+    renewsCertificates: ({ dataDirs }) => dataDirs.length === 0,
   }),
   'snapshot fetch': defineSubcommand({
     summary: 'copy the newest scheduled snapshot from the agents to a directory',
@@ -92,11 +113,15 @@ export const backupCommands = {
     examples: ['snapshot list', 'snapshot list -o json'],
   }),
   'snapshot verify': defineSubcommand({
-    summary: 'check a snapshot (a file, [NODE:|s3:]NAME or [s3:]latest) and test-restore it on an agent',
+    summary: 'check a snapshot (a file, [NODE:|s3:]NAME or [s3:]latest) with a test restore',
     options: {
       argument: positionalArgument('[snapshot]'),
       until: untilOption,
       on: stringOption('--on <node>', 'node for the test restore'),
+      etcd: stringOption(
+        '--etcd <path>',
+        'test a file with this etcd binary instead of an agent (without a state directory: ETCD_BIN, or etcd on the PATH)',
+      ),
       ...bucketOptions,
     },
     examples: ['snapshot verify backup.db', 'snapshot verify --until 1h --on etcd1'],
@@ -260,6 +285,12 @@ function atLeastOne(value: string): number {
   const count = parseWholeNumber(value);
   if (count === 0) throw new InvalidArgumentError('Expected 1 or more.');
   return count;
+}
+
+function parseRevision(value: string): number {
+  if (!/^[1-9]\d{0,14}$/.test(value))
+    throw new InvalidArgumentError('Expected a revision, because a WAL records no times.');
+  return Number(value);
 }
 
 function revisions(value: string): number {

@@ -6,6 +6,7 @@ import { defineCommand, defineParentCommand, defineSubcommand, manualStagesHelpG
 import {
   flagOption,
   hiddenOption,
+  listOption,
   parsedArgument,
   parsedOption,
   positionalArgument,
@@ -71,8 +72,22 @@ export const maintenanceCommands = {
   }),
   'data get': defineSubcommand({
     summary: "print a key's value; -o json includes its revisions",
-    options: { key: positionalArgument('<key>'), format: outputFormatOption },
-    examples: ['data get /registry/namespaces/default', 'data get mykey -o json'],
+    options: {
+      key: positionalArgument('<key>'),
+      until: untilOption,
+      from: stringOption(
+        '--from <snapshot>',
+        'read the key from this snapshot: a file, [NODE:|s3:]NAME or [s3:]latest',
+      ),
+      ...bucketOptions,
+      revision: parsedOption(
+        '--revision <n>',
+        "read the key from the cluster's history at this revision",
+        revisionNumber,
+      ),
+      format: outputFormatOption,
+    },
+    examples: ['data get /registry/namespaces/default', 'data get mykey --until 10m'],
   }),
   'data top': defineSubcommand({
     summary: 'show the busiest keys, prefixes and users, and the slow or large reads',
@@ -139,7 +154,16 @@ export const maintenanceCommands = {
     summary: 'restore the keys under a prefix from an earlier time or revision, or from a snapshot',
     options: {
       prefix: positionalArgument('[prefix]'),
+      exact: flagOption('--exact', 'treat the argument as one key instead of a prefix'),
       all: flagOption('--all', 'restore all keys instead of those under a prefix'),
+      objects: flagOption(
+        '--objects',
+        'undo the Kubernetes deletion that --deleted names, as printed by data log',
+      ),
+      only: listOption(
+        '--only <object>',
+        'with --objects, restore only this KIND/[NAMESPACE/]NAME and its dependents; repeatable',
+      ),
       namespace: parsedOption(
         '--namespace <name>',
         'restore a deleted Kubernetes namespace and its objects',
@@ -178,7 +202,7 @@ export const maintenanceCommands = {
     examples: [
       'data restore /app/ --until 10m --dry-run',
 
-      'data restore --namespace shop',
+      'data restore --objects --deleted 182-190',
     ],
   }),
   compact: defineCommand({

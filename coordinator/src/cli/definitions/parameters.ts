@@ -53,9 +53,15 @@ export function parsedOption<Value>(
 }
 
 /** An option that can be repeated. If `flags` ends in `...>`, each occurrence takes several values. */
-export function listOption(flags: string, help: string): CliParameter<readonly string[]> {
+export function listOption(
+  flags: string,
+  help: string,
+  { conflicts = [] }: FlagRules = {},
+): CliParameter<readonly string[]> {
   const append = (value: string, before: readonly string[]) => [...before, value];
-  return new ValueOption<readonly string[]>(new Option(flags, help).argParser(append).default([]));
+  return new ValueOption<readonly string[]>(
+    new Option(flags, help).argParser(append).default([]).conflicts(conflicts),
+  );
 }
 
 /**
@@ -102,7 +108,7 @@ export function hiddenOption<Value>(parameter: CliParameter<Value>): CliParamete
   return parameter;
 }
 
-/** Makes an option a usage error unless the one-word flag `--${name}` is also given. */
+/** Makes an option a usage error unless the option `--${name}` is also given. */
 export function requiresFlag<Value>(name: string, parameter: CliParameter<Value>): CliParameter<Value> {
   for (const option of declaredOptions(parameter))
     option.description = `with --${name}: ${option.description}`;
@@ -110,7 +116,8 @@ export function requiresFlag<Value>(name: string, parameter: CliParameter<Value>
     declares: parameter.declares,
     read(parsedOption) {
       const [given] = givenOptions(parameter, parsedOption);
-      if (given !== undefined && parsedOption.getOptionValue(name) !== true)
+      const source = parsedOption.getOptionValueSource(new Option(`--${name}`).attributeName());
+      if (given !== undefined && source !== 'cli')
         parsedOption.error(`error: option '${given.flags}' requires --${name}`);
       return parameter.read(parsedOption);
     },

@@ -108,16 +108,14 @@ export const repairCommands = {
   }),
   recover: defineCommand({
     group: 'Repair',
-    summary: 'recover from quorum loss by restarting the cluster from one member',
+    summary: 'recover from quorum loss with the data that survives on the hosts',
     options: {
       giveUp: mergeListOptions(
         listOption('--without <node...>', 'continue without these unreachable nodes'),
         listOption('--give-up <node...>', 'alias for --without'),
       ),
-      from: stringOption(
-        '--from <node>',
-        "recover from this node's data (default: the most up-to-date node)",
-      ),
+      from: stringOption('--from <node>', "recover from this node's data (default: the most complete data)"),
+      exact: exactFlag,
       resume: flagOption('--resume', 'resume an interrupted recovery, or update nodes that missed it', {
         conflicts: ['dryRun'],
       }),
@@ -127,6 +125,8 @@ export const repairCommands = {
       timeoutMs: startTimeoutOption,
     },
     examples: ['recover --dry-run', 'recover --without etcd1 etcd2'],
+    interruptMessage: () =>
+      `interrupted; if the recovery has started, the cluster may be down until it finishes\n${nextStep(`${coordinator()} recover --resume`)}`,
   }),
   rebuild: defineCommand({
     group: 'Repair',

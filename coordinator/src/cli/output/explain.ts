@@ -1,10 +1,19 @@
 /** Pure functions that describe a node's state, the agent's next step, any blockers and suggested actions. */
-import { formatSlowness, type HealStatus, type MemberLatency, type PeerView } from '@etcd-agent/protocol';
+import {
+  formatSlowness,
+  type HealStatus,
+  type MemberLatency,
+  type PeerView,
+  type WaitReason,
+} from '@etcd-agent/protocol';
 import { type Advice, adviceForSituation, adviceStepTexts } from '../../base/advice/advice.js';
 import { followEventsCommand } from '../../base/advice/healing-steps.js';
+import { shellQuote } from '../../base/advice/shell-quote.js';
 import { slowMemberSituations } from '../../base/advice/slow-member.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import { ageText } from '../../base/durations.js';
 import { adviceForNode, withoutHungMemberWait } from '../../cluster/agents/node-advice.js';
+import type { UnfinishedOperation } from '../../cluster/record/unfinished-restore.js';
 import { postponedHealingText, repairProgressText } from '../../cluster/status/healing-text.js';
 import { latencyFigureTexts, millisecondText } from '../../cluster/status/latency.js';
 import {
@@ -13,6 +22,7 @@ import {
   reachabilityProblems,
   reachabilityRows,
 } from '../../cluster/status/reachability.js';
+import type { DifferingKeys } from '../../operations/data/dispute/differing-keys.js';
 import { reachabilityTable } from './reachability.js';
 
 export interface ExplainInputs {
@@ -28,10 +38,12 @@ export interface ExplainInputs {
   readonly latency?: MemberLatency | undefined;
   /** The state of the cluster as seen by each of the other reachable agents. */
   readonly views: readonly PeerView[];
+  /** Set if any agent reports `dataDisputed`. */
+  readonly dispute?: WaitReason | undefined;
+  readonly differingKeys?: DifferingKeys | undefined;
   /** True if the node is marked as removed in the stored cluster record. */
   readonly isRemoved: boolean;
-  /** True if the restore or recovery in progress cannot be undone. */
-  readonly isResumeOnly?: boolean;
+  readonly operation?: UnfinishedOperation | undefined;
   /** Commands that fix a TLS failure. Set only if a TLS failure is preventing the agent from detecting a quorum. */
   readonly tlsRemedy?: readonly string[] | undefined;
   readonly now: Date;
@@ -54,6 +66,7 @@ export function explainSections(
     { head: 'Reported by the agents', lines: peerReportLines(inputs, others, problems) },
     { head: 'Next', lines: describeNext(inputs, now, advice.length + problems.length === 0) },
     { head: 'Waiting for', lines: blockers(inputs).map(postponedHealingText) },
+    { head: 'Keys that differ', lines: differingKeyLines(inputs) },
     { head: 'Likely cause', lines: advice.map(({ cause }) => cause) },
     { head: 'What you can do', lines: explainAdviceLines(inputs) },
   ].filter(({ lines }) => lines.length > 0);
@@ -85,9 +98,33 @@ function latencyLines({ node, latency }: ExplainInputs): string[] {
   return [verdict, ...Object.values(latencyFigureTexts(latency)).filter((text) => text !== '')];
 }
 
+function differingKeyLines({ differingKeys }: ExplainInputs): string[] {
+  if (differingKeys === undefined) return [];
+  const { members, keys, incomplete } = differingKeys;
+  const notes = incomplete === null ? [] : [`the list is incomplete: ${incomplete}`];
+  const [first] = keys;
+  if (first === undefined)
+    return incomplete === null
+      ? [`no current value differs; if only old revisions do, this discards them: ${coordinator()} compact`]
+      : notes;
+  const rows = keys.flatMap(({ key, values }) => [
+    key,
+    ...members.map(({ node }, at) => {
+      const value = values[at];
+      return `  ${node}: ${value ? `${value.bytes} bytes, SHA-256 ${value.sha256}, revision ${value.modRevision}` : 'missing'}`;
+    }),
+  ]);
+  const reads = members.map(
+    ({ node, endpoint }) =>
+      `to read a value on ${node}: eval "$(${coordinator()} env)"; ETCDCTL_ENDPOINTS=${shellQuote(endpoint)} etcdctl get -- ${shellQuote(first.key)}`,
+  );
+  return [...rows, ...notes, ...reads];
+}
+
 /** The wait for a slow member blocks nothing, and repeats the latency section. */
-function blockers({ own, latency }: ExplainInputs): HealStatus['waiting'] {
-  const waiting = own.kind === 'answers' ? own.status.waiting : [];
+function blockers({ own, latency, dispute }: ExplainInputs): HealStatus['waiting'] {
+  const reported = own.kind === 'answers' ? own.status.waiting : [];
+  const waiting = dispute === undefined || reported.includes(dispute) ? reported : [dispute, ...reported];
   return waiting.filter(({ rule }) => rule !== 'slowMember' || latency === undefined);
 }
 
@@ -132,13 +169,13 @@ function describeNext(inputs: ExplainInputs, now: Date, isWell: boolean): string
 }
 
 function known(inputs: ExplainInputs): readonly Advice[] {
-  const { node, dataDir, own, latency, isRemoved, isResumeOnly, tlsRemedy } = inputs;
+  const { node, dataDir, own, latency, isRemoved, operation, tlsRemedy } = inputs;
   if (isRemoved) return [adviceForSituation('wanted', { node })];
   if (own.kind === 'silent') return [adviceForSituation('agentSilent', { node })];
   const status = { ...own.status, waiting: blockers(inputs) };
   return [
     ...adviceForNode(
-      { node, dataDir, isResumeOnly },
+      { node, dataDir, operation },
       latency?.slow ? withoutHungMemberWait(status) : status,
       tlsRemedy,
     ),

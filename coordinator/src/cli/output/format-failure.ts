@@ -1,5 +1,5 @@
 /** Formats errors for stderr. */
-import { FileError } from '@etcd-agent/platform';
+import { DamagedLockError, FileError } from '@etcd-agent/platform';
 import { failureStepLine } from '../../base/advice/next-step.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { rerunAdvice } from '../../base/advice/retry.js';
@@ -25,6 +25,10 @@ export function formatFailure(error: unknown): { readonly text: string; readonly
 
 // Converts a local file error, such as a full disk, to an ordinary Failure so that it is not reported as a bug.
 function localFileFailure(error: FileError): Failure {
+  if (error instanceof DamagedLockError) {
+    const next = `rm ${shellQuote(error.path)}   # once no other coordinator command is running`;
+    return new Failure({ exit: 'failed', what: error.message, next });
+  }
   const full = error.code === 'ENOSPC' || error.code === 'EDQUOT';
   const advice = full
     ? refusalAdvice.localDiskFull(error)

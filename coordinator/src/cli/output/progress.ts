@@ -13,6 +13,14 @@ export function createProgressReporter(environment: NodeJS.ProcessEnv = process.
   return plain ? plainProgress : spinnerProgress;
 }
 
+/** Set while a spinner is shown, which holds back all other output until its phase finishes. */
+let showBelowSpinner: ((text: string) => void) | undefined;
+
+export function printNotice(text: string): void {
+  if (showBelowSpinner === undefined) process.stderr.write(`  ${text}\n`);
+  else showBelowSpinner(text);
+}
+
 const plainProgress: Progress = {
   async phase(title, run) {
     const startedAt = performance.now();
@@ -40,11 +48,15 @@ const spinnerProgress: Progress = {
         {
           title,
           task: async (_context, task) => {
-            value = await run({
-              note: (text) => {
-                task.output = text;
-              },
-            });
+            const note = (text: string) => {
+              task.output = text;
+            };
+            showBelowSpinner = note;
+            try {
+              value = await run({ note });
+            } finally {
+              showBelowSpinner = undefined;
+            }
             task.title = `${title} (${seconds(startedAt)})`;
           },
         },

@@ -50,7 +50,15 @@ test.each([true, false])(
   (isResumeOnly) => {
     const waiting = [{ rule: 'operation', reason: 'a restore is in progress', evidence: {} }];
     const facts = statusFactsOf({ report: (node) => ({ healing: healStatusOf(node, { waiting }) }) });
-    const status = clusterStatus({ ...facts, isResumeOnly });
+    const operation = {
+      id: '1',
+      nodes: [],
+      kind: 'restore',
+      title: 'a restore',
+      resume: 'coordinator restore --resume',
+      canUndo: !isResumeOnly,
+    } as const;
+    const status = clusterStatus({ ...facts, operation });
     for (const output of [statusNotes(status).join(), JSON.stringify(statusDocument(status))]) {
       expect(output).toContain('restore --resume');
       expect(output.includes('restore undo')).toBe(!isResumeOnly);

@@ -36,6 +36,7 @@ import {
 import { abortableProgress, trapInterruptSignals, waitUntilSettled } from './interruption.js';
 import { playgroundPaths } from './layout.js';
 import { startPlayground, stopPlayground } from './playground.js';
+import { requireLinux } from './require-linux.js';
 import { demoDeleteAndUndo } from './undo-delete.js';
 
 /** The smallest cluster that keeps its quorum when the demo wipes one member. */
@@ -58,6 +59,7 @@ export async function runPlaygroundDemo(
   { progress, terminal: { show: report } }: CommandContext,
   { nodes, format, ...flags }: CliOptions<'playground demo'>,
 ): Promise<CommandView> {
+  requireLinux();
   const etcd = findEtcdBinary(flags.etcd);
   if (nodes < demoNodesMin) {
     throw new Failure({

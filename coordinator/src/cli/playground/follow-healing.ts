@@ -145,6 +145,7 @@ async function connect(cluster: Cluster, nodeAddress: NodeAddress): Promise<Node
     cluster: topology.name,
     credentials: await clusterLinkCredentials(cluster),
     mayEnrol: false,
+    reconnect: 'once',
   });
 }
 

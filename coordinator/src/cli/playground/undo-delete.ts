@@ -49,6 +49,9 @@ export async function demoDeleteAndUndo(
     ...{ prefix, deleted: { revision, lastRevision }, yes: true },
     ...{
       all: false,
+      exact: false,
+      objects: false,
+      only: [],
       namespace: undefined,
       crd: undefined,
       overwrite: false,

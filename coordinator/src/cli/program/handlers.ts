@@ -59,13 +59,15 @@ export const commandHandlers: {
     backupOptions.length > 0
       ? (await import('../commands/recovery/rebuild-from-backup.js')).rebuildFromBackupHandler
       : (await import('../commands/recovery/rebuild.js')).rebuildHandler,
-  'snapshot save': async () => (await import('../commands/backup/snapshot-save.js')).snapshotSaveHandler,
+  'snapshot save': async ({ dataDirs }) =>
+    dataDirs.length > 0
+      ? (await import('../offline/salvage/salvage-command.js')).salvageHandler
+      : (await import('../commands/backup/snapshot-save.js')).snapshotSaveHandler,
   'snapshot fetch': async () => (await import('../commands/backup/snapshot-fetch.js')).snapshotFetchHandler,
   'snapshot upload': async () =>
     (await import('../commands/backup/snapshot-upload.js')).snapshotUploadHandler,
   'snapshot list': async () => (await import('../commands/backup/snapshot-list.js')).snapshotListHandler,
-  'snapshot verify': async () =>
-    (await import('../commands/backup/snapshot-verify.js')).snapshotVerifyHandler,
+  'snapshot verify': async () => (await import('../offline/verify-command.js')).snapshotVerifyHandler,
   'snapshot prune': async () => (await import('../commands/backup/snapshot-prune.js')).snapshotPruneHandler,
   'backup init': async () => (await import('../commands/backup/backup.js')).backupInitHandler,
   'backup state': async () => (await import('../commands/backup/backup.js')).backupStateHandler,

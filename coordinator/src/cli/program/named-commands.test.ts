@@ -80,6 +80,7 @@ const rerunBy: Readonly<Record<string, readonly string[]>> = {
   '--remove': ['apply'],
   '--replace': ['migrate'],
   '--since': ['data log'],
+  '--skip-hash-check': ['restore'],
   '--until': ['restore'],
   '--without': ['recover'],
   '--yes': ['recover', 'restore'],

@@ -8,6 +8,7 @@ import { rerunToResumeAdvice } from '../../base/advice/retry.js';
 import { Cancellation } from '../../base/cancellation.js';
 import type { CommandContext } from '../../base/context.js';
 import { exitCodes } from '../../base/failure.js';
+import { setNoticeListener } from '../../base/notices.js';
 import { type CommandDefinition, manualStagesHelpGroup, readOptions } from '../definitions/define.js';
 import { type CliOptions, type CommandName, definitions } from '../definitions/index.js';
 import { outputFormatOption } from '../definitions/shared-options.js';
@@ -42,9 +43,12 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
     (await import('../output/render.js')).printView(view, outputFormatOption.read(parsed));
     process.exitCode = exitCodes[view.exit ?? 'ok'];
   } catch (error) {
-    const shown = (await import('../output/format-failure.js')).formatFailure(error);
-    process.stderr.write(shown.text);
-    process.exitCode = shown.exitCode;
+    const { formatFailure } = await import('../output/format-failure.js');
+    const errors = context?.usedStateDir
+      ? await (await import('../commands/damaged-state.js')).explainWithStateDamage(context.stateDir, error)
+      : [error];
+    for (const each of errors) process.stderr.write(formatFailure(each).text);
+    process.exitCode = formatFailure(error).exitCode;
   }
   if (context?.usedStateDir && !definition.skipsStateBackup) await backUpIfLocked(context);
 }
@@ -73,13 +77,18 @@ async function createContext(
   cancellation: Cancellation,
   isManualStage: boolean,
 ): Promise<Context> {
-  const [{ stateDirPath }, { readConvergeFile }, { createProgressReporter }, { processTerminal }] =
-    await Promise.all([
-      import('../../store/state/state-dir.js'),
-      import('../../store/state/converge-file.js'),
-      import('../output/progress.js'),
-      import('../output/terminal.js'),
-    ]);
+  const [
+    { explicitStateDir, stateDirPath },
+    { readConvergeFile },
+    { createProgressReporter, printNotice },
+    { processTerminal },
+  ] = await Promise.all([
+    import('../../store/state/state-dir.js'),
+    import('../../store/state/converge-file.js'),
+    import('../output/progress.js'),
+    import('../output/terminal.js'),
+  ]);
+  setNoticeListener(printNotice);
   let stateDir: string | undefined;
   return {
     // Resolved on first use, so that a command without a state directory also works for a user without a home directory.
@@ -93,6 +102,7 @@ async function createContext(
     get usedStateDir() {
       return stateDir !== undefined;
     },
+    isStateDirExplicit: explicitStateDir(stateFlag) !== undefined,
     progress: createProgressReporter(),
     terminal: processTerminal(),
     cancellation,

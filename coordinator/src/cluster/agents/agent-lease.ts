@@ -9,7 +9,7 @@ import { hasMonitorCertificates } from '../../store/ca/monitor.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { type Cluster, openCluster } from '../record/open-cluster.js';
-import { withAgents } from './query-agents.js';
+import { connectToAgents } from './query-agents.js';
 
 const leaseMs = 30_000;
 const renewMs = 10_000;
@@ -18,7 +18,7 @@ const busyPollMs = 250;
 /** Starts, renews or ends (`forMs` is 0) the lease. Returns true if the agent is busy and should be asked again soon. */
 type Renew = (link: NodeLink, lease: { readonly id: string; readonly forMs: number }) => Promise<boolean>;
 
-/** The lease reconnects, because the command may restart the agent or its host. */
+/** The lease keeps dialling silently and without a time limit, because the command may restart the agent or its host. */
 class AgentLease {
   isBusy = false;
   /** Resolves once the first request has succeeded or failed. */
@@ -54,17 +54,21 @@ class AgentLease {
     }
   }
 
-  private renewUntilReleased(): Promise<void> {
+  private async renewUntilReleased(): Promise<void> {
     const { id } = this;
-    return withAgents(this.cluster, [this.nodeAddress], async ({ links: [link] }) => {
-      if (link === undefined) return;
+    const { links } = await connectToAgents(this.cluster, [this.nodeAddress], false, 'once');
+    const [link] = links;
+    if (link === undefined) return;
+    try {
       while (!this.released.signal.aborted) {
         this.isBusy = await this.renew(link, { id, forMs: leaseMs });
         this.onRequestSettled();
         await this.sleep(this.isBusy ? busyPollMs : renewMs);
       }
       await this.renew(link, { id, forMs: 0 });
-    });
+    } finally {
+      link.close();
+    }
   }
 
   private sleep(ms: number): Promise<void> {

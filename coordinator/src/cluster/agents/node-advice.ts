@@ -46,7 +46,7 @@ export interface GroupedAdvice extends Advice {
   readonly nodes: readonly string[];
 }
 
-interface ClusterAdviceContext extends Pick<AdviceContext, 'isResumeOnly'> {
+interface ClusterAdviceContext extends Pick<AdviceContext, 'operation'> {
   readonly tlsRemedyOf?: (node: string) => readonly string[] | undefined;
 }
 
@@ -57,12 +57,12 @@ interface ClusterAdviceContext extends Pick<AdviceContext, 'isResumeOnly'> {
 export function adviceForNodes(
   statuses: readonly HealStatus[],
   nodeAddresses: readonly NodeAddress[],
-  { tlsRemedyOf, isResumeOnly }: ClusterAdviceContext = {},
+  { tlsRemedyOf, operation }: ClusterAdviceContext = {},
 ): readonly GroupedAdvice[] {
   const shared = new Map<string, GroupedAdvice>();
   for (const status of statuses) {
     const { dataDir } = nodeAddresses.find(({ name }) => name === status.node) ?? {};
-    const about = { node: status.node, dataDir, isResumeOnly };
+    const about = { node: status.node, dataDir, operation };
     for (const advice of adviceForNode(about, status, tlsRemedyOf?.(status.node))) {
       const nodes = [...(shared.get(advice.cause)?.nodes ?? []), status.node];
       shared.set(advice.cause, { ...advice, ...shared.get(advice.cause), nodes });

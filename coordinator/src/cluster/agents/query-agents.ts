@@ -8,6 +8,7 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { type AgentConnections, connectToNodes } from '../link/connect.js';
 import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
+import type { ReconnectPolicy } from '../link/reconnect.js';
 import { type Cluster, clusterLinkCredentials } from '../record/open-cluster.js';
 
 interface AgentResponse<T> {
@@ -48,6 +49,7 @@ export async function connectToAgents(
   cluster: Cluster,
   nodeAddresses: readonly NodeAddress[],
   mayBeExpired = false,
+  reconnect: ReconnectPolicy = 'persistent',
 ): Promise<AgentConnections> {
   const { state, topology } = cluster;
   const credentials = await clusterLinkCredentials(cluster);
@@ -57,6 +59,7 @@ export async function connectToAgents(
     credentials,
     mayEnrol: false,
     mayBeExpired,
+    reconnect,
   });
 }
 
@@ -92,6 +95,13 @@ export async function queryAgents<T>(
       ...outcomes.flatMap((each) => ('failure' in each ? [each as FailedAgent] : [])),
     ],
   };
+}
+
+/** Rethrows any error as a Failure that names the node. */
+export function runOnAgent<T>(link: NodeLink, act: (link: NodeLink) => Promise<T>): Promise<T> {
+  return act(link).catch((error: unknown) => {
+    throw toNodeFailure(link.nodeAddress, error);
+  });
 }
 
 /** Returns the exit status for a command that needs a response from every agent. */
@@ -151,6 +161,7 @@ export async function withAgent<T>(
  * - Level 9 adds `healing.slowThreshold` and `healing.moveSlowLeader`.
  * - Level 10 adds `snapshots.continuous` and the key history.
  * - Level 11 adds the boot without an agent, dependent units and the recovery of a lost spec.
+ * - Level 12 adds the review of snapshots on the hosts, and transfers between them.
  *
  * Agents below level 3 all report version 0.1.0, so their level is inferred from the RPC methods they implement.
  */

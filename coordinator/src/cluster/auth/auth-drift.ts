@@ -15,7 +15,7 @@ import { authChanges, type KnownAuthSettings } from './plan/authentication.js';
 
 const file = ['admin', 'auth.json'] as const;
 
-const authRecordSchema = z.strictObject({
+export const authRecordSchema = z.strictObject({
   enabled: z.boolean(),
   users: z.array(z.strictObject({ name: z.string(), roles: z.array(z.string()) })).optional(),
   /** Set if a restore may have changed the authentication settings. Cleared once the settings are confirmed. */

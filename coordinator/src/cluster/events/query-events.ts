@@ -57,7 +57,7 @@ export async function streamEvents(
     nodeAddresses: nodeAddressesOf(cluster, query),
     connect: async (nodeAddress) => {
       try {
-        return await connectToNode(nodeAddress, options);
+        return await connectToNode(nodeAddress, { ...options, reconnect: 'never' });
       } catch (error) {
         throw toNodeFailure(nodeAddress, error);
       }

@@ -13,19 +13,17 @@ import type { StateDir } from '../../store/state/state-dir.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { newIdentityAdvice, notEnrolledAdvice } from './advice.js';
 import { clockSkewFailureDetails } from './dial-error.js';
-import { dialNode, type NodeLink } from './dial-node.js';
+import { type DialNodeOptions, dialNode, type NodeLink } from './dial-node.js';
 import { enrolNode } from './enrol-node.js';
 import { deleteJoinToken, readJoinToken } from './join-tokens.js';
 import { readNodeRecord, saveNodeRecord } from './node-records.js';
 
-export interface NodeConnectOptions {
+export interface NodeConnectOptions extends DialNodeOptions {
   readonly state: StateDir;
   readonly cluster: string;
   readonly credentials: LinkCredentials;
   /** Whether a node with a pending join token may be enrolled. False for read-only commands. */
   readonly mayEnrol: boolean;
-  /** If true, accept expired agent certificates, so that the coordinator can connect and renew them. */
-  readonly mayBeExpired?: boolean;
 }
 
 /**
@@ -43,7 +41,7 @@ export async function connectToNode(
   ]);
   if (token === undefined || !options.mayEnrol) {
     if (node === undefined) throw notEnrolled(nodeAddress, token !== undefined);
-    return dialNode(nodeAddress, cluster, credentials, node.certificate, options.mayBeExpired);
+    return dialNode(nodeAddress, cluster, credentials, node.certificate, options);
   }
   // The token was used by an interrupted run, so the agent may already be enrolled. Try to connect before attempting
   // enrolment again.

@@ -1,4 +1,5 @@
 /** Connects to all nodes in parallel and combines any failures into a single error. */
+import { rerunAdvice } from '../../base/advice/retry.js';
 import { Failure } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { connectToNode, type NodeConnectOptions } from './connect-node.js';
@@ -50,6 +51,33 @@ export async function runOnAllAgents<T>(
   });
   if (failures.length > 0) throw combineNodeFailures(failures);
   return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
+}
+
+const checkAttemptsMax = 3;
+
+/**
+ * Runs a check that opens temporary listeners on `links`, and then closes them. An agent also closes them when the
+ * connection breaks, which looks like a firewall to its peers, so the check starts over in that case.
+ */
+export async function withProbeListeners<T>(links: readonly NodeLink[], check: () => Promise<T>): Promise<T> {
+  const reconnections = () => links.reduce((sum, link) => sum + link.reconnections(), 0);
+  for (let attempt = 1; attempt <= checkAttemptsMax; attempt++) {
+    const before = reconnections();
+    let result: T;
+    try {
+      result = await check();
+    } finally {
+      // This also reveals a broken idle connection. A node that is down has no listeners to close.
+      await Promise.allSettled(links.map((link) => link.call('preflight.end', {})));
+    }
+    if (reconnections() === before) return result;
+  }
+  throw new Failure({
+    exit: 'unreachable',
+    what: `cannot check the network between the nodes: a connection to an agent broke in each of ${checkAttemptsMax} attempts`,
+    cause: "this machine's network is unstable, or an agent keeps restarting",
+    next: rerunAdvice,
+  });
 }
 
 /**

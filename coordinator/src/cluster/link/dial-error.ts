@@ -14,6 +14,18 @@ import { newIdentityAdvice, notEnrolledAdvice } from './advice.js';
 /** A call that timed out while the agent kept answering pings. */
 export class SlowCallError extends LinkError {}
 
+/** The connection broke during a call that is not safe to repeat. Later calls reconnect, so they can observe its outcome. */
+export class ResponseLostError extends LinkError {
+  constructor(method: string, { kind, message, closeCode }: LinkError) {
+    super(kind, `${message}; the agent may still complete ${method}`, closeCode);
+  }
+}
+
+/** Also recognizes the error after `toNodeFailure` has converted it. */
+export function isResponseLost(error: unknown): boolean {
+  return (error instanceof Failure ? error.cause : error) instanceof ResponseLostError;
+}
+
 /** The host is up, but its agent did not respond in time. Advice must not treat the host as lost. */
 export class SlowAgentFailure extends Failure {}
 

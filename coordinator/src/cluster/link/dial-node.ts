@@ -24,10 +24,17 @@ import type { LinkCredentials } from '../../store/ca/authority.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { version } from '../../version.js';
 import { SlowCallError } from './dial-error.js';
+import {
+  type AgentConnection,
+  isConnectionReset,
+  ReconnectingClient,
+  type ReconnectPolicy,
+} from './reconnect.js';
 
 /** Connections to the agents. The simulator replaces these properties. */
 export const agentNetwork = { dialLink, rpcClient };
 
+/** `call` reconnects if necessary. `hello`, `clock` and the certificate describe the first connection. */
 export interface NodeLink extends RpcClient<AgentMethods> {
   readonly nodeAddress: NodeAddress;
   readonly hello: RpcResult<AgentMethods, 'agent.hello'>;
@@ -36,7 +43,16 @@ export interface NodeLink extends RpcClient<AgentMethods> {
   readonly certificateSha256: string;
   /** The agent's clock offset (positive if ahead of the local clock) and its margin of error (half the round-trip time). */
   readonly clock: { readonly offsetMs: number; readonly uncertainMs: number };
+  /** How often the connection has been replaced. */
+  reconnections(): number;
   close(): void;
+}
+
+export interface DialNodeOptions {
+  /** If true, accept an expired certificate so that it can be renewed. The agent is still authenticated by its pinned key. */
+  readonly mayBeExpired?: boolean;
+  /** Defaults to `persistent`. */
+  readonly reconnect?: ReconnectPolicy;
 }
 
 /** Identifies an agent by the hashes of its certificate and public key. */
@@ -46,16 +62,42 @@ type Pin = Pick<MemberSpec['agents'][number], 'certificateSha256' | 'publicKeySh
  * Connects to a node's agent and calls `agent.hello`.
  * @param current the certificate issued at the node's latest enrolment (or its hashes), if known. The agent must
  * present this certificate or a renewed one with the same key.
- * @param mayBeExpired if true, accept an expired certificate so that it can be renewed. The agent is still
- * authenticated by its pinned key.
  */
 export async function dialNode(
   nodeAddress: NodeAddress,
   cluster: string,
   credentials: LinkCredentials,
   current: string | Pin | undefined,
-  mayBeExpired = false,
+  { mayBeExpired = false, reconnect = 'persistent' }: DialNodeOptions = {},
 ): Promise<NodeLink> {
+  const dial = () => openConnection(nodeAddress, cluster, credentials, current, mayBeExpired);
+  // An agent that is down from the start is reported at once, because many commands continue without it.
+  const first = await dial().catch((error: unknown) => {
+    if (isConnectionReset(error)) return dial();
+    throw error;
+  });
+  const client = new ReconnectingClient(nodeAddress.name, first, dial, reconnect);
+  return {
+    nodeAddress,
+    ...first.agent,
+    call: async (method, params, timeoutMs) =>
+      rewriteAgentCommands(await client.call(method, params, timeoutMs)),
+    reconnections: () => client.reconnections,
+    close: () => client.close(),
+  };
+}
+
+interface VerifiedConnection extends AgentConnection {
+  readonly agent: Pick<NodeLink, 'hello' | 'clock' | 'certificate' | 'certificateSha256'>;
+}
+
+async function openConnection(
+  nodeAddress: NodeAddress,
+  cluster: string,
+  credentials: LinkCredentials,
+  current: string | Pin | undefined,
+  mayBeExpired: boolean,
+): Promise<VerifiedConnection> {
   let shown = { certificate: '', certificateSha256: '' };
   const channel = await agentNetwork.dialLink({
     host: nodeAddress.address,
@@ -77,6 +119,10 @@ export async function dialNode(
     },
     limits: rpcLimits,
   });
+  let isOpen = true;
+  channel.onClose(() => {
+    isOpen = false;
+  });
   const caller = agentClient(channel);
   try {
     const { hello, clock } = await callAgentHello(caller);
@@ -84,12 +130,10 @@ export async function dialNode(
       throw new DialError('identity', `it identifies itself as ${hello.node} in cluster ${hello.cluster}`);
     }
     return {
-      nodeAddress,
-      hello,
-      ...shown,
-      clock,
-      call: async (method, params, timeoutMs) =>
-        rewriteAgentCommands(await caller.call(method, params, timeoutMs)),
+      agent: { hello, clock, ...shown },
+      generation: hello.generation,
+      call: caller.call,
+      isOpen: () => isOpen,
       close: () => channel.close(closeCodes.normal, ''),
     };
   } catch (error) {
@@ -143,6 +187,7 @@ function rejectionReason(
  */
 const longReads: ReadonlySet<keyof AgentMethods> = new Set([
   'operation.look',
+  'disk.damage',
   'disk.report',
   'etcd.storedMembers',
   'etcd.upgradeFacts',

@@ -1,10 +1,11 @@
 /** Downloads a snapshot from an agent in chunks. The file is renamed into place only when it is complete. */
 import { createHash } from 'node:crypto';
-import { PartialFile } from '@etcd-agent/platform';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { ignoreErrors, PartialFile } from '@etcd-agent/platform';
+import { Fault, ignoreUnknownMethod, LinkError, rpcLimits } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../base/advice/retry.js';
 import { Failure } from '../../base/failure.js';
 import type { NodeLink } from './dial-node.js';
+import { withBusyRetry } from './wait-while-busy.js';
 
 const chunkMsMax = 60_000;
 /** Hides the round trip, and fills less than half of the agent's send queue. On a slow link, pongs wait behind these. */
@@ -27,7 +28,10 @@ export async function fetchSnapshot(
       await growing.append(data);
     }
     await growing.sync();
-    if (hash.digest('hex') !== sha256) throw checksumMismatchFailure(link, sha256);
+    if (hash.digest('hex') !== sha256) {
+      await reportChecksumMismatch(link, sha256);
+      throw checksumMismatchFailure(link, sha256);
+    }
     await growing.publish(path);
   } catch (error) {
     await growing.discard();
@@ -35,7 +39,14 @@ export async function fetchSnapshot(
   }
 }
 
-export function checksumMismatchFailure(link: NodeLink, sha256: string): Failure {
+/** Makes the agent reread its file, and record the damage if the file was the cause. */
+export async function reportChecksumMismatch(link: NodeLink, sha256: string): Promise<void> {
+  await withBusyRetry(link)
+    .call('snapshot.verify', { sha256, trial: false }, rpcLimits.dataRequestMsMax)
+    .catch(ignoreErrors(Fault, LinkError, Failure));
+}
+
+function checksumMismatchFailure(link: NodeLink, sha256: string): Failure {
   return new Failure({
     exit: 'failed',
     what: `checksum mismatch in snapshot ${sha256.slice(0, 12)} downloaded from ${link.nodeAddress.name}`,

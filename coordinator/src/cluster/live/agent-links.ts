@@ -59,7 +59,8 @@ export class AgentLinkPool {
     let slot = this.slots.get(name);
     if (slot?.identity !== identity) {
       slot?.close();
-      const dial = () => this.dial([nodeAddress], { ...options, mayEnrol: false, mayBeExpired: true });
+      const dial = () =>
+        this.dial([nodeAddress], { ...options, mayEnrol: false, mayBeExpired: true, reconnect: 'never' });
       slot = new Slot(identity, dial, this.nowMs);
       this.slots.set(name, slot);
     }

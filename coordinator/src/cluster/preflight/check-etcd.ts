@@ -5,13 +5,11 @@
 import {
   checkVersionSupport,
   compareVersions,
-  featuresOf,
   isOlderMinor,
   minorOf,
   parseEtcdVersion,
   skipsMinor,
 } from '@etcd-agent/etcd';
-import { type EtcdStatusView, hashCheckDbBytesMax } from '@etcd-agent/protocol';
 import type { AdviceContext } from '../../base/advice/advice-entry.js';
 import {
   changeThenApplyAdvice,
@@ -21,7 +19,6 @@ import {
 } from '../../base/advice/refusals.js';
 import { coordinator, formatStoredCommand } from '../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../base/failure.js';
-import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { newestVersion } from '../agents/plan/versions.js';
 import { dataDirUnreadableAdvice, directoryInaccessibleAdvice } from './advice.js';
 import {
@@ -127,28 +124,6 @@ export function checkEtcdOptions({ nodeAddress, optionProblems = [] }: Preflight
       next: 'correct etcd.options; run etcd --help on a host to list the supported options',
     }),
   );
-}
-
-/**
- * Warns if the database is too large for the agents' automatic consistency check, which compares keys across members.
- * One warning covers the whole cluster, because all members have about the same database size. No warning is needed for
- * etcd 3.6 and later, which runs its own consistency check on compaction.
- */
-export function keyComparisonFindings(
-  members: readonly { nodeAddress: NodeAddress; etcd: EtcdStatusView }[],
-): PreflightFinding[] {
-  const large = members.flatMap(({ nodeAddress, etcd }) => {
-    const version = etcd.kind === 'answering' ? parseEtcdVersion(etcd.version) : undefined;
-    const isCompared =
-      etcd.kind !== 'answering' ||
-      etcd.dbSize <= hashCheckDbBytesMax ||
-      (version !== undefined && featuresOf(version).compactHashCheck);
-    return isCompared ? [] : [{ nodeAddress, bytes: etcd.dbSize }];
-  })[0];
-  if (large === undefined) return [];
-  const size = (large.bytes / 1024 ** 3).toFixed(1);
-  const message = `the database is ${size} GiB; above 1 GiB, agents compare keys across members only while a CORRUPT alarm is active`;
-  return [preflightFinding(large.nodeAddress, 'keys', 'warn', message, keysNotComparedAdvice())];
 }
 
 function runsOtherEtcd({ manager, unit: { style }, state }: PreflightReport['facts']['service']): boolean {
@@ -328,15 +303,5 @@ function settingsIgnoredAdvice(): Remedy {
     next: changeThenApplyAdvice(
       'before bootstrapping, copy any etcd settings you need into the topology file',
     ),
-  };
-}
-
-/**
- * Explains how to compare keyspace hashes manually. All members must compute the hash at the same revision. The
- * command reads the revision with `etcdctl get`, whose output format is stable across versions.
- */
-function keysNotComparedAdvice(): Remedy {
-  return {
-    next: `compare the keys during a quiet period (blocks writes on each member for 1 to 2 s per GiB): eval "$(${coordinator()} env)"; etcdctl endpoint hashkv --cluster --rev "$(etcdctl get / -w fields | sed -n 's/^"Revision" : //p')"   # all hashes must be equal`,
   };
 }

@@ -1,10 +1,9 @@
 /** Tests which conditions block a bootstrap and how they are reported. */
-import type { EtcdStatusView, PreflightFacts, ProbeResult } from '@etcd-agent/protocol';
+import type { PreflightFacts, ProbeResult } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { parseTopology } from '../../store/topology/read.js';
 import { threeNodeTopology } from '../../testing/topologies.js';
-import { keyComparisonFindings } from './check-etcd.js';
 import { evaluatePreflight } from './evaluate.js';
 import type { PreflightFinding, PreflightReport } from './findings.js';
 
@@ -463,26 +462,4 @@ describe('preflight', () => {
     ];
     expect(all.filter(({ next }) => next === undefined)).toEqual([]);
   });
-});
-
-it('warns once, suggesting hashkv, if the database is too large for automatic key comparison', () => {
-  const gibibyte = 1024 ** 3;
-  const findings = (version: string, dbSize: number) =>
-    keyComparisonFindings(
-      nodeAddresses.map((nodeAddress) => ({
-        nodeAddress,
-        etcd: { kind: 'answering', version, dbSize } as EtcdStatusView,
-      })),
-    );
-  expect(findings('3.5.30', gibibyte)).toEqual([]);
-  expect(findings('3.5.30', 3 * gibibyte)).toEqual([
-    expect.objectContaining({
-      node: nodeAddresses[0]!.name,
-      result: 'warn',
-      message: expect.stringContaining('database is 3.0 GiB'),
-      next: expect.stringContaining('hashkv'),
-    }),
-  ]);
-  // etcd 3.6 compares hashes on compaction.
-  expect(findings('3.6.17', 3 * gibibyte)).toEqual([]);
 });

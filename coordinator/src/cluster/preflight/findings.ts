@@ -38,7 +38,6 @@ export const preflightCheckNames = [
   'snapshots',
   'healing',
   'access',
-  'keys',
   'certificates',
 ] as const;
 export type PreflightCheckName = (typeof preflightCheckNames)[number];

@@ -9,6 +9,7 @@ import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { retainedCertificateAddresses } from '../../store/ca/ledger/retained-addresses.js';
 import { bindAddress } from '../../store/topology/addresses.js';
 import type { Topology } from '../../store/topology/read.js';
+import { withProbeListeners } from '../link/connect.js';
 import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { checkSourceAddress } from './check-network.js';
@@ -28,7 +29,7 @@ export async function runPreflight(
   const nonce = randomBytes(16).toString('hex');
   const dir = settings?.dir;
   const snapshots = dir === undefined ? {} : { dir };
-  try {
+  return withProbeListeners(links, async () => {
     const facts = await Promise.all(
       links.map((link) => {
         const { nodeAddress } = link;
@@ -72,10 +73,7 @@ export async function runPreflight(
       wal: wal[index]!,
     }));
     return await Promise.all(reports.map((report) => withKeptAddresses(report, links, pkiSettings.leaf.key)));
-  } finally {
-    // Ignore errors, since a node that is down has no listeners to close.
-    await Promise.allSettled(links.map((link) => link.call('preflight.end', {})));
-  }
+  });
 }
 
 /**

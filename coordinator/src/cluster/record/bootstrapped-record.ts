@@ -4,18 +4,18 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suggestedStageCommand } from '../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
-import { coordinator, formatStoredCommand } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import { type ClusterRecord, clusterRecordSchema } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { type ParsedTopology, readTopology } from '../../store/topology/read.js';
 import { type Cluster, readClusterRecord, storedCfsslFileName } from './open-cluster.js';
+import { refuseDuringRestore } from './unfinished-restore.js';
 
 /** Returns the cluster record. Throws Failure if the bootstrap has not completed or a restore is in progress. */
 export async function requireBootstrappedRecord({ state, topology }: Cluster): Promise<ClusterRecord> {
   const record = await readClusterRecord(state);
-  refuseDuringRestore(record);
+  await refuseDuringRestore(state, record);
   if (record?.completedAt !== undefined && record.resetting === undefined) return record;
   if (record !== undefined && (await readLostClusterRecord(state)) !== undefined)
     throw new Failure({
@@ -31,30 +31,6 @@ export async function requireBootstrappedRecord({ state, topology }: Cluster): P
     what: `cluster ${topology.name} is not ${record === undefined ? 'bootstrapped' : 'fully bootstrapped'} yet`,
     next: suggestedStageCommand('bootstrap'),
   });
-}
-
-/**
- * Throws Failure if there is an unfinished restore. The operator must resume or roll back the restore before making any
- * other change to the cluster.
- */
-export function refuseDuringRestore(record: Pick<ClusterRecord, 'underWay' | 'undoes'> | undefined): void {
-  if (record?.underWay === undefined) return;
-  const { id, kind, command, nodes } = record.underWay;
-  throw new Failure({
-    exit: 'refused',
-    what: `${kind === 'undo' || record.undoes !== undefined ? 'the rollback of a restore' : 'a restore'} has not finished: operation ${id}`,
-    where: [`on ${nodes.join(', ')}`],
-    cause: 'the operation was interrupted or is still running; other changes are blocked until it finishes',
-    next: `${formatStoredCommand(command)}\n${coordinator()} audit show ${id}   # shows its progress`,
-  });
-}
-
-/**
- * Whether a restore is being undone, either by moving the pre-restore data back or by restoring a snapshot of that
- * data.
- */
-export function isUndoing({ underWay, undoes }: Pick<ClusterRecord, 'underWay' | 'undoes'>): boolean {
-  return underWay?.kind === 'undo' || (underWay !== undefined && undoes !== undefined);
 }
 
 /** Returns the nodes in the topology, excluding those that an operator has removed. */

@@ -7,7 +7,7 @@ import { Failure } from '../../base/failure.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 
 const ownerFile = 's3-owner.json';
-const ownerSchema = z.strictObject({ owner: sha256Schema });
+export const ownerSchema = z.strictObject({ owner: sha256Schema });
 
 /**
  * Returns the ID under which this state owns its prefix. It is derived from the agent CA, so that a dry run or an export

@@ -47,8 +47,8 @@ export function alarmRows(
 ): AlarmRow[] {
   const isReported = endpoints.some(({ status }) => status !== undefined && reportsAlarms(status.version))
     ? endpoints.flatMap(parseStatusAlarms)
-    : waiting.flatMap(({ rule }) => {
-        const type = waitingRules[rule];
+    : waiting.flatMap(({ rule, evidence }) => {
+        const type = evidence?.corruptAlarm === true ? 'CORRUPT' : waitingRules[rule];
         return type === undefined ? [] : [{ type, memberId: null }];
       });
   const rows = new Map(

@@ -53,7 +53,7 @@ export interface AgentsView {
 export async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): Promise<AgentsView> {
   const generation = record?.generation ?? 0;
   const { state, nodeAddresses } = cluster;
-  const { links, failures } = await connectToAgents(cluster, nodeAddresses, true);
+  const { links, failures } = await connectToAgents(cluster, nodeAddresses, true, 'once');
   const adopted = await readAdoptedPki(state);
   const specs: MemberSpec[] = [];
   const failed = [...failures];
@@ -114,6 +114,7 @@ function queryAgent(link: NodeLink, { topology }: Cluster, isAdopted: boolean) {
     observation: link.call('node.observe', { etcd: 'leave' }),
     view: optional(link.call('peer.view', {})),
     healing: optional(link.call('heal.status', {})),
+    waitDurations: optional(link.call('heal.durations', {})),
     latency: queryLatency(link),
     rewritten: optional(link.call('files.rewritten', {})),
     uploads: snapshots?.s3 && queryAgentUploads(link, snapshots.s3),

@@ -9,6 +9,7 @@ import { revokedSerialIn } from '../../store/ca/ledger/ledger.js';
 import { monitorCertificateRows } from '../../store/ca/monitor.js';
 import { isOwnCa } from '../../store/ca/own-ca.js';
 import { readRotation } from '../../store/ca/rotation-record.js';
+import type { DamagedFile } from '../../store/state/damaged-file.js';
 import type { ClusterRecord, RotationRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { withPeerTlsErrors } from '../agents/peer-tls.js';
@@ -18,7 +19,9 @@ import { findMemberEntry } from '../members/plan/member-states.js';
 import { type ClusterView, probeCluster } from '../members/probe-members.js';
 import { desiredNodes, readLostClusterRecord } from '../record/bootstrapped-record.js';
 import { type Cluster, readClusterRecord } from '../record/open-cluster.js';
-import { isResumeOnly } from '../record/unfinished-restore.js';
+import type { UnfinishedOperation } from '../record/unfinished-restore.js';
+import { describeUnfinishedOperation } from '../record/unfinished-restore.js';
+import { checkStateDir } from '../state-check/check-state.js';
 import { gatherSnapshotScheduleHistory, gatherUploadFacts } from './backups/gather-uploads.js';
 import type { SnapshotScheduleHistory } from './backups/scheduled-snapshots.js';
 import { type StateBackupStatus, stateBackupStatus } from './backups/state-backup.js';
@@ -43,8 +46,7 @@ export interface ClusterStatusInputs {
   /** Set if the cluster was changed from another copy of the state directory, leaving this copy out of date. */
   readonly stale: { readonly generation: number; readonly agentGeneration: number } | undefined;
   readonly unfinished: UnfinishedChange | undefined;
-  /** True if the restore or recovery in progress cannot be undone. */
-  readonly isResumeOnly: boolean;
+  readonly operation: UnfinishedOperation | undefined;
   /** Only `status` and the live views add these. Other commands must work if the backup files are unreadable. */
   readonly stateDir?: StateDirFacts;
   readonly authDrift?: AuthDrift | undefined;
@@ -100,7 +102,7 @@ export async function gatherStatus(cluster: Cluster): Promise<ClusterStatusInput
     rotation,
     certificates,
     unfinished,
-    isResumeOnly: await isResumeOnly(cluster.state, record),
+    operation: await describeUnfinishedOperation(cluster.state, record),
     knownCas,
     operatorRevoked,
   };
@@ -109,13 +111,17 @@ export async function gatherStatus(cluster: Cluster): Promise<ClusterStatusInput
 
 /** The facts about the state directory itself, from local files only. */
 export interface StateDirFacts {
+  readonly damage?: { readonly stateDir: string; readonly files: readonly DamagedFile[] };
   readonly keyWarnings: readonly string[];
   readonly isRebuilding: boolean;
   readonly backup: StateBackupStatus | undefined;
 }
 
 export async function gatherStateDirFacts(cluster: Cluster): Promise<StateDirFacts> {
+  const check = () => checkStateDir(cluster.state);
+  const files = await (cluster.session?.recent('state files', check) ?? check());
   return {
+    ...(files.length > 0 && { damage: { stateDir: cluster.state.path, files } }),
     keyWarnings: await keyPermissionWarnings(cluster.state),
     isRebuilding: (await readLostClusterRecord(cluster.state)) !== undefined,
     backup: await stateBackupStatus(cluster),

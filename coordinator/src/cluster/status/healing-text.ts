@@ -14,8 +14,9 @@ export function repairProgressText(
 
 /** Describes why an agent has postponed a self-healing action, for example `waiting (startEtcd): REASON [forMs=48000]`. */
 export function postponedHealingText({ rule, reason, evidence }: WaitReason): string {
-  const numbers = Object.entries(evidence ?? {}).map(
-    ([name, value]) => `${name}=${typeof value === 'number' ? Math.round(value) : value}`,
-  );
+  const numbers = Object.entries(evidence ?? {})
+    // The reason already includes the override.
+    .filter(([name, value]) => value !== '' && name !== 'override')
+    .map(([name, value]) => `${name}=${typeof value === 'number' ? Math.round(value) : value}`);
   return `waiting (${rule}): ${reason}${numbers.length === 0 ? '' : ` [${numbers.join(' ')}]`}`;
 }

@@ -2,7 +2,7 @@
 
 import { suggestedStageCommand } from '../../base/advice/apply-commands.js';
 import { shellQuote } from '../../base/advice/shell-quote.js';
-import { coordinator, formatStoredCommand } from '../../base/advice/suggested-commands.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../base/failure.js';
 import { interruptedChange, runningCommand } from '../../store/audit/audit-log.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
@@ -11,6 +11,7 @@ import { unfinishedMigration } from '../../store/state/migration-record.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { readClusterRecord } from '../record/open-cluster.js';
+import { describeUnfinishedOperation } from '../record/unfinished-restore.js';
 import { resumeCaRotationAdvice } from './security/rotation.js';
 
 export interface UnfinishedChange {
@@ -65,8 +66,9 @@ async function recordedChange(state: StateDir): Promise<UnfinishedChange | undef
   const migration = record && (await unfinishedMigration(state, record));
   if (migration !== undefined || (killed?.action === loggedActions.migrate && record?.underWay === undefined))
     return { action: 'migrate', ...migrationUnfinishedAdvice() };
-  if (record?.underWay !== undefined)
-    return { action: record.underWay.kind, next: formatStoredCommand(record.underWay.command) };
+  const operation = await describeUnfinishedOperation(state, record);
+  if (record?.underWay !== undefined && operation !== undefined)
+    return { action: record.underWay.kind, next: operation.resume };
   if (killed?.resume !== undefined && !notResumedFromLog.includes(killed.action))
     return { action: killed.action, next: killed.resume };
   if (record === undefined) return undefined;

@@ -8,8 +8,8 @@ import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { refuseDuringRestore } from '../../cluster/record/bootstrapped-record.js';
 import { openCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
+import { refuseDuringRestore } from '../../cluster/record/unfinished-restore.js';
 import { leftoverStateFiles } from '../../store/state/leftovers.js';
 import { changesMembers } from '../../store/topology/changes/change-rules.js';
 import { applyChange } from '../change/apply/apply-change.js';
@@ -41,7 +41,7 @@ export async function observeConverge(
     const readdress = { steps: ['finish restarting the cluster at the new addresses'], isResumed: true };
     return { ...base, lifecycle: 'running', hosts: [], joining: [], readdress, warnings: [] };
   }
-  refuseDuringRestore(record);
+  if (stored !== undefined) await refuseDuringRestore(stored.cluster.state, record);
   if (record?.resetting === true)
     throw new Failure({
       exit: 'refused',

@@ -4,23 +4,26 @@ import type { CommandContext } from '../../base/context.js';
 import { openCluster } from '../../cluster/record/open-cluster.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
 import { StateDir } from '../../store/state/state-dir.js';
-import { withPointInTimeSnapshot } from '../backup/history/point-in-time.js';
+import { withPointInTimeSource } from '../backup/history/point-in-time.js';
 import { withSnapshotArgument } from '../backup/snapshots/sources/resolve-snapshot.js';
+import type { SnapshotSource } from '../backup/snapshots/sources/snapshot-source.js';
 import { createStateFromFiles } from '../backup/state/transfer-state.js';
 import { applyTopology, bootstrapNodes, installAgents } from '../converge/execute-stage.js';
 import { storeEtcdFile } from '../install-etcd/etcd-file.js';
+import type { OpenSnapshot } from '../recovery/from-snapshot/pipeline/open-snapshot.js';
+import { withOpenSnapshot } from '../recovery/from-snapshot/pipeline/open-snapshot.js';
+import type { ClusterOperationResult } from '../recovery/from-snapshot/pipeline/run-operation.js';
 import type { RestorePlan } from '../recovery/from-snapshot/plan/plan-restore.js';
-import { readRestorableSnapshot } from '../recovery/from-snapshot/restorable-snapshot.js';
+import { formatReview } from '../recovery/from-snapshot/plan/review-findings.js';
 import { RestoreChange, type RestoreObservation } from '../recovery/from-snapshot/restore-change.js';
 import { resumeRestoreChange } from '../recovery/from-snapshot/resume-change.js';
-import type { ClusterOperationResult } from '../recovery/from-snapshot/run-operation.js';
-import { formatLockReport, noLockChanges } from '../recovery/locks/plan/lock-report.js';
+import { noLockChanges } from '../recovery/locks/plan/lock-report.js';
 import { rebuildChange } from '../recovery/lost-hosts/rebuild-change.js';
 import { resultOfChange, runChange } from '../runner/run-change.js';
 import { type StageGuard, stageRunOptions } from '../runner/run-stages.js';
 import { recreateLostFile } from './lost-files.js';
 import { describeForgetHostsEffect, type RebuildStage, type RecoveryPoint } from './plan/plan-rebuild.js';
-import { bucketRestoreRequest, refuseChangedRecoveryPoint } from './recovery-point.js';
+import { bucketRestoreRequest, refuseChangedRecoveryPoint, refuseDamagedLatest } from './recovery-point.js';
 import { rebuildAuditAliases } from './refuse-other-recovery-point.js';
 import type { RebuildRequest } from './request.js';
 
@@ -69,8 +72,8 @@ export async function executeRebuildStage(
       return;
     case 'restore':
       await refuseChangedRecoveryPoint(stage.preview, request, stage.point);
-      return withRecoveredFile(context, request, stage.point, (path) =>
-        restore(context, request, path, guard),
+      return withRecoveredSource(context, request, stage.point, (source) =>
+        withOpenSnapshot(context.progress, source, (snapshot) => restore(context, request, snapshot, guard)),
       );
     case 'resume-restore': {
       const change = resumeRestoreChange(context, loggedActions.restore, request.timeoutMs);
@@ -86,30 +89,30 @@ export async function executeRebuildStage(
   }
 }
 
-async function withRecoveredFile<T>(
+async function withRecoveredSource<T>(
   context: CommandContext,
   request: RebuildRequest,
   { snapshot, replaysLog }: RecoveryPoint,
-  use: (path: string) => Promise<T>,
+  use: (source: SnapshotSource) => Promise<T>,
 ): Promise<T> {
   const cluster = await openCluster(context.stateDir);
   const query = bucketRestoreRequest(request, snapshot);
   return replaysLog
-    ? withPointInTimeSnapshot(context, cluster, query, ({ path }) => use(path))
-    : withSnapshotArgument(context, cluster, query, ({ withFile }) => withFile(use));
+    ? withPointInTimeSource(context, cluster, query, use)
+    : withSnapshotArgument(context, cluster, query, use);
 }
 
 async function restore(
   context: CommandContext,
   rebuild: RebuildRequest,
-  path: string,
+  snapshot: OpenSnapshot,
   guard: StageGuard,
 ): Promise<RebuildRestoreResult> {
-  const file = await context.progress.phase('Read the snapshot', () => readRestorableSnapshot(path));
+  refuseDamagedLatest(rebuild, snapshot);
   const { exact, timeoutMs } = rebuild;
   const request = {
     ...rebuildAuditAliases(rebuild),
-    file,
+    snapshot,
     exact,
     timeoutMs,
     without: [],
@@ -121,13 +124,17 @@ async function restore(
     new RestoreChange(context, request),
     stageRunOptions(guard, restoreEffects),
   );
+  const { findings } = outcome.observed.tested.reviewed;
   // The result reports the paused clusters itself.
-  const unpaused = outcome.observed.tested.locks.patroni.filter(({ mode }) => mode !== 'pause');
+  const unpaused = findings.locks.patroni.filter(({ mode }) => mode !== 'pause');
   return {
     result: resultOfChange(outcome),
     warnings: [
       ...outcome.plan.warnings.map((line) => `warning: ${line}`),
-      ...formatLockReport({ ...noLockChanges, patroni: unpaused }),
+      ...formatReview({
+        ...findings,
+        locks: { ...findings.locks, leasedKeys: noLockChanges.leasedKeys, patroni: unpaused },
+      }),
     ],
   };
 }

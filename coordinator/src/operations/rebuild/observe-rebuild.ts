@@ -10,12 +10,15 @@ import { withAgents } from '../../cluster/agents/query-agents.js';
 import { readLostClusterRecord } from '../../cluster/record/bootstrapped-record.js';
 import { isOnNewHosts } from '../../cluster/record/cluster-record.js';
 import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
+import { describeUnfinishedOperation } from '../../cluster/record/unfinished-restore.js';
+import { readBackupKey } from '../../store/state/backup-key.js';
 import { MemoryStateDir } from '../../store/state/memory-state.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { StateDir } from '../../store/state/state-dir.js';
+import { prepareStateEncryption } from '../../store/state/state-encryption.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { inspectHosts } from '../converge/inspect-hosts.js';
-import { readOriginalRestoreOptions } from '../recovery/from-snapshot/record.js';
+import { readOriginalRestoreOptions } from '../recovery/from-snapshot/pipeline/record.js';
 import {
   describeForgetHostsSteps,
   forgetHosts,
@@ -49,6 +52,9 @@ async function observeCluster(
 ): Promise<RebuildFacts> {
   const state = new MemoryStateDir(context.stateDir, found.files);
   const cluster = await readCluster(state);
+  // A rebuild ends with a backup of the state.
+  const backupKey = await readBackupKey(state);
+  if (backupKey !== undefined) await prepareStateEncryption(backupKey.passphrase);
   const record = await readClusterRecord(state);
   const forgotten = await readLostClusterRecord(state);
   if (forgotten !== undefined) {
@@ -65,7 +71,10 @@ async function observeCluster(
       await StateDir.open(context.stateDir),
       record.bootstrapId,
     );
-    refuseOtherRecoveryPoint(started, request, isFinished);
+    refuseOtherRecoveryPoint(started, request, {
+      isFinished,
+      operation: await describeUnfinishedOperation(state, record),
+    });
     return { kind: isFinished ? 'rebuilt' : 'restoring', cluster: cluster.topology.name };
   }
   const lost = requireLostClusterRecord({ cluster, record, lost: undefined, alive });
@@ -91,7 +100,7 @@ async function observeLost(
   const { files, etcdFile, warnings } = await observeLostFiles(cluster, request);
   const { point, doubts, verify } = await findRecoveryPoint(context, cluster, request);
   const hosts = await inspectHosts(context, { ...request, reading }, targets, { cluster, record });
-  await verify();
+  const dataWarnings = await verify();
   return {
     kind: 'lost',
     cluster: topology.name,
@@ -104,6 +113,7 @@ async function observeLost(
     hosts,
     point,
     warnings: [
+      ...dataWarnings,
       ...doubts.map((warning) => `warning: ${warning}`),
       ...reading.warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
       ...warnings,

@@ -1,5 +1,9 @@
-/** Finds the data that a rebuild restores, and checks that it can be decrypted. Needs no agent and no disk space. */
+/** Finds the data that a rebuild restores, and checks that it can be decrypted. Needs no agent. */
+
+import { formatKey, scanSnapshot } from '@etcd-agent/etcd';
+import { describeDefect } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../base/advice/retry.js';
+import { rerunCommandWithOption } from '../../base/advice/suggested-commands.js';
 import { type CommandContext, silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
@@ -10,10 +14,19 @@ import {
 } from '../backup/history/bucket-source.js';
 import type { PointInTimeRequest } from '../backup/history/failures.js';
 import { concatLogSegments, openBucketSearch } from '../backup/history/replay-from-bucket.js';
+import {
+  type Defect,
+  findDefectInFile,
+  refuseDamagedDatabase,
+} from '../backup/snapshots/snapshot-defects.js';
+import { readSnapshot } from '../backup/snapshots/snapshot-file.js';
 import { readDecryptionKeys } from '../backup/snapshots/sources/decryption-keys.js';
 import { locateSnapshotInBucket } from '../backup/snapshots/sources/locate-in-bucket.js';
-import { checkSnapshotReadable } from '../backup/snapshots/sources/located-snapshot.js';
+import type { LocatedSnapshot } from '../backup/snapshots/sources/located-snapshot.js';
+import { checkSnapshotReadable, prefetchSnapshot } from '../backup/snapshots/sources/located-snapshot.js';
 import { selectRemoteSnapshot } from '../backup/snapshots/sources/plan/remote-snapshot.js';
+import { formatReview } from '../recovery/from-snapshot/plan/review-findings.js';
+import { noLockChanges } from '../recovery/locks/plan/lock-report.js';
 import type { RecoveryPoint } from './plan/plan-rebuild.js';
 import type { RebuildRequest } from './request.js';
 
@@ -21,8 +34,8 @@ interface FoundPoint {
   readonly point: RecoveryPoint;
   /** Doubts about the history or the point. */
   readonly doubts: readonly string[];
-  /** Downloads, decrypts and verifies every object that the restore needs. */
-  verify(): Promise<void>;
+  /** Downloads, decrypts and verifies every object that the restore needs. Returns the warnings about its data. */
+  verify(): Promise<string[]>;
 }
 
 export async function findRecoveryPoint(
@@ -50,7 +63,7 @@ export async function findRecoveryPoint(
         at: listed.takenAt,
       },
       doubts: [],
-      verify: () => checkSnapshotReadable(context, located),
+      verify: () => verifySnapshot(context, request, located),
     };
   }
   const { base, chain } = source;
@@ -67,13 +80,48 @@ export async function findRecoveryPoint(
     doubts: source.warnings ?? [],
     async verify() {
       const ifDamaged = await olderBaseSnapshotAdvice(search, base);
-      await checkSnapshotReadable(
+      const warnings = await verifySnapshot(
         context,
+        request,
         await locateSnapshotInBucket(context, cluster, query, base.name, keys, ifDamaged),
       );
       await checkSnapshotReadable(context, concatLogSegments(source, search.read));
+      return warnings;
     },
   };
+}
+
+/** The full review needs the new hosts, but the operator must act on its warnings before the cluster serves. */
+async function verifySnapshot(
+  context: CommandContext,
+  request: RebuildRequest,
+  located: LocatedSnapshot,
+): Promise<string[]> {
+  const path = await prefetchSnapshot(context, located);
+  const damage = path === undefined ? undefined : await findDefectInFile(path);
+  const defect = damage ?? located.defect;
+  refuseDamagedLatest(request, { name: located.name, defect });
+  const warnings = defect === undefined ? [] : [`warning: ${located.name} ${describeDefect(defect)}`];
+  if (path === undefined) return warnings;
+  const { isKubernetes, stolonKeys } = await context.progress.phase(
+    'Find the applications in the snapshot',
+    () => readSnapshot(path, (readAt) => scanSnapshot(readAt, { keys: [], patroniPrefixes: [] })),
+  );
+  const stolon = stolonKeys.map((key) => formatKey(Buffer.from(key, 'latin1')));
+  return [...warnings, ...formatReview({ isKubernetes, locks: { ...noLockChanges, stolon } })];
+}
+
+/** A rebuild uses a damaged database only if the operator names it. */
+export function refuseDamagedLatest(
+  request: RebuildRequest,
+  snapshot: { readonly name: string; readonly defect: Defect | undefined },
+): void {
+  if (request.snapshot !== 'latest') return;
+  refuseDamagedDatabase(
+    snapshot,
+    rerunCommandWithOption('--from', snapshot.name),
+    `${rerunAdvice} with --from s3:NAME, for an earlier snapshot in the bucket`,
+  );
 }
 
 export function bucketRestoreRequest(

@@ -3,6 +3,7 @@
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
+import type { UnfinishedOperation } from '../../cluster/record/unfinished-restore.js';
 import { pointInTimeAuditAliases } from '../backup/history/point-in-time.js';
 import {
   isSameRecoveryPoint,
@@ -19,10 +20,13 @@ export function rebuildAuditAliases(request: RebuildRequest): ReturnType<typeof 
 export function refuseOtherRecoveryPoint(
   started: OriginalRestoreOptions,
   request: RebuildRequest,
-  isFinished: boolean,
+  {
+    isFinished,
+    operation,
+  }: { readonly isFinished: boolean; readonly operation?: UnfinishedOperation | undefined },
 ): void {
   const { snapshot, until, exact, recoveryFile } = request;
-  if (!isFinished) requireSameExactFlag(started, exact, false);
+  if (operation !== undefined) requireSameExactFlag(started, exact, operation);
   const isDefault = snapshot === 'latest' && until === undefined;
   if ((isFinished && isDefault) || isSameRecoveryPoint(started, rebuildAuditAliases(request).alias)) return;
   const restored =

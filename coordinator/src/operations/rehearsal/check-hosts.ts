@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { ProbeResult, ProbeTarget } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { runOnAllAgents } from '../../cluster/link/connect.js';
+import { runOnAllAgents, withProbeListeners } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { PreflightReport } from '../../cluster/preflight/findings.js';
 import { etcdSettingsOf } from '../../cluster/specs/plan/tuning.js';
@@ -32,7 +32,7 @@ export async function checkHostConnectivity(
   alsoProbed: readonly string[] = [],
 ): Promise<HostConnectivityFindings> {
   const nonce = randomBytes(16).toString('hex');
-  try {
+  return withProbeListeners(links, async () => {
     const responses = await runOnAllAgents(links, async ({ call, nodeAddress }) => {
       const check = await ignoreUnknownMethod(
         call('rehearsal.checkHost', { settings: etcdSettingsOf(etcdTuningOf({ etcd }), nodeAddress), nonce }),
@@ -69,9 +69,7 @@ export async function checkHostConnectivity(
         bytes === null ? [] : [{ node: name, bytes }],
       ),
     };
-  } finally {
-    await Promise.allSettled(links.map((link) => link.call('preflight.end', {})));
-  }
+  });
 }
 
 async function probe(

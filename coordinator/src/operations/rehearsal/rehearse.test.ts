@@ -26,6 +26,7 @@ function rehearseOn(agents: readonly Record<string, unknown>[], etcd = '{}'): Pr
   writeFileSync(join(stateDir, 'cluster.yaml'), text, { mode: 0o600 });
   const links = nodeAddressesOf(topology).map((nodeAddress, at) => ({
     nodeAddress,
+    reconnections: () => 0,
     call: async (method: string) => agents[at]![method] ?? Promise.reject(new Fault('unknownMethod', method)),
   })) as unknown as NodeLink[];
   return rehearseTopology(silentContext(stateDir), { connections: { links, failures: [] }, topology });

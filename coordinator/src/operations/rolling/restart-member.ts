@@ -2,11 +2,20 @@
  * Asks an agent to restart etcd with the host's current spec, CAs and binary. Then waits until etcd is serving requests
  * with that configuration.
  */
-import { type Clock, observeUntil } from '@etcd-agent/platform';
-import { dbLoadMsPerByte, formatDuration, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { type Clock, ignoreErrors, observeUntil } from '@etcd-agent/platform';
+import {
+  type AgentMethods,
+  dbLoadMsPerByte,
+  formatDuration,
+  ignoreUnknownMethod,
+  LinkError,
+  type NodeObservation,
+  type RpcParams,
+  type RpcResult,
+} from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { toNodeFailure } from '../../cluster/link/dial-error.js';
+import { isResponseLost, toNodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { ClusterState, MemberState } from '../../cluster/members/plan/member-states.js';
 import { isRestartPending, pendingRestartText } from '../../cluster/specs/plan/pending-restart.js';
@@ -32,6 +41,8 @@ const lockedMsMax = 30_000;
  */
 const quorumRetryMsMax = 8_000;
 const lockedRetryMs = 250;
+/** How often to send a restart request that is lost before it takes effect. */
+const sendsMax = 3;
 
 export interface RestartMemberOptions {
   readonly link: NodeLink;
@@ -76,7 +87,7 @@ export async function requestMemberRestart(
   const startedMs = clock.monotonicMs();
   const { restarted, against } = await observeUntil(
     async () => {
-      const response = await link.call('etcd.restart', request, restartMsMax).catch((error: unknown) => {
+      const response = await sendRestart(link, request).catch((error: unknown) => {
         throw toNodeFailure(link.nodeAddress, error);
       });
       return { ...response, against: response.guards.filter(({ ok }) => !ok) };
@@ -98,6 +109,35 @@ export async function requestMemberRestart(
       where: against.map(({ guard, reason }) => `${guard}: ${reason}`),
       ...refusalAdvice.memberUnhealthy({ node: member.node }),
     });
+}
+
+/** If the response is lost, etcd's process ID shows whether the request took effect. */
+async function sendRestart(
+  link: NodeLink,
+  request: RpcParams<AgentMethods, 'etcd.restart'>,
+): Promise<RpcResult<AgentMethods, 'etcd.restart'>> {
+  const restarted = { restarted: true, guards: [] };
+  const before = await link.call('node.observe', { etcd: 'leave' });
+  for (let sends = 1; ; sends++) {
+    try {
+      return await link.call('etcd.restart', request, restartMsMax);
+    } catch (error) {
+      if (!isResponseLost(error) || sends === sendsMax) throw error;
+      const after = await observeAfterRestart(link).catch(ignoreErrors(LinkError));
+      if (after?.agent.startedAt !== before.agent.startedAt) {
+        // A reboot stops the agent, and the caller verifies it. Otherwise, the agent may have exited halfway.
+        if (request.host === true) return restarted;
+        throw error;
+      }
+      if (after.service.pid !== before.service.pid) return restarted;
+    }
+  }
+}
+
+/** The agent queues `etcd.trial` behind a running restart. Returns undefined if it is too old for that method. */
+async function observeAfterRestart(link: NodeLink): Promise<NodeObservation | undefined> {
+  const trial = await ignoreUnknownMethod(link.call('etcd.trial', {}, restartMsMax));
+  return trial === undefined ? undefined : link.call('node.observe', { etcd: 'leave' });
 }
 
 /** Restarts etcd on one member, and returns the cluster state once the member is serving again. */

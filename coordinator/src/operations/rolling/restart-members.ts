@@ -7,7 +7,7 @@
 
 import { effectiveQuota, restartDuringAlarmRisk } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
-import { formatDuration, hashCheckDbBytesMax } from '@etcd-agent/protocol';
+import { formatDuration } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
@@ -165,7 +165,7 @@ class Rollout {
         // Compare the KV hashes of large databases only during a version change, when members might interpret the data
         // differently. At other times, rely on the agents' own consistency check.
         const versions = new Set([...before.members, ...after.members].map(({ version }) => version));
-        const bytesMax = versions.size > 1 ? hashCheckDbBytesMax : quickHashBytesMax;
+        const bytesMax = versions.size > 1 ? Number.POSITIVE_INFINITY : quickHashBytesMax;
         await requireConsistentData(after, this.stored.credentials, system.clock, bytesMax);
       }),
     );

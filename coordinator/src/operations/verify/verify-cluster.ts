@@ -53,8 +53,8 @@ export interface VerifyClusterOptions {
    * test write. The caller must handle the alarm.
    */
   readonly toleratesAlarm?: true;
-  /** The resume command to suggest on failure. Defaults to `coordinator bootstrap`. */
-  readonly resumeCommand?: string;
+  /** Set if the caller explains how to resume. Otherwise, a failure suggests `coordinator bootstrap`. */
+  readonly omitsResumeAdvice?: true;
 }
 
 /**
@@ -104,7 +104,7 @@ async function writableNodes(
     record,
     report,
     timeoutMs,
-    resumeCommand,
+    omitsResumeAdvice,
     anyMembers,
     unhealthyMax = 0,
     toleratesAlarm,
@@ -131,7 +131,7 @@ async function writableNodes(
       : [],
   );
   if (failed.length > (anyMembers === true ? Math.max(0, names.length - 1) : unhealthyMax))
-    throw await notHealthy(failed, nodeAddresses, links, { timeoutMs, resumeCommand });
+    throw await notHealthy(failed, nodeAddresses, links, { timeoutMs, omitsResumeAdvice });
   return names.filter((name) => !pending.has(name));
 }
 
@@ -166,11 +166,9 @@ async function notHealthy(
   failed: readonly { readonly nodeAddress: NodeAddress; readonly reason: unknown }[],
   nodeAddresses: readonly NodeAddress[],
   links: readonly NodeLink[],
-  {
-    timeoutMs,
-    resumeCommand = suggestedStageCommand('bootstrap'),
-  }: { timeoutMs: number; resumeCommand: string | undefined },
+  { timeoutMs, omitsResumeAdvice }: { timeoutMs: number; omitsResumeAdvice: true | undefined },
 ): Promise<Failure> {
+  const resume = omitsResumeAdvice ? '' : `; then run ${suggestedStageCommand('bootstrap')} again to resume`;
   const where = await Promise.all(
     failed.map(async ({ nodeAddress, reason }) => {
       const link = links.find((each) => each.nodeAddress === nodeAddress);
@@ -187,6 +185,6 @@ async function notHealthy(
     what: `${failed.length} of ${nodeAddresses.length} members did not become healthy within ${timeoutMs / 1000} s`,
     where,
     cause: 'see the etcd log for details',
-    next: `${coordinator()} explain ${failed[0]!.nodeAddress.name}, and check the etcd log on that node; then run ${resumeCommand} again to resume`,
+    next: `${coordinator()} explain ${failed[0]!.nodeAddress.name}, and check the etcd log on that node${resume}`,
   });
 }

@@ -15,7 +15,7 @@ const keptSchema = z.object({
   serials: z.array(z.string()),
 });
 
-const adoptedSchema = z.object({
+export const adoptedSchema = z.object({
   /** The previous CAs that are still trusted, other than the signing CA's root. */
   previous: z.object({ etcd: z.array(z.string()), peer: z.array(z.string()) }),
   nodes: z.array(

@@ -5,6 +5,8 @@ import {
   createAuthority,
   createCsr,
   generateKey,
+  isCertificateFile,
+  isPrivateKey,
   readCertificateRequest,
   verifyChain,
 } from '@etcd-agent/pki';
@@ -13,6 +15,7 @@ import { importStateAdvice, refusalAdvice } from '../../base/advice/refusals.js'
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
+import { DamagedStateFailure } from '../state/damaged-file.js';
 import type { StateDir } from '../state/state-dir.js';
 import type { PkiSettings } from '../topology/schema/pki-settings.js';
 import { loginFile, readLogin } from './etcd-login-file.js';
@@ -134,6 +137,7 @@ export async function readLinkCredentials(state: StateDir, now: Date): Promise<L
           }),
     });
   }
+  requirePrivateKey(state, 'link/coordinator-key.pem', key!);
   return { certificate: certificate!, key: key!, agentCa };
 }
 
@@ -178,7 +182,17 @@ export async function readAdminCredentials(
       ...refusalAdvice.stateFileUnusable(),
     });
   }
+  requirePrivateKey(state, 'admin/etcd-client-key.pem', key);
+  for (const [path, text] of Object.entries({ 'ca/etcd-root-ca.pem': ca, 'admin/etcd-client.pem': cert }))
+    if (!isCertificateFile(text))
+      throw new DamagedStateFailure(state.path, [{ path, why: 'it is not a valid certificate' }], 'identity');
   return { ca, cert, key, ...(login && { login }) };
+}
+
+/** With a damaged key, every connection would fail as if the cluster were down. */
+function requirePrivateKey(state: StateDir, path: string, key: string): void {
+  if (!isPrivateKey(key))
+    throw new DamagedStateFailure(state.path, [{ path, why: 'it is not a valid private key' }], 'identity');
 }
 
 export function createOperatorCsr(key: string, { leaf }: PkiSettings): Promise<string> {

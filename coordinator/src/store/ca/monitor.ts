@@ -30,7 +30,7 @@ export const defaultMonitorName = 'prometheus';
 const file = ['ca', 'monitors.json'] as const;
 
 /** Oldest first. */
-const recordSchema = z.strictObject({
+export const monitorsRecordSchema = z.strictObject({
   certificates: z.array(
     z.strictObject({
       name: nameSchema,
@@ -158,7 +158,7 @@ export function nodesWithoutServerName(
 }
 
 async function readRecord(state: StateDir) {
-  return (await state.json(recordSchema, ...file))?.certificates ?? [];
+  return (await state.json(monitorsRecordSchema, ...file))?.certificates ?? [];
 }
 
 function isSame(recorded: string, pem: string): boolean {

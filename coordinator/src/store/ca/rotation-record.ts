@@ -27,7 +27,7 @@ export function rotationAdvice(record: RotationRecord): { readonly next: string 
 
 const standbyFile = ['ca', 'standby-keys.json'] as const;
 const authoritySchema = z.strictObject({ certificate: z.string(), key: z.string() });
-const standbyCasSchema = z.partialRecord(z.enum(['etcd', 'peer', 'agent']), authoritySchema);
+export const standbyCasSchema = z.partialRecord(z.enum(['etcd', 'peer', 'agent']), authoritySchema);
 
 /**
  * The CAs that are inactive during a rotation. In the `trusting` stage, these are the new CAs. In later stages, they

@@ -6,8 +6,8 @@ import {
   type Authority,
   chainToRoot,
   isIssuedBy,
+  isKeyPair,
   isPrivateKey,
-  keyMatches,
   PkiError,
   readCertificate,
   splitCertificates,
@@ -18,6 +18,7 @@ import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../base/failure.js';
 import { Failure } from '../../base/failure.js';
 import type { StateDir } from '../state/state-dir.js';
+import { parseJson } from '../state/state-dir.js';
 import type { Signer } from '../topology/schema/pki-settings.js';
 import { readAdoptedPki } from './adopted.js';
 import type { AuthorityName } from './plan/renewal.js';
@@ -98,8 +99,10 @@ export async function readAuthority(
     const read = readCertificate(certificate);
 
     const keys = [stored, await state.text('ca', nextKey)].flatMap((text) => text ?? []);
-    const key = keys.find((each) => isKeyOf(certificate, each));
+    const key = keys.find((each) => isKeyPair(certificate, each));
     const signer = key === undefined ? keys.reverse().flatMap(signerIn)[0] : undefined;
+    if (signer === undefined && !keys.some(isPrivateKey))
+      throw broken(`${keyFile} is not a valid private key`, 'a file is damaged');
     if (key === undefined && signer === undefined)
       throw broken(
         'the key does not match the certificate',
@@ -148,19 +151,14 @@ export async function readAuthority(
   }
 }
 
-function isKeyOf(certificate: string, text: string): boolean {
-  return isPrivateKey(text) && keyMatches(certificate, text);
-}
-
 /** The external signer's configuration, which is stored in the CA's key file in place of a private key. */
 const signerSchema = z.union([
   z.strictObject({ program: z.array(z.string()).min(1) }),
   z.strictObject({ requests: z.string() }),
 ]);
 
-function signerIn(text: string): Signer[] {
-  if (!text.startsWith('{')) return [];
-  const parsed = signerSchema.safeParse(JSON.parse(text));
+export function signerIn(text: string): Signer[] {
+  const parsed = signerSchema.safeParse(parseJson(text));
   return parsed.success ? [parsed.data] : [];
 }
 

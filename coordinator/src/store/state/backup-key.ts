@@ -9,7 +9,7 @@ import type { StateDir } from './state-dir.js';
 
 const backupKeyFile = 'backup-key.json';
 
-const backupKeySchema = z.strictObject({
+export const backupKeySchema = z.strictObject({
   /** An `age` public key. */
   recipient: z.string().startsWith('age1'),
   passphrase: z.string().min(1),

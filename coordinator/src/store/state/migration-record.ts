@@ -5,7 +5,7 @@ import type { StateDir } from './state-dir.js';
 
 const file = 'migration.json';
 
-const migrationRecordSchema = z.strictObject({
+export const migrationRecordSchema = z.strictObject({
   /** The ID of the restore that performs the migration. */
   operation: z.string(),
   sourceClusterId: z.string(),

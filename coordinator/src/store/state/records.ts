@@ -118,7 +118,16 @@ export const clusterRecordSchema = z.strictObject({
   /** The ID of the restore that was undone. Set only if `restore undo` created this record. */
   undoes: z.uuid().optional(),
   /** Set if the restore that created this cluster edited its snapshot. `pausedPatroni` lists key prefixes. */
-  edited: z.strictObject({ originalSha256: z.string(), pausedPatroni: z.array(z.string()) }).optional(),
+  edited: z
+    .strictObject({
+      originalSha256: z.string(),
+      pausedPatroni: z.array(z.string()),
+      /** The paused clusters whose configuration was not rolled back. */
+      keptPatroniConfig: z.array(z.string()).optional(),
+      /** See `keptConfigDigests`. */
+      configDigests: z.record(z.string(), z.string()).optional(),
+    })
+    .optional(),
   /** Set from the first `adopt take` until `adopt finish`. The IDs of an adopted cluster do not follow from `token`. */
   adoption: z
     .strictObject({
@@ -208,3 +217,6 @@ export const ledgerRecordSchema = z.strictObject({
   delivered: z.record(nameSchema, z.int().min(0)),
 });
 export type LedgerRecord = z.infer<typeof ledgerRecordSchema>;
+
+/** The files that an adoption has replaced, by path. */
+export const originalsSchema = z.record(z.string(), z.string());

@@ -19,7 +19,7 @@ const fileName = 'snapshots.json';
 /** The maximum number of index entries. The oldest entries are dropped first, but their snapshot files are not deleted. */
 const notesMax = 500;
 
-const savedSnapshotSchema = z.strictObject({
+export const savedSnapshotSchema = z.strictObject({
   file: z.string(),
   node: nameSchema,
   at: instantSchema,
@@ -66,6 +66,14 @@ export async function tryUpdateSnapshotIndex(
     if (error instanceof Failure) return error.parts.what;
     throw error;
   }
+}
+
+/** Lists a damaged file as unverified, so that `snapshot prune` does not delete good snapshots in its favor. */
+export async function revokeVerification(state: StateDir, path: string): Promise<void> {
+  if (!(await savedSnapshots(state)).some(({ file, verified }) => file === path && verified !== null)) return;
+  await tryUpdateSnapshotIndex(state, 'coordinator snapshot verify', (notes) =>
+    notes.map((note) => (note.file === path ? { ...note, verified: null } : note)),
+  );
 }
 
 /** Whether the file still exists with the recorded size. Does not check its contents. */

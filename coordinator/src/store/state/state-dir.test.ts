@@ -141,7 +141,7 @@ describe('a state directory', () => {
       expect(parts.what).toContain(`${dir}/bootstrap.json`);
       expect(parts).toMatchObject({
         cause: 'the file was corrupted or modified outside the coordinator',
-        next: `restore it from a backup, or ${importStateAdvice}`,
+        next: expect.stringContaining(`restore it from a backup, or ${importStateAdvice}`),
       });
     }
   });

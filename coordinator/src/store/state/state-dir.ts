@@ -11,6 +11,7 @@ import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import { localDisk } from '../../base/local-disk.js';
 import { type AuditSpan, auditFile, readAuditFiles, rotateAuditFiles } from './audit-files.js';
+import { DamagedStateFailure } from './damaged-file.js';
 import { leftoverStateFiles } from './leftovers.js';
 import { readStateFile } from './read-state-file.js';
 
@@ -43,10 +44,19 @@ const secret = { mode: 0o600 } as const;
  * for root and under the XDG state directory for other users.
  */
 export function stateDirPath(flag: string | undefined, environment: NodeJS.ProcessEnv = process.env): string {
-  const named = flag ?? environment.COORDINATOR_STATE;
-  if (named !== undefined && named !== '') return resolve(named);
+  const named = explicitStateDir(flag, environment);
+  if (named !== undefined) return named;
   if (process.getuid?.() === 0) return '/var/lib/etcd-coordinator';
   return join(environment.XDG_STATE_HOME ?? join(homedir(), '.local', 'state'), 'etcd-coordinator');
+}
+
+/** Returns undefined if the default state directory applies. */
+export function explicitStateDir(
+  flag: string | undefined,
+  environment: NodeJS.ProcessEnv = process.env,
+): string | undefined {
+  const named = flag ?? environment.COORDINATOR_STATE;
+  return named === undefined || named === '' ? undefined : resolve(named);
 }
 
 /** The files that a command's plan depends on. Saved snapshots are excluded because they do not affect any plan. */
@@ -250,15 +260,8 @@ export class StateDir {
     if (text === undefined) return undefined;
     const parsed = schema.safeParse(parseJson(text));
     if (parsed.success) return parsed.data;
-    throw new Failure(
-      {
-        exit: 'failed',
-        what: `${this.file(...parts)} is damaged`,
-        cause: 'the file was corrupted or modified outside the coordinator',
-        next: `restore it from a backup, or ${importStateAdvice}`,
-      },
-      { cause: parsed.error },
-    );
+    const why = parseJson(text) === undefined ? 'it is not JSON' : 'it does not match the expected schema';
+    throw new DamagedStateFailure(this.path, [{ path: parts.join('/'), why }]);
   }
 
   async writeJson(value: unknown, ...parts: string[]): Promise<void> {
@@ -319,7 +322,7 @@ export class StateDraft extends StateDir {
   }
 }
 
-const commitFile = 'commit.json';
+export const commitFile = 'commit.json';
 const commitSchema = z.array(z.strictObject({ path: z.string(), text: z.string().optional() }));
 
 async function completeCommit(state: StateDir): Promise<void> {
@@ -330,7 +333,8 @@ async function completeCommit(state: StateDir): Promise<void> {
   await state.remove(commitFile);
 }
 
-function parseJson(text: string): unknown {
+/** Returns undefined if the text is not JSON. */
+export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -1,7 +1,12 @@
 /** Tests that an encrypted state export is either recovered intact or rejected. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { Failure } from '../../base/failure.js';
-import { decryptStateFiles, encryptStateFiles, type StateFiles } from './state-encryption.js';
+import {
+  decryptStateFiles,
+  encryptStateFiles,
+  prepareStateEncryption,
+  type StateFiles,
+} from './state-encryption.js';
 
 const files: StateFiles = {
   'cluster.yaml': 'name: c1\n',
@@ -107,3 +112,14 @@ function flipped(base64: string, at: number): string {
   bytes[index] = bytes[index]! ^ 1;
   return bytes.toString('base64');
 }
+
+it('a key that was derived in advance encrypts one export, and only for its own passphrase', async () => {
+  const content = { 'cluster.yaml': 'name: c1' };
+  const encrypt = () => encryptStateFiles(content, 'c1', 'the right passphrase');
+  for (const prepared of ['another passphrase', 'the right passphrase']) {
+    await prepareStateEncryption(prepared);
+    const text = await encrypt();
+    expect(await decryptStateFiles(text, 'the right passphrase', 'the export')).toEqual(content);
+    expect(JSON.parse(await encrypt()).kdf.salt).not.toBe(JSON.parse(text).kdf.salt);
+  }
+});

@@ -41,15 +41,37 @@ const contentSchema = z.record(pathSchema, z.string());
 /** File contents, keyed by path relative to the state directory. */
 export type StateFiles = Readonly<Record<string, string>>;
 
+interface SaltedKey {
+  readonly passphrase: string;
+  readonly salt: Buffer;
+  readonly key: Buffer;
+}
+
+let preparedKey: SaltedKey | undefined;
+
+/** Derives the key of the next encryption now. After a large transfer, scrypt's memory would add to that of the transfer. */
+export async function prepareStateEncryption(passphrase: string): Promise<void> {
+  preparedKey = await takeKey(passphrase);
+}
+
+/** Returns each key only once. */
+async function takeKey(passphrase: string): Promise<SaltedKey> {
+  const prepared = preparedKey;
+  preparedKey = undefined;
+  if (prepared?.passphrase === passphrase) return prepared;
+  const salt = randomBytes(16);
+  return { passphrase, salt, key: await deriveKey(passphrase, salt) };
+}
+
 export async function encryptStateFiles(
   files: StateFiles,
   cluster: string,
   passphrase: string,
   exportedAt = new Date().toISOString(),
 ): Promise<string> {
-  const salt = randomBytes(16);
+  const { salt, key } = await takeKey(passphrase);
   const iv = randomBytes(12);
-  const cipher = createCipheriv('aes-256-gcm', await deriveKey(passphrase, salt), iv);
+  const cipher = createCipheriv('aes-256-gcm', key, iv);
   cipher.setAAD(additional(cluster, exportedAt));
   const content = Buffer.concat([
     cipher.update(JSON.stringify(contentSchema.parse(files)), 'utf8'),

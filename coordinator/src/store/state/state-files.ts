@@ -9,16 +9,20 @@ const folders = ['ca', 'admin', 'link', 'nodes', 'tokens', 'cfssl'] as const;
 
 /** The result is consistent only while the caller holds the state lock. */
 export async function readStateFiles(state: StateDir): Promise<StateFiles> {
-  const paths = (await state.names()).filter((name) => topLevel.test(name));
-  // Dotfiles are the temporary files of interrupted writes.
-  for (const folder of folders)
-    for (const name of await state.names(folder)) if (!name.startsWith('.')) paths.push(`${folder}/${name}`);
   const files: Record<string, string> = {};
-  for (const path of paths.sort()) {
+  for (const path of await stateFilePaths(state)) {
     const text = await (path === auditFile ? state.auditText('recent') : state.text(path));
     if (text !== undefined) files[path] = text;
   }
   return files;
+}
+
+export async function stateFilePaths(state: StateDir): Promise<string[]> {
+  const paths = (await state.names()).filter((name) => topLevel.test(name));
+  // Dotfiles are the temporary files of interrupted writes.
+  for (const folder of folders)
+    for (const name of await state.names(folder)) if (!name.startsWith('.')) paths.push(`${folder}/${name}`);
+  return paths.filter((path) => !path.endsWith('.damaged')).sort();
 }
 
 /** Writes imported files. The topology goes last, because its presence marks the state directory as complete. */

@@ -5,7 +5,11 @@
  * An EtcdAdmin never fails over to another endpoint and never retries a membership change. After a `deadline` error,
  * the caller must reread the member list to find out whether the change was applied.
  */
+
 import type { ClusterId, MemberId } from '../ids.js';
+import type { KeyPage } from '../keys/key-client.js';
+import type { KeyRange } from '../keys/key-range.js';
+import type { KeyRecord } from '../keys/key-record.js';
 
 /** A client for one etcd endpoint. Calls have a deadline, are not retried, and throw only {@link EtcdError}. */
 export interface EtcdAdmin {
@@ -78,6 +82,8 @@ export interface EtcdAdmin {
    * the result. Unlike `hashKV`, that call reads in its own transaction, so writes continue.
    */
   preload(): Promise<void>;
+  /** Reads up to `limit` keys from this member's local state. Fails with `tooLarge` if they do not fit in a response. */
+  records(range: KeyRange, limit: number, revision: string): Promise<KeyPage<KeyRecord>>;
   /**
    * Discards the key history before `revision` on every member. Returns once the compaction has been physically applied
    * to this member's database. If the call times out (`deadline`), compaction continues on the server. The call fails

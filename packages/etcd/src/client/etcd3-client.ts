@@ -97,6 +97,9 @@ const channelOptions: NonNullable<IOptions['grpcOptions']> = {
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 5_000,
   'grpc.keepalive_permit_without_calls': 0,
+  // HTTP/2's default window allows only 64 KiB per round trip. The reply to a keepalive ping can queue behind a whole
+  // window, so a larger one could cause a timeout on a slow network.
+  'grpc-node.flow_control_window': 1024 ** 2,
   'grpc.enable_retries': 0,
   // Ignore proxy environment variables, because an agent must always connect to etcd directly.
   'grpc.enable_http_proxy': 0,

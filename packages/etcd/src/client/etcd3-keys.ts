@@ -11,6 +11,7 @@ import type {
 } from '../keys/key-client.js';
 import { leaseMapKey } from '../keys/key-client.js';
 import type { KeyRange } from '../keys/key-range.js';
+import { encodeMessage } from '../protobuf.js';
 import { featuresOf, parseEtcdVersion } from '../versions/versions.js';
 import { EtcdError } from './admin.js';
 import { bufferOf, etcd3Transport, withEtcd3 } from './etcd3-client.js';
@@ -18,6 +19,8 @@ import { createMemberClient } from './member-client.js';
 import { type EtcdConnection, openRpc, type Rpc } from './rpc.js';
 
 const leasesAtOnce = 32;
+/** A field number that `MemberListRequest` does not define, so etcd skips its content. */
+const paddingField = 100;
 
 interface KeyConnection extends EtcdConnection {
   /**
@@ -138,6 +141,11 @@ class Etcd3Keys implements KeyClient, LeaseReader {
       const reply = await kv.deleteRange(bounds(range));
       return { deleted: Number(reply.deleted), revision: reply.header.revision };
     });
+  }
+
+  async ping(paddingBytes: number): Promise<void> {
+    const omitted = Array.from({ length: paddingField - 1 }, () => undefined);
+    await this.rpc.call('Cluster/MemberList', encodeMessage(...omitted, new Uint8Array(paddingBytes)));
   }
 
   close(): void {

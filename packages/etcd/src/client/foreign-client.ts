@@ -15,7 +15,7 @@ import { createSnapshotClient, type RpcStreamFactory, type SnapshotClient } from
 export interface ForeignEtcdClient
   extends Pick<
       EtcdMemberClient,
-      'endpoint' | 'status' | 'alarms' | 'hashKV' | 'preload' | 'moveLeader' | 'close'
+      'endpoint' | 'status' | 'alarms' | 'hashKV' | 'preload' | 'records' | 'moveLeader' | 'close'
     >,
     Pick<SnapshotClient, 'snapshot'> {
   /** Returns the member's local view of the membership, and its own IDs. Works without quorum. */

@@ -7,13 +7,17 @@
 import { type ClusterId, clusterIdFromUint64, type MemberId, memberIdFromUint64, uint64Of } from '../ids.js';
 import { encodeMessage, type ProtobufMessage } from '../protobuf.js';
 import type { EtcdAdmin, EtcdError, Member, MemberStatus } from './admin.js';
+import { readRecords } from './read-range.js';
 import { type EtcdConnection, openRpc, type Rpc, type RpcChannelFactory } from './rpc.js';
 
 export type EtcdReader = Pick<EtcdAdmin, 'endpoint' | 'status' | 'memberList' | 'linearizableRead' | 'close'>;
 
 export interface EtcdMemberClient
   extends EtcdReader,
-    Pick<EtcdAdmin, 'alarms' | 'disarm' | 'hashKV' | 'preload' | 'moveLeader' | 'compact' | 'defragment'> {
+    Pick<
+      EtcdAdmin,
+      'alarms' | 'disarm' | 'hashKV' | 'preload' | 'records' | 'moveLeader' | 'compact' | 'defragment'
+    > {
   /**
    * Tests whether the cluster can commit writes by sending a no-op request through raft. Unlike a put, it does not
    * change the revision and cannot raise the NOSPACE alarm.
@@ -51,6 +55,7 @@ export function createMemberClient(rpc: Rpc): EtcdMemberClient {
       };
     },
     preload: () => send('Maintenance/Hash'),
+    records: (range, limit, revision) => readRecords(rpc, { ...range, limit, revision, serializable: true }),
     moveLeader: (to) => send('Maintenance/MoveLeader', encodeMessage(idField(to))),
     compact: (revision, deadlineMs) =>
       send('KV/Compact', encodeMessage(BigInt(revision), physical), deadlineMs),
@@ -120,7 +125,7 @@ function statusIn(reply: ProtobufMessage): MemberStatus {
 }
 
 /** Decodes the header that every response starts with. */
-export function decodeResponseHeader(
+function decodeResponseHeader(
   reply: ProtobufMessage,
 ): Pick<MemberStatus, 'clusterId' | 'memberId' | 'revision'> {
   const header = reply.message(1);

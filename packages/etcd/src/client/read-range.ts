@@ -2,11 +2,14 @@
  * Reads a key range without loading the etcd3 library, for health checks and comparisons that run against a deadline.
  * The `data` commands use etcd3-keys.ts.
  */
-import type { KeyValue } from '../keys/key-client.js';
+import type { KeyPage, KeyValue } from '../keys/key-client.js';
 import type { KeyRange } from '../keys/key-range.js';
-import { encodeMessage } from '../protobuf.js';
-import { decodeResponseHeader } from './member-client.js';
+import { KeyRecord } from '../keys/key-record.js';
+import { encodeMessage, type ProtobufMessage } from '../protobuf.js';
 import type { Rpc } from './rpc.js';
+
+/** A page with one key cannot be split, so its size limit is above any practical `max-request-bytes`. */
+const recordBytesMax = 256 * 1024 ** 2;
 
 export interface RangeQuery extends KeyRange {
   /** Maximum number of keys to return. The default is no limit. */
@@ -44,8 +47,23 @@ export async function readRange(rpc: Rpc, query: RangeQuery): Promise<RangePage>
     keys,
     more: reply.flag(3),
     count: reply.number(4),
-    revision: decodeResponseHeader(reply).revision,
+    revision: revisionOf(reply),
   };
+}
+
+/** Like `readRange`, but does not decode the keys. */
+export async function readRecords(rpc: Rpc, query: RangeQuery): Promise<KeyPage<KeyRecord>> {
+  const responseBytesMax = query.limit === 1 ? recordBytesMax : undefined;
+  const reply = await rpc.call('KV/Range', rangeRequest(query), undefined, responseBytesMax);
+  return {
+    keys: reply.repeated(2).map((bytes) => new KeyRecord(bytes)),
+    count: reply.number(4),
+    revision: revisionOf(reply),
+  };
+}
+
+function revisionOf(reply: ProtobufMessage): string {
+  return reply.message(1).decimal(3);
 }
 
 function rangeRequest(query: RangeQuery): Uint8Array {

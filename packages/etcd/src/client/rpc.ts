@@ -27,7 +27,14 @@ export type RpcMetadata = Readonly<Record<string, string>>;
 
 /** A transport for unary gRPC calls. A failed call throws an Error whose message starts with the gRPC status. */
 export interface RpcChannel {
-  call(path: string, request: Uint8Array, deadlineMs: number, metadata?: RpcMetadata): Promise<Uint8Array>;
+  /** `responseBytesMax` replaces the channel's limit for this call. The etcd3 library's transport ignores it. */
+  call(
+    path: string,
+    request: Uint8Array,
+    deadlineMs: number,
+    metadata?: RpcMetadata,
+    responseBytesMax?: number,
+  ): Promise<Uint8Array>;
   close(): void;
 }
 
@@ -65,10 +72,15 @@ export class Rpc {
   ) {}
 
   /** Calls a method such as `Maintenance/Status` and decodes the response. */
-  call(method: string, request = encodeMessage(), deadlineMs = this.deadlineMs): Promise<ProtobufMessage> {
+  call(
+    method: string,
+    request = encodeMessage(),
+    deadlineMs = this.deadlineMs,
+    responseBytesMax?: number,
+  ): Promise<ProtobufMessage> {
     return this.authorized(async (metadata) => {
       return new ProtobufMessage(
-        await this.channel.call(grpcMethodPath(method), request, deadlineMs, metadata),
+        await this.channel.call(grpcMethodPath(method), request, deadlineMs, metadata, responseBytesMax),
       );
     });
   }

@@ -7,7 +7,8 @@
 import type { Alarm, Member } from '../client/admin.js';
 import { type MemberId, memberId, memberIdFromUint64 } from '../ids.js';
 import { MalformedDataError, ProtobufFieldReader } from '../protobuf.js';
-import { type BoltBucket, BoltError, BoltFile, lastTransaction, type ReadAt } from './bolt.js';
+import { type BoltBucket, BoltFile, lastTransaction, type ReadAt } from './bolt.js';
+import { BoltError } from './bolt-page.js';
 
 /** Summary of an etcd database file. All numbers are uint64 values stored as decimal strings. */
 export interface BackendSummary {

@@ -1,7 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { TreeCheck } from '../integrity/tree-check.js';
 import { type BoltContent, type BoltWriterOptions, boltFile } from '../testing/bolt-writer.js';
-import { type BoltBucket, BoltError, BoltFile, decodeBucket, type ReadAt } from './bolt.js';
+import { type BoltBucket, BoltFile, decodeBucket, type ReadAt } from './bolt.js';
+import { BoltError } from './bolt-page.js';
 
 const key = fc.string({
   unit: fc.nat(255).map((code) => String.fromCharCode(code)),
@@ -31,7 +33,7 @@ describe('a bbolt file', () => {
     await fc.assert(
       fc.asyncProperty(content, options, async (written, how) => {
         const file = await BoltFile.open(readAtOf(boltFile(written, how)));
-        expect(await file.check(() => false)).toBe('whole');
+        await checkTrees(file);
         expect(await everything(file)).toEqual(asText(written));
         for (const [name, of] of written) {
           const bucket = (await file.bucket(name)) as BoltBucket;
@@ -55,7 +57,7 @@ describe('a bbolt file', () => {
         // Skip the meta pages: their checksums would make the read fail immediately.
         for (const [at, value] of flips) bytes[2048 + (at % (bytes.length - 2048))] = value;
         const damaged = cut ? bytes.subarray(0, flips[0]![0] % bytes.length) : bytes;
-        for (const read of [everything, (file: BoltFile) => file.check(() => false)]) {
+        for (const read of [everything, checkTrees]) {
           try {
             await read(await BoltFile.open(readAtOf(damaged)));
           } catch (error) {
@@ -140,4 +142,9 @@ function asText(written: BoltContent): Map<string, Map<string, string>> {
 
 function latin1(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('latin1');
+}
+
+async function checkTrees(file: BoltFile) {
+  const trees = new TreeCheck(file, () => false);
+  for await (const entry of file.entries(file.root)) await trees.check(decodeBucket(entry), () => {});
 }

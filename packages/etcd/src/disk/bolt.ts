@@ -2,30 +2,26 @@
  * A read-only bbolt parser that yields buckets and entries in key order. It is used to inspect a stopped member's
  * store, which etcd keeps in a single bbolt file.
  *
- * Pages are read one at a time through {@link ReadAt} and are not cached. Reads are not isolated from concurrent
+ * Pages are read through {@link ReadAt} and are not cached. Reads are not isolated from concurrent
  * writes; use {@link lastTransaction} to detect such writes.
  *
  * A damaged file causes a {@link BoltError}, never an infinite loop. To guarantee this, the parser limits the tree
  * depth and checks that page IDs are below the high-water mark and keys are in ascending order.
  */
 
+import {
+  type BoltEntry,
+  BoltError,
+  number,
+  Page,
+  pageHeadBytes,
+  roundedUint64,
+  uint64,
+  viewOf,
+} from './bolt-page.js';
+
 /** Reads `length` bytes at `offset`. At the end of the file, the result may be shorter or empty. */
 export type ReadAt = (offset: number, length: number) => Promise<Uint8Array>;
-
-/** Thrown if the file is corrupt or is not a bbolt file. The message says where the problem was found. */
-export class BoltError extends Error {
-  override readonly name = 'BoltError';
-}
-
-/** An entry in a bucket. The key and value are views into the page and must not be modified. */
-export interface BoltEntry {
-  readonly key: Uint8Array;
-  /** The entry's value, or the bucket header if the entry is a nested bucket. */
-  readonly value: Uint8Array;
-  /** The position of the value in the file. */
-  readonly valueOffset: number;
-  readonly isBucket: boolean;
-}
 
 /** A bucket's tree, stored either in its own pages or inline in its parent's page. */
 export type BoltBucket =
@@ -43,13 +39,10 @@ interface Meta {
   readonly transaction: bigint;
 }
 
-export const pageHeadBytes = 16;
-export const pageElementBytes = 16;
 const bucketHeadBytes = 16;
 export const boltMetaBytes = 64;
-const magic = 0xed0cdaed;
-const formatVersion = 2;
-export const pageFlags = { branch: 1, leaf: 2, meta: 4 } as const;
+export const boltMagic = 0xed0cdaed;
+export const boltFormatVersion = 2;
 /** Maximum tree depth. This is enough for 2^64 keys even with only two keys per page. */
 const depthMax = 64;
 /**
@@ -57,6 +50,16 @@ const depthMax = 64;
  * overflows holds a single value and etcd limits requests to a few MiB.
  */
 const pageBytesMax = 256 * 1024 * 1024;
+/** A scan reads neighboring pages together, up to this size. */
+const extentBytesMax = 256 * 1024;
+/** Reading this many unneeded pages costs about as much as another read. */
+const gapPagesMax = 4;
+
+/** Consecutive pages of the file, starting with the ID `first`. */
+interface Extent {
+  readonly first: number;
+  readonly bytes: Uint8Array;
+}
 
 export class BoltFile {
   private constructor(
@@ -67,6 +70,18 @@ export class BoltFile {
   /** Opens a bbolt file. Throws {@link BoltError} if neither meta page is valid. */
   static async open(readAt: ReadAt): Promise<BoltFile> {
     return new BoltFile(readAt, await readMeta(readAt));
+  }
+
+  /** Opens a file without its meta pages, which may be invalid or stale. */
+  static withLayout(readAt: ReadAt, layout: Pick<Meta, 'pageBytes' | 'root' | 'end'>): BoltFile {
+    return new BoltFile(readAt, { ...layout, offset: 0, transaction: 0n });
+  }
+
+  /** The file as of its other meta page, if that is valid. An unfinished transaction may have overwritten its pages. */
+  async previous(): Promise<BoltFile | undefined> {
+    const offset = this.meta.pageBytes - this.meta.offset;
+    const meta = metaIn(await this.readAt(offset, pageHeadBytes + boltMetaBytes), offset);
+    return meta && new BoltFile(this.readAt, meta);
   }
 
   /** The root bucket, which contains all other buckets. */
@@ -98,29 +113,31 @@ export class BoltFile {
   }
 
   /** Like `entries`, but several times faster, because it does not wait between the entries of a page. */
-  async forEach(bucket: BoltBucket, visit: (entry: BoltEntry) => void): Promise<void> {
-    let previous: Uint8Array | undefined;
-    const path = [{ page: await this.pageOf(bucket), at: 0 }];
-    for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
-      if (path.length > depthMax) throw tooDeep();
-      const { page, at } = top;
-      top.at += 1;
-      if (at >= page.count) path.pop();
-      else if (page.isLeaf) {
-        const entry = page.entry(at);
-        if (previous !== undefined && Buffer.compare(previous, entry.key) >= 0)
-          throw new BoltError('keys are out of order');
-        previous = entry.key;
-        visit(entry);
-      } else path.push({ page: await this.page(page.child(at)), at: 0 });
-    }
+  forEach(bucket: BoltBucket, visit: (entry: BoltEntry) => void): Promise<void> {
+    return this.forEachBeyond(bucket, undefined, 1, (entry) => {
+      visit(entry);
+      return true;
+    });
   }
 
-  /** Yields the entries whose keys are above `key` in ascending order (1), or below it in descending order (-1). */
-  async *entriesBeyond(bucket: BoltBucket, key: Uint8Array, direction: 1 | -1): AsyncGenerator<BoltEntry> {
-    const cursorIn = (page: Page) => ({ page, at: Math.max(0, page.lastNotAbove(key)) });
-    const path = [cursorIn(await this.pageOf(bucket))];
+  /**
+   * Visits the entries whose keys are above `key` in ascending order (1), or below it in descending order (-1), while
+   * `visit` returns true. Without a key, it starts at the first or last entry.
+   */
+  async forEachBeyond(
+    bucket: BoltBucket,
+    key: Uint8Array | undefined,
+    direction: 1 | -1,
+    visit: (entry: BoltEntry) => boolean,
+  ): Promise<void> {
+    let sought = key;
     let previous: Uint8Array | undefined;
+    let extent: Extent = { first: 0, bytes: new Uint8Array() };
+    const cursorIn = (page: Page) => {
+      if (sought !== undefined) return { page, at: Math.max(0, page.lastNotAbove(sought)) };
+      return { page, at: direction === 1 ? 0 : page.count - 1 };
+    };
+    const path = [cursorIn(await this.pageOf(bucket))];
     for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
       if (path.length > depthMax) throw tooDeep();
       const { page, at } = top;
@@ -131,9 +148,42 @@ export class BoltFile {
         if (previous !== undefined && Buffer.compare(entry.key, previous) !== direction)
           throw new BoltError('keys are out of order');
         previous = entry.key;
-        if (Buffer.compare(entry.key, key) === direction) yield entry;
-      } else path.push(cursorIn(await this.page(page.child(at))));
+        if (sought !== undefined && Buffer.compare(entry.key, sought) !== direction) continue;
+        sought = undefined;
+        if (!visit(entry)) return;
+      } else {
+        const id = page.child(at);
+        let child = this.pageIn(extent, id);
+        if (child === undefined) {
+          extent = await this.readChildren(page, at, direction);
+          child = this.pageIn(extent, id) ?? (await this.page(id));
+        }
+        path.push(cursorIn(child));
+      }
     }
+  }
+
+  /** Returns the first page for which `matches` is true, among the well-formed branches and leaves that are not in use. */
+  async findFreePage(
+    isUsed: (id: number) => boolean,
+    matches: (page: Page) => boolean,
+  ): Promise<Page | undefined> {
+    const { pageBytes, end } = this.meta;
+    let extent: Extent = { first: 0, bytes: new Uint8Array() };
+    for (let id = 2; id < end; id++) {
+      if (isUsed(id)) continue;
+      if ((id - extent.first + 1) * pageBytes > extent.bytes.length)
+        extent = { first: id, bytes: await this.readAt(id * pageBytes, extentBytesMax) };
+      if (extent.bytes.length < pageBytes) break;
+      if (roundedUint64(viewOf(extent.bytes), (id - extent.first) * pageBytes) !== id) continue;
+      try {
+        const page = this.pageIn(extent, id) ?? (await this.page(id));
+        if (matches(page)) return page;
+      } catch (error) {
+        if (!(error instanceof BoltError)) throw error;
+      }
+    }
+    return undefined;
   }
 
   /** The entry with the highest key. */
@@ -160,28 +210,28 @@ export class BoltFile {
     return { entries: Array.from({ length: page.count }, (_, at) => page.entry(at)), pointerOffset };
   }
 
-  /**
-   * Validates every page of every bucket. Throws {@link BoltError} on the first invalid page. Calls `isLate` before
-   * each page and stops early if it returns true.
-   */
-  async check(isLate: () => boolean): Promise<'whole' | 'late'> {
-    const read = new Uint8Array(Math.ceil(this.meta.end / 8));
-    const roots = new Set([this.meta.root]);
-    for (const waiting = [this.meta.root]; waiting.length > 0; ) {
-      if (isLate()) return 'late';
-      const id = waiting.pop()!;
-      const page = await this.page(id, roots.delete(id));
-      for (let at = id; at < id + page.length / this.meta.pageBytes; at++) {
-        const bit = 1 << (at & 7);
-        if ((read[at >>> 3]! & bit) !== 0) throw new BoltError(`page ${at} is referenced twice`);
-        read[at >>> 3]! |= bit;
+  /** Visits the pages of a bucket in key order, each branch before its children. `visit` must throw on a cycle. */
+  async forEachPage(
+    bucket: BoltBucket,
+    visit: (page: Page, depth: number, keyInParent: Uint8Array | undefined) => void,
+  ): Promise<void> {
+    const visitChildren = async (branch: Page, depth: number): Promise<void> => {
+      if (depth >= depthMax) throw tooDeep();
+      let extent: Extent = { first: 0, bytes: new Uint8Array() };
+      for (let at = 0; at < branch.count; at++) {
+        const id = branch.child(at);
+        let child = this.pageIn(extent, id);
+        if (child === undefined) {
+          extent = await this.readChildren(branch, at, 1);
+          child = this.pageIn(extent, id) ?? (await this.page(id));
+        }
+        visit(child, depth, branch.keyAt(at));
+        if (!child.isLeaf) await visitChildren(child, depth + 1);
       }
-      page.check();
-      if (page.isLeaf) for (const root of rootsIn(page)) waiting.push(root) && roots.add(root);
-      // Push in reverse so that pages are read in key order, which is roughly file order.
-      else for (let at = page.count - 1; at >= 0; at--) waiting.push(page.child(at));
-    }
-    return 'whole';
+    };
+    const top = await this.pageOf(bucket);
+    visit(top, 0, undefined);
+    if (!top.isLeaf) await visitChildren(top, 1);
   }
 
   private async find(bucket: BoltBucket, key: Uint8Array): Promise<BoltEntry | undefined> {
@@ -206,22 +256,64 @@ export class BoltFile {
   }
 
   private async pageOf(bucket: BoltBucket): Promise<Page> {
-    if (bucket.kind === 'inline') return new Page(bucket.page, bucket.offset, 'an inline bucket', true);
+    if (bucket.kind === 'inline') return new Page(bucket.page, bucket.offset, 'inline', true);
     return this.page(bucket.root, true);
   }
 
-  private async page(id: number, isRoot = false): Promise<Page> {
-    const { pageBytes, end } = this.meta;
-    if (id < 2 || id >= end) throw new BoltError(`page ${id} is out of range (the file has ${end} pages)`);
+  /** Throws {@link BoltError} unless a branch or leaf page begins at this ID. */
+  async page(id: number, isRoot = false): Promise<Page> {
+    const { pageBytes } = this.meta;
+    this.requireInRange(id);
     let bytes = await readAll(this.readAt, id * pageBytes, pageBytes);
-    const head = viewOf(bytes);
-    if (uint64(head, 0) !== BigInt(id)) throw new BoltError(`page ${id} has the wrong page ID in its header`);
-    const overflow = head.getUint32(12, true);
+    const length = this.pageLength(id, bytes, 0);
+    if (length > pageBytes) bytes = await readAll(this.readAt, id * pageBytes, length);
+    return new Page(bytes, id * pageBytes, id, isRoot);
+  }
+
+  /** Reads a child of a branch together with the next ones, as long as they are close to each other in the file. */
+  private async readChildren(branch: Page, from: number, direction: 1 | -1): Promise<Extent> {
+    const { pageBytes } = this.meta;
+    let first = branch.child(from);
+    let last = first;
+    this.requireInRange(first);
+    for (let at = from + direction; at >= 0 && at < branch.count; at += direction) {
+      const id = branch.child(at);
+      const pages = Math.max(last, id) - Math.min(first, id) + 1;
+      if (id < first - gapPagesMax || id > last + gapPagesMax || pages * pageBytes > extentBytesMax) break;
+      first = Math.min(first, id);
+      last = Math.max(last, id);
+    }
+    // The last child may have overflow pages.
+    const pages = last - first + (last > first ? gapPagesMax : 1);
+    return { first, bytes: await this.readAt(first * pageBytes, pages * pageBytes) };
+  }
+
+  /** Returns undefined unless the extent has the whole page. */
+  private pageIn({ first, bytes }: Extent, id: number): Page | undefined {
+    const { pageBytes } = this.meta;
+    const from = (id - first) * pageBytes;
+    if (from < 0 || from + pageBytes > bytes.length) return undefined;
+    this.requireInRange(id);
+    const end = from + this.pageLength(id, bytes, from);
+    return end > bytes.length ? undefined : new Page(bytes.subarray(from, end), id * pageBytes, id, false);
+  }
+
+  private requireInRange(id: number): void {
+    const { end } = this.meta;
+    if (id < 2 || id >= end) throw new BoltError(`page ${id} is out of range (the file has ${end} pages)`);
+  }
+
+  /** Validates the page header at `from`. Returns the page's length in bytes, including its overflow pages. */
+  private pageLength(id: number, bytes: Uint8Array, from: number): number {
+    const { pageBytes, end } = this.meta;
+    const view = viewOf(bytes);
+    if (roundedUint64(view, from) !== id)
+      throw new BoltError(`page ${id} has the wrong page ID in its header`);
+    const overflow = view.getUint32(from + 12, true);
     const length = (1 + overflow) * pageBytes;
     if (id + overflow >= end || length > pageBytesMax)
       throw new BoltError(`page ${id} has an invalid length of ${length} bytes`);
-    if (overflow > 0) bytes = await readAll(this.readAt, id * pageBytes, length);
-    return new Page(bytes, id * pageBytes, `page ${id}`, isRoot);
+    return length;
   }
 }
 
@@ -230,124 +322,12 @@ export async function lastTransaction(readAt: ReadAt): Promise<string> {
   return String((await readMeta(readAt)).transaction);
 }
 
-/** Reads every page. Throws {@link BoltError} if one is invalid. */
-export async function checkBoltPages(readAt: ReadAt): Promise<void> {
-  await (await BoltFile.open(readAt)).check(() => false);
-}
-
 /** Decodes a nested bucket from its entry in the parent bucket. */
 export function decodeBucket({ value, valueOffset }: BoltEntry): BoltBucket {
   if (value.length < bucketHeadBytes) throw new BoltError('a bucket header is truncated');
   const root = number(viewOf(value), 0);
   if (root !== 0) return { kind: 'pages', root };
   return { kind: 'inline', page: value.subarray(bucketHeadBytes), offset: valueOffset + bucketHeadBytes };
-}
-
-/**
- * Returns the root page IDs of the buckets in a leaf page, so that the caller can validate those buckets. Inline
- * buckets have no root page, so this function validates them itself.
- */
-function rootsIn(page: Page): number[] {
-  const roots: number[] = [];
-  for (let at = 0; at < page.count; at++) {
-    if (!page.isBucket(at)) continue;
-    const bucket = decodeBucket(page.entry(at));
-    if (bucket.kind === 'pages') roots.push(bucket.root);
-    else new Page(bucket.page, bucket.offset, 'an inline bucket', true).check();
-  }
-  return roots;
-}
-
-/** A branch or leaf page. */
-class Page {
-  readonly count: number;
-  readonly isLeaf: boolean;
-  private readonly view: DataView;
-
-  constructor(
-    private readonly bytes: Uint8Array,
-    private readonly offset: number,
-    private readonly name: string,
-    isRoot: boolean,
-  ) {
-    if (bytes.length < pageHeadBytes) throw new BoltError(`${name} is truncated`);
-    this.view = viewOf(bytes);
-    const kind = this.view.getUint16(8, true);
-    this.count = this.view.getUint16(10, true);
-    if (kind !== pageFlags.leaf && kind !== pageFlags.branch)
-      throw new BoltError(`${name} is not a branch or leaf page`);
-    this.isLeaf = kind === pageFlags.leaf;
-    // Every page must have at least one entry, except the root leaf of an empty bucket.
-    if (this.count === 0 && !(isRoot && this.isLeaf)) throw new BoltError(`${name} is empty`);
-    if (pageHeadBytes + this.count * pageElementBytes > bytes.length)
-      throw new BoltError(`${name} has an invalid entry count of ${this.count}`);
-  }
-
-  get length(): number {
-    return this.bytes.length;
-  }
-
-  /** Throws {@link BoltError} if an entry extends past the page or the keys are out of order. */
-  check(): void {
-    let before: Uint8Array | undefined;
-    for (let at = 0; at < this.count; at++) {
-      const key = this.isLeaf ? this.entry(at).key : this.keyAt(at);
-      if (before !== undefined && Buffer.compare(before, key) >= 0)
-        throw new BoltError(`the keys in ${this.name} are out of order`);
-      before = key;
-    }
-  }
-
-  isBucket(at: number): boolean {
-    return (this.view.getUint32(pageHeadBytes + at * pageElementBytes, true) & 1) === 1;
-  }
-
-  entry(at: number): BoltEntry {
-    const element = pageHeadBytes + at * pageElementBytes;
-    const from = element + this.view.getUint32(element + 4, true);
-    const key = this.view.getUint32(element + 8, true);
-    const value = this.view.getUint32(element + 12, true);
-    return {
-      key: this.part(from, key),
-      value: this.part(from + key, value),
-      valueOffset: this.offset + from + key,
-      isBucket: this.isBucket(at),
-    };
-  }
-
-  /** Returns the child page ID of a branch element. */
-  child(at: number): number {
-    return number(this.view, pageHeadBytes + at * pageElementBytes + 8);
-  }
-
-  /** Returns the position of that ID in the file. */
-  childOffset(at: number): number {
-    return this.offset + pageHeadBytes + at * pageElementBytes + 8;
-  }
-
-  /** Returns the index of the last element whose key is at most `key`, or -1 if there is none. */
-  lastNotAbove(key: Uint8Array): number {
-    let low = 0;
-    let high = this.count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (Buffer.compare(this.keyAt(middle), key) <= 0) low = middle + 1;
-      else high = middle;
-    }
-    return low - 1;
-  }
-
-  private keyAt(at: number): Uint8Array {
-    const element = pageHeadBytes + at * pageElementBytes;
-    if (this.isLeaf) return this.entry(at).key;
-    return this.part(element + this.view.getUint32(element, true), this.view.getUint32(element + 4, true));
-  }
-
-  private part(from: number, length: number): Uint8Array {
-    if (from + length > this.bytes.length)
-      throw new BoltError(`an entry extends past the end of ${this.name}`);
-    return this.bytes.subarray(from, from + length);
-  }
 }
 
 /**
@@ -374,12 +354,13 @@ export async function allocatedBytes(readAt: ReadAt): Promise<number> {
 }
 
 /** Candidate page sizes, from 1 KiB to 64 KiB. */
-const pageSizes = [1, 2, 4, 8, 16, 32, 64].map((kib) => kib * 1024);
+export const pageSizes = [1, 2, 4, 8, 16, 32, 64].map((kib) => kib * 1024);
 
 function metaIn(bytes: Uint8Array, offset: number): Meta | undefined {
   if (bytes.length < pageHeadBytes + boltMetaBytes) return undefined;
   const view = viewOf(bytes.subarray(pageHeadBytes));
-  if (view.getUint32(0, true) !== magic || view.getUint32(4, true) !== formatVersion) return undefined;
+  if (view.getUint32(0, true) !== boltMagic || view.getUint32(4, true) !== boltFormatVersion)
+    return undefined;
   if (
     view.getBigUint64(boltMetaBytes - 8, true) !==
     fnv1a(bytes.subarray(pageHeadBytes, pageHeadBytes + boltMetaBytes - 8))
@@ -401,21 +382,6 @@ async function readAll(readAt: ReadAt, offset: number, length: number): Promise<
   const bytes = await readAt(offset, length);
   if (bytes.length < length) throw new BoltError(`the file is truncated before byte ${offset + length}`);
   return bytes;
-}
-
-function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, length);
-}
-
-function uint64(view: DataView, at: number): bigint {
-  return view.getBigUint64(at, true);
-}
-
-/** Reads a 64-bit page ID as a number. Throws if the ID is not a safe integer, since that indicates corruption. */
-function number(view: DataView, at: number): number {
-  const value = uint64(view, at);
-  if (value > BigInt(Number.MAX_SAFE_INTEGER)) throw new BoltError(`invalid page ID ${value}`);
-  return Number(value);
 }
 
 function tooDeep(): BoltError {

@@ -19,7 +19,7 @@ export interface RaftRequest {
 }
 
 /** Field numbers of etcd's `InternalRaftRequest`, and of the `RequestOp` in a transaction. */
-const request = {
+export const requestFields = {
   put: 4,
   delete: 5,
   txn: 6,
@@ -43,21 +43,25 @@ type Branches = 'likelyBranch' | 'bothBranches';
 
 /** Whether an entry can change keys, leases, alarms, users or roles. A replay needs exactly these entries. */
 export function changesData({ type, data }: RaftEntry): boolean {
-  if (type !== 0 || bytesAt(data, request.header) === undefined) return false;
+  if (type !== 0 || bytesAt(data, requestFields.header) === undefined) return false;
   for (const fields = new ProtobufFieldReader(data); fields.next(); ) {
     const { field } = fields;
-    if (field === request.alarm || field === request.delete) return !hasNoEffect(field, fields.bytes());
-    if ((field >= request.put && field <= request.leaseCheckpoint) || authChanges.includes(field))
+    if (field === requestFields.alarm || field === requestFields.delete)
+      return !hasNoEffect(field, fields.bytes());
+    if ((field >= requestFields.put && field <= requestFields.leaseCheckpoint) || authChanges.includes(field))
       return true;
   }
   return false;
 }
 
 /** A client can send fields that this decoder does not support. Archiving such a request is always safe. */
-function hasNoEffect(field: typeof request.alarm | typeof request.delete, body: Uint8Array): boolean {
+function hasNoEffect(
+  field: typeof requestFields.alarm | typeof requestFields.delete,
+  body: Uint8Array,
+): boolean {
   try {
     // The alarm action 0 only lists the alarms.
-    if (field === request.alarm) return !new ProtobufMessage(body).flag(1);
+    if (field === requestFields.alarm) return !new ProtobufMessage(body).flag(1);
     return isEmptyRange(bytesAt(body, 1) ?? noBytes, bytesAt(body, 2) ?? noBytes);
   } catch (error) {
     if (error instanceof MalformedDataError) return false;
@@ -67,7 +71,16 @@ function hasNoEffect(field: typeof request.alarm | typeof request.delete, body: 
 
 /** @param data of an entry for which `changesData` is true */
 export function isCompaction(data: Uint8Array): boolean {
-  return bytesAt(data, request.compaction) !== undefined;
+  return bytesAt(data, requestFields.compaction) !== undefined;
+}
+
+/** Returns the user and the content of a request that writes keys, without its unique ID. */
+export function requestBody(data: Uint8Array): Buffer {
+  const fields = new ProtobufMessage(data);
+  const bodies = [requestFields.put, requestFields.delete, requestFields.txn, requestFields.leaseRevoke].map(
+    (field) => fields.bytes(field),
+  );
+  return Buffer.concat([fields.message(requestFields.header).bytes(2), ...bodies]);
 }
 
 /** Returns undefined unless the entry is a request of the v3 API. Throws Malformed if it cannot be decoded. */
@@ -76,13 +89,13 @@ export function readRaftRequest(
   branches: Branches = 'likelyBranch',
 ): RaftRequest | undefined {
   // A v2 request has no header, and uses the same field numbers for other data.
-  const header = type === 0 ? bytesAt(data, request.header) : undefined;
+  const header = type === 0 ? bytesAt(data, requestFields.header) : undefined;
   if (header === undefined) return undefined;
   const writes: RequestedWrite[] = [];
   for (const fields = new ProtobufFieldReader(data); fields.next(); ) {
-    if (fields.field === request.leaseGrant) writes.push({ kind: 'leaseGrants' });
-    else if (fields.field === request.leaseRevoke) writes.push({ kind: 'leaseRevocations' });
-    else addWrites(writes, fields, request, 0, branches);
+    if (fields.field === requestFields.leaseGrant) writes.push({ kind: 'leaseGrants' });
+    else if (fields.field === requestFields.leaseRevoke) writes.push({ kind: 'leaseRevocations' });
+    else addWrites(writes, fields, requestFields, 0, branches);
   }
   return { user: bytesAt(header, 2) ?? noBytes, writes };
 }
@@ -90,7 +103,7 @@ export function readRaftRequest(
 function addWrites(
   writes: RequestedWrite[],
   fields: ProtobufFieldReader,
-  numbers: typeof request | typeof operation,
+  numbers: typeof requestFields | typeof operation,
   depth: number,
   branches: Branches,
 ): void {

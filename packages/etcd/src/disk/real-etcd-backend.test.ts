@@ -3,11 +3,13 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { checkDatabase } from '../integrity/check-database.js';
 import { createTestCertificates, type TestCertificates } from '../real-etcd/certificates.js';
 import { newMembers, RealEtcdMember, waitForHealthyMember } from '../real-etcd/cluster.js';
 import { etcdBinary, freePorts, installedEtcdVersions } from '../real-etcd/processes.js';
 import { readBackend } from './backend.js';
-import { BoltError, BoltFile, checkBoltPages, decodeBucket, type ReadAt } from './bolt.js';
+import { BoltFile, decodeBucket, type ReadAt } from './bolt.js';
+import { BoltError } from './bolt-page.js';
 import { crc32c } from './crc32c.js';
 
 const root = mkdtempSync(join(tmpdir(), 'real-etcd-backend-'));
@@ -82,7 +84,7 @@ describe.each(installedEtcdVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6
         const damaged = Buffer.from(bytes);
         for (let at = 0; at < 200; at++)
           damaged[8192 + ((round * 7919 + at * 104_729) % 60_000)] = (round * 31 + at) & 255;
-        for (const read of [readBackend, checksumBackend, checkBoltPages]) {
+        for (const read of [readBackend, checksumBackend, checkDatabase]) {
           try {
             await read(readAtOf(damaged));
           } catch (error) {

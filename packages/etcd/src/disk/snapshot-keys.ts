@@ -1,27 +1,23 @@
 /**
  * Reads the keys of a snapshot without running etcd. The database is ordered by revision, not by key, so a scan first
- * records the position of each key's latest revision. If that index exceeds its memory limit, the highest keys are left
- * for another scan. Values are read one at a time.
+ * indexes the records in sorted runs, which are merged while their values are read. If the index exceeds its memory limit,
+ * the highest keys are left for another scan.
  */
 
 import type { StoredKey } from '../keys/key-client.js';
 import type { KeyRange } from '../keys/key-range.js';
 import { decodeLatin1 } from '../keys/key-text.js';
 import { MalformedDataError, ProtobufFieldReader } from '../protobuf.js';
-import { type BoltBucket, BoltError, BoltFile, type ReadAt } from './bolt.js';
+import { BoltFile, type ReadAt } from './bolt.js';
+import { type BoltEntry, BoltError } from './bolt-page.js';
+import { KeyIndex, type RecordPosition } from './key-index.js';
 
-/** Enough for about 150,000 keys of typical length in one scan. */
+/** Enough for about 3,000,000 keys in one scan. */
 const indexBytesMaxDefault = 32 * 1024 * 1024;
-/** The approximate memory for an index entry, excluding its key. */
-const entryBytes = 140;
+/** A merge keeps the next record of every run in memory, unless it is larger than this. */
+const keptRecordBytesMax = 64 * 1024;
 /** A deletion is stored under its 17-byte revision followed by a marker byte. */
 const tombstoneBytes = 18;
-
-/** Keys are latin1 strings here, which sort bytewise. An undefined `end` means that there is no upper bound. */
-interface Bounds {
-  readonly from: string;
-  readonly end: string | undefined;
-}
 
 /** Narrows a range to the keys that it accepts. `key` is a latin1 string, and `lease` is "0" if there is none. */
 type Select = (key: string, lease: string) => boolean;
@@ -34,7 +30,13 @@ interface Selection {
   readonly revision?: string | undefined;
 }
 
-type Index = Map<string, { readonly offset: number; readonly length: number }>;
+/** The next record of a run. */
+interface RunHead {
+  readonly run: number;
+  readonly key: string;
+  readonly position: RecordPosition;
+  readonly stored: StoredKey | undefined;
+}
 
 /** Yields the keys that exist at the snapshot's revision, in key order. Throws {@link BoltError} if the file is corrupt. */
 export async function* snapshotKeys(
@@ -47,46 +49,72 @@ export async function* snapshotKeys(
   if (bucket === undefined) throw new BoltError('the file is not an etcd database');
   const end = range.end === 'toLast' ? undefined : decodeLatin1(range.end);
   for (let from = decodeLatin1(range.from); ; ) {
-    const scanned = await scan(file, bucket, { from, end }, indexBytesMax, range);
-    for (const key of [...scanned.index.keys()].sort()) {
-      const { offset, length } = scanned.index.get(key)!;
-      yield decode(await readAt(offset, length));
-    }
-    if (scanned.end === undefined || scanned.end === end) return;
-    scanned.index.clear();
-    from = scanned.end;
+    const index = new KeyIndex(end, indexBytesMax);
+    await file.forEach(bucket, recordIndexer(index, from, range));
+    yield* mergeRuns(readAt, index);
+    if (index.end === undefined || index.end === end) return;
+    from = index.end;
   }
 }
 
-/** Indexes the lowest keys within the bounds. The index is complete up to the returned `end`. */
-async function scan(
-  file: BoltFile,
-  bucket: BoltBucket,
-  { from, end }: Bounds,
-  bytesMax: number,
+function recordIndexer(
+  index: KeyIndex,
+  from: string,
   { select, skipsUpdate, revision: until }: Selection,
-) {
-  const index: Index = new Map();
-  let bytes = 0;
-  await file.forEach(bucket, ({ key: revision, value, valueOffset }) => {
-    if (until !== undefined && Buffer.from(revision).readBigUInt64BE() > BigInt(until)) return;
+): (record: BoltEntry) => void {
+  const lastRevision = until === undefined ? undefined : BigInt(until);
+  return ({ key: revision, value, valueOffset }) => {
+    if (lastRevision !== undefined && Buffer.from(revision).readBigUInt64BE() > lastRevision) return;
     const stored = decode(value);
     const key = decodeLatin1(stored.key);
-    if (key < from || (end !== undefined && key >= end)) return;
-    const sizeBefore = index.size;
-    if (revision.length === tombstoneBytes || select?.(key, stored.lease) === false) index.delete(key);
-    else if (!index.has(key) || !skipsUpdate?.(stored.value))
-      index.set(key, { offset: valueOffset, length: value.length });
-    bytes += (index.size - sizeBefore) * (key.length + entryBytes);
-    if (bytes <= bytesMax || index.size < 2) return;
-    const dropped = [...index.keys()].sort().slice(Math.floor(index.size * 0.75));
-    for (const each of dropped) {
-      index.delete(each);
-      bytes -= each.length + entryBytes;
+    if (key < from || !index.covers(key)) return;
+    let effect: RecordPosition['effect'] = 'put';
+    if (revision.length === tombstoneBytes || select?.(key, stored.lease) === false) {
+      if (!index.mayHave(key)) return;
+      effect = 'remove';
+    } else if (skipsUpdate !== undefined && index.mayHave(key) && skipsUpdate(stored.value)) {
+      effect = 'fallback';
     }
-    end = dropped[0];
-  });
-  return { index, end };
+    index.add(key, { offset: valueOffset, length: value.length, effect });
+  };
+}
+
+async function* mergeRuns(readAt: ReadAt, index: KeyIndex): AsyncGenerator<StoredKey> {
+  const runs = index.finish();
+  // In descending order, so that the last one is the oldest record of the lowest key.
+  const heads: RunHead[] = [];
+  const advance = async (run: number) => {
+    const { done, value: position } = runs[run]!.next();
+    if (done) return;
+    const stored = decode(await readAt(position.offset, position.length));
+    const key = decodeLatin1(stored.key);
+    if (!index.covers(key)) return;
+    const isKept = position.length <= keptRecordBytesMax;
+    insertHead(heads, { run, key, position, stored: isKept ? stored : undefined });
+  };
+  for (const run of runs.keys()) await advance(run);
+  let latest: RunHead | undefined;
+  for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
+    if (head.position.effect === 'remove') latest = undefined;
+    else if (head.position.effect === 'put' || latest === undefined) latest = head;
+    if (latest !== undefined && heads.at(-1)?.key !== head.key) {
+      yield latest.stored ?? decode(await readAt(latest.position.offset, latest.position.length));
+      latest = undefined;
+    }
+    await advance(head.run);
+  }
+}
+
+function insertHead(heads: RunHead[], head: RunHead): void {
+  let low = 0;
+  let high = heads.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const { key, run } = heads[middle]!;
+    if (key === head.key ? run > head.run : key > head.key) low = middle + 1;
+    else high = middle;
+  }
+  heads.splice(low, 0, head);
 }
 
 const empty = new Uint8Array();

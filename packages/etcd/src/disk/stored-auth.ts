@@ -1,7 +1,8 @@
 /** Reads the authentication settings from a database or snapshot file. */
 import type { AuthSettings, EtcdUser } from '../client/auth-client.js';
 import { MalformedDataError, ProtobufFieldReader } from '../protobuf.js';
-import { BoltError, BoltFile, type ReadAt } from './bolt.js';
+import { BoltFile, type ReadAt } from './bolt.js';
+import { BoltError } from './bolt-page.js';
 
 /** Reads the user list and authentication status from a database file. Throws {@link BoltError} if the file is corrupt. */
 export async function readStoredAuth(readAt: ReadAt): Promise<AuthSettings> {

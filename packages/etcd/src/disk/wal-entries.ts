@@ -185,7 +185,7 @@ export class WalEntryReader {
 
 const noBytes: Uint8Array = new Uint8Array();
 
-function readEntry(message: Uint8Array): RaftEntry {
+export function readEntry(message: Uint8Array): RaftEntry {
   const entry = { type: 0, term: 0, index: 0, data: noBytes };
   for (const fields = new ProtobufFieldReader(message); fields.next(); ) {
     if (fields.field === 1) entry.type = Number(fields.uint64());

@@ -321,7 +321,7 @@ const zeros = Buffer.alloc(64 * 1024);
  * Whether all bytes are zero. Uses native buffer comparison because a segment usually has tens of megabytes of zeros.
  * The agent runs with V8 optimization disabled, so a JavaScript loop would take a second or more.
  */
-function isZero(bytes: Uint8Array): boolean {
+export function isZero(bytes: Uint8Array): boolean {
   for (let at = 0; at < bytes.length; at += zeros.length) {
     const part = bytes.subarray(at, at + zeros.length);
     if (zeros.compare(part, 0, part.length, 0, part.length) !== 0) return false;

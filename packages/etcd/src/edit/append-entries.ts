@@ -2,17 +2,8 @@
  * Appends entries to a bbolt bucket by replacing its last leaf with a longer one at the end of the file. Nothing is
  * written here: the result describes the bytes that differ from the original.
  */
-import {
-  type BoltEntry,
-  BoltError,
-  BoltFile,
-  boltMetaBytes,
-  fnv1a,
-  pageElementBytes,
-  pageFlags,
-  pageHeadBytes,
-  type ReadAt,
-} from '../disk/bolt.js';
+import { BoltFile, boltMetaBytes, fnv1a, type ReadAt } from '../disk/bolt.js';
+import { type BoltEntry, BoltError, pageElementBytes, pageFlags, pageHeadBytes } from '../disk/bolt-page.js';
 
 export type NewBoltEntry = Pick<BoltEntry, 'key' | 'value'>;
 
@@ -30,7 +21,7 @@ export interface BoltOverlay {
 /** bbolt stores a page's entry count in 16 bits, and reserves the highest value. */
 const entriesMax = 0xfffe;
 /** Makes bbolt find the free pages, including the replaced leaf, by a scan. etcd itself saves no free list. */
-const noFreeList = 2n ** 64n - 1n;
+export const noFreeList = 2n ** 64n - 1n;
 
 /** The keys of `entries` must be in ascending order, and above every key in the bucket. */
 export async function appendBoltEntries(

@@ -5,6 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
+import type { ReadAt } from '../disk/bolt.js';
 import { MalformedDataError } from '../protobuf.js';
 import { decodeRevisionSamples, encodeRevisionSamples, type RevisionSample } from './revision-samples.js';
 import type { IndexRange } from './segment-names.js';
@@ -95,5 +96,20 @@ function parse(body: Uint8Array): LogSegment | undefined {
   } catch {
     // The parser's message could quote a value.
     return undefined;
+  }
+}
+
+/** Reads a file in which each segment follows its 32-bit length. A length of zero ends it. */
+export async function* readSegmentFile(
+  readAt: ReadAt,
+  name: string,
+  history: string,
+): AsyncGenerator<LogSegment> {
+  for (let offset = 0; ; ) {
+    const head = Buffer.from(await readAt(offset, 4));
+    const bytes = head.length < 4 ? 0 : Math.min(head.readUInt32BE(), segmentBytesMax);
+    if (bytes === 0) return;
+    yield decodeSegment(await readAt(offset + head.length, bytes), name, { history });
+    offset += head.length + bytes;
   }
 }

@@ -3,7 +3,7 @@ import { boltFile } from '../testing/bolt-writer.js';
 import { scanStoredChanges, scanStoredRecords } from './stored-changes.js';
 
 it('both scans pass each record once, across pages and reads', async () => {
-  const records = Array.from({ length: 700 }, (_, at) => ({ revision: at + 1, hasLease: at % 3 === 0 }));
+  const records = Array.from({ length: 1_300 }, (_, at) => ({ revision: at + 1, hasLease: at % 3 === 0 }));
   const bucket = new Map<string, Uint8Array>();
   for (const { revision, hasLease } of records) {
     const key = Buffer.alloc(17);
@@ -15,9 +15,9 @@ it('both scans pass each record once, across pages and reads', async () => {
   const readAt = async (offset: number, length: number) => file.subarray(offset, offset + length);
 
   const ascending: unknown[] = [];
-  await scanStoredRecords(readAt, 600, (change) => ascending.push(change));
-  expect(ascending).toMatchObject(records.slice(0, 600));
+  await scanStoredRecords(readAt, 1_200, (change) => ascending.push(change));
+  expect(ascending).toMatchObject(records.slice(0, 1_200));
   const descending: unknown[] = [];
-  await scanStoredChanges(readAt, 600, async (change) => descending.push(change) > 0);
+  await scanStoredChanges(readAt, 1_200, async (change) => descending.push(change) > 0);
   expect(descending).toEqual(ascending.toReversed());
 });

@@ -37,6 +37,8 @@ export interface KeyClient {
   putIfUnchanged(puts: readonly GuardedPut[]): Promise<readonly GuardedPut[]>;
   /** Deletes the whole range in one transaction. Safe to retry. */
   deleteRange(range: KeyRange): Promise<{ readonly deleted: number; readonly revision: string }>;
+  /** Sends a request that the member answers from memory, without raft or the key store, so its time is the network's. */
+  ping(paddingBytes: number): Promise<void>;
   /** Closes the connection and fails any calls in flight. Safe to call more than once. */
   close(): void;
 }

@@ -26,7 +26,9 @@ export function prefixRange(prefix: Uint8Array): KeyRange {
 
 /** Returns the smallest key greater than `key`. */
 export function keyAfter(key: Uint8Array): Uint8Array {
-  return Uint8Array.of(...key, 0);
+  const next = new Uint8Array(key.length + 1);
+  next.set(key);
+  return next;
 }
 
 /** Compares bytewise, matching etcd's sort order. */

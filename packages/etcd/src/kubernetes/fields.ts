@@ -10,6 +10,8 @@ export interface ObjectFields {
   child(name: string, field: number): ObjectFields;
   children(name: string, field: number): ObjectFields[];
   timeMs(name: string, field: number): number;
+  /** Reads one entry of a map of strings. */
+  entry(name: string, field: number, key: string): string;
 }
 
 /** Returns undefined for another encoding. Damaged input throws Malformed or SyntaxError, here or in `ObjectFields`. */
@@ -33,6 +35,11 @@ function protobufFields(message: ProtobufMessage): ObjectFields {
     texts: (_, field) => message.texts(field),
     child: (_, field) => protobufFields(message.message(field)),
     children: (_, field) => message.messages(field).map(protobufFields),
+    entry: (_, field, key) =>
+      message
+        .messages(field)
+        .find((each) => each.text(1) === key)
+        ?.text(2) ?? '',
     timeMs: (_, field) => message.message(field).number(1) * 1_000,
   };
 }
@@ -47,6 +54,7 @@ function jsonFields(object: unknown): ObjectFields {
     texts,
     child: (name) => jsonFields(values(name)[0]),
     children: (name) => values(name).map(jsonFields),
+    entry: (name, field, key) => jsonFields(values(name)[0]).text(key, field),
     timeMs: (name) => Date.parse(texts(name)[0] ?? '') || 0,
   };
 }

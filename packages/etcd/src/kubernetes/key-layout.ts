@@ -57,8 +57,8 @@ export function registryRootOf(key: string): string | undefined {
   );
 }
 
-/** A group always has a dot. Services and OpenShift's OAuth resources also take two segments. */
-const pathPattern = /^((?:(?:[^/.]+\.[^/]+|services|oauth)\/)?[^/]+)\/(?:([^/]+)\/)?([^/]+)$/;
+/** A group always has a dot. Services and OpenShift's OAuth and network resources also take two segments. */
+const pathPattern = /^((?:(?:[^/.]+\.[^/]+|services|oauth|registry)\/)?[^/]+)\/(?:([^/]+)\/)?([^/]+)$/;
 
 export function parseObjectPath(key: string, root: string): ObjectPath | undefined {
   const prefix = registryPrefixesOf(root).find((each) => key.startsWith(each));
@@ -66,6 +66,19 @@ export function parseObjectPath(key: string, root: string): ObjectPath | undefin
   if (!match) return undefined;
   const [, resource = '', namespace = '', name = ''] = match;
   return { key, root, resourcePrefix: `${prefix}${resource}/`, resource, namespace, name };
+}
+
+/** Whether the key is in the registry, but has an unknown layout. */
+export function isUnparsedKey(key: string, root: string): boolean {
+  return (
+    registryPrefixesOf(root).some((each) => key.startsWith(each)) && parseObjectPath(key, root) === undefined
+  );
+}
+
+/** Corrects a prefix under `nodes`, which Kubernetes stores as `minions`. Returns undefined for any other. */
+export function storedNodePrefix(prefix: string): string | undefined {
+  const root = defaultRegistryRoots.find((each) => `${prefix}/`.startsWith(`${each}nodes/`));
+  return root && prefix.replace(`${root}nodes`, `${root}minions`);
 }
 
 export function cascadeTargetKey({ root, kind, name }: CascadeTarget): string {
@@ -96,7 +109,7 @@ export function isEventKey(key: string): boolean {
 
 /** Whether a healthy cluster makes this change all the time. */
 export function isRoutineChange({ resource }: ObjectPath, operation: string): boolean {
-  if (resource === 'events' || resource === 'masterleases') return true;
+  if (['events', 'masterleases', 'peerserverleases'].includes(resource)) return true;
   return operation === 'update' && (resource === 'leases' || resource === 'ranges');
 }
 
@@ -108,3 +121,20 @@ export function invalidNameReason({ kind, name }: Omit<CascadeTarget, 'root'>): 
   const isValid = name.length <= 253 && /^[a-z\d][a-z\d-]*(\.[a-z\d-]+){2,}$/.test(name);
   return isValid ? undefined : 'PLURAL.GROUP, such as certificates.cert-manager.io';
 }
+
+/** Recognizes the Secret or ConfigMap in which Helm records one version of a release, even if it is encrypted. */
+export function helmReleaseAt({
+  namespace,
+  name,
+}: ObjectPath): { readonly release: string; readonly version: number } | undefined {
+  const match = /^sh\.helm\.release\.v1\.(.+)\.v(\d+)$/.exec(name);
+  return match === null ? undefined : { release: `${namespace}/${match[1]}`, version: Number(match[2]) };
+}
+
+/** Whether controllers delete such objects by themselves. `isOwned` is true if an owner still exists. */
+export function isRoutineDeletion({ resource }: ObjectPath, isOwned: boolean): boolean {
+  return temporaryResources.includes(resource) || (isOwned && generatedResources.includes(resource));
+}
+
+const temporaryResources = ['leases', 'certificatesigningrequests', 'volumeattachments', 'ipaddresses'];
+const generatedResources = ['pods', 'replicasets', 'endpointslices', 'controllerrevisions', 'jobs'];

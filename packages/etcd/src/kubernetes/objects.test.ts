@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeMessage } from '../protobuf.js';
 import { storedObject } from '../testing/kubernetes-objects.js';
-import { deletionTimestampMsOf, readObjectContent } from './objects.js';
+import { deletionTimestampMsOf, encryptionKeyOf, readObjectContent } from './objects.js';
 
 const metadata = encodeMessage('web', '', 'shop', '', 'uid', '', 1n, '', encodeMessage(130n), 30n);
 const pod = Buffer.concat([
@@ -29,4 +29,13 @@ test('a damaged value never throws, and a truncated one is opaque', () => {
     },
   );
   fc.assert(property, { seed: 1, numRuns: 1_000 });
+});
+
+test('KMS v2 values have the same encryption key only if their key IDs match', () => {
+  const encrypted = (keyId: string, data: string) =>
+    Buffer.concat([Buffer.from('k8s:enc:kms:v2:vault:'), encodeMessage(data, keyId, 'seed')]);
+  expect(encryptionKeyOf(encrypted('key/1', 'x'))).toBe('kms:v2:vault:key/1');
+  expect(encryptionKeyOf(encrypted('key/1', 'y'.repeat(5_000)))).toBe('kms:v2:vault:key/1');
+  expect(encryptionKeyOf(encrypted('key/2', 'x'))).toBe('kms:v2:vault:key/2');
+  expect(encryptionKeyOf(encrypted('key/2', 'x'.repeat(99)).subarray(0, 50))).toBe('kms:v2:vault');
 });

@@ -1,6 +1,6 @@
 /** The facts about an object that a restore depends on. They include none of its data. */
 import { decodeLatin1, formatKey } from '../keys/key-text.js';
-import { MalformedDataError } from '../protobuf.js';
+import { MalformedDataError, ProtobufMessage } from '../protobuf.js';
 import { decodeObjectEnvelope, type ObjectFields } from './fields.js';
 import { type ObjectPath, resourceNames } from './key-layout.js';
 
@@ -17,6 +17,10 @@ export interface ObjectContent {
   readonly owners: readonly OwnerReference[];
   /** When the object was marked for deletion, if it was. */
   readonly markedMs: number | undefined;
+  /** Set for a finished Job and an automatic APIService, which controllers delete by themselves. */
+  readonly isDisposable?: boolean;
+  /** Set for the record of a Helm release that `helm uninstall --keep-history` has left. */
+  readonly isUninstalled?: boolean;
   readonly service?: {
     readonly addresses: readonly string[];
     readonly type: string;
@@ -48,11 +52,18 @@ export function readObject(path: ObjectPath, value: Uint8Array): KubernetesObjec
   };
 }
 
-/** Returns `PROVIDER:VERSION:NAME`, or `identity`. */
+/** Returns `PROVIDER:VERSION:NAME`, or `identity`. KMS v2 keeps its name when it rotates a key, so `:KEY_ID` follows. */
 export function encryptionKeyOf(value: Uint8Array): string {
-  return (
-    /^k8s:enc:(\w+:\w+:[^:]*)/.exec(decodeLatin1(value.subarray(0, 300)))?.[1] ?? identityEncryptionProvider
-  );
+  const name = /^k8s:enc:(\w+:\w+:[^:]*)/.exec(decodeLatin1(value.subarray(0, 300)))?.[1];
+  if (name === undefined) return identityEncryptionProvider;
+  if (!name.startsWith('kms:v2:')) return name;
+  try {
+    const encryptedObject = new ProtobufMessage(value.subarray(`k8s:enc:${name}:`.length));
+    return `${name}:${encryptedObject.text(2)}`;
+  } catch (error) {
+    if (error instanceof MalformedDataError) return name;
+    throw error;
+  }
 }
 
 export function readObjectContent(value: Uint8Array, resource = ''): ObjectContent | undefined {
@@ -74,6 +85,7 @@ export function readObjectContent(value: Uint8Array, resource = ''): ObjectConte
       markedMs: deletionMs
         ? deletionMs - 1_000 * metadata.number('deletionGracePeriodSeconds', 10)
         : undefined,
+      ...readLifecycle(type.text('kind', 2), object, metadata),
       ...specReaders.get(resource)?.(object.child('spec', 2)),
     };
     return content.kind === '' || content.uid === '' ? undefined : content;
@@ -86,8 +98,18 @@ export function readObjectContent(value: Uint8Array, resource = ''): ObjectConte
 /** Like `ObjectContent.markedMs`, but fast for the JSON of other applications. */
 export function deletionTimestampMsOf(value: Uint8Array): number | undefined {
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
-  if (bytes[0] === 0x7b && !bytes.includes('"deletionTimestamp"')) return undefined;
+  if (bytes[0] === 0x7b && !bytes.includes('"deletionTimestamp"') && !bytes.includes('"uninstalling"'))
+    return undefined;
   return readObjectContent(value)?.markedMs;
+}
+
+/** Recognizes an object under any root, as protobuf, ciphertext, CBOR or JSON. */
+export function isStoredObject(key: Uint8Array, value: Uint8Array): boolean {
+  if (key[0] !== 0x2f) return false;
+  const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
+  if (bytes[0] === 0x7b) return bytes.includes('"apiVersion"') && readObjectContent(value) !== undefined;
+  const start = bytes.toString('latin1', 0, 8);
+  return ['k8s\0', 'k8s:enc:', '\xd9\xd9\xf7'].some((magic) => start.startsWith(magic));
 }
 
 export function isTerminating(object: KubernetesObject | undefined): boolean {
@@ -95,13 +117,33 @@ export function isTerminating(object: KubernetesObject | undefined): boolean {
 }
 
 /** Returns the kind as kubectl prints it, such as `deployment.apps`. */
-export function formatObjectKind({ content, resource }: KubernetesObject): string {
+export function formatObjectKind({
+  content,
+  resource,
+}: Pick<KubernetesObject, 'content' | 'resource'>): string {
   if (content === undefined) return printableText(resource.replace(/^(secret|configmap)s$/, '$1'));
   return printableText([content.kind.toLowerCase(), ...content.apiVersion.split('/').slice(0, -1)].join('.'));
 }
 
 export function printableText(text: string, encoding: BufferEncoding = 'utf8'): string {
   return /^[\w ./:-]*$/.test(text) ? text : formatKey(Buffer.from(text, encoding));
+}
+
+function readLifecycle(kind: string, object: ObjectFields, metadata: ObjectFields): Partial<ObjectContent> {
+  const label = (key: string): string => metadata.entry('labels', 11, key);
+  if (kind === 'APIService')
+    return { isDisposable: label('kube-aggregator.kubernetes.io/automanaged') !== '' };
+  if (kind === 'Job') {
+    const reached = object
+      .child('status', 3)
+      .children('conditions', 1)
+      .filter((each) => each.text('status', 2) === 'True');
+    return { isDisposable: reached.some((each) => ['Complete', 'Failed'].includes(each.text('type', 1))) };
+  }
+  if ((kind !== 'Secret' && kind !== 'ConfigMap') || label('owner') !== 'helm') return {};
+  // Helm marks a release with this status, deletes its objects, and then deletes the record.
+  if (label('status') === 'uninstalling') return { markedMs: 1_000 * (Number(label('modifiedAt')) || 0) };
+  return { isUninstalled: label('status') === 'uninstalled' };
 }
 
 const specReaders = new Map<string, (spec: ObjectFields) => Partial<ObjectContent>>([

@@ -1,6 +1,12 @@
 /** Decides for each selected object whether it is restored. */
 import { indexBy } from './index-by.js';
-import { type CascadeTarget, cascadeTargetKey, namespaceAndCrdOf, resourceNames } from './key-layout.js';
+import {
+  type CascadeTarget,
+  cascadeTargetAt,
+  cascadeTargetKey,
+  namespaceAndCrdOf,
+  resourceNames,
+} from './key-layout.js';
 import type { LiveObject, LiveState } from './live-state.js';
 import { formatObjectKind, isTerminating, type KubernetesObject, type OwnerReference } from './objects.js';
 import type { SourceObject } from './selection.js';
@@ -11,7 +17,8 @@ interface Verdict {
   readonly reason: string;
   readonly detail?: string;
   readonly prerequisite?: CascadeTarget;
-  readonly isRecreated?: boolean;
+  /** Whether the object was created again, and deleting the new one would let the previous one return. */
+  readonly isReplaceable?: boolean;
 }
 
 export interface RestoreDecision extends Verdict {
@@ -22,31 +29,53 @@ export interface RestoreDecision extends Verdict {
 }
 
 interface DecisionInputs {
-  readonly target: CascadeTarget;
+  /** The keys of the Namespaces and CRDs that are restored. */
+  readonly containers: ReadonlySet<string>;
+  readonly liveUids: ReadonlySet<string | undefined>;
   readonly source: ReadonlyMap<string, SourceObject>;
   readonly live: LiveState['objects'];
   readonly servicesByAddress: ReadonlyMap<string, readonly LiveObject[]>;
 }
 
+/** Controllers create these in every namespace. */
+const defaultObjects = ['serviceaccounts/default', 'configmaps/kube-root-ca.crt'];
+
 export function decideRestoreActions(
-  target: CascadeTarget,
   selected: readonly SourceObject[],
   live: LiveState['objects'],
 ): RestoreDecision[] {
-  const facts: DecisionInputs = {
-    target,
-    source: new Map(selected.map((object) => [object.key, object])),
-    live,
-    servicesByAddress: indexBy(live.values(), ({ content }) => content?.service?.addresses ?? []),
-  };
-  const decisions = selected
-    .filter(({ relation, key }) => relation !== 'unknown' || !live.has(key))
-    .map((object) => ({ object, live: live.get(object.key), ...verdictOn(object, facts) }));
-  return withoutOrphans(decisions, live);
+  return decide(
+    selected.filter(({ relation, key }) => relation !== 'unknown' || !live.has(key)),
+    {
+      containers: containerKeysOf(selected),
+      source: new Map(selected.map((object) => [object.key, object])),
+      live,
+      liveUids: new Set([...live.values()].map(({ content }) => content?.uid)),
+      servicesByAddress: indexBy(live.values(), ({ content }) => content?.service?.addresses ?? []),
+    },
+  );
 }
 
 export function isRestored(verdict: Pick<Verdict, 'action'>): boolean {
   return verdict.action === 'restore';
+}
+
+/** Decides again if a selected Namespace or CRD turns out not to be restored. */
+function decide(objects: readonly SourceObject[], facts: DecisionInputs): RestoreDecision[] {
+  const decisions = withoutOrphans(
+    objects.map((object) => ({ object, live: facts.live.get(object.key), ...verdictOn(object, facts) })),
+    facts.live,
+  );
+  const containers = containerKeysOf(decisions.filter(isRestored).map(({ object }) => object));
+  return containers.size < facts.containers.size ? decide(objects, { ...facts, containers }) : decisions;
+}
+
+function containerKeysOf(objects: readonly SourceObject[]): Set<string> {
+  return new Set(objects.filter((object) => cascadeTargetAt(object) !== undefined).map(({ key }) => key));
+}
+
+export function isKept(verdict: Pick<Verdict, 'action'>): boolean {
+  return verdict.action === 'keep';
 }
 
 function verdictOn(object: SourceObject, facts: DecisionInputs): Verdict {
@@ -58,16 +87,19 @@ function verdictOn(object: SourceObject, facts: DecisionInputs): Verdict {
     return {
       action: 'keep',
       reason: 'created again',
-      isRecreated: true,
+      isReplaceable: isReplaceable(object, live, facts),
       detail: `UID ${live.content.uid}, was ${content.uid}`,
     };
-  if (live !== undefined && !(content && isTerminating(live)))
+  const isUninstalled = relation === 'root' && live?.content?.isUninstalled && !content?.isUninstalled;
+  if (live !== undefined && !(content && (isTerminating(live) || isUninstalled)))
     return { action: 'keep', reason: content ? 'exists' : 'exists; its UID is unreadable' };
   if (isTerminating(object)) return skip('already terminating at that revision');
   if (relation === 'unknown') return skip('its owner is unreadable', key);
-  if (resource === resourceNames.volume) return skip('a restored volume could be reclaimed');
+  if (resource === resourceNames.volume && live === undefined)
+    return skip('a restored volume could be reclaimed');
   const blocker = missingContainer(object, facts) ?? takenAddress(object, facts);
   if (blocker !== undefined) return blocker;
+  if (isUninstalled) return { action: 'restore', reason: 'uninstalled' };
   if (relation === 'presumed') return { action: 'restore', reason: 'deleted at the same time' };
   return { action: 'restore', reason: live === undefined ? '' : 'terminating' };
 }
@@ -76,11 +108,25 @@ function skip(reason: string, detail?: string): Verdict {
   return { action: 'skip', reason, ...(detail !== undefined && { detail }) };
 }
 
+/** Deleting a Namespace or CRD gains nothing, because the previous objects return into the new one. */
+function isReplaceable(object: SourceObject, live: LiveObject, facts: DecisionInputs): boolean {
+  const { root, resource, name, content } = object;
+  if (cascadeTargetAt(object) !== undefined || resource === resourceNames.volume) return false;
+  if (isTerminating(object) || missingContainer(object, facts) || takenAddress(object, facts)) return false;
+  if (content?.owners.some(({ uid }) => !facts.liveUids.has(uid))) return false;
+  if (content?.claim === undefined)
+    return !live.content?.owners.length && !defaultObjects.includes(`${resource}/${name}`);
+  const volume = facts.live.get(`${root}${resourceNames.volume}/${content.claim.volume}`);
+  return !isTerminating(volume) && [content.uid, ''].some((uid) => uid === volume?.content?.volume?.claimUid);
+}
+
 /** The endpoints of a Service without a selector are written by hand. */
 function isGenerated(
   { root, resource, namespace, name, content }: SourceObject,
   { source, live }: DecisionInputs,
 ): boolean {
+  if (resource === 'ipaddresses') return true;
+  if (content?.kind === 'APIService') return content.isDisposable === true;
   if (resource === 'pods' || resource === 'endpointslices') return Boolean(content?.owners.length);
   if (resource !== 'services/endpoints') return false;
   const key = `${root}${resourceNames.service}/${namespace}/${name}`;
@@ -88,14 +134,18 @@ function isGenerated(
 }
 
 /** One object in a version that its CRD lacks would fail every list of that resource. */
-function missingContainer(object: SourceObject, { target, live }: DecisionInputs): Verdict | undefined {
+function missingContainer(
+  object: SourceObject,
+  { containers, source, live }: DecisionInputs,
+): Verdict | undefined {
   for (const container of namespaceAndCrdOf(object)) {
-    const found = live.get(cascadeTargetKey(container));
+    const key = cascadeTargetKey(container);
+    const found = live.get(key);
     const { kind, name } = container;
     if (found === undefined || isTerminating(found)) {
-      if (cascadeTargetKey(container) !== cascadeTargetKey(target))
-        return { ...skip(`${kind} ${name} is missing`), prerequisite: container };
-      continue;
+      if (containers.has(key)) continue;
+      // Another command would skip a selected container for the same reason.
+      return { ...skip(`${kind} ${name} is missing`), ...(!source.has(key) && { prerequisite: container }) };
     }
     const crd = found.content?.crd;
     if (crd === undefined) continue;

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { encryptedObject, storedObject } from '../testing/kubernetes-objects.js';
-import type { CascadeTarget } from './key-layout.js';
+import { type CascadeTarget, parseObjectPath } from './key-layout.js';
 import { findRegistryRoots, readLiveState } from './live-state.js';
+import { readObject } from './objects.js';
 import { planRestore } from './restore-plan.js';
-import { selectObjects } from './selection.js';
+import { type SourceObject, selectObjects } from './selection.js';
 
 type State = Record<string, Buffer>;
 const shop: CascadeTarget = { root: '/registry/', kind: 'namespace', name: 'shop' };
@@ -38,16 +39,27 @@ function readerOf(state: State, root = '/registry/') {
   };
 }
 
-/** In `order`, brackets enclose a transaction. */
 async function plan(source: State, live: State = {}, target = shop, presumed?: string[]) {
   const keys = readerOf({ ...namespace, ...crdOf('v1'), ...source }, target.root).entries('');
   const selected = await selectObjects(target, keys, () => 0, presumed && new Set(presumed));
-  const state = await readLiveState(
-    readerOf({ ...crdOf('v1'), ...live }, target.root),
-    target.root,
-    selected,
-  );
-  const result = planRestore(target, selected, state, ({ length }) => length <= 3);
+  return planSelected(selected, { ...crdOf('v1'), ...live }, target.root);
+}
+
+/** Selects all of `source`, like `--objects`. */
+function planAll(source: State, live: State = namespace, relation: SourceObject['relation'] = 'root') {
+  const selected = Object.entries(source).map(([path, value]) => ({
+    ...readObject(parseObjectPath(shop.root + path, shop.root)!, value),
+    relation,
+    hasLease: false,
+    offset: 0,
+  }));
+  return planSelected(selected, live, shop.root);
+}
+
+/** In `order`, brackets enclose a transaction. */
+async function planSelected(selected: readonly SourceObject[], live: State, root: string) {
+  const state = await readLiveState(readerOf(live, root), root, selected);
+  const result = planRestore(selected, state, ({ length }) => length <= 3);
   const order = result.groups.map(({ decisions, waits, isAtomic }) => {
     const names = decisions.map(({ object }) => object.name).join(' ');
     return `${waits ? 'WAIT ' : ''}${isAtomic ? `[${names}]` : names}`;
@@ -144,11 +156,11 @@ test('objects that were created again are kept, and their previous dependents ar
     'namespaces/shop': storedObject('Namespace/shop/2'),
     'a.io/dbs/shop/db': storedObject('Db/db/2'),
   };
-  const { order, of, hasRecreated } = await plan(
+  const { order, of, replaceable } = await plan(
     { ...database, ...workload, 'configmaps/shop/c': storedObject('ConfigMap/c') },
     live,
   );
-  expect([order, hasRecreated]).toEqual(['c', true]);
+  expect([order, replaceable]).toEqual(['c', [of('db')]]);
   expect(of('db')).toMatchObject({ action: 'keep', detail: 'UID Db/db/2, was Db/db' });
   expect(of('rs')).toMatchObject({ action: 'skip', detail: 'deployment/web' });
 });
@@ -225,4 +237,121 @@ test('in an existing namespace, unrelated objects do not count toward the transa
     'configmaps/shop/c': storedObject('ConfigMap/c'),
   };
   expect((await plan(source, namespace)).order).toBe('c [db r] j');
+});
+
+const deployment = (name: string, scope = 'shop'): State => ({
+  [`deployments/${scope}/${name}`]: storedObject(`Deployment/${name}`),
+  [`replicasets/${scope}/${name}-1`]: storedObject(`ReplicaSet/${name}-1`, {
+    owners: [`Deployment/${name}`],
+  }),
+});
+
+test('CRDs come first, and Namespaces precede only webhooks and APIServices', async () => {
+  const source = {
+    'validatingwebhookconfigurations/hook': storedObject('Webhook/hook'),
+    'apiregistration.k8s.io/apiservices/metrics': storedObject('APIService/metrics'),
+    'namespaces/x': storedObject('Namespace/x'),
+    'namespaces/y': storedObject('Namespace/y'),
+    ...deployment('a', 'x'),
+    ...deployment('b', 'y'),
+    ...deployment('c'),
+    ...database,
+    'clusterroles/role': storedObject('ClusterRole/role'),
+    ...crdOf('v1'),
+  };
+  const rest = '[c c-1] db role a b a-1 b-1 x y WAIT hook metrics';
+  expect((await planAll(source)).order).toBe(`dbs.a.io WAIT ${rest}`);
+  const reinstalled = storedObject('Crd/dbs/2', { spec: { versions: [{ name: 'v1' }] } });
+  expect(await planAll(source, { ...namespace, [crdKey]: reinstalled })).toMatchObject({
+    order: rest,
+    replaceable: [],
+  });
+});
+
+test('each family has its own transaction, and an encrypted Secret joins only custom resources', async () => {
+  const source = {
+    ...deployment('a'),
+    ...deployment('b'),
+    'secrets/shop/login': encryptedObject,
+    'secrets/shop/sh.helm.release.v1.a.v1': encryptedObject,
+  };
+  const start = 'sh.helm.release.v1.a.v1 [a a-1] [b b-1]';
+  expect((await planAll(source)).order).toBe(`${start} login`);
+  expect((await planAll({ ...source, ...database }, { ...namespace, ...crdOf('v1') })).order).toBe(
+    `${start} [login db]`,
+  );
+});
+
+test('a ServiceAccount is not written concurrently with its token', async () => {
+  const { groups } = await planAll({
+    'secrets/shop/token': storedObject('Secret/token'),
+    'serviceaccounts/shop/account': storedObject('ServiceAccount/account'),
+  });
+  expect(groups.map(({ decisions }) => decisions[0]?.object.name)).toEqual(['account', 'token']);
+});
+
+test('the contents of a skipped Namespace are skipped', async () => {
+  const source = {
+    'namespaces/shop': storedObject('Namespace/shop', { owners: ['Tenant/t'] }),
+    ...deployment('a'),
+  };
+  expect(await planAll(source, {})).toMatchObject({ order: '', prerequisites: [] });
+});
+
+test('a CRD whose owner is also restored requires a stopped controller manager', async () => {
+  const source = {
+    [crdKey]: storedObject('Crd/dbs', { owners: ['Role/r'] }),
+    'clusterroles/r': storedObject('Role/r'),
+  };
+  expect((await planAll(source)).hazard).toContain('before its owner');
+});
+
+test('IPAddresses, automatic APIServices and deleted volumes are skipped, and a terminating volume returns', async () => {
+  const labels = { 'kube-aggregator.kubernetes.io/automanaged': 'true' };
+  const { order } = await planAll(
+    {
+      'ipaddresses/10.0.0.1': storedObject('IPAddress/ip'),
+      'apiregistration.k8s.io/apiservices/v1.a.io': storedObject('APIService/a', { labels }),
+      'persistentvolumes/gone': storedObject('Volume/gone'),
+      'persistentvolumes/bound': storedObject('Volume/bound'),
+    },
+    { 'persistentvolumes/bound': storedObject('Volume/bound', { isMarked: true }) },
+  );
+  expect(order).toBe('bound');
+});
+
+test.each([
+  ['root', 'uninstalled', 'restore'],
+  ['root', 'superseded', 'keep'],
+  ['inside', 'uninstalled', 'keep'],
+] as const)('for a Helm record (%s) that is now %s, the action is %s', async (relation, status, action) => {
+  const record = (status: string): State => ({
+    'secrets/shop/sh.helm.release.v1.a.v1': storedObject('Secret/a', { labels: { owner: 'helm', status } }),
+  });
+  const { objects } = await planAll(record('deployed'), { ...namespace, ...record(status) }, relation);
+  expect(objects).toMatchObject([{ action, warning: null }]);
+});
+
+test('deleting a new object is advised only if the previous one can then return', async () => {
+  const version = (suffix: string): State => ({
+    'namespaces/shop': storedObject(`Namespace/shop${suffix}`),
+    'serviceaccounts/shop/default': storedObject(`ServiceAccount/default${suffix}`),
+    'deployments/shop/web': storedObject(`Deployment/web${suffix}`),
+    'replicasets/shop/rs': storedObject(`ReplicaSet/rs${suffix}`, { owners: [`Deployment/web${suffix}`] }),
+    'persistentvolumeclaims/shop/retained': storedObject(`Claim/retained${suffix}`, {
+      spec: { volumeName: `v${suffix}` },
+    }),
+    'persistentvolumeclaims/shop/lost': storedObject(`Claim/lost${suffix}`, {
+      spec: { volumeName: `w${suffix}` },
+    }),
+  });
+  const volume = storedObject('Volume/v', { spec: { claimRef: { uid: 'Claim/retained' } } });
+  const { replaceable } = await planAll(version(''), { ...version('/2'), 'persistentvolumes/v': volume });
+  expect(replaceable.map(({ name }) => name)).toEqual(['web', 'retained']);
+});
+
+test('a restored node port has a warning', async () => {
+  const spec = { type: 'LoadBalancer', ports: [{ nodePort: 30001 }] };
+  const { of } = await planAll({ 'services/specs/shop/a': storedObject('Service/a', { spec }) });
+  expect(of('a').warning).toMatch(/new address; its node port can be assigned again/);
 });

@@ -1,10 +1,16 @@
-/** Plans the restore of a Namespace or CRD, and describes what it cannot bring back. Its descriptions are escaped. */
+/** Plans the restore of the selected objects, and describes what it cannot bring back. Its descriptions are escaped. */
 
 import { indexBy } from './index-by.js';
-import { type CascadeTarget, cascadeTargetKey, resourceNames } from './key-layout.js';
+import {
+  type CascadeTarget,
+  cascadeTargetKey,
+  helmReleaseAt,
+  type ObjectPath,
+  resourceNames,
+} from './key-layout.js';
 import type { LiveState } from './live-state.js';
 import { formatObjectKind, isTerminating, printableText } from './objects.js';
-import { decideRestoreActions, isRestored, type RestoreDecision } from './restore-decisions.js';
+import { decideRestoreActions, isKept, isRestored, type RestoreDecision } from './restore-decisions.js';
 import type { SourceObject } from './selection.js';
 import { type FitsTransaction, orderWrites, type WriteOrder } from './write-order.js';
 
@@ -26,8 +32,10 @@ export interface RestorePlan extends WriteOrder {
   readonly risks: readonly string[];
   /** The missing Namespaces and CRDs because of which objects are skipped. */
   readonly prerequisites: readonly CascadeTarget[];
-  /** Whether an object is kept that has a new UID. */
-  readonly hasRecreated: boolean;
+  /** The objects that were created again, and that the operator could delete to get the previous ones. */
+  readonly replaceable: readonly PlannedObject[];
+  /** The keys of kept objects that an earlier restore left with the revision of another object of their resource. */
+  readonly rewrites: readonly string[];
 }
 
 export const stopControllersAdvice =
@@ -36,50 +44,88 @@ export const startControllersAdvice =
   'start kube-controller-manager again; with kubeadm: mv /etc/kubernetes/kube-controller-manager.yaml /etc/kubernetes/manifests/';
 
 export function planRestore(
-  target: CascadeTarget,
   selected: readonly SourceObject[],
   live: LiveState,
   fits: FitsTransaction,
 ): RestorePlan {
-  const decisions = decideRestoreActions(target, selected, live.objects);
+  const decisions = decideRestoreActions(selected, live.objects);
   const restored = decisions.filter(isRestored).map(({ object }) => object);
   const prerequisites = decisions.flatMap(({ prerequisite }) => prerequisite ?? []);
   const text = (value: string | undefined): string | null => (value ? printableText(value) : null);
+  const cured = new Set(restored.filter(({ key }) => live.objects.has(key)).map(({ key }) => key));
+  const kept = decisions.flatMap((each) => (isKept(each) && each.live ? [each.live] : []));
+  const describe = (decision: RestoreDecision): PlannedObject => ({
+    kind: formatObjectKind(decision.object),
+    namespace: text(decision.object.namespace),
+    name: printableText(decision.object.name, 'latin1'),
+    uid: text(decision.object.content?.uid),
+    action: decision.action,
+    reason: text(decision.reason),
+    detail: text(decision.detail),
+    warning: text(warningFor(decision, live, cured)),
+  });
   return {
-    ...orderWrites(target, decisions, fits),
-    objects: decisions.map((decision) => ({
-      kind: formatObjectKind(decision.object),
-      namespace: text(decision.object.namespace),
-      name: printableText(decision.object.name, 'latin1'),
-      uid: text(decision.object.content?.uid),
-      action: decision.action,
-      reason: text(decision.reason),
-      detail: text(decision.detail),
-      warning: text(warningFor(decision, live)),
-    })),
+    ...orderWrites(decisions, fits),
+    objects: decisions.map(describe),
     prerequisites: [...new Map(prerequisites.map((each) => [cascadeTargetKey(each), each])).values()],
-    hasRecreated: decisions.some(({ isRecreated }) => isRecreated),
+    replaceable: decisions.filter(({ isReplaceable }) => isReplaceable).map(describe),
+    rewrites: keysSharingRevision(kept),
     risks: [...indexBy(restored, (object) => risksOf(object, live)).keys()].map((risk) =>
       printableText(risk),
     ),
   };
 }
 
-function warningFor(decision: RestoreDecision, state: LiveState): string | undefined {
+/** Returns the keys that share a revision within their resource. Objects without `modRevision` are one transaction. */
+export function keysSharingRevision(
+  objects: readonly (ObjectPath & { readonly modRevision?: string })[],
+): string[] {
+  return [
+    ...indexBy(objects, ({ resourcePrefix, modRevision = '' }) => [resourcePrefix + modRevision]).values(),
+  ]
+    .filter(({ length }) => length > 1)
+    .flatMap((sharing) => sharing.map(({ key }) => key));
+}
+
+/** @param cured the keys of the terminating objects that are overwritten */
+function warningFor(
+  decision: RestoreDecision,
+  state: LiveState,
+  cured: ReadonlySet<string>,
+): string | undefined {
   const { object, live } = decision;
-  const claimWarning = volumeWarning(decision, state);
+  const claimWarning = volumeWarning(decision, state, cured);
   if (claimWarning !== undefined || !isRestored(decision)) return claimWarning;
   if (object.relation === 'presumed')
     return 'the owner is unreadable; if the deletion was intended, repeat it afterward';
+  if (object.relation === 'root' && object.content === undefined && helmReleaseAt(object) !== undefined)
+    return 'its status is unreadable; if helm status then does not show "deployed", run helm rollback with the listed revision';
   if (object.resource === 'jobs') return 'a Job that had not finished runs again';
   if (object.resource === 'pods')
     return 'the containers start again on the same node, without their local data';
-  if (object.content?.service?.type === 'LoadBalancer') return 'the load balancer may get a new address';
-  return live && 'any cleanup that the finalizers have done outside the cluster is final';
+  const addressWarnings = serviceWarnings(decision);
+  if (addressWarnings.length > 0) return addressWarnings.join('; ');
+  if (live === undefined || helmReleaseAt(object) !== undefined) return undefined;
+  return 'any cleanup that the finalizers have done outside the cluster is final';
+}
+
+function serviceWarnings({ object, live }: RestoreDecision): string[] {
+  const service = object.content?.service;
+  const warnings: string[] = [];
+  if (service?.type === 'LoadBalancer') warnings.push('the load balancer may get a new address');
+  if (live === undefined && service?.addresses.some((address) => address.startsWith('node port')))
+    warnings.push(
+      'its node port can be assigned again until the API server repairs its allocations; create no NodePort or LoadBalancer Service for 3 minutes',
+    );
+  return warnings;
 }
 
 /** A claim returns even without its volume, because its workload would otherwise start on a new, empty one. */
-function volumeWarning(decision: RestoreDecision, { objects }: LiveState): string | undefined {
+function volumeWarning(
+  decision: RestoreDecision,
+  { objects }: LiveState,
+  cured: ReadonlySet<string>,
+): string | undefined {
   const { object, live } = decision;
   const name = object.content?.claim?.volume;
   if (!name || (!isRestored(decision) && live?.content?.claim?.volume === name)) return undefined;
@@ -90,7 +136,8 @@ function volumeWarning(decision: RestoreDecision, { objects }: LiveState): strin
   if (claimUid && claimUid !== object.content!.uid)
     return `volume ${name} belongs to another claim${outcome}`;
   if (!isRestored(decision)) return `the previous data is on volume ${name}, which stays unbound`;
-  const isReclaimed = isTerminating(found) || (live === undefined && reclaimPolicy !== 'Retain');
+  const isReclaimed =
+    (isTerminating(found) && !cured.has(found.key)) || (live === undefined && reclaimPolicy !== 'Retain');
   return isReclaimed ? `volume ${name} is being reclaimed, so its contents may be lost` : undefined;
 }
 
@@ -101,7 +148,7 @@ function risksOf(
   const risks: string[] = [];
   if (!live.encryptionKeys.get(resourcePrefix)?.has(encryptionKey))
     risks.push(
-      `no live ${resource} use the encryption key ${encryptionKey}; unless the API server's EncryptionConfiguration still has it, every list of ${resource} will fail`,
+      `no live ${resource} use the encryption key ${encryptionKey}; unless the API server's EncryptionConfiguration or KMS still has it, every list of ${resource} will fail`,
     );
   if (content === undefined && ['pods', resourceNames.service, resourceNames.claim].includes(resource))
     risks.push(`the ${resource} are unreadable, so their owners, addresses and volumes were not checked`);

@@ -6,6 +6,7 @@ import {
   type CascadeTarget,
   cascadeTargetAt,
   cascadeTargetKey,
+  isUnparsedKey,
   namespaceAndCrdOf,
   parseObjectPath,
 } from './key-layout.js';
@@ -14,12 +15,13 @@ import { type KubernetesObject, readObject } from './objects.js';
 export interface SourceObject extends KubernetesObject {
   readonly hasLease: boolean;
   /** An opaque object outside the target is `presumed` to be a dependent if it was deleted at the same time. */
-  readonly relation: 'inside' | 'dependent' | 'presumed' | 'unknown';
+  readonly relation: 'root' | 'inside' | 'dependent' | 'presumed' | 'unknown' | 'unparsed';
   /** What `store` returned for the value. */
   readonly offset: number;
 }
 
 /**
+ * The result ends with the `unparsed` keys, which may belong to any target. They must be reported, and not planned.
  * @param store keeps a value out of memory until it is written
  * @param presumed undefined if the history of the deletion is unknown
  */
@@ -30,9 +32,14 @@ export async function selectObjects(
   presumed?: ReadonlySet<string>,
 ): Promise<SourceObject[]> {
   const candidates: SourceObject[] = [];
+  const unparsed: SourceObject[] = [];
   for await (const { key, value, lease } of keys) {
-    const path = parseObjectPath(decodeLatin1(key), target.root);
-    if (path === undefined) continue;
+    const text = decodeLatin1(key);
+    const path = parseObjectPath(text, target.root);
+    if (path === undefined) {
+      if (lease === '0' && isUnparsedKey(text, target.root)) unparsed.push(unparsedObject(text, target.root));
+      continue;
+    }
     const object = readObject(path, value);
     const relation = relationOf(object, target, presumed);
     if (relation !== undefined)
@@ -52,7 +59,14 @@ export async function selectObjects(
       if (each.content!.owners.every(({ uid }) => uids.has(uid))) selected.add(each);
   }
   const isNearby = ({ namespace }: SourceObject): boolean => namespaces.has(namespace) || namespaces.has('');
-  return candidates.filter((each) => selected.has(each) || (each.relation === 'unknown' && isNearby(each)));
+  return candidates
+    .filter((each) => selected.has(each) || (each.relation === 'unknown' && isNearby(each)))
+    .concat(unparsed);
+}
+
+function unparsedObject(key: string, root: string): SourceObject {
+  const path = { key, root, resourcePrefix: key, resource: '', namespace: '', name: key };
+  return { ...readObject(path, Uint8Array.of()), relation: 'unparsed', hasLease: false, offset: 0 };
 }
 
 function relationOf(

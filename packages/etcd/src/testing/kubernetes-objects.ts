@@ -5,13 +5,15 @@ interface Parts {
   /** Each has the form of `id`. */
   readonly owners?: readonly string[];
   readonly isMarked?: boolean;
+  readonly labels?: Readonly<Record<string, string>>;
   readonly spec?: object;
 }
 
 /** @param id `KIND/NAME[/GENERATION]`, which also serves as the UID */
-export function storedObject(id: string, { owners = [], isMarked, spec }: Parts = {}): Buffer {
+export function storedObject(id: string, { owners = [], isMarked, labels, spec }: Parts = {}): Buffer {
   const metadata = {
     uid: id,
+    labels,
     ownerReferences: owners.map((uid) => ({ uid, kind: uid.split('/')[0], name: uid.split('/')[1] })),
     ...(isMarked && { deletionTimestamp: '2026-01-01T00:00:00Z' }),
   };

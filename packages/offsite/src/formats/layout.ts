@@ -3,6 +3,7 @@
  *
  *     PREFIX/CLUSTER/snapshots/20260102T030405Z-rev42-etcd1.db.age
  *     PREFIX/CLUSTER/snapshots/20260102T030405Z-rev42-etcd1.json
+ *     PREFIX/CLUSTER/snapshots/20260102T030405Z-rev42-etcd1.defect     only if its data proved wrong or damaged
  *     PREFIX/CLUSTER/state/20260102T030405.678Z.sealed
  *
  * The archived log is in PREFIX/CLUSTER/log/HISTORY/, under the segment names of the etcd package.

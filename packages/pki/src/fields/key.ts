@@ -70,7 +70,37 @@ function decodePrivateKey(pem: string): crypto.KeyObject {
       'the private key cannot be read: it is damaged, encrypted, or not a PEM private key',
     );
   }
-  return requireSigningKey(key, 'the private key');
+  requireSigningKey(key, 'the private key');
+  if (!isConsistent(key))
+    throw new PkiError('badKey', 'the private key is damaged: its numbers do not match');
+  return key;
+}
+
+/** OpenSSL loads a key with a flipped bit and matches it to its certificate, but etcd rejects it. */
+function isConsistent(key: crypto.KeyObject): boolean {
+  try {
+    if (key.asymmetricKeyType === 'rsa') return isConsistentRsa(key);
+    if (key.asymmetricKeyType !== 'ec') return true;
+    const message = Buffer.alloc(0);
+    return crypto.verify('sha256', message, key, crypto.sign('sha256', message, key));
+  } catch {
+    return false;
+  }
+}
+
+/** A test signature proves nothing, because OpenSSL falls back to the private exponent if a factor is wrong. */
+function isConsistentRsa(key: crypto.KeyObject): boolean {
+  const jwk = key.export({ format: 'jwk' });
+  const integer = (text = '') => BigInt(`0x0${Buffer.from(text, 'base64url').toString('hex')}`);
+  const p = integer(jwk.p);
+  const q = integer(jwk.q);
+  const d = integer(jwk.d);
+  return (
+    integer(jwk.n) % (p * q) === 0n &&
+    d % (p - 1n) === integer(jwk.dp) &&
+    d % (q - 1n) === integer(jwk.dq) &&
+    (integer(jwk.qi) * q) % p === 1n
+  );
 }
 
 /** Returns `key` if this package can sign with it. Throws PkiError `badKey` otherwise. */

@@ -43,3 +43,16 @@ test.each([[[]], [['00', '01', '80', 'ff'.repeat(20)]]])(
     expect(revokedSerials(der.subarray(0, -1))).toBeUndefined();
   },
 );
+
+test('a CRL without fields or with a damaged date is malformed', async () => {
+  expect(revokedSerials(Buffer.from('30023000', 'hex'))).toBeUndefined();
+  const at = new Date('2027-01-02T03:04:05Z');
+  const der = await createRevocationList(
+    await sampleAuthority(),
+    [{ serial: Buffer.of(10), at }],
+    new Date(),
+  );
+  expect(revokedSerials(der)).toEqual(['0a']);
+  der.write('2721', der.indexOf('270102030405Z'));
+  expect(revokedSerials(der)).toBeUndefined();
+});

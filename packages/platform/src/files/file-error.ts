@@ -22,6 +22,11 @@ export class FileError extends Error {
     return this.code === 'ENOENT' || this.code === 'ENOTDIR';
   }
 
+  /** True if the disk or the file system reported damage. */
+  get damaged(): boolean {
+    return this.code === 'EIO';
+  }
+
   /** True if a retry may succeed without any change to the path or its permissions. */
   get retryable(): boolean {
     return ['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE', 'EINTR', 'EAGAIN', 'EBUSY'].includes(this.code);

@@ -29,6 +29,8 @@ export type FileStatus =
       readonly size: number;
       /** Wall-clock time of the last change to content, owner, mode or name (ctime). Omitted if unknown. */
       readonly changedMs?: number;
+      /** Wall-clock time at which the file was created. Omitted or 0 if unknown. */
+      readonly createdMs?: number;
       readonly link: boolean;
     }
   /** A symbolic link whose target does not exist. */

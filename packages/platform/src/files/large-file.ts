@@ -11,6 +11,7 @@ import { setImmediate } from 'node:timers/promises';
 import { allocatePage } from './buffers.js';
 import { asFileError, errnoOf, missingAsUndefined } from './file-error.js';
 import { syncDirectory } from './fsync.js';
+import { openForReading } from './unnamed-file.js';
 
 const blockMsMax = 20;
 
@@ -66,7 +67,7 @@ export async function withFileReader<T>(
   path: string,
   use: (readAt: (offset: number, length: number) => Promise<Uint8Array>) => Promise<T>,
 ): Promise<T> {
-  const handle = await asFileError('read', path, () => open(path, 'r'));
+  const handle = await asFileError('read', path, () => openForReading(path));
   let yieldedMs = performance.now();
   return use(async (offset, length) => {
     if (performance.now() - yieldedMs > blockMsMax) {
@@ -85,16 +86,24 @@ export async function sha256OfFile(path: string): Promise<string> {
   return hash.digest('hex');
 }
 
-/** Reads the file sequentially and calls `take` with each chunk. The chunk is overwritten after `take` returns. */
-export function readChunks(path: string, take: (chunk: Uint8Array) => void): Promise<void> {
+/**
+ * Reads the file sequentially and calls `take` with each chunk. The chunk is overwritten after `take` returns.
+ * @param pause is awaited after each chunk
+ */
+export function readChunks(
+  path: string,
+  take: (chunk: Uint8Array) => void,
+  pause?: () => Promise<void>,
+): Promise<void> {
   return asFileError('read', path, async () => {
     const buffer = Buffer.allocUnsafe(1024 * 1024);
-    const handle = await open(path, 'r');
+    const handle = await openForReading(path);
     try {
       for (;;) {
         const { bytesRead } = await handle.read(buffer, 0, buffer.length, null);
         if (bytesRead === 0) return;
         take(buffer.subarray(0, bytesRead));
+        await pause?.();
       }
     } finally {
       await handle.close();

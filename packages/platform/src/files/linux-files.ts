@@ -137,9 +137,9 @@ async function statusOf(path: string): Promise<FileStatus> {
 }
 
 function describe(target: Stats, link: boolean): FileStatus {
-  const { dev, ino, uid, gid, size, ctimeMs: changedMs } = target;
+  const { dev, ino, uid, gid, size, ctimeMs: changedMs, birthtimeMs: createdMs } = target;
   const kind = target.isFile() ? 'file' : target.isDirectory() ? 'directory' : 'other';
-  return { kind, dev, ino, mode: target.mode & permissionBits, uid, gid, size, changedMs, link };
+  return { kind, dev, ino, mode: target.mode & permissionBits, uid, gid, size, changedMs, createdMs, link };
 }
 
 async function makeDirectory(path: string, options: WriteOptions): Promise<{ created: boolean }> {

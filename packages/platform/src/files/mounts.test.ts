@@ -8,6 +8,7 @@ import {
   deviceUuid,
   fileSystemOf,
   isWithinDirectory,
+  mayBeSameFileSystem,
   mountAt,
   parseMountInfo,
   readMounts,
@@ -105,4 +106,15 @@ test('I/O pressure is reported as a percentage or as unknown', async () => {
   expect(parsePressure(text)).toEqual({ kind: 'known', someAvg10: 12.5 });
   expect(parsePressure('')).toEqual({ kind: 'unknown' });
   expect(['known', 'unknown']).toContain((await readResourcePressure('io')).kind);
+});
+
+test.each([
+  ['/data xfs /dev/sdb', '/data xfs /dev/sdc', true],
+  ['/data xfs 8a3e1f0c', '/data xfs /dev/sdc', true],
+  ['/data xfs 8a3e1f0c', '/data xfs 1111-2222', false],
+  ['/data xfs /dev/sdb', '/ xfs /dev/sda', false],
+  ['/data xfs /dev/sdb', '/data ext4 /dev/sdb', false],
+  ['/data nfs4 a:/export', '/data nfs4 b:/export', false],
+])('"%s" may have become "%s" at a boot: %s', (before, after, expected) => {
+  expect(mayBeSameFileSystem(before, after)).toBe(expected);
 });

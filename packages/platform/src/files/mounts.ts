@@ -21,7 +21,7 @@ export interface Mount {
 export interface FileSystemInfo {
   /**
    * Identifies the file system by its mount point, type and block device UUID. If there is no UUID, the mount source is
-   * used instead. The ID is stable across reboots, but changes if the file system is replaced or unmounted.
+   * used instead. The ID changes if the file system is replaced or unmounted, or if its source is renamed.
    */
   readonly id: string;
   readonly mountPoint: string;
@@ -40,6 +40,13 @@ export async function fileSystemOf(path: string): Promise<FileSystemInfo> {
   const { mountPoint, fileSystemType } = mount;
   const name = (await deviceUuid(mount, byUuid)) ?? mount.source;
   return { id: `${mountPoint} ${fileSystemType} ${name}`, mountPoint };
+}
+
+/** Whether two IDs have the same mount point and type, and no UUIDs that tell their block devices apart. */
+export function mayBeSameFileSystem(one: string, other: string): boolean {
+  const withoutName = (id: string) => id.slice(0, id.lastIndexOf(' '));
+  const hasDeviceName = (id: string) => / \/dev\/\S+$/.test(id);
+  return one === other || (withoutName(one) === withoutName(other) && [one, other].some(hasDeviceName));
 }
 
 /** Returns all mounts visible to this process, in mount order. */

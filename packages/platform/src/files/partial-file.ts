@@ -46,6 +46,16 @@ export class PartialFile {
     });
   }
 
+  /** Like `begin`, but keeps the first `bytes` of an earlier attempt. `onBlock` gets only the new data. */
+  static resume(part: string, bytes: number, onBlock: (bytes: Uint8Array) => void): Promise<PartialFile> {
+    if (bytes === 0) return PartialFile.begin(part, onBlock);
+    return asFileError('write', part, async () => {
+      const file = new PartialFile(part, await open(part, constants.O_RDWR | constants.O_NOFOLLOW), onBlock);
+      file.written = bytes;
+      return file;
+    });
+  }
+
   /**
    * Appends `bytes` to the file. The data is copied, so the caller can reuse the buffer afterward. Applies backpressure
    * if the disk cannot keep up.

@@ -8,6 +8,7 @@
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, lstat, open, readlink, stat } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, resolve } from 'node:path';
+import { shellWord } from '../shell-word.js';
 import { FileError, missingAsUndefined } from './file-error.js';
 
 export interface SymlinkGuard {
@@ -119,9 +120,4 @@ class PathWalk {
       `the etcd user owns this symlink but not its target ${JSON.stringify(text)}; remove the symlink, or if you created it, run: chown -h root ${shellWord(name)}`,
     );
   }
-}
-
-/** The etcd user chooses the symlink's name, and root may paste it into a shell. */
-function shellWord(word: string): string {
-  return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }

@@ -3,10 +3,9 @@
  * writer can find and remove files left by a killed process. Other programs' files do not match the naming pattern and
  * are never removed.
  */
-import { randomBytes, randomUUID } from 'node:crypto';
-import { open, readdir, stat, unlink } from 'node:fs/promises';
+import { randomBytes } from 'node:crypto';
+import { readdir, stat, unlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { asFileError } from './file-error.js';
 
 const suffix = '.etcd-agent-tmp';
 
@@ -44,7 +43,8 @@ export async function removeStaleTemporaries(path: string): Promise<void> {
   }
 }
 
-function isAlive(pid: number): boolean {
+/** Whether any process has this PID. */
+export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;
@@ -56,28 +56,4 @@ function isAlive(pid: number): boolean {
 async function ageMs(path: string): Promise<number> {
   const status = await stat(path).catch(() => undefined);
   return status === undefined ? 0 : Date.now() - status.mtimeMs;
-}
-
-export interface UnnamedFile {
-  /** A path under /proc through which this process can open the file until `close` is called. */
-  readonly path: string;
-  append(bytes: Uint8Array): Promise<void>;
-  close(): Promise<void>;
-}
-
-/**
- * Creates a temporary file without a directory entry, on the file system of `directory`. The kernel frees it when the
- * process exits, even after SIGKILL. Rejects with a FileError, as does `append`.
- */
-export function createUnnamedFile(directory: string): Promise<UnnamedFile> {
-  return asFileError('write to', directory, async () => {
-    const name = join(directory, `.unnamed-${randomUUID()}`);
-    const handle = await open(name, 'ax+', 0o600);
-    await unlink(name);
-    return {
-      path: `/proc/self/fd/${handle.fd}`,
-      append: (bytes) => asFileError('write to', directory, () => handle.appendFile(bytes)),
-      close: () => handle.close(),
-    };
-  });
 }

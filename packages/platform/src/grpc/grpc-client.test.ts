@@ -7,7 +7,6 @@ import { runInNewContext } from 'node:vm';
 import { expect, it, onTestFinished } from 'vitest';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { openGrpcClient } from './grpc-client.js';
-import { ResponseTooLarge } from './grpc-wire.js';
 
 const noPem = { ca: '', cert: '', key: '' };
 
@@ -80,7 +79,7 @@ it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
   [
     'a response above the size limit is an error',
     respondWith(message(Buffer.alloc(5_000_000)), ok),
-    /larger than 4194304 bytes/,
+    /^8 RESOURCE_EXHAUSTED: .*larger than max \(4194304 bytes\)/,
   ],
   ['a lost connection is reported', (stream) => stream.session!.destroy(), /^14 UNAVAILABLE/],
   [
@@ -94,9 +93,18 @@ it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
   await expect(calls.call('/a.B/C', new Uint8Array(0), deadlineMs)).rejects.toThrow(why);
 });
 
-it('a caller can recognize a response above the size limit by its class', async () => {
-  const calls = connected(await serve(respondWith(message(Buffer.alloc(5_000_000)), ok)));
-  await expect(calls.call('/a.B/C', new Uint8Array(0), 20_000)).rejects.toBeInstanceOf(ResponseTooLarge);
+it('the server may send megabytes without waiting for a round trip', async () => {
+  let windowBytes = 0;
+  const calls = connected(
+    await serve((stream) => {
+      const { remoteSettings, state } = stream.session!;
+      windowBytes = Math.min(remoteSettings.initialWindowSize!, state.remoteWindowSize!);
+      respondWith(message(Buffer.alloc(0)), ok)(stream);
+    }),
+  );
+  // The first request may precede the exchange of settings.
+  for (let call = 0; call < 3; call += 1) await calls.call('/a.B/C', new Uint8Array(0), 20_000);
+  expect(windowBytes).toBeGreaterThan(4e6);
 });
 
 it('a refused connection is reported by every call', async () => {

@@ -2,7 +2,7 @@
  * A minimal client for unary gRPC calls over one HTTP/2 connection. With a full gRPC library, a short-lived command
  * would spend more time loading the library than making calls. Message encoding is left to the caller.
  */
-import { type ClientHttp2Stream, connect } from 'node:http2';
+import type { ClientHttp2Stream } from 'node:http2';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import {
@@ -11,6 +11,7 @@ import {
   grpcStatus,
   grpcUnavailableError,
   messagePrefixBytes,
+  openSession,
   ResponseTooLarge,
   readTrailers,
   sendGrpcRequest,
@@ -37,6 +38,7 @@ export interface GrpcClient {
     request: Uint8Array,
     deadlineMs: number,
     metadata?: Readonly<Record<string, string>>,
+    responseBytesMax?: number,
   ): Promise<Uint8Array>;
   /** Closes the connection and fails any calls in flight. Safe to call more than once. */
   close(): void;
@@ -73,7 +75,7 @@ export function openGrpcConnection({
   if (cached?.pem !== pem) cached = { pem, secureContext: createSecureContext({ ca, cert, key }) };
   const attempt = new AbortController();
   const options = { secureContext: cached.secureContext, signal: attempt.signal };
-  const session = connect(endpoint, { ...options, settings: { enablePush: false } });
+  const session = openSession(endpoint, options);
   const lost = watchSessionFailure(session);
   // Calls do not wait on `lost` itself, because each wait would retain memory until the session ends.
   const inFlight = new Set<(error: unknown) => void>();
@@ -84,7 +86,7 @@ export function openGrpcConnection({
   });
   let last: unknown = grpcUnavailableError('the connection was closed');
   return {
-    async call(path, request, deadlineMs, metadata) {
+    async call(path, request, deadlineMs, metadata, bytesMax = responseBytesMax) {
       if (session.destroyed) {
         // Give Node.js a moment to report why the connection closed. Do not wait indefinitely, because it emits no
         // error if the server rejected our certificate.
@@ -102,7 +104,7 @@ export function openGrpcConnection({
           fail = reject;
           inFlight.add(fail);
           timer = setTimeout(() => reject(tooLate(deadlineMs, session.connecting)), deadlineMs);
-          readResponse(stream, responseBytesMax).then(resolve, reject);
+          readResponse(stream, bytesMax).then(resolve, reject);
         });
       } catch (error) {
         last = error;

@@ -2,13 +2,14 @@
  * Makes a server-streaming gRPC call directly on a dedicated HTTP/2 connection. This avoids the overhead of a gRPC
  * library, which would dominate the cost of large transfers. Message encoding is left to the caller.
  */
-import { type ClientHttp2Stream, connect } from 'node:http2';
+import type { ClientHttp2Stream } from 'node:http2';
 import {
   assertGrpcOk,
   GrpcError,
   grpcStatus,
   grpcUnavailableError,
   messagePrefixBytes,
+  openSession,
   readTrailers,
   sendGrpcRequest,
   watchSessionFailure,
@@ -29,8 +30,6 @@ export interface GrpcCall {
   readonly request: Uint8Array;
 }
 
-/** HTTP/2 flow-control window. With the default of 64 KiB, the server stalls about 20,000 times per gigabyte. */
-const windowBytes = 4 * 1024 * 1024;
 /** Maximum size of one gRPC message. In practice, streamed messages are much smaller. */
 const messageBytesMax = 16 * 1024 * 1024;
 const batchBytes = 1024 * 1024;
@@ -41,18 +40,12 @@ const pauseMs = 50;
  * stream fails or ends early, throws GrpcError.
  */
 export async function* grpcStream(call: GrpcCall, signal?: AbortSignal): AsyncGenerator<Uint8Array[]> {
-  const session = connect(call.endpoint, {
-    ca: call.ca,
-    cert: call.cert,
-    key: call.key,
-    settings: { initialWindowSize: windowBytes, enablePush: false },
-  });
+  const session = openSession(call.endpoint, { ca: call.ca, cert: call.cert, key: call.key });
   const lost = watchSessionFailure(session);
   const abort = () => session.destroy();
   signal?.addEventListener('abort', abort);
   try {
     if (signal?.aborted === true) throw grpcUnavailableError('aborted');
-    session.once('remoteSettings', () => session.setLocalWindowSize(windowBytes));
     const stream = sendGrpcRequest(session, call.path, call.request, call.metadata);
     const end = readTrailers(stream);
     yield* messagesIn(stream, lost);

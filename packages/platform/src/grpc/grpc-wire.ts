@@ -1,13 +1,28 @@
-/** Request framing and status handling shared by unary and streaming gRPC calls. */
-import type {
-  ClientHttp2Session,
-  ClientHttp2Stream,
-  IncomingHttpHeaders,
-  OutgoingHttpHeaders,
+/** Connection setup, request framing and status handling shared by unary and streaming gRPC calls. */
+import {
+  type ClientHttp2Session,
+  type ClientHttp2Stream,
+  connect,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+  type SecureClientSessionOptions,
 } from 'node:http2';
 
 /** Message prefix: a one-byte compression flag and a four-byte length. */
 export const messagePrefixBytes = 5;
+
+/** HTTP/2 flow-control window. The default allows only 64 KiB per round trip. */
+const windowBytes = 4 * 1024 * 1024;
+
+/** Starts connecting. Each stream has a window, and so has the connection as a whole. */
+export function openSession(endpoint: string, options: SecureClientSessionOptions): ClientHttp2Session {
+  const settings = { initialWindowSize: windowBytes, enablePush: false };
+  const session = connect(endpoint, { ...options, settings });
+  session.once('remoteSettings', () => {
+    if (!session.destroyed) session.setLocalWindowSize(windowBytes);
+  });
+  return session;
+}
 
 /** Sends one framed gRPC request. `headers` are added to the standard headers. */
 export function sendGrpcRequest(
@@ -87,7 +102,7 @@ const statusNames = [
   'UNAUTHENTICATED',
 ];
 
-export const grpcStatus = { unknown: 2, deadlineExceeded: 4, unavailable: 14 } as const;
+export const grpcStatus = { unknown: 2, deadlineExceeded: 4, resourceExhausted: 8, unavailable: 14 } as const;
 
 /** A failed call. The message has the standard form, such as `14 UNAVAILABLE: WHY`. */
 export class GrpcError extends Error {
@@ -99,10 +114,10 @@ export class GrpcError extends Error {
   }
 }
 
-/** The client canceled a call because the response exceeded its size limit. */
+/** The client canceled a call because the response exceeded its size limit. The status and wording are those of gRPC libraries. */
 export class ResponseTooLarge extends GrpcError {
   constructor(bytesMax: number) {
-    super(grpcStatus.unavailable, `the response is larger than ${bytesMax} bytes`);
+    super(grpcStatus.resourceExhausted, `received message larger than max (${bytesMax} bytes)`);
   }
 }
 

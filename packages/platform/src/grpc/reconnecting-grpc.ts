@@ -20,12 +20,12 @@ export function openReconnectingGrpc(
   let current = open();
   let isClosed = false;
   return {
-    async call(path, request, deadlineMs, metadata) {
+    async call(path, request, deadlineMs, metadata, responseBytesMax) {
       if (!isClosed && current.calls.state() === 'closed') current = open();
       const used = current;
       const sentMs = clock.monotonicMs();
       try {
-        const response = await used.calls.call(path, request, deadlineMs, metadata);
+        const response = await used.calls.call(path, request, deadlineMs, metadata, responseBytesMax);
         used.unresponsiveSinceMs = Number.POSITIVE_INFINITY;
         return response;
       } catch (error) {

@@ -14,7 +14,8 @@ import { randomBytes } from 'node:crypto';
 import { link, open, readdir, readFile, rename, unlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { asFileError, errnoOf, FileError } from '../files/file-error.js';
-import { isSameProcess, type ProcessIdentity, processIdentity } from './processes.js';
+import { isAlive } from '../files/temporary-file.js';
+import { canIdentifyProcesses, isSameProcess, type ProcessIdentity, processIdentity } from './processes.js';
 
 export interface FileLock {
   /**
@@ -44,6 +45,13 @@ export class LockedError extends Error {
   }
 }
 
+/** Thrown if a lock file is corrupt, so that its holder is unknown. */
+export class DamagedLockError extends FileError {
+  constructor(path: string) {
+    super('lock', path, 'EBADMSG', 'not a valid lock file; if its holder is not running, remove the file');
+  }
+}
+
 export interface LockHolder {
   readonly pid: number;
   readonly since: Date;
@@ -62,6 +70,8 @@ interface LockRecord {
  * processes always wins, and the others then stop because the lock is held.
  */
 const roundsMax = 100;
+/** Marks a holder that is known only by its PID. */
+const unknownBootId = 'unknown';
 
 /**
  * Acquires the lock, or throws a LockedError immediately if it is already held. Throws a FileError if the parent
@@ -69,12 +79,8 @@ const roundsMax = 100;
  * manually.
  */
 export async function acquireLock(path: string, purpose: string): Promise<NumberedLock> {
-  const self = await processIdentity(process.pid);
-  if (self.kind === 'gone') {
-    throw new FileError('lock', path, 'ENOSYS', 'cannot find this process in /proc');
-  }
   const lockRecord: LockRecord = {
-    holder: self.identity,
+    holder: await ownIdentity(),
     since: new Date().toISOString(),
     purpose,
     released: false,
@@ -155,7 +161,7 @@ async function readHolder(path: string, number: number): Promise<'free' | 'moved
     return 'moved';
   }
   const found = parse(numberedPath(path, number), text);
-  if (!found.released && (await isSameProcess(found.holder))) {
+  if (!found.released && (await isHolderRunning(found.holder))) {
     return new LockedError(path, found.holder.pid, new Date(found.since), found.purpose);
   }
   return 'free';
@@ -228,6 +234,19 @@ function numberedPath(path: string, number: number): string {
   return `${path}.${number}`;
 }
 
+async function ownIdentity(): Promise<ProcessIdentity> {
+  const self = canIdentifyProcesses() ? await processIdentity(process.pid) : undefined;
+  return self?.kind === 'running'
+    ? self.identity
+    : { pid: process.pid, startTicks: 0, bootId: unknownBootId };
+}
+
+/** Without a start time to compare, a reused PID keeps the lock held, which is the safe error. */
+async function isHolderRunning(holder: ProcessIdentity): Promise<boolean> {
+  if (holder.bootId === unknownBootId || !canIdentifyProcesses()) return isAlive(holder.pid);
+  return isSameProcess(holder);
+}
+
 function parse(path: string, text: string): LockRecord {
   try {
     const value = JSON.parse(text) as LockRecord;
@@ -237,7 +256,7 @@ function parse(path: string, text: string): LockRecord {
   } catch {
     // Fall through to the "not a valid lock file" error below.
   }
-  throw new FileError('lock', path, 'EBADMSG', 'not a valid lock file; inspect it, then remove it');
+  throw new DamagedLockError(path);
 }
 
 async function unlinkIfExists(path: string): Promise<void> {

@@ -2,7 +2,7 @@
  * Uses /proc to identify processes. Because the kernel reuses PIDs, each PID is combined with the start time and boot
  * ID. This module does not start processes.
  */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { bootSessionId, processStartSeconds } from './processes-macos.js';
 
@@ -21,6 +21,11 @@ export type ProcessLookup =
   | { readonly kind: 'running'; readonly identity: ProcessIdentity }
   /** The process does not exist or is a zombie. */
   | { readonly kind: 'gone' };
+
+/** False if this system is not macOS and has no /proc, as in a chroot. */
+export function canIdentifyProcesses(): boolean {
+  return isMacos || existsSync('/proc/self/stat');
+}
 
 /** Returns the identity of the process that currently has this PID. */
 export async function processIdentity(pid: number): Promise<ProcessLookup> {

@@ -38,6 +38,11 @@ export interface EtcdUnit {
    */
   readonly bootPermitFile?: string;
   /**
+   * The program that systemd runs to check the database before it restarts etcd without the agent. It reads `{"path": …}`
+   * from stdin, and prints its verdict as JSON.
+   */
+  readonly databaseCheckCommand?: readonly string[];
+  /**
    * The file that records which configuration etcd was started with (see startup-config.ts). If omitted, nothing is
    * recorded.
    */

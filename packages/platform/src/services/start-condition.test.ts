@@ -21,6 +21,7 @@ import { currentBootId } from '../process/processes.js';
 import { renderDropIn, renderUnitScript } from '../systemd/unit-file.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { bootFilePaths, bootPermitText, startVerdictText } from './boot-files.js';
+import { damageOverrideFile } from './database-check.js';
 import type { EtcdUnit } from './service-manager.js';
 import { diskVerifiedText, startCondition } from './start-condition.js';
 import { contradictsStopMark, stopMarkPaths } from './stop-mark.js';
@@ -116,6 +117,39 @@ test('etcd does not start if a read error prevents comparing its WAL with the ve
 });
 
 type World = ReturnType<typeof world>;
+
+const reportDamage = ['/bin/sh', '-c', `grep -q '100% da ta/member/snap/db"}' && echo '{"kind":"damaged"}'`];
+
+test.each<[string, 'met' | 'unmet', readonly string[], string, ((world: World) => void)?]>([
+  ['the database is damaged', 'unmet', reportDamage, 'active'],
+  ['the verdict is unknown', 'met', ['/bin/echo', '{"kind":"unknown"}'], 'active'],
+  ['the check cannot run', 'met', ['/missing/node'], 'active'],
+  ['the agent is not running', 'met', reportDamage, 'failed'],
+  [
+    'an operator ignores the damage',
+    'met',
+    reportDamage,
+    'active',
+    ({ unit }) => writeFileSync(damageOverrideFile(unit.dataDir), ''),
+  ],
+  [
+    'an operator skips the verification',
+    'met',
+    reportDamage,
+    'active',
+    ({ unit }) => writeFileSync(unit.diskVerifiedFile, '\n'),
+  ],
+])(
+  'if %s after a crash, the start condition is %s',
+  async (_, expected, databaseCheckCommand, agent, change) => {
+    const fixture = world();
+    const unit = { ...fixture.unit, databaseCheckCommand };
+    await fixture.markDiskVerified();
+    runHooks(unit, 'ExecStopPost', { EXIT_CODE: 'killed', SERVICE_RESULT: 'signal' });
+    change?.(fixture);
+    expect(conditionBySystemd(unit, { AGENT: agent, WHILE_WAITING: 'rm "$blocked"' })).toBe(expected);
+  },
+);
 
 test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   ['nothing has changed', 'met', () => {}],

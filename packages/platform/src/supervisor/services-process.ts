@@ -56,6 +56,8 @@ export interface ProcessServicesOptions {
   readonly pollMs?: number;
   /** Returns a random number in [0, 1) for restart jitter. Defaults to Math.random. */
   readonly chance?: () => number;
+  /** Runs before each automatic restart. Returns the reason to leave the start to the agent, if any. Must not reject. */
+  readonly restartBlocker?: (unit: EtcdUnit) => Promise<string | undefined>;
 }
 
 /**
@@ -378,10 +380,21 @@ class Supervisor implements ServiceManager {
     this.clock
       .sleep(delayMs, cancel.signal)
       .then(
-        () => this.enqueue(async () => (cancel.signal.aborted ? undefined : this.launch())),
+        () => this.restartUnlessBlocked(cancel.signal),
         () => undefined,
       )
       .catch((error: unknown) => this.logger.error({ err: error }, 'failed to restart etcd'));
+  }
+
+  /** The check can take a minute, so it runs outside the queue. */
+  private async restartUnlessBlocked(signal: AbortSignal): Promise<void> {
+    const { unit } = this.record;
+    const why = unit && (await this.options.restartBlocker?.(unit));
+    await this.enqueue(async () => {
+      if (signal.aborted) return;
+      if (why === undefined) await this.launch();
+      else this.setPhase({ kind: 'refused', why });
+    });
   }
 
   private async setStopped(result: StopReason): Promise<void> {

@@ -14,6 +14,8 @@ export interface DependentUnit {
   readonly isUp: boolean;
   /** Whether etcd has just exited, and this unit was running until then. */
   readonly wasUpAtExit: boolean;
+  /** Whether its start is queued, as it is while etcd's start is pending. A one-shot job does not count. */
+  readonly isQueued: boolean;
   /** The time since it last became active. */
   readonly activeMs: number;
   /** Whether it became active after etcd last did. */
@@ -85,6 +87,8 @@ function activityOf(unit: UnitProperties, etcd: UnitProperties): Omit<DependentU
     state: stateOf(unit),
     isUp: isActive(unit) || isStarting,
     wasUpAtExit: isExitRecent && timestampMs(unit, 'ActiveExit') >= exitMs,
+    isQueued:
+      unit.get('ActiveState') === 'inactive' && Number(unit.get('Job')) > 0 && unit.get('Type') !== 'oneshot',
     activeMs: nowMs - timestampMs(unit, 'ActiveEnter'),
     hasStartedAfterEtcd: timestampMs(unit, 'ActiveEnter') > timestampMs(etcd, 'ActiveEnter'),
     restarts: Number(unit.get('NRestarts') ?? 0),

@@ -16,6 +16,7 @@ import {
   processStat,
 } from '../process/processes.js';
 import { describeProgramResult } from '../process/run-program.js';
+import { databaseCheckPaths } from '../services/database-check.js';
 import {
   type EtcdUnit,
   observationAgeMsMax,
@@ -204,6 +205,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
 
   async function start(): Promise<void> {
     await resetFailed();
+    if (markers !== undefined) await files.remove(databaseCheckPaths(markers.diskVerifiedFile).due);
     // This releases a start that is waiting for the agent. systemd merges the two jobs.
     if (blockedFile !== undefined) await files.remove(blockedFile);
     await act('start', ['start', '--no-block', '--no-ask-password', name]);

@@ -8,8 +8,14 @@
  */
 import { dirname, join } from 'node:path';
 import { agentGraceSeconds, agentUnresponsiveSeconds, bootFilePaths } from '../services/boot-files.js';
+import {
+  damageOverrideFile,
+  databaseCheckKillSeconds,
+  databaseCheckPaths,
+} from '../services/database-check.js';
 import { startBlockedFile } from '../services/start-condition.js';
 import { stopMarkPaths } from '../services/stop-mark.js';
+import { shellWord } from '../shell-word.js';
 
 /**
  * How long a start waits for the agent if etcd has already run since the boot. systemd 239 retries a refused start, so
@@ -44,6 +50,7 @@ export interface StartScriptPaths {
   readonly diskVerifiedFile: string;
   readonly bootPermitFile: string;
   readonly startedWithFile: string;
+  readonly databaseCheckCommand: readonly string[];
 }
 
 export function renderStartScript(paths: StartScriptPaths): string {
@@ -58,6 +65,7 @@ export function killRequestFile(diskVerifiedFile: string): string {
 function variables(paths: StartScriptPaths): string {
   const { mark, suspended } = stopMarkPaths(paths.diskVerifiedFile);
   const { firstAttempt, verdict, unverified } = bootFilePaths(paths.diskVerifiedFile);
+  const databaseCheck = databaseCheckPaths(paths.diskVerifiedFile);
   const values = {
     etcd_user: paths.user,
     data_dir: paths.dataDir,
@@ -75,7 +83,11 @@ function variables(paths: StartScriptPaths): string {
     first_attempt: firstAttempt,
     verdict_file: verdict,
     unverified,
+    database_unchecked: databaseCheck.due,
+    database_verdict: databaseCheck.verdict,
+    ignore_damage: damageOverrideFile(paths.dataDir),
   };
+  const checker = paths.databaseCheckCommand.map(shellWord).join(' ') || '/bin/true';
   const trusted = paths.trustFiles.map((path) => `'${path}'`).join(' ') || '/dev/null';
   return `${Object.entries(values)
     .map(([name, value]) => `${name}='${value}'`)
@@ -85,6 +97,11 @@ override="echo >$verified && systemctl start etcd"
 # Prints the binary, CAs and settings that etcd would start with.
 configuration() {
     stat -Lc %d:%i "$binary" && cat ${trusted} | sha256sum && cat "$etcd_conf"
+}
+
+# Prints the verdict on the database, or nothing if the agent's program is broken.
+check_database() {
+    printf '{"path":"%s"}' "$data_dir/member/snap/db" | timeout -s KILL ${databaseCheckKillSeconds} env -i ${checker}
 }
 `;
 }
@@ -205,6 +222,16 @@ resume_after_stop() {
     sum=$(fingerprint) && test "$sum" = "$(cat "$stop_mark")" && mv "$suspended" "$verified"
 }
 
+# Ends the verification if the database has been damaged since the agent last started etcd. The agent then decides.
+recheck_database() {
+    test -e "$database_unchecked" && test ! -e "$ignore_damage" && grep -qs . "$verified" && agent_runs || return
+    result=$(check_database)
+    case "$result" in
+    '{"kind":"damaged"'*) rm -f "$verified" ;;
+    *) printf '%s\\n' "$result" >"$database_verdict" ;;
+    esac
+}
+
 # The agent ends the wait by deleting $blocked. An operator ends it with an approval that has no content.
 is_released() {
     test ! -e "$blocked" || { test -e "$verified" && ! grep -q . "$verified"; }
@@ -267,6 +294,7 @@ wait_at_boot() {
 obtain_verification() {
     rm -f "$blocked"
     resume_after_stop
+    recheck_database
     test -e "$verified" && return
     if has_run_since_boot; then
         require_data
@@ -345,6 +373,7 @@ kill_on_request() {
 # Keeps the verification only after a crash that left the WAL intact. After a requested stop, writes the stop mark. The
 # agent ends the verification before its own stops, so they leave no mark. EXIT_CODE is unset if etcd did not run.
 after_stop() {
+    test -z "$EXIT_CODE" || touch "$database_unchecked"
     if test -n "$EXIT_CODE" && matches_wal_mark; then
         if systemctl list-jobs --no-legend etcd.service | grep -qE ' (stop|restart) '; then
             sum=$(fingerprint) && echo "$sum" >"$stop_mark.new" && mv "$stop_mark.new" "$stop_mark" &&

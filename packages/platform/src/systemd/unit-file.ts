@@ -135,6 +135,7 @@ export function renderUnitScript(unit: EtcdUnit): string {
     firstStartPermitFile: plainPath('permitFile', unit.firstStartPermitFile),
     diskVerifiedFile: optionalPath('clearanceFile', unit.diskVerifiedFile),
     bootPermitFile: optionalPath('bootPermitFile', unit.bootPermitFile),
+    databaseCheckCommand: unit.databaseCheckCommand ?? [],
     startedWithFile: optionalPath('startedWithFile', unit.startedWithFile),
   });
   return `# Written by etcd-agent, which replaces it. etcd.service runs it before etcd starts and after it stops.\n${script}`;

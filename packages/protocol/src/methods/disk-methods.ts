@@ -1,4 +1,4 @@
-/** Methods that report the disk budget. They require agent level 11. */
+/** Methods that report on a node's disks. They require agent level 11, unless noted. */
 
 import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
@@ -16,7 +16,18 @@ const diskBudgetSchema = z.strictObject({
 });
 export type DiskBudgetView = z.infer<typeof diskBudgetSchema>;
 
+const dataDamageSchema = z.discriminatedUnion('kind', [
+  z.strictObject({ kind: z.literal('none') }),
+  /** The database check found damage. `override` is the shell command that starts etcd anyway. */
+  z.strictObject({ kind: z.literal('database'), reason: z.string(), override: z.string() }),
+  /** The check found none, but etcd keeps rejecting the data, or would erase part of its WAL. */
+  z.strictObject({ kind: z.literal('startsFail'), reason: z.string() }),
+]);
+export type DataDamage = z.infer<typeof dataDamageSchema>;
+
 export const diskMethods = defineMethods({
+  /** Checks the database if etcd is stopped, which can take a minute. Requires agent level 12. */
+  'disk.damage': { roles: ['coordinator'], params: z.strictObject({}), result: dataDamageSchema },
   'disk.budget': { roles: ['coordinator'], params: z.strictObject({}), result: diskBudgetSchema },
   /** `availableBytes` is the free space plus the size of the database and the snapshots. */
   'disk.capacity': {

@@ -16,7 +16,31 @@ import { hexIdSchema } from '../schemas/scalars.js';
 export const healingMethods = defineMethods({
   /** Returns this agent's view of itself and its peers. Read-only and served from memory. */
   'peer.view': { roles: ['coordinator', 'peer'], params: z.strictObject({}), result: peerViewSchema },
+  /** Returns the local member's ID, or null if its database may be an unconfirmed copy of another member's. */
+  'peer.independence': {
+    roles: ['peer'],
+    params: z.strictObject({}),
+    result: z.strictObject({ memberId: hexIdSchema.nullable() }),
+  },
+  /** Returns a digest of the committed raft entry at `index`, or null if the member's WAL does not have it. */
+  'peer.logEntry': {
+    roles: ['peer'],
+    params: z.strictObject({ index: z.int().min(1) }),
+    result: z.strictObject({ digest: z.string().max(64).nullable() }),
+  },
+  /** The cluster whose members differed when this agent last compared them, even if it has been restored since. */
+  'heal.dispute': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ clusterId: z.string().nullable() }),
+  },
   'heal.status': { roles: ['coordinator'], params: z.strictObject({}), result: healStatusSchema },
+  /** By rule, how many milliseconds each wait has needed an operator since the last planned work that mutes it. */
+  'heal.durations': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.record(z.string().max(60), z.int().min(0)),
+  },
   /**
    * Pauses automatic repairs for a limited time. A repair in progress still completes if it has already removed the old
    * member. The pause persists across agent restarts.

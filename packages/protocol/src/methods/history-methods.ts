@@ -19,7 +19,7 @@ export const historyLimits = {
 
 /** Revisions, raft indexes and times in milliseconds stay far below 2^53. */
 const count = z.int().min(0);
-const historySchema = z.string().regex(/^[0-9a-f-]{53}$/);
+export const historySchema = z.string().regex(/^[0-9a-f-]{53}$/);
 
 /** Identifies a cluster between two restores. Revisions and raft indexes are comparable only within one history. */
 export function historyIdOf(cluster: { readonly bootstrapId: string; readonly clusterId: string }): string {
@@ -83,7 +83,10 @@ const timeResolutionSchema = z.union([
 ]);
 
 /** A replay continues to `index` after reaching `revision`, which includes later changes to users and leases. */
-const replayTargetSchema = z.union([z.literal('end'), z.strictObject({ revision: count, index: count })]);
+export const replayTargetSchema = z.union([
+  z.literal('end'),
+  z.strictObject({ revision: count, index: count }),
+]);
 export type ReplayTarget = z.infer<typeof replayTargetSchema>;
 
 /** Bytes as escaped by `formatKey`. */
@@ -119,13 +122,26 @@ const keyChangeSchema = z.strictObject({
   truncated: z.boolean(),
   /** Set if `key` is a Kubernetes Namespace or CRD, and `keys` counts its objects. `history.log` lists them separately. */
   cascade: cascadeSchema.optional(),
+  /** Set for a Kubernetes deletion, if `groupsDeletions` was requested. `key` is its main root, and `keys` counts its objects. */
+  objects: z
+    .strictObject({
+      /** The API server's prefix, unescaped. */
+      registry: z.string(),
+      lastRootRevision: count,
+      /** The names of the first few roots. */
+      names: z.array(escaped),
+      roots: count,
+      isTerminating: z.boolean(),
+      isRoutine: z.boolean(),
+    })
+    .optional(),
 });
 export type KeyChange = z.infer<typeof keyChangeSchema>;
 
 const keyChangeLogSchema = z.strictObject({
   /** Oldest first. */
   changes: z.array(keyChangeSchema).max(historyLimits.changesMax),
-  /** Whether older changes were omitted because of the limit. */
+  /** Whether older changes were omitted because of the limit, or were not searched after a delete was found. */
   more: z.boolean(),
   /** Set if the search stopped early, because this host has no history up to and including that revision. */
   historyAfter: z.strictObject({ revision: count, at: instantSchema.nullable() }).nullable(),
@@ -146,7 +162,16 @@ const replaySchema = z.strictObject({
   uploaded: z.strictObject({ history: historySchema, index: count, sha256: sha256Schema }).optional(),
   target: replayTargetSchema,
 });
-const replayedSchema = z.strictObject({ snapshot: storedSnapshotSchema, revision: count });
+/** A database may be reduced to the keys that meet all of these conditions. */
+export const keySelectionSchema = z.strictObject({
+  prefix: logQuerySchema.shape.prefix,
+  deletedAfter: count.optional(),
+  /** A Kubernetes Namespace or CRD, with its contents and their dependents. Requires level 12. */
+  objectsOf: cascadeSchema.shape.target.optional(),
+});
+export type KeySelection = z.infer<typeof keySelectionSchema>;
+
+export const replayedSchema = z.strictObject({ snapshot: storedSnapshotSchema, revision: count });
 
 export const historyMethods = defineMethods({
   /** Answers from memory. `archive` is null unless the spec has `snapshots.continuous`. */
@@ -189,6 +214,8 @@ export const historyMethods = defineMethods({
     /** A `history` of null is the current one. */
     params: logQuerySchema.extend({
       history: historySchema.nullable(),
+      /** Lists each Kubernetes deletion as one change. Requires level 12. */
+      groupsDeletions: z.boolean().optional(),
       /** Lists only one cascade of the key in `prefix`: the latest, or the one that includes `revision`. */
       deletion: z
         .strictObject({ root: z.string().max(historyLimits.keyBytesMax), revision: count.nullable() })
@@ -199,7 +226,25 @@ export const historyMethods = defineMethods({
       compacted: count.nullable(),
       /** Whether routine Kubernetes changes were left out. */
       omitsRoutine: z.boolean().optional(),
+      /** With `groupsDeletions` under a Kubernetes prefix, the newest deletions beyond the limit, oldest first. */
+      earlierDeletions: z.array(keyChangeSchema).optional(),
     }),
+  },
+  /**
+   * Stores the Kubernetes objects whose roots were deleted from `first` to `last`, as a file of log segments. Each entry is
+   * a protobuf message with the key, the last intact value if it is known, the root's name, and two flags: whether the object
+   * is a root, and whether it had a lease. Requires level 12.
+   */
+  'history.deletedObjects': {
+    roles: ['coordinator'],
+    params: z.strictObject({
+      history: historySchema.nullable(),
+      registry: z.string().max(historyLimits.keyBytesMax),
+      first: count,
+      last: count,
+    }),
+    /** `historyAfter` is set if the deletion begins before this host's history. */
+    result: z.strictObject({ file: storedSnapshotSchema, historyAfter: count.nullable() }),
   },
   /**
    * Replays the log onto a stored snapshot. The result is stored until the caller disconnects. `uploaded` names segments
@@ -209,8 +254,19 @@ export const historyMethods = defineMethods({
   /** Like `history.replay`, but the result may lack the keys without the prefix or a delete after `deletedAfter`. Requires level 11. */
   'history.replayKeys': {
     roles: ['coordinator'],
+    params: replaySchema.extend({ keys: keySelectionSchema }),
+    result: replayedSchema,
+  },
+  /**
+   * Supersedes both replay methods at level 12. The replay and its result outlive the connection. A request with the same
+   * `requestId` gets the same result. With `reuse`, so does any equal request, unless it is for the end of this host's log.
+   */
+  'history.replayAndKeep': {
+    roles: ['coordinator'],
     params: replaySchema.extend({
-      keys: z.strictObject({ prefix: logQuerySchema.shape.prefix, deletedAfter: count.optional() }),
+      keys: keySelectionSchema.optional(),
+      reuse: z.boolean(),
+      requestId: z.uuid(),
     }),
     result: replayedSchema,
   },

@@ -12,6 +12,8 @@ import {
 } from '../schemas/spec/s3.js';
 import {
   snapshotBytesMax,
+  snapshotDefectSchema,
+  snapshotNameSchema,
   snapshotScheduleSchema,
   storedSnapshotSchema,
   storedSnapshotsMax,
@@ -34,6 +36,18 @@ export const snapshotMethods = defineMethods({
       schedule: snapshotScheduleSchema.nullable(),
     }),
   },
+  /** Lists the wrong and damaged snapshots, which `snapshot.list` shows as unverified. Older agents lack this method. */
+  'snapshot.defects': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ defects: z.record(snapshotNameSchema, snapshotDefectSchema) }),
+  },
+  /** Checks the database in a stored snapshot, and records any damage. Older agents lack this method. */
+  'snapshot.check': {
+    roles: ['coordinator'],
+    params: z.strictObject({ sha256: sha256Schema }),
+    result: z.strictObject({ defect: snapshotDefectSchema.nullable() }),
+  },
   /**
    * Starts or resumes a snapshot upload (see `install.begin`). If the host already has the snapshot, `received` equals
    * the snapshot's size.
@@ -53,7 +67,7 @@ export const snapshotMethods = defineMethods({
   /**
    * Verifies a snapshot's SHA-256 hash and its embedded checksum. A newly uploaded snapshot is then added to the host's
    * stored snapshots. If `trial` is set, also runs a test restore in a temporary directory and reads the data back
-   * through etcd. The test takes minutes for a large snapshot. Idempotent.
+   * through etcd. The test takes minutes for a large snapshot, and refuses a wrong or damaged one. Idempotent.
    */
   'snapshot.verify': {
     roles: ['coordinator'],

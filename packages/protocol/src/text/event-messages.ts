@@ -2,8 +2,9 @@
  * Writes and reads the event messages that have a structure. An event has no field for its step or for a refusal, and
  * agents keep the events that earlier releases recorded, so these formats are part of the wire protocol.
  */
+
+import { waitCauses } from '../conditions/causes.js';
 import type { GuardResultView } from '../schemas/member/healing.js';
-import { waitCauses } from '../schemas/member/waits.js';
 
 /** The message about a healing step. If there is no detail, the message is the step's name alone. */
 export function formatStepMessage(step: string, detail: string): string {

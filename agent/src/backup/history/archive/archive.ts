@@ -45,17 +45,21 @@ export class WalArchive {
     store.losses.clear();
     return {
       ...uploads,
+      upload: follower.isAheadOfWal ? null : uploads.upload,
       archivedIndex: follower.archivedIndex,
       unbrokenAfter: store.contiguousAfter(follower.after),
+      forkIndex: follower.forkIndex,
       storedBytes: store.bytes,
       hasUnwritten: follower.hasUnwritten,
+      hasUncommitted: follower.hasUncommitted,
       problem: problem ?? uploads.problem,
       losses,
     };
   }
 
   private async upload(round: ArchiveRound): ReturnType<SegmentUploader['advance']> {
-    if (round.upload === undefined) return { upload: null, uploadLagMs: null, problem: null };
+    if (round.upload === undefined || this.follower.forkIndex !== undefined)
+      return { upload: null, uploadLagMs: null, problem: null };
     this.uploader ??= await SegmentUploader.open(this.host, this.store, round, round.upload.destination);
     return this.uploader.advance(round.upload);
   }

@@ -3,19 +3,21 @@
  *
  *     STATE/timeline/HISTORY.txt, HISTORY.old               revision samples
  *     SNAPSHOTS/log/HISTORY/SEGMENT.log                     archived raft entries
+ *     SNAPSHOTS/log/HISTORY/SEGMENT.damaged                 a damaged segment, which leaves a gap
  *     SNAPSHOTS/log/HISTORY/bases/INDEX-REVISION-SHA256     an empty file that gives a snapshot's position in the log
  */
 import { dirname, join } from 'node:path';
 import {
   decodeRevisionSamples,
   decodeSegment,
+  isSegmentIntact,
   type LogSegment,
   parseSegmentName,
   type RevisionSample,
   type SegmentName,
   segmentName,
 } from '@etcd-agent/etcd';
-import { type Clock, type FileError, type Files, linuxFiles, systemClock } from '@etcd-agent/platform';
+import { type Clock, FileError, type Files, linuxFiles, systemClock } from '@etcd-agent/platform';
 
 /** A snapshot from which the log can be replayed. */
 export interface BaseSnapshot {
@@ -27,6 +29,8 @@ export interface BaseSnapshot {
   readonly file: string;
   readonly sha256: string;
   readonly at: string;
+  /** A wrong or damaged snapshot only keeps its log from being pruned. */
+  readonly isDefective?: boolean;
 }
 
 export function segmentPath(logDir: string, history: string, name: SegmentName): string {
@@ -46,6 +50,36 @@ export async function listSegments(
   return (await listDirectory(join(logDir, history), files)).flatMap(
     (name) => parseSegmentName(name, '.log') ?? [],
   );
+}
+
+export async function listDamagedSegments(
+  logDir: string,
+  history: string,
+  files: Files = linuxFiles,
+): Promise<(SegmentName & { readonly path: string })[]> {
+  return (await listDirectory(join(logDir, history), files)).flatMap((file) => {
+    const name = parseSegmentName(file, '.damaged');
+    return name === undefined ? [] : [{ ...name, path: join(logDir, history, file) }];
+  });
+}
+
+/** Returns undefined if the segment is damaged. Throws FileError if it cannot be read for another reason. */
+export async function readIntactSegment(path: string, files: Files): Promise<Uint8Array | undefined> {
+  try {
+    const data = await readFileBytes(path, files);
+    return isSegmentIntact(data) ? data : undefined;
+  } catch (error) {
+    if (error instanceof FileError && error.damaged) return undefined;
+    throw error;
+  }
+}
+
+/** Renames the file, which needs no disk space. */
+export async function markSegmentDamaged(path: string, files: Files): Promise<void> {
+  if (!(await files.exists(path))) return;
+  const marked = path.replace(/\.log$/, '.damaged');
+  await files.remove(marked);
+  await files.move(path, marked);
 }
 
 export async function* readSegments(
@@ -88,7 +122,7 @@ export function listDirectory(directory: string, files: Files): Promise<readonly
   return files.list(directory).catch(ifMissing<string[]>([]));
 }
 
-export function readFileBytes(path: string, files: Files): Promise<Uint8Array> {
+function readFileBytes(path: string, files: Files): Promise<Uint8Array> {
   return files.readRange(path, 0, Number.POSITIVE_INFINITY);
 }
 

@@ -40,8 +40,12 @@ export interface ArchiveRoundResult {
   readonly archivedIndex: number;
   /** The archive has no gap after this index. */
   readonly unbrokenAfter: number;
+  /** Set if the member's log contradicts the archive at this index. */
+  readonly forkIndex?: number | undefined;
   readonly storedBytes: number;
   readonly hasUnwritten: boolean;
+  /** Whether the WAL ends with writes that cannot be archived, because they are not known to be committed. */
+  readonly hasUncommitted: boolean;
   /** The age of the oldest segment that is not in the bucket, or null if there is none. */
   readonly uploadLagMs: number | null;
   readonly upload: ArchiveStatus['upload'];

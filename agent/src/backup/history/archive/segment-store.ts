@@ -1,13 +1,7 @@
 /** Writes and prunes this host's segments. It runs in the archive worker, which keeps their list in memory. */
 import { join } from 'node:path';
-import {
-  encodeSegment,
-  isSegmentIntact,
-  type LogSegment,
-  mergeRanges,
-  type SegmentName,
-} from '@etcd-agent/etcd';
-import { FileError } from '@etcd-agent/platform';
+import { encodeSegment, type LogSegment, mergeRanges, type SegmentName } from '@etcd-agent/etcd';
+import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import { formatBytes } from '@etcd-agent/protocol';
 import type { ArchiveHost } from './archive-host.js';
 import {
@@ -15,7 +9,8 @@ import {
   ensureDirectory,
   listHistories,
   listSegments,
-  readFileBytes,
+  markSegmentDamaged,
+  readIntactSegment,
   segmentPath,
 } from './layout.js';
 
@@ -69,11 +64,13 @@ export class SegmentStore {
    * Throws a transient error, such as EMFILE, so that the upload is retried.
    */
   async read(segment: StoredSegment): Promise<Uint8Array | undefined> {
-    const data = await readFileBytes(this.pathOf(segment), this.host.files).catch((error: unknown) => {
-      if (error instanceof FileError && !error.retryable) return undefined;
-      throw error;
-    });
-    if (data !== undefined && isSegmentIntact(data)) return data;
+    try {
+      const data = await readIntactSegment(this.pathOf(segment), this.host.files);
+      if (data !== undefined) return data;
+      await markSegmentDamaged(this.pathOf(segment), this.host.files).catch(ignoreErrors(FileError));
+    } catch (error) {
+      if (!(error instanceof FileError) || error.retryable) throw error;
+    }
     if (!this.current.includes(segment)) return undefined;
     this.current.splice(this.current.indexOf(segment), 1);
     this.bytes -= segment.bytes;

@@ -1,6 +1,8 @@
 /** Follows the member's WAL, and divides the committed entries that change data into segments. */
 import {
   changesData,
+  decodeSegment,
+  firstConflict,
   type LogEntry,
   type RaftEntry,
   type RevisionSample,
@@ -24,6 +26,10 @@ const readMsMax = 10_000;
 const samplesMax = 50_000;
 
 export class WalFollower {
+  /** An index at which the WAL contradicts the archive. Nothing more is archived then. */
+  forkIndex: number | undefined;
+  /** The newest entry that was read again after it was archived, until the two are compared. */
+  private reread: RaftEntry | undefined;
   private wal: { readonly owner: string; readonly reader: WalEntryReader } | undefined;
   private entries: LogEntry[] = [];
   private bytes = 0;
@@ -44,8 +50,18 @@ export class WalFollower {
     return this.entries[0] === undefined ? this.readIndex : this.entries[0].index - 1;
   }
 
+  /** Whether the archive has entries that the WAL has not reached, and that the cluster may therefore have lost. */
+  get isAheadOfWal(): boolean {
+    return this.wal !== undefined && this.wal.reader.lastIndex < (this.store.current.at(-1)?.last ?? 0);
+  }
+
   get hasUnwritten(): boolean {
     return this.entries.length > 0;
+  }
+
+  get hasUncommitted(): boolean {
+    const { uncommitted = [] } = this.wal?.reader ?? {};
+    return uncommitted.some((entry) => entry.index > this.readIndex && changesData(entry));
   }
 
   async follow(round: ArchiveRound): Promise<void> {
@@ -53,6 +69,7 @@ export class WalFollower {
     await this.store.requireSpace(round.floorBytes);
     try {
       await this.read(round);
+      await this.refuseFork();
     } catch (error) {
       this.wal = undefined;
       await this.complete(round, this.readIndex);
@@ -71,7 +88,7 @@ export class WalFollower {
     let isNew = this.wal?.owner !== owner;
     if (isNew) {
       const names = await files.segments();
-      const first = walSegmentsFrom(names, String(this.readIndex))[0] ?? names[0]!;
+      const first = walSegmentsFrom(names, String(this.after - 1))[0] ?? names[0]!;
       this.wal = { owner, reader: new WalEntryReader(files, first) };
     }
     const { reader } = this.wal!;
@@ -99,7 +116,9 @@ export class WalFollower {
   private async take(round: ArchiveRound, entries: readonly RaftEntry[]): Promise<void> {
     for (const entry of entries) {
       const { index, data } = entry;
+      if (index === this.after || (index < this.after && changesData(entry))) this.reread = entry;
       if (index <= this.readIndex) continue;
+      if (this.reread !== undefined) await this.refuseFork();
       if (index > this.readIndex + 1) {
         await this.complete(round, this.readIndex);
         this.store.losses.add(
@@ -116,6 +135,20 @@ export class WalFollower {
       await this.complete(round, index);
       collectGarbage();
     }
+  }
+
+  private async refuseFork(): Promise<void> {
+    const entry = this.reread;
+    this.reread = undefined;
+    if (entry === undefined) return;
+    const { index } = entry;
+    const stored = this.store.current.findLast(({ after, last }) => after < index && index <= last);
+    const bytes = stored && (await this.store.read(stored));
+    if (stored === undefined || bytes === undefined) return;
+    const inWal = { after: index - 1, last: index, entries: changesData(entry) ? [entry] : [] };
+    this.forkIndex = firstConflict(decodeSegment(bytes, 'an archived segment', stored), inWal);
+    if (this.forkIndex !== undefined)
+      throw new Error(`the WAL contradicts the archive at raft index ${index}`);
   }
 
   /** Writes the entries up to `index` as a segment, unless there are none. */

@@ -25,6 +25,12 @@ const connectionRequests = 128;
 const pageKeys = 200;
 const keysMax = 100_000;
 
+export interface ChangeSelection {
+  readonly selects: (key: Uint8Array) => boolean;
+  /** Excludes some changes of the selected keys. */
+  readonly hides: (change: StoredChange) => boolean;
+}
+
 export class LeaseCounter {
   private scanned: LeasedDeletes | undefined;
   private client: KeyClient | undefined;
@@ -34,7 +40,7 @@ export class LeaseCounter {
   /** @param member the etcd that has the file open, if any */
   constructor(
     private readonly readAt: ReadAt,
-    private readonly isSelected: (change: StoredChange) => boolean,
+    private readonly selection: ChangeSelection,
     private readonly member: EtcdConnection | undefined,
     fileBytes: number,
   ) {
@@ -55,7 +61,8 @@ export class LeaseCounter {
 
   private async scan(revision: number): Promise<number> {
     const scanned = new LeasedDeletes();
-    await scanStoredRecords(this.readAt, revision, (each) => this.isSelected(each) && scanned.add(each));
+    const { selects, hides } = this.selection;
+    await scanStoredRecords(this.readAt, revision, (each) => hides(each) || scanned.add(each), selects);
     this.scanned = scanned;
     return scanned.at(revision);
   }
@@ -87,10 +94,11 @@ export class LeaseCounter {
   }
 
   private async deletedKeys(revision: number): Promise<Uint8Array[]> {
+    const { selects, hides } = this.selection;
     const keys: Uint8Array[] = [];
     await scanStoredChanges(this.readAt, revision, async (change) => {
       if (change.revision !== revision) return false;
-      if (change.operation === 'delete' && this.isSelected(change)) keys.push(change.key);
+      if (change.operation === 'delete' && selects(change.key) && !hides(change)) keys.push(change.key);
       return keys.length <= keysMax;
     });
     return keys.sort(compareKeys);

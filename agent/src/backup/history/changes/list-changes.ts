@@ -1,71 +1,69 @@
-/** Lists key changes from the member's database, and then from ever older replays of the archive. */
+/** The history worker's job that lists key changes. */
 
 import {
   allocatedBytes,
   applicationKeyRanges,
   compactedRevision,
-  contiguousSegmentsAfter,
   decodeLatin1,
   type EtcdConnection,
-  isCompaction,
   isInRange,
   type KeyRange,
   kubernetes,
   type LogEntry,
-  type LogSegment,
-  logExtent,
   prefixRange,
   type ReadAt,
   type RevisionSample,
   readRaftRequest,
+  readWalRanges,
   revisionSamplesAround,
+  type ScanProgress,
   type SegmentName,
   type StoredChange,
   scanStoredChanges,
-  WalEntryReader,
 } from '@etcd-agent/etcd';
 import { withFileReader } from '@etcd-agent/platform';
 import type { AgentMethods, KeyChange, RpcParams, RpcResult } from '@etcd-agent/protocol';
 import { databasePath } from '../../../member/data/read-database.js';
 import { walFiles } from '../../../member/data/wal-files.js';
 import { walPathOf } from '../../../member/data/wal-links.js';
-import { type BaseSnapshot, listSegments, readSegments, readTimeline } from '../archive/layout.js';
-import { type ReplayOptions, replayLog } from '../replay/replay.js';
+import { listSegments, readSegments, readTimeline } from '../archive/layout.js';
 import { LeaseCounter } from './lease-counter.js';
 import { ChangeAuthors } from './plan/authors.js';
-import { describeCascadingDelete, withCascadingDeletes } from './plan/cascade-rows.js';
+import {
+  describeCascadingDelete,
+  describeDeletion,
+  summarizeDeletion,
+  withCascadingDeletes,
+} from './plan/cascade-rows.js';
 import { ChangeList, describeChangeRow } from './plan/change-list.js';
 import { areRevisionsFarApart } from './plan/delete-run.js';
+import { type Bounds, type HistoryFiles, scanFiles } from './scan-files.js';
 
-export interface ListChangesJob extends RpcParams<AgentMethods, 'history.changes'> {
+export interface ListChangesJob
+  extends Omit<RpcParams<AgentMethods, 'history.changes'>, 'history'>,
+    HistoryFiles {
   /** Lists Kubernetes changes like any others, for older coordinators. */
   readonly isUnfiltered?: boolean;
-  readonly history: string;
-  /** Null if a restore has abandoned the history, so that only the archive has it. */
-  readonly dataDir: string | null;
-  readonly member?: EtcdConnection | undefined;
-  readonly logDir: string;
-  readonly timelineDir: string;
-  /** If set, the search continues in the archive. */
-  readonly archive?: { readonly options: ReplayOptions; readonly bases: readonly BaseSnapshot[] };
-}
-
-interface Bounds {
-  readonly after: number;
-  readonly until: number;
+  /** Lets the search stop some way beyond a delete, even if the list is not full. */
+  readonly isQuick: boolean;
 }
 
 interface Listing {
   readonly list: ChangeList;
   readonly ranges: readonly KeyRange[];
   readonly filter: kubernetes.LogFilter | undefined;
+  readonly isQuick: boolean;
+  readonly groupsDeletions: boolean;
+  /** Set if a quick search has left older changes unread. */
+  hasStoppedEarly: boolean;
 }
 
 /** A worker's result must stay below 1 MiB. */
 const resultBytesMax = 900 * 1024;
+const earlierDeletionsMax = 20;
 
 export async function listChanges(job: ListChangesJob): Promise<RpcResult<AgentMethods, 'history.changes'>> {
-  const { deletion } = job;
+  const { deletion, isQuick, groupsDeletions = false } = job;
   const [samples, segments] = await Promise.all([
     readTimeline(job.timelineDir, job.history),
     listSegments(job.logDir, job.history),
@@ -79,27 +77,48 @@ export async function listChanges(job: ListChangesJob): Promise<RpcResult<AgentM
     (...pair) => areRevisionsFarApart(samples, ...pair),
     deletion?.root,
   );
+  const listing: Listing = {
+    list,
+    ranges,
+    filter: job.isUnfiltered ? undefined : filter,
+    isQuick,
+    groupsDeletions,
+    hasStoppedEarly: false,
+  };
+  let isListFull = false;
   const floor = await scanFiles(job, segments, { after, until }, async (readAt, last, member) => {
-    if (!job.isUnfiltered) await filter.read(readAt);
-    if (deletion === undefined)
-      return addChanges(
-        { list, ranges, filter: job.isUnfiltered ? undefined : filter },
-        readAt,
-        { after, until: last },
-        member,
-      );
-    return filter.find(deletion.revision)?.isComplete
-      ? undefined
-      : Math.min(last, await compactedRevision(readAt));
+    await listing.filter?.open(readAt);
+    if (!isQuick) await listing.filter?.readPast(readAt, 0);
+    if (deletion === undefined) {
+      const older = isListFull
+        ? undefined
+        : await addChanges(listing, readAt, { after, until: last }, member);
+      if (older !== undefined) return older;
+      isListFull = true;
+      // A busy Kubernetes cluster fills the list within seconds, so the search for deletions continues.
+      if (!groupsDeletions || !filter.isKubernetes || filter.deletions(after, until).length >= job.limit)
+        return undefined;
+    } else if (filter.find(deletion.revision)?.isComplete) return undefined;
+    return Math.min(last, await compactedRevision(readAt));
   });
 
-  const authors = new ChangeAuthors(list.finish(), samples);
+  const deletions = groupsDeletions
+    ? filter
+        .deletions(after, until)
+        .slice(0, job.limit + 1)
+        .map(summarizeDeletion)
+    : [];
+  const authors = new ChangeAuthors([...list.finish(), ...deletions.map(({ row }) => row)], samples);
   if (deletion === undefined) await readRequests(job, segments, authors);
   const { rows, more } = list.summarize(authors);
   const cascades = deletion ? [filter.find(deletion.revision) ?? []].flat() : filter.listedCascades();
+  const grouped = [
+    ...cascades.map((cascade) => describeCascadingDelete(cascade, deletion !== undefined)),
+    ...deletions.map((each) => describeDeletion(each, authors, filter)),
+  ];
   const described = withCascadingDeletes(
     rows.map((row) => describeChangeRow(row, prefix.length, job.values)),
-    cascades.map((cascade) => describeCascadingDelete(cascade, deletion !== undefined)),
+    grouped,
     more,
   );
   const timeOf = (revision: number) => {
@@ -113,43 +132,23 @@ export async function listChanges(job: ListChangesJob): Promise<RpcResult<AgentM
     bytes += Buffer.byteLength(JSON.stringify(change));
     if (bytes <= resultBytesMax) changes.unshift(change);
   }
+  const listed = described.slice(0, changes.length);
+  const earlier = grouped.filter((row) => row.objects?.isRoutine === false && !listed.includes(row));
   return {
     changes,
-    more: more || changes.length < described.length,
+    ...(groupsDeletions &&
+      filter.isKubernetes && {
+        earlierDeletions: earlier
+          .slice(0, earlierDeletionsMax)
+          .map((row) => ({ ...row, at: timeOf(row.revision) }))
+          .reverse(),
+      }),
+    more: more || listing.hasStoppedEarly || changes.length < described.length,
     historyAfter: floor === undefined || floor <= after ? null : { revision: floor, at: timeOf(floor) },
     compacted:
       job.dataDir === null ? null : await withFileReader(databasePath(job.dataDir), compactedRevision),
     omitsRoutine: filter.hasFoundRoutine,
   };
-}
-
-/** Scans ever older files, for as long as `scan` returns the revision up to which changes are still needed. */
-async function scanFiles(
-  { dataDir, member, logDir, history, archive }: ListChangesJob,
-  segments: readonly SegmentName[],
-  { after, until }: Bounds,
-  scan: (readAt: ReadAt, until: number, member?: EtcdConnection) => Promise<number | undefined>,
-): Promise<number | undefined> {
-  let floor =
-    dataDir === null
-      ? Math.min(until, archiveEnd(archive!.bases, segments))
-      : await withFileReader(databasePath(dataDir), (readAt) => scan(readAt, until, member));
-  for (const base of archive?.bases.toReversed() ?? []) {
-    if (floor === undefined || floor <= after) break;
-    const chain = contiguousSegmentsAfter(segments, base.index);
-    let path = base.file;
-    if (base.revision < floor) {
-      if ((chain.at(-1)?.revision ?? 0) < floor) break;
-      const log = withoutCompactions(readSegments(logDir, history, chain));
-      ({ path } = await replayLog(archive!.options, base, log, { revision: floor, index: 0 }));
-    }
-    floor = await withFileReader(path, (readAt) => scan(readAt, floor!));
-  }
-  return floor;
-}
-
-function archiveEnd(bases: readonly BaseSnapshot[], segments: readonly SegmentName[]): number {
-  return Math.max(...bases.map((base) => logExtent(segments, base.index, base).until.revision));
 }
 
 /** Rounds both times outward, so that no change between them is missed. Revision 1 is the empty database. */
@@ -165,28 +164,31 @@ function revisionBounds({ since, until }: ListChangesJob, samples: readonly Revi
 
 /** Returns the revision after which the file's history is complete, or undefined if no older change is needed. */
 async function addChanges(
-  { list, ranges, filter }: Listing,
+  listing: Listing,
   readAt: ReadAt,
   { after, until }: Bounds,
   member: EtcdConnection | undefined,
 ): Promise<number | undefined> {
-  const isSelected = (change: StoredChange) =>
-    ranges.some((range) => isInRange(change.key, range)) && !filter?.isRoutine(change);
-  const leases = new LeaseCounter(readAt, isSelected, member, await allocatedBytes(readAt));
-  return scanStoredChanges(readAt, until, async (change) => {
+  const { list, ranges, filter, isQuick } = listing;
+  const selects = (key: Uint8Array) => ranges.some((range) => isInRange(key, range));
+  const hides = (change: StoredChange) => filter?.isRoutine(change) === true;
+  const leases = new LeaseCounter(readAt, { selects, hides }, member, await allocatedBytes(readAt));
+  const take = async (change: StoredChange) => {
     if (change.revision <= after) return false;
-    if (!isSelected(change)) return true;
-    if (filter?.absorbs(change)) {
+    if (hides(change)) return true;
+    await filter?.readPast(readAt, change.revision);
+    if (listing.groupsDeletions ? filter?.isPartOfDeletion(change) : filter?.absorbs(change)) {
       list.addBoundary();
       return true;
     }
     return list.add(change, change.operation === 'delete' ? await leases.at(change.revision) : 0);
-  }).finally(() => leases.close());
-}
-
-async function* withoutCompactions(segments: AsyncIterable<LogSegment>): AsyncGenerator<LogSegment> {
-  for await (const segment of segments)
-    yield { ...segment, entries: segment.entries.filter(({ data }) => !isCompaction(data)) };
+  };
+  const onProgress = (progress: ScanProgress) => {
+    if (progress.revision <= after || !list.advance(progress)) return false;
+    listing.hasStoppedEarly = isQuick && list.isFarBeyondDelete;
+    return !listing.hasStoppedEarly;
+  };
+  return scanStoredChanges(readAt, until, take, { selects, onProgress }).finally(() => leases.close());
 }
 
 /** A file that is damaged or was just purged only leaves some users unknown. */
@@ -210,17 +212,7 @@ async function readRequests(
   };
   const fromWal = async () => {
     if (dataDir === null) return;
-    const files = walFiles(walPathOf(dataDir));
-    const names = await files.segments();
-    const first = names.findLast(
-      (name) => !authors.needs({ after: 0, last: Number.parseInt(name.slice(17, 33), 16) - 1 }),
-    );
-    const reader = new WalEntryReader(files, first ?? names[0]!);
-    for await (const entries of reader.read()) {
-      for (const entry of entries) add(entry);
-      if (!authors.needs({ after: entries.at(-1)!.index, last: Number.POSITIVE_INFINITY })) return;
-    }
-    for (const entry of reader.uncommitted) add(entry);
+    await readWalRanges(walFiles(walPathOf(dataDir)), (range) => authors.needs(range), add);
   };
   await Promise.allSettled([fromArchive(), fromWal()]);
 }

@@ -87,3 +87,8 @@ it.each<[string, LogSegment[], ReplayTarget, string]>([
 ])('%s fails the replay', async (_, segments, target, message) => {
   await expect(run(segments, target)).rejects.toThrow(message);
 });
+
+it('refuses segments that conflict, even if their revisions agree', async () => {
+  const segments = [segment([1, 0, 1], 0, 3), segment([1, 1, 0, 1], 0, 4)];
+  await expect(run(segments, 'end')).rejects.toThrow('two segments differ at raft index 3');
+});

@@ -1,5 +1,5 @@
 /** Feeds archived entries to a follower, stops exactly at the target and checks the result against the samples. */
-import type { LogSegment, RevisionSample } from '@etcd-agent/etcd';
+import { firstConflict, type LogPart, type LogSegment, type RevisionSample } from '@etcd-agent/etcd';
 import type { ReplayTarget } from '@etcd-agent/protocol';
 import { Batches, type Sink } from './batches.js';
 
@@ -9,7 +9,7 @@ type Position = Exclude<ReplayTarget, 'end'>;
 const checkedSamples = 2;
 
 /**
- * Returns the revision that was reached. Throws at a gap, or if the revisions differ from the source's.
+ * Returns the revision that was reached. Throws at a gap or a fork, or if the revisions differ from the source's.
  * @param baseIndex the last entry that the follower's snapshot contains
  */
 export async function feedLogEntries(
@@ -27,13 +27,24 @@ export async function feedLogEntries(
   }
   const revision = await feeder.finish();
   if (target !== 'end' && revision !== target.revision)
-    throw new Error(`the replay stopped at revision ${revision} instead of ${target.revision}`);
+    throw new TargetMissedError(revision, target.revision);
   return revision;
+}
+
+export class TargetMissedError extends Error {
+  constructor(
+    readonly revision: number,
+    target: number,
+  ) {
+    super(`the replay stopped at revision ${revision} instead of ${target}`);
+  }
 }
 
 class Feeder {
   /** The samples of the current segment. */
   private samples: readonly RevisionSample[] = [];
+  /** The previous segment's last entry. Two logs that agree on it agree on all earlier entries. */
+  private tail: LogPart | undefined;
 
   /** @param fedIndex the raft index up to which the log has been consumed */
   constructor(
@@ -46,6 +57,7 @@ class Feeder {
   async feedSegment(segment: LogSegment): Promise<boolean> {
     if (segment.after > this.fedIndex)
       throw new Error(`the log has a gap: raft entries ${this.fedIndex + 1} to ${segment.after} are missing`);
+    this.refuseFork(segment);
     this.samples = segment.samples;
     const safeIndex = lastSafeIndex(segment, this.target);
     const checkpoints = checkpointIndexes(segment, this.target);
@@ -73,6 +85,17 @@ class Feeder {
   /** Applies the pending entries and returns the final revision. */
   finish(): Promise<number> {
     return this.flushAndVerify(this.fedIndex + 1);
+  }
+
+  private refuseFork(segment: LogSegment): void {
+    const conflict = this.tail && firstConflict(this.tail, segment);
+    if (conflict !== undefined)
+      throw new Error(`the log has forked: two segments differ at raft index ${conflict}`);
+    const entry = segment.entries.at(-1);
+    if (entry === undefined) return;
+    // The copy lets the segment's buffer be freed.
+    const entries = [{ index: entry.index, data: new Uint8Array(entry.data) }];
+    this.tail = { after: entry.index - 1, last: entry.index, entries };
   }
 
   /** Waits for the follower only if the pending entries could reach the target. */

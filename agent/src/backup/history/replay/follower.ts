@@ -42,6 +42,8 @@ export interface ReplayFollowerOptions {
   /** The cluster's timings, which determine the minimum TTL of a lease. */
   readonly heartbeatInterval: number;
   readonly electionTimeout: number;
+  /** The default name marks the result as a replay of the managed cluster. */
+  readonly memberName?: string;
 }
 
 /**
@@ -68,11 +70,15 @@ export class ReplayFollower {
     private readonly ids: readonly [own: MemberId, leader: MemberId, marker: MemberId],
   ) {}
 
-  static async start(options: ReplayFollowerOptions, snapshot: string): Promise<ReplayFollower> {
+  static async start(
+    options: ReplayFollowerOptions,
+    snapshot: string,
+    checksum: 'right' | 'none' = 'right',
+  ): Promise<ReplayFollower> {
     const { launcher, program, directory } = options;
     await linuxFiles.removeTree(directory);
     await linuxFiles.makeDirectory(directory, { mode: 0o700 });
-    const name = replayMemberName;
+    const name = options.memberName ?? replayMemberName;
     const token = randomUUID();
     const dataDir = temporaryDataDir(directory);
     // Nothing listens on these ports, and no other program has a certificate that etcd would accept.
@@ -92,7 +98,7 @@ export class ReplayFollower {
       initialCluster,
       token,
       owner: undefined,
-      checksum: 'right',
+      checksum,
       bumpRevision: 0,
     });
     const credentials = await createCredentials(linuxFiles, systemClock, directory);

@@ -1,13 +1,10 @@
 /** Replays the log onto a snapshot, and turns the result into an ordinary snapshot. */
-import { open, truncate } from 'node:fs/promises';
-import {
-  allocatedBytes,
-  decodeSegment,
-  type LogSegment,
-  readCompaction,
-  segmentBytesMax,
-} from '@etcd-agent/etcd';
-import { appendAt, collectGarbage, linuxFiles, sha256OfFile } from '@etcd-agent/platform';
+
+import { createHash } from 'node:crypto';
+import { truncate } from 'node:fs/promises';
+import type { SnapshotDigestResult } from '@etcd-agent/etcd';
+import { allocatedBytes, type LogSegment, readCompaction, readSegmentFile } from '@etcd-agent/etcd';
+import { appendAt, collectGarbage, linuxFiles, readChunks } from '@etcd-agent/platform';
 import { formatBytes, type ReplayTarget } from '@etcd-agent/protocol';
 import type { BaseSnapshot } from '../archive/layout.js';
 import { defragment } from './defragment.js';
@@ -28,12 +25,12 @@ export interface ReplayOptions extends ReplayFollowerOptions {
 /** Returns the path of the resulting database, which is in the scratch directory. */
 export async function replayLog(
   options: ReplayOptions,
-  base: Pick<BaseSnapshot, 'file' | 'index'>,
+  base: Pick<BaseSnapshot, 'file' | 'index'> & { readonly checksum?: 'right' | 'none' },
   segments: AsyncIterable<LogSegment>,
   target: ReplayTarget,
 ): Promise<{ readonly path: string; readonly revision: number }> {
   await requireSpace(options, await linuxFiles.usedBytes(base.file));
-  const follower = await ReplayFollower.start(options, base.file);
+  const follower = await ReplayFollower.start(options, base.file, base.checksum);
   try {
     const revision = await feedLogEntries(follower, base.index, withinResources(options, segments), target);
     const shrinks = await shouldShrink(options, follower, base.file);
@@ -45,24 +42,27 @@ export async function replayLog(
   }
 }
 
-/** Drops the preallocated end of a database, and appends the checksum that a snapshot has. */
-export async function convertToSnapshot(path: string): Promise<void> {
+/** Drops the preallocated end of a database, and appends the checksum that a snapshot has. Syncs the file. */
+export async function convertToSnapshot(path: string): Promise<SnapshotDigestResult> {
   const bytes = await allocatedBytes((offset, length) => linuxFiles.readRange(path, offset, length));
   await truncate(path, bytes);
-  await appendAt(path, bytes, Buffer.from(await sha256OfFile(path), 'hex'));
+  const hash = createHash('sha256');
+  await readChunks(path, (chunk) => hash.update(chunk));
+  const checksum = hash.copy().digest();
+  return {
+    bytes: await appendAt(path, bytes, checksum),
+    sha256: hash.update(checksum).digest('hex'),
+    seal: 'right',
+  };
 }
 
-/** Reads the segments that a coordinator sent. Each follows its 32-bit length, and a length of zero ends the file. */
-export async function* readUploadedSegments(path: string, history: string): AsyncGenerator<LogSegment> {
-  const file = await open(path);
-  const read = async (bytes: number) =>
-    (await file.read(Buffer.alloc(Math.min(bytes, segmentBytesMax)))).buffer;
-  try {
-    for (let bytes = (await read(4)).readUInt32BE(); bytes > 0; bytes = (await read(4)).readUInt32BE())
-      yield decodeSegment(await read(bytes), 'an uploaded segment', { history });
-  } finally {
-    await file.close();
-  }
+/** Reads the segments that a coordinator or another host sent. */
+export function readUploadedSegments(path: string, history: string): AsyncGenerator<LogSegment> {
+  return readSegmentFile(
+    (offset, length) => linuxFiles.readRange(path, offset, length),
+    'an uploaded segment',
+    history,
+  );
 }
 
 async function shouldShrink(
@@ -90,7 +90,10 @@ async function* withinResources(
   }
 }
 
-async function requireSpace({ directory, reserveBytes }: ReplayOptions, bytes: number): Promise<void> {
+export async function requireSpace(
+  { directory, reserveBytes }: Pick<ReplayOptions, 'directory' | 'reserveBytes'>,
+  bytes: number,
+): Promise<void> {
   const freeBytes = await linuxFiles.freeBytes(directory);
   if (freeBytes < reserveBytes + bytes)
     throw new Error(

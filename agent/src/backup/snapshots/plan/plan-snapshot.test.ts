@@ -36,6 +36,16 @@ const situation = (
 it.each<[string, SnapshotPlanInput, RegExp]>([
   ['a peer has a recent one', situation(node('b', 30), [node('a', 2)]), /the next is due in 4 h/],
   [
+    'a backup is damaged',
+    situation(node('b', 0.1), [node('a', 2)], { damage: { attempts: 0, attemptedAgoMs: 0 } }),
+    /^take: a backup on this host/,
+  ],
+  [
+    'the replacements keep getting damaged',
+    situation(node('b', 0.1), [node('a', 2)], { damage: { attempts: 2, attemptedAgoMs: 60_000 } }),
+    /the next is due/,
+  ],
+  [
     'the log has a gap',
     situation(node('b', 0.1), [node('a', 2)], { missingBase: { attempts: 0 } }),
     /^take: the archived log/,

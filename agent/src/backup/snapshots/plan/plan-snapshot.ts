@@ -54,6 +54,8 @@ export interface SnapshotPlanInput {
   readonly isRestored: boolean;
   /** Set if this host's archived log has no snapshot to start from. `attempts` counts the recent snapshots for that reason. */
   readonly missingBase?: { readonly attempts: number };
+  /** Set if a backup on this host is wrong or damaged. `attempts` counts the recent snapshots for that reason. */
+  readonly damage?: { readonly attempts: number; readonly attemptedAgoMs: number } | undefined;
   /** Number of consecutive failed attempts on this node. */
   readonly failures: number;
   readonly failedAgoMs: number;
@@ -86,7 +88,8 @@ export function planSnapshot(situation: SnapshotPlanInput): SnapshotDecision {
     );
   const dueMs = newest === undefined ? Number.POSITIVE_INFINITY : newest.ageMs! - policy.everyMs;
   const needsBase = isBaseDue(situation);
-  if (dueMs < 0 && !needsBase && !situation.isMisdated)
+  const needsReplacement = isReplacementDue(situation);
+  if (dueMs < 0 && !needsBase && !needsReplacement && !situation.isMisdated)
     return wait(
       `the latest snapshot is ${formatDuration(newest!.ageMs!)} old (${newest!.node}); the next is due in ${formatDuration(-dueMs)}`,
     );
@@ -102,6 +105,7 @@ export function planSnapshot(situation: SnapshotPlanInput): SnapshotDecision {
     );
   const shortage = spaceShortage(situation);
   if (shortage !== undefined) return wait(shortage, true);
+  if (needsReplacement) return { kind: 'take', why: 'a backup on this host is wrong or damaged' };
   if (needsBase) return { kind: 'take', why: 'the archived log on this host has no snapshot to start from' };
   if (situation.isMisdated)
     return { kind: 'take', why: "the clock was set back after this host's newest snapshot" };
@@ -135,11 +139,18 @@ export function supersededSnapshots(stored: readonly StoredSnapshot[]): StoredSn
   return stored.filter(({ origin, verified }) => origin === 'scheduled' && verified === null);
 }
 
-/** Backs off if gaps recur, because frequent snapshots would push the older ones out of the retention. */
 function isBaseDue({ missingBase, localNode, policy }: SnapshotPlanInput): boolean {
   if (missingBase === undefined) return false;
-  const delayMs = Math.min(retryMsMin * (4 ** missingBase.attempts - 1), policy.everyMs / 2);
-  return localNode.ageMs === null || localNode.ageMs >= delayMs;
+  return localNode.ageMs === null || localNode.ageMs >= earlySnapshotDelayMs(missingBase.attempts, policy);
+}
+
+function isReplacementDue({ damage, policy }: SnapshotPlanInput): boolean {
+  return damage !== undefined && damage.attemptedAgoMs >= earlySnapshotDelayMs(damage.attempts, policy);
+}
+
+/** Backs off if gaps or damage recur, because frequent snapshots would push the older ones out of the retention. */
+function earlySnapshotDelayMs(attempts: number, { everyMs }: SnapshotPolicy): number {
+  return Math.min(retryMsMin * (4 ** attempts - 1), everyMs / 2);
 }
 
 export function spaceShortage({

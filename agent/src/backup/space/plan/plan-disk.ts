@@ -10,7 +10,7 @@ export type RetentionClass =
   /** A file that a running command needs. It counts as free space, so that it does not displace any history. */
   | 'inUse'
   | 'expired'
-  /** A file that an interrupted command has probably left behind. */
+  /** A file that an interrupted command has probably left behind, or a wrong or damaged snapshot. */
   | 'abandoned'
   | 'history'
   | 'newestLog';

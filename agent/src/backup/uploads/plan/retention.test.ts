@@ -64,3 +64,9 @@ test('after archiving is disabled, the whole log is pruned with its last snapsho
     Number.POSITIVE_INFINITY,
   );
 });
+
+test('a wrong snapshot displaces no good one from the bucket, and is deleted in its turn', () => {
+  const listed = [snapshot('a', 1), snapshot('wrong', 2, { defective: true }), snapshot('b', 3)];
+  expect(remoteSnapshotsToPrune(listed, 'b', 2)).toEqual([]);
+  expect(remoteSnapshotsToPrune(listed, 'b', 1)).toEqual(['a', 'wrong']);
+});

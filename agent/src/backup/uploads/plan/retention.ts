@@ -12,6 +12,8 @@ export interface RemoteSnapshot {
   readonly history: string | undefined;
   /** The snapshot's position in the archived log, if the log was being archived. */
   readonly logIndex?: number | undefined;
+  /** A wrong or damaged snapshot does not count toward `keep`. */
+  readonly defective?: boolean | undefined;
 }
 
 /** The age at which an unfinished multipart upload is aborted. It exceeds the time limit of a 16 GiB upload. */
@@ -20,7 +22,7 @@ export const abandonedUploadMs = 3 * 24 * 3_600_000;
 /**
  * Returns the names to delete, oldest first. A snapshot is deleted only if all of these are true:
  * - the bucket lists `uploaded` as complete, and the snapshot has the same history
- * - `keep` complete snapshots of that history have a later revision, or the same revision and a later upload
+ * - `keep` good snapshots of that history have a later revision, or the same revision and a later upload
  * - it is not `uploaded` itself
  *
  * All agents use the same order, so concurrent runs cannot delete each other's newest snapshots.
@@ -32,10 +34,13 @@ export function remoteSnapshotsToPrune(
 ): string[] {
   const history = snapshots.find(({ name }) => name === uploaded)?.history;
   if (history === undefined) return [];
-  return snapshots
+  const ordered = snapshots
     .filter((snapshot) => snapshot.history === history)
-    .sort((a, b) => a.revision - b.revision || a.modifiedMs - b.modifiedMs || (a.name < b.name ? -1 : 1))
-    .slice(0, -keep)
+    .sort((a, b) => a.revision - b.revision || a.modifiedMs - b.modifiedMs || (a.name < b.name ? -1 : 1));
+  const oldestKept = ordered.filter(({ defective }) => !defective).at(-keep);
+  if (oldestKept === undefined) return [];
+  return ordered
+    .slice(0, ordered.indexOf(oldestKept))
     .map(({ name }) => name)
     .filter((name) => name !== uploaded);
 }

@@ -1,23 +1,28 @@
 import { expect, test, vi } from 'vitest';
 import { cluster, observed, testMemberId } from '../../plan/testdata/observed-states.js';
 import { KeyComparison } from './key-comparison.js';
+import { VoteRecords } from './vote-records.js';
 
 const nodes = [0, 1, 2];
-const status = (at: number) => ({
+const status = (at: number, dbSizeBytes = 20_480) => ({
   memberId: testMemberId(at),
   version: '3.5.30',
-  dbSizeBytes: 20_480,
+  dbSizeBytes,
   revision: '7',
 });
-const observation = {
-  endpoints: nodes.map((at) => ({ node: `etcd${at}`, status: status(at), admin: { endpoint: `${at}` } })),
-};
+const observation = (dbSizeBytes?: number) => ({
+  endpoints: nodes.map((at) => ({
+    node: `etcd${at}`,
+    status: status(at, dbSizeBytes),
+    admin: { endpoint: `${at}` },
+  })),
+});
 
 /**
  * Fakes members that return the given hashes, one string per round. In "abb", etcd0 returns "a" and the others return
  * "b".
  */
-function fakeComparison(hashes: readonly string[], watchedMs = 100_000) {
+function fakeComparison(hashes: readonly string[], watchedMs = 100_000, dbSizeBytes?: number) {
   const hashCalls = [0, 0, 0];
   const connectEtcd = async ({ endpoint }: { endpoint: string }) => ({
     status: async () => status(Number(endpoint)),
@@ -25,17 +30,33 @@ function fakeComparison(hashes: readonly string[], watchedMs = 100_000) {
       const at = Number(endpoint);
       // The first round queries only two members.
       const round = at === 1 ? hashCalls[at]!++ + 1 : hashCalls[at]!++;
-      return { hash: hashes[round]![at], revision: '7', compactRevision: '1' };
+      return { hash: (hashes[round] ?? hashes.at(-1))![at], revision: '7', compactRevision: '1' };
     },
+    records: async () => ({
+      keys: [{ key: Buffer.from('key'), bytes: Buffer.from(hashes[0]![Number(endpoint)]!) }],
+      count: 1,
+    }),
     close() {},
   });
   let nowMs = 0;
   const clock = { monotonicMs: () => nowMs, sleep: async () => {} };
-  const keys = new KeyComparison({ connectEtcd, clock, log: { warn() {} } } as never);
+  const records = new VoteRecords({ paths: {} } as never);
+  const independent = new Set(nodes.map(testMemberId));
+  const keys = new KeyComparison({ connectEtcd, clock, log: { info() {}, warn() {} } } as never, records);
   // The other members were started a minute ago.
   nowMs = watchedMs;
-  const poll = (change = {}) => keys.observe(observed(change), observation as never, {} as never);
-  return { poll, hashCalls };
+  const poll = (change = {}) =>
+    keys.observe(observed(change), observation(dbSizeBytes) as never, {} as never, async () => independent);
+  /** Polls for several minutes, and returns the last result. */
+  const watch = async (change = {}) => {
+    for (let polls = 0; polls < 3; polls++) {
+      nowMs += 61_000;
+      poll(change);
+      await settled();
+    }
+    return poll(change);
+  };
+  return { keys, poll, watch, hashCalls, records, independent };
 }
 const settled = () => new Promise((resolve) => setTimeout(resolve, 20));
 
@@ -71,4 +92,37 @@ test('a key hash mismatch is not reported if it disappears when all members are 
   await settled();
   expect(poll()).toEqual({ kind: 'notAsked' });
   expect(hashCalls).toEqual([3, 2, 3]);
+});
+
+test('a copy regains its vote only when every voter has matched', async () => {
+  const hashes = ['aba'];
+  const { watch, records, independent } = fakeComparison(hashes);
+  records.copy = { memberId: testMemberId(2), file: '1 1', raftSnapshot: null };
+  independent.delete(testMemberId(2));
+  const oneDown = { cluster: cluster([0, 1, 2], [0, 2]) };
+  expect(await watch(oneDown)).toEqual({ kind: 'notAsked' });
+  expect(await watch()).toMatchObject({ kind: 'disputed', copies: [testMemberId(2)] });
+  // The remaining members match, which settles nothing.
+  expect(await watch(oneDown)).toMatchObject({ kind: 'disputed' });
+  expect(records.copy).toBeDefined();
+  hashes[0] = 'aaa';
+  expect((await watch()).kind).not.toBe('disputed');
+  expect(records.copy).toBeUndefined();
+});
+
+test('a dispute becomes a repair once an agent that was unreachable or too old confirms its vote', async () => {
+  const { watch, independent } = fakeComparison(['aab']);
+  independent.delete(testMemberId(1));
+  expect(await watch()).toMatchObject({ kind: 'disputed' });
+  independent.add(testMemberId(1));
+  expect(await watch()).toMatchObject({ kind: 'differ', others: [testMemberId(2)] });
+});
+
+test('a member with 2 GiB that differs is found without HashKV, and every requester gets the result', async () => {
+  const { keys, poll, hashCalls } = fakeComparison(['aab'], 100_000, 2 * 1024 ** 3);
+  const requests = [keys.request(), keys.request()];
+  poll();
+  expect(await Promise.all(requests)).toEqual(['different', 'different']);
+  expect(poll()).toMatchObject({ kind: 'differ', others: [testMemberId(2)] });
+  expect(hashCalls).toEqual([0, 0, 0]);
 });

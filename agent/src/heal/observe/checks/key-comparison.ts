@@ -1,19 +1,24 @@
 /**
  * Checks data consistency by comparing the members' keyspace hashes. Hashing reads the entire store and blocks writes
- * for about one second per gigabyte, so the check runs in the background.
+ * for about one second per gigabyte, so large databases are compared page by page instead. Both run in the background.
  *
  * While a CORRUPT alarm is active, all voters are compared repeatedly. Otherwise, the local member is compared with one
- * peer every hour and whenever a member starts. A mismatch triggers two more comparisons, each covering all voters.
+ * peer at intervals and whenever a member starts. A mismatch triggers two more comparisons, each covering all voters.
+ * All voters are also compared while the local database may be a copy, and while a dispute is open.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { EtcdAdmin, MemberId } from '@etcd-agent/etcd';
 import { extraTimeoutMsForSize } from '@etcd-agent/etcd';
+import { hashCheckDbBytesMax } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { type HashComparisonInput, hashComparisonPair } from '../../plan/hash-comparison-pair.js';
 import type { HashFacts } from '../../plan/observed-state.js';
+import { countVotes, groupByHash } from '../../plan/repair/count-votes.js';
 import type { Credentials } from '../cluster/etcd-clients.js';
 import { type ClusterObservation, type MemberHash, readHashes } from '../cluster/observe-cluster.js';
-import { deriveHashFacts } from '../derive-state.js';
+import { FullComparisonSchedule } from './full-comparison-schedule.js';
+import type { VoteRecords } from './vote-records.js';
 
 /** Timeout for computing one member's keyspace hash, before the time for its size. */
 const hashMsMin = 60_000;
@@ -30,6 +35,16 @@ const retryMs = 60_000;
 /** Delay before rechecking a mismatch. Hashes can differ simply because one member has not finished compacting. */
 const repeatMs = 5_000;
 
+type Groups = readonly (readonly MemberId[])[];
+
+/** The inputs of one comparison. */
+interface Round {
+  readonly voters: readonly MemberId[];
+  readonly healthy: readonly MemberId[];
+  readonly read: (ids: readonly MemberId[]) => Promise<Groups | Error>;
+  readonly findIndependent: () => Promise<ReadonlySet<MemberId>>;
+}
+
 export class KeyComparison {
   /** The start time of the last comparison in which the local member matched a peer. */
   matchedMs: number = Number.NEGATIVE_INFINITY;
@@ -43,18 +58,25 @@ export class KeyComparison {
   private finishedMs: number;
   private notBeforeMs = Number.NEGATIVE_INFINITY;
   private running = false;
+  private readonly fullSchedule = new FullComparisonSchedule();
   /** Receives the result of the next conclusive comparison, if one was requested. */
   private onResult: ((result: 'equal' | 'different') => void) | undefined;
+  private requested: Promise<'equal' | 'different'> | undefined;
 
-  constructor(private readonly host: Pick<AgentHost, 'clock' | 'connectEtcd' | 'log'>) {
+  constructor(
+    private readonly host: Pick<AgentHost, 'clock' | 'connectEtcd' | 'log'>,
+    private readonly records: VoteRecords,
+  ) {
     this.finishedMs = this.nowMs;
   }
 
-  /** Compares the local member with a peer as soon as both are healthy, whatever the size of the database. */
+  /** Compares the local member with a peer as soon as both are healthy. Concurrent requests share a result. */
   request(): Promise<'equal' | 'different'> {
-    return new Promise((resolve) => {
-      this.onResult = resolve;
-    });
+    if (this.requested === undefined || this.onResult === undefined)
+      this.requested = new Promise((resolve) => {
+        this.onResult = resolve;
+      });
+    return this.requested;
   }
 
   /** Returns the latest result, and starts a background comparison if one is due. */
@@ -62,6 +84,7 @@ export class KeyComparison {
     observed: HashComparisonInput,
     observation: ClusterObservation,
     credentials: Credentials | undefined,
+    findIndependent: Round['findIndependent'],
   ): HashFacts {
     const { cluster, own } = observed;
     if (cluster.kind === 'unknown' || credentials === undefined) return nothingKnown;
@@ -70,34 +93,79 @@ export class KeyComparison {
     if (about !== this.about || !isOf(cluster.members, this.facts)) this.facts = nothingKnown;
     if (about !== this.about) this.notBeforeMs = Number.NEGATIVE_INFINITY;
     this.about = about;
-    if (this.running || this.nowMs < this.notBeforeMs) return this.facts;
     const voters = cluster.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
-    const read = (ids: readonly MemberId[]) => this.read(ids, observation, credentials);
-    const compareAll = async () => deriveHashFacts(await read(voters), voters.length);
-    if (alarms.length > 0) {
-      if (this.nowMs - this.finishedMs >= alarmedMs) void this.begin(compareAll);
-      return this.facts;
-    }
+    const dispute = this.records.disputeAmong(voters);
+    const known = dispute ?? this.facts;
     const statuses = observation.endpoints.flatMap(({ status }) => status ?? []);
-    const pair =
-      this.onResult === undefined
-        ? hashComparisonPair(observed, statuses, this.nowMs - this.finishedMs)
-        : hashComparisonPair(observed, statuses, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
-    if (pair !== undefined)
-      void this.begin(async () => {
-        const startedMs = this.nowMs;
-        const hashes = await read(pair);
-        if (hashes instanceof Error) return undefined;
-        if (new Set(hashes.map(({ hash }) => hash)).size < 2) {
-          this.matchedMs = startedMs;
-          return nothingKnown;
-        }
-        const first = await compareAll();
-        await this.host.clock.sleep(repeatMs);
-        const second = await compareAll();
-        return JSON.stringify(first) === JSON.stringify(second) ? second : undefined;
-      });
-    return this.facts;
+    const reasons = { copy: this.records.copy?.file, isDisputed: dispute !== undefined };
+    const isFullDue = this.fullSchedule.isDue(observed, statuses, reasons, this.nowMs);
+    if (this.running || this.nowMs < this.notBeforeMs) return known;
+    const healthy = voters.filter((id) => cluster.healthy.includes(id));
+    const read: Round['read'] = async (ids) => {
+      const hashes = await this.read(ids, observation, credentials, alarms.length > 0);
+      return hashes instanceof Error ? hashes : groupByHash(hashes);
+    };
+    const round = { voters, healthy, read, findIndependent };
+    if (alarms.length > 0) {
+      if (this.nowMs - this.finishedMs >= alarmedMs) void this.begin(() => this.compareDuringAlarm(round));
+    } else if (isFullDue) {
+      void this.begin(() => this.compareAll(round, this.records.copy));
+    } else if (dispute === undefined) {
+      const sinceMs = this.onResult === undefined ? this.nowMs - this.finishedMs : Number.POSITIVE_INFINITY;
+      const pair = hashComparisonPair(observed, statuses, sinceMs);
+      if (pair !== undefined) void this.begin(() => this.comparePair(round, pair));
+    }
+    return known;
+  }
+
+  private async compareDuringAlarm(round: Round): Promise<HashFacts> {
+    const groups = await round.read(round.voters);
+    return groups instanceof Error ? { kind: 'unclear', why: groups.message } : this.decide(round, groups);
+  }
+
+  private async comparePair(round: Round, pair: readonly MemberId[]): Promise<HashFacts | undefined> {
+    const startedMs = this.nowMs;
+    const groups = await round.read(pair);
+    if (groups instanceof Error) return undefined;
+    // If the other voters cannot be compared, for example during an upgrade, the pair's difference still counts.
+    if (groups.length > 1) return this.compareAll(round, undefined, groups);
+    this.matchedMs = startedMs;
+    return nothingKnown;
+  }
+
+  private async compareAll(
+    round: Round,
+    copy: VoteRecords['copy'],
+    fallback?: Groups,
+  ): Promise<HashFacts | undefined> {
+    const startedMs = this.nowMs;
+    const all = await this.fullSchedule.measure(
+      () => this.nowMs,
+      () => round.read(round.healthy),
+    );
+    const groups = all instanceof Error ? fallback : all;
+    if (groups === undefined) return undefined;
+    if (groups.length > 1) {
+      await this.host.clock.sleep(repeatMs);
+      return isDeepStrictEqual(groups, await round.read(groups.flat()))
+        ? this.decide(round, groups)
+        : undefined;
+    }
+    this.matchedMs = startedMs;
+    const facts = await this.decide(round, groups);
+    if (facts.kind !== 'equal') return nothingKnown;
+    if (copy !== undefined) this.records.confirm(copy);
+    return facts;
+  }
+
+  /** Counts the votes, and opens or closes the dispute. A side that could not be compared keeps it open. */
+  private async decide({ voters, findIndependent }: Round, groups: Groups): Promise<HashFacts> {
+    const facts = countVotes(groups, voters.length, groups.length > 1 ? await findIndependent() : new Set());
+    const open = this.records.disputeAmong(voters);
+    const compared = groups.flat();
+    if (open?.groups.some((side) => !side.some((id) => compared.includes(id)))) return open;
+    this.records.setDispute(facts.kind === 'disputed' ? facts : undefined);
+    return facts;
   }
 
   /** Runs a comparison. If `compare` returns undefined, the comparison was inconclusive and is retried later. */
@@ -111,10 +179,12 @@ export class KeyComparison {
     this.running = false;
     if (facts === undefined) this.notBeforeMs = this.nowMs + retryMs;
     else this.finishedMs = this.nowMs;
-    if (about === this.about) this.facts = facts ?? nothingKnown;
+    // A dispute is kept in `records` instead, because it outlasts restarts and inconclusive comparisons.
+    if (about === this.about)
+      this.facts = facts === undefined || facts.kind === 'disputed' ? nothingKnown : facts;
     if (facts === undefined || onResult === undefined) return;
     this.onResult = undefined;
-    onResult(facts.kind === 'differ' || facts.kind === 'unclear' ? 'different' : 'equal');
+    onResult(facts.kind === 'equal' || facts.kind === 'notAsked' ? 'equal' : 'different');
   }
 
   /**
@@ -125,6 +195,7 @@ export class KeyComparison {
     ids: readonly MemberId[],
     observation: ClusterObservation,
     credentials: Credentials,
+    isAlarmed: boolean,
   ): Promise<readonly MemberHash[] | Error> {
     const opened: EtcdAdmin[] = [];
     try {
@@ -143,7 +214,22 @@ export class KeyComparison {
           return { ...each, admin };
         }),
       );
-      return await readHashes(endpoints);
+      const isLarge = observation.endpoints.some(
+        ({ status }) => (status?.dbSizeBytes ?? 0) > hashCheckDbBytesMax,
+      );
+      // A CORRUPT alarm blocks writes anyway, can block reads, and may concern old revisions, which only HashKV covers.
+      const method = isLarge && !isAlarmed ? 'pages' : 'hashKV';
+      const startedMs = this.nowMs;
+      const hashes = await readHashes(endpoints, method);
+      const details = {
+        nodes: queried.map(({ node }) => node),
+        method,
+        tookMs: Math.round(this.nowMs - startedMs),
+      };
+      if (hashes instanceof Error)
+        this.host.log.warn({ ...details, why: hashes.message }, 'cannot compare data between members');
+      else this.host.log.info(details, 'compared data between members');
+      return hashes;
     } finally {
       for (const admin of opened) admin.close();
     }

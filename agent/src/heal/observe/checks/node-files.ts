@@ -1,11 +1,12 @@
 /** Checks that this node's certificates, keys and etcd.conf are intact. Only a successful result is cached. */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { clientCredentials } from '../../../certificates/client-certificate.js';
-import { asCompletePems, storedPems } from '../../../certificates/stored-pems.js';
+import { checkEtcdFiles } from '../../../certificates/restore-tls-files.js';
+import { readCompletePems } from '../../../certificates/stored-pems.js';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { ConfigFileFacts } from '../../plan/observed-state.js';
 import type { Credentials } from '../cluster/etcd-clients.js';
-import { certificatesExpiry, configFileFacts } from '../local/local-facts.js';
+import { certificatesExpiry } from '../local/local-facts.js';
 
 /**
  * How often to check etcd's certificates and configuration file. A long interval is safe, because the files rarely
@@ -36,14 +37,12 @@ export class NodeFilesReader {
     const of = `${spec.generation} ${spec.memberId}`;
     const isDue = last === undefined || last.of !== of || nowMs - last.atMs >= readEveryMs;
     if (!isDue && last.files.kind === 'intact') return { ...last, credentials };
-    const stored = await storedPems(host);
-    const pems = asCompletePems(stored);
     this.last = {
       atMs: nowMs,
       of,
       credentials,
-      files: await configFileFacts(host, spec, pems),
-      certificatesExpiry: certificatesExpiry(pems),
+      files: await checkEtcdFiles(host, spec),
+      certificatesExpiry: certificatesExpiry(await readCompletePems(host)),
     };
     return this.last;
   }

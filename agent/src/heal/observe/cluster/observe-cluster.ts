@@ -4,6 +4,7 @@
  */
 import {
   type Alarm,
+  compareKeyspaces,
   type EtcdAdmin,
   EtcdError,
   hashAtRevision,
@@ -11,6 +12,7 @@ import {
   type MemberId,
   type MemberStatus,
 } from '@etcd-agent/etcd';
+import { trackGarbageBytes } from '@etcd-agent/platform';
 import type { MemberSpec, PeerView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
@@ -274,6 +276,7 @@ export async function readAlarms(endpoints: readonly EndpointObservation[]): Pro
 
 export interface MemberHash {
   readonly id: MemberId;
+  /** Comparable only with the other hashes of the same call. */
   readonly hash: string;
 }
 
@@ -283,6 +286,7 @@ export interface MemberHash {
  */
 export async function readHashes(
   endpoints: readonly EndpointObservation[],
+  method: 'hashKV' | 'pages',
 ): Promise<readonly MemberHash[] | Error> {
   const observation = endpoints.filter(
     (each): each is EndpointObservation & { admin: EtcdAdmin; status: MemberStatus } =>
@@ -296,6 +300,11 @@ export async function readHashes(
     .sort((a, b) => (a < b ? -1 : 1));
   if (revision === undefined) return new Error('no voter is responding');
   try {
+    if (method === 'pages') {
+      const members = observation.map(({ admin }) => admin);
+      const groups = await compareKeyspaces(members, { onRead: trackGarbageBytes });
+      return observation.map(({ status }, at) => ({ id: status.memberId, hash: String(groups[at]) }));
+    }
     const read = await Promise.all(
       observation.map(async ({ admin, status }) => ({
         id: status.memberId,

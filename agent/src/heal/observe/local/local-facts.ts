@@ -7,26 +7,27 @@ import { join } from 'node:path';
 import {
   BoltError,
   classifyExits,
+  hasWalHole,
   isCorruption,
   isWalSegment,
   type ProcessExit,
   type WalTail,
   WalTailReader,
 } from '@etcd-agent/etcd';
-import { keyMatches, readCertificate } from '@etcd-agent/pki';
+import { readCertificate } from '@etcd-agent/pki';
 import { FileError, type Files, ignoreErrors, type ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec, RaftPositionView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { memoizeByText } from '../../../host/memoize-by-text.js';
 import type { StoredHealState } from '../../../host/state/heal-store.js';
 import type { DataDirRecord } from '../../../host/state/store.js';
-import { damagedFiles, type NodePems } from '../../../member/config/etcd-files.js';
+import type { NodePems } from '../../../member/config/etcd-files.js';
 import { isDataEntry, readWal } from '../../../member/data/data-dir.js';
 import { compareFileSystems, unmountedWalDisk } from '../../../member/data/file-systems.js';
 import { databasePath, readDatabase } from '../../../member/data/read-database.js';
+import { walFiles } from '../../../member/data/wal-files.js';
 import { summarizeService } from '../../../member/service/summarize-service.js';
 import type {
-  ConfigFileFacts,
   CrashFacts,
   DataDirFacts,
   ExitFacts,
@@ -276,12 +277,16 @@ export async function snapshotContainsOwnName(
 }
 
 export interface WalEndPosition {
+  /** The commit index of an undamaged WAL. */
+  readonly commit?: number;
   /**
    * The last valid position in the WAL. etcd may truncate a damaged WAL at this point. Undefined if no entry precedes
    * the damage.
    */
   readonly position: RaftPositionView | undefined;
   readonly damaged?: true;
+  /** Set if synced records follow damage that etcd would mistake for a torn write. */
+  readonly hasHole?: true;
   readonly why: string;
 }
 
@@ -319,8 +324,16 @@ export async function readWalEndPosition(
   const tail = await walTail(host, dataDir);
   switch (tail.kind) {
     case 'position':
+      if (tail.torn && (await hasWalHole(walFiles(join(dataDir, 'member', 'wal'), host.files))))
+        return {
+          position: { term: tail.term, index: tail.lastIndex },
+          damaged: true,
+          hasHole: true,
+          why: `its WAL is damaged after index ${tail.lastIndex}, and continues after the damage`,
+        };
       return {
         position: { term: tail.term, index: tail.lastIndex },
+        commit: Number(tail.commit),
         why: `its WAL ends at index ${tail.lastIndex} of term ${tail.lastTerm}${tail.torn ? ', followed by a torn write' : ''}`,
       };
     case 'empty':
@@ -336,35 +349,6 @@ export async function readWalEndPosition(
   }
 }
 
-/**
- * Checks that the files in `/etc/etcd` match the agent's stored copies. `pems` is undefined if any stored certificate
- * or key is missing.
- */
-export async function configFileFacts(
-  host: AgentHost,
-  spec: MemberSpec,
-  pems: NodePems | undefined,
-): Promise<ConfigFileFacts> {
-  if (pems === undefined)
-    return {
-      kind: 'lost',
-      why: 'this node has no etcd certificates or keys; to reissue them, run: coordinator bootstrap',
-    };
-  if (!belongs(`${pems.etcd}${apart}${pems.etcdKey}`) || !belongs(`${pems.peer}${apart}${pems.peerKey}`))
-    return {
-      kind: 'lost',
-      why: 'a certificate on this node does not match its key; to reissue it, run: coordinator bootstrap',
-    };
-  const which = await damagedFiles(host, spec, pems);
-  return which.length === 0 ? { kind: 'intact' } : { kind: 'damaged', which };
-}
-
-/** Separates the certificate from its private key in the string passed to `belongs`. NUL cannot occur in PEM text. */
-const apart = '\0';
-const belongs = memoizeByText((pair) => {
-  const [certificate, key] = pair.split(apart);
-  return keyMatches(certificate!, key!);
-});
 const notAfterMs = memoizeByText((pem) => readCertificate(pem).notAfter.getTime());
 
 /**

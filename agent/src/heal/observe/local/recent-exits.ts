@@ -1,11 +1,5 @@
-/**
- * Determines why etcd keeps exiting. Reads the etcd log first, then scans the data files if the log is inconclusive.
- * Scans run in the background, because the files can be gigabytes in size.
- */
-import { databaseDamage } from '@etcd-agent/etcd';
-import { FileError } from '@etcd-agent/platform';
+import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { AgentHost } from '../../../host/agent-host.js';
-import { databasePath } from '../../../member/data/read-database.js';
 import type { ExitFacts, ServiceFacts } from '../../plan/observed-state.js';
 import { corruptExitsMin } from '../../plan/repair/rejoin-evidence.js';
 import {
@@ -67,7 +61,8 @@ export class RecentExits {
     if (code === 'boltFault') this.disk ??= this.read(() => findDatabaseReadError(this.host.files, dataDir));
     if (corruptInARow >= corruptExitsMin || unexplained < corruptExitsMin) return;
     const isOld = this.damage?.result !== undefined && this.nowMs - this.damage.atMs > searchIntervalMs;
-    if (this.damage === undefined || isOld) this.damage = this.read(() => findDamage(this.host, dataDir));
+    if (this.damage === undefined || isOld)
+      this.damage = this.read(() => damageOfLog(this.host, dataDir).catch(ignoreErrors(FileError)));
   }
 
   facts(): ExitFacts {
@@ -142,37 +137,7 @@ export class RecentExits {
 
 const noLoggedExits: LoggedExits = { ...noExits, unexplained: 0, logMark: '' };
 
-/**
- * Scan timeout, long enough to read 8 GiB from a typical disk. If the scan times out, the files are not reported as
- * corrupt.
- */
-const searchMsMax = 60_000;
-
-/**
- * Scans etcd's files, and returns a description of the damage or undefined if none was found. A file is considered
- * corrupt only if its contents are inconsistent. I/O errors, open failures and unknown formats are not treated as
- * corruption.
- */
-async function findDamage(
-  { files, clock }: Pick<AgentHost, 'files' | 'clock'>,
-  dataDir: string,
-): Promise<string | undefined> {
-  const path = databasePath(dataDir);
-  const untilMs = clock.monotonicMs() + searchMsMax;
-  try {
-    const log = await damageOfLog({ files }, dataDir);
-    if (log !== undefined) return log;
-    const why = await databaseDamage(
-      (offset, length) => files.readRange(path, offset, length),
-      () => clock.monotonicMs() > untilMs,
-    );
-    return why === undefined ? undefined : `its database is damaged: ${why}`;
-  } catch (error) {
-    if (error instanceof FileError) return undefined;
-    throw error;
-  }
-}
-
+/** Describes damage in the WAL. The database is checked before each start instead. */
 async function damageOfLog(host: Pick<AgentHost, 'files'>, dataDir: string): Promise<string | undefined> {
   const first = await walTail(host, dataDir);
   if (first.kind === 'position') return undefined;

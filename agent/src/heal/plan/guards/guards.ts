@@ -249,6 +249,10 @@ export function guardFlapping(observed: ObservedState): GuardResult {
   const last = recent.at(-1);
   if (last === undefined || broken === 0)
     return view('notFlapping', true, `${recent.length} repairs in the last 24 hours`);
+  // The last repair may have copied the wrong side of a dispute. Only an operator replaces a member that serves from its data.
+  const { hashes, own, data } = observed;
+  if (hashes.kind === 'disputed' && own.kind === 'answers' && own.healthy && data.wal.kind === 'present')
+    return view('notFlapping', true, 'a recent repair does not delay the choice between differing members');
   if (broken >= policy.repairsPerDayMax) {
     return view(
       'notFlapping',

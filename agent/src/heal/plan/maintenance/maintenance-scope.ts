@@ -26,7 +26,7 @@ export function maintenanceScope(observed: ObservedState): MaintenanceScope | un
   if (journal !== undefined || order !== undefined || localNode.removedBy !== undefined) return undefined;
   if (etcd.kind !== 'answers' || !etcd.healthy || etcd.isLearner || data.wal.kind !== 'present')
     return undefined;
-  if (hasCorruptAlarm(cluster) || hashes.kind === 'differ') return undefined;
+  if (hasCorruptAlarm(cluster) || hashes.kind === 'differ' || hashes.kind === 'disputed') return undefined;
   if (observed.divergence?.revisions !== undefined) return undefined;
   const own = facts.members.find(({ node }) => node === localNode.node);
   const isAlarmed = cluster.alarms.some(({ type }) => type === 'NOSPACE');

@@ -126,6 +126,13 @@ describe('a repair in progress', () => {
     expectWaiting(repairing({ data: other, cluster: cluster([0, 1], [0, 1]) }), /not the same directory/);
   });
 
+  it('recognizes a directory without a WAL under another device number', () => {
+    const data = dataDirFacts({ wal: { kind: 'none' }, dir: { dev: 7, ino: 2 } });
+    expect(plannedStep(repairing({ data, cluster: cluster([0, 1], [0, 1]) }))).toEqual({
+      kind: 'quarantineData',
+    });
+  });
+
   it('quarantines the data even if a reboot changed the device number of its directory', () => {
     const moved = dataDirFacts({ dir: { dev: 7, ino: 2 } });
     expect(plannedStep(repairing({ data: moved, cluster: cluster([0, 1], [0, 1]) }))).toEqual({

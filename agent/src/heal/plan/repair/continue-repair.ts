@@ -70,6 +70,9 @@ export function continueRepair(observed: ObservedState, journal: RepairJournal):
   const { cluster } = observed;
   const oldId = journal.oldId as MemberId;
   if (cluster.kind === 'unknown') {
+    // The verdict, and with it the override, does not survive a restart of the agent.
+    if (!usable(journal) && observed.database?.kind === 'notChecked')
+      return act(journal, { kind: 'checkDisk' }, 'checking the database');
     const why = `cannot read the member list: ${cluster.why}`;
     return mayServe(observed, journal)
       ? retryStart(observed, journal)
@@ -107,8 +110,8 @@ function replacedManually(
 
 /**
  * Returns true if the data directory still holds the data that this repair marked for quarantine. Either the IDs in the
- * WAL or the directory's device and inode numbers must match the repair journal. Requiring both would be too strict,
- * because device numbers can change across reboots.
+ * WAL or the directory's inode must match the repair journal. The device number may differ on the recorded file
+ * system, because it can change across reboots.
  */
 export function isMarkedForQuarantine(
   { data }: Pick<ObservedState, 'data'>,
@@ -116,7 +119,8 @@ export function isMarkedForQuarantine(
 ): boolean {
   const { dir, wal } = data;
   if (wal.kind === 'present' && wal.memberId === oldId && wal.clusterId === clusterId) return true;
-  return condemned === null || dir === undefined || (dir.dev === condemned.dev && dir.ino === condemned.ino);
+  if (condemned === null || dir === undefined) return true;
+  return dir.ino === condemned.ino && (dir.dev === condemned.dev || data.fileSystem === 'same');
 }
 
 /** Plans the steps up to the removal of the old member. The repair can still be abandoned in this phase. */
@@ -138,6 +142,8 @@ function beforeRemoval(
     return act(journal, { kind: 'abandonRepair' }, guardAccess(observed).reason);
   if (journal.rule === 'rejoinHashDiffers' && observed.hashes.kind === 'equal')
     return act(journal, { kind: 'abandonRepair' }, 'all members have the same data again');
+  if (journal.rule === 'rejoinHashDiffers' && observed.hashes.kind === 'disputed')
+    return act(journal, { kind: 'abandonRepair' }, 'no independent majority outvotes this member');
   const stopping: readonly GuardResult[] = [
     guardPause(observed),
     { guard: 'mode', ok: policy.mode === 'heal', reason: `healing.mode is ${policy.mode}` },
@@ -461,7 +467,15 @@ function firstStart(
   );
 }
 
-function failedJoin({ stalledMs, policy, exits, service, disk }: ObservedState): string | undefined {
+function failedJoin({
+  stalledMs,
+  policy,
+  exits,
+  service,
+  disk,
+  database,
+}: ObservedState): string | undefined {
+  if (database?.kind === 'damaged') return database.reason;
   if (disk.kind === 'checked' && disk.behind) return `the new member has lost raft log entries (${disk.why})`;
   if (stalledMs >= policy.joinStallMs)
     return `the new member has received no data for ${formatDuration(stalledMs)}`;
@@ -508,7 +522,8 @@ function dataOf({ data, localNode }: ObservedState, id: MemberId): boolean {
 function mayServe(observed: ObservedState, journal: RepairJournal): boolean {
   const id = (journal.newId ?? journal.oldId) as MemberId;
   const waited = observed.stalledMs >= (journal.newId === undefined ? blockedMsMax : electionMsMax);
-  return waited && isStopped(observed) && usable(journal) && dataOf(observed, id);
+  const isUsable = usable(journal) || observed.database?.kind === 'overridden';
+  return waited && isStopped(observed) && isUsable && dataOf(observed, id);
 }
 
 function act(

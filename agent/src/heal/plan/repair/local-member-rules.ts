@@ -21,6 +21,7 @@ import { guardPromote, guardQuorumWithout } from '../guards/guards.js';
 import type { ObservedState } from '../observed-state.js';
 import { blockOutcome, type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
 import { crashCause } from './crash-causes.js';
+import { databaseStartBlocker, writesLostOutcome } from './database-rules.js';
 
 /** How long the result of a WAL check remains valid. After that, the check is repeated before etcd starts. */
 const comparedMsMax = 10_000;
@@ -111,8 +112,8 @@ export function wrongAddressRule(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Restores etcd.conf and the PEM files in /etc/etcd if they differ from the agent's stored copies. Nothing is restored
- * if any of those copies is missing or invalid.
+ * Restores etcd.conf and the PEM files in /etc/etcd if they differ from the agent's stored copies. A damaged copy is
+ * restored from etcd's file. Nothing is restored if a copy is missing, or if both are damaged.
  */
 export function restoreFilesRule(observed: ObservedState): HealOutcome {
   const { files } = observed;
@@ -169,13 +170,20 @@ export function startEtcdRule(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Starts etcd once the restart backoff has elapsed, the WAL has passed a recent check, and the other agents have
+ * Starts etcd once the restart backoff has elapsed, the WAL and the database have been checked, and the other agents have
  * responded or timed out. The caller must ensure that etcd is down and that the data belongs to this member.
  */
 export function startAfterChecks(rule: WaitRule, observed: ObservedState): HealOutcome {
   const { service, disk, peers, localNode } = observed;
   if (localNode.versionBlocker !== undefined)
     return blockOutcome(`${rule}/versionSkipped`, localNode.versionBlocker);
+  // During a repair, the comparison may describe the data that was quarantined.
+  const comparison = disk.kind === 'checked' && observed.journal === undefined ? disk.comparison : undefined;
+  if (comparison?.lostWrites !== undefined) return writesLostOutcome(observed, comparison);
+  const blocker = databaseStartBlocker(rule, observed);
+  // The WAL matters only once the member can be started or replaced.
+  if (observed.database?.kind === 'damaged' && observed.cluster.kind === 'unknown')
+    return blocker ?? noAction;
   // An operator who starts etcd has probably fixed the cause of the failures.
   const skipsBackoff = service.failedStarts === 0 || service.isStartWaiting === true;
   const waitMs = skipsBackoff ? 0 : Math.min(1_000 * 2 ** (service.failedStarts - 1), backoffMsMax);
@@ -187,7 +195,8 @@ export function startAfterChecks(rule: WaitRule, observed: ObservedState): HealO
       `etcd failed to start; attempt ${service.failedStarts + 1} in ${formatDuration(waitMs - service.forMs)}${why === '' ? '' : `: ${why}`}`,
       logCommandEvidence(observed),
     );
-  if (disk.kind === 'notChecked' || disk.forMs > comparedMsMax)
+  const isQuorumNew = comparison?.hadQuorum === false && observed.cluster.kind === 'known';
+  if (disk.kind === 'notChecked' || disk.forMs > comparedMsMax || isQuorumNew)
     return stepOutcome(
       rule,
       { kind: 'checkDisk' },
@@ -198,6 +207,7 @@ export function startAfterChecks(rule: WaitRule, observed: ObservedState): HealO
       `${rule}/diskBehind`,
       `${disk.why}, which is behind this member's last recorded raft log position`,
     );
+  if (blocker !== undefined) return blocker;
   const peerDelay = startDelayForPeers(observed);
   if (peerDelay !== undefined)
     return blockOutcome(
@@ -213,6 +223,7 @@ export function startAfterChecks(rule: WaitRule, observed: ObservedState): HealO
     `${disk.why}, and no agent recorded a later raft log position for this member${unreachablePeersSuffix(observed)}`,
     {
       asked: peers.filter(({ kind }) => kind === 'up').length,
+      ...(observed.database?.kind === 'overridden' && { overridden: observed.database.reason }),
     },
   );
 }

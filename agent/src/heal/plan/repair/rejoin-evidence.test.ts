@@ -258,9 +258,10 @@ describe('a hash mismatch without an alarm', () => {
   });
 
   it('requires an operator if no quorum has matching hashes', () => {
+    const groups = [0, 1, 2].map((at) => [testMemberId(at)]);
     expectWaiting(
-      observed({ hashes: { kind: 'unclear', why: 'a person must choose' } }),
-      /a person must choose/,
+      observed({ hashes: { kind: 'disputed', groups, copies: [] } }),
+      /dataDisputed: the data differs between etcd0 and etcd1 and etcd2; .*an operator must choose/,
     );
   });
 });

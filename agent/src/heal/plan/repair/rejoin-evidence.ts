@@ -6,6 +6,7 @@
 import { type MemberId, quorum } from '@etcd-agent/etcd';
 import { type DecisionEvidence, formatDuration, type WaitRule } from '@etcd-agent/protocol';
 import {
+  awaitsFirstQuorum,
   hasCorruptAlarm,
   hasPreviousClusterData,
   isManuallyStopped,
@@ -144,20 +145,28 @@ function rejoinDataGone(observed: ObservedState): RejoinFinding {
 
 /**
  * Detects corrupt data. Any one of the following is sufficient evidence:
+ * - etcd is stopped, and the check of its database found damage.
  * - etcd failed to start three times in a row with a known corruption error.
  * - etcd failed once with the `tocommit` panic, which indicates lost log entries.
- * - etcd failed to start three times with an unrecognized error, and a scan of its files found corruption.
+ * - etcd failed to start three times with an unrecognized error, and a scan of its WAL found corruption.
  * - etcd is stopped, and its WAL is damaged at a point that the member is known to have passed. Starting etcd could
  *   truncate the WAL at that point.
  */
 function rejoinCorrupt(observed: ObservedState): RejoinFinding {
-  const { disk, exits, service } = observed;
+  const { disk, database, exits, service } = observed;
   if (disk.kind === 'checked' && disk.behind && disk.damaged)
     return rejoinBehind('rejoinCorrupt', observed, disk);
   const enough = exits.code === 'tocommit' ? 1 : corruptExitsMin;
-  if (exits.corruptInARow === 0 || service.kind === 'active') return noAction;
+  // The WAL next to a damaged database may still be the only copy of writes that the cluster has lost.
+  const isDamaged =
+    database?.kind === 'damaged' &&
+    disk.kind === 'checked' &&
+    disk.comparison?.hadQuorum !== false &&
+    disk.comparison?.lostWrites === undefined;
+  if (!isDamaged && (exits.corruptInARow === 0 || service.kind === 'active')) return noAction;
   const oldId = memberToReplace(observed);
   if (oldId === undefined) return twoHosts(observed, 'rejoinCorrupt');
+  if (isDamaged) return found(oldId, database.reason, {});
   const evidence = {
     ends: exits.corruptInARow,
     needed: enough,
@@ -222,13 +231,16 @@ function rejoinBehind(
     rememberedTerm: remembered?.term ?? '',
     rememberedIndex: remembered?.index ?? '',
     by: remembered?.by ?? '',
+    ...(damaged && { wal: 'damaged' }),
   };
   const others =
-    remembered === undefined
+    remembered === undefined || damaged
       ? ''
       : `, but ${remembered.by} previously saw this member at index ${remembered.index}`;
   const why = `${end}${others}: ${damaged ? 'etcd would discard the remaining entries' : 'the disk was rolled back'}`;
   const id = localMemberId(observed);
+  // Together with a member that lags, it would form a quorum that lacks acknowledged writes.
+  if (awaitsFirstQuorum(observed)) return stepOutcome(rule, { kind: 'stopEtcd' }, why, evidence);
   if (cluster.kind === 'unknown')
     return blockOutcome(
       `${rule}/diskBehind`,
@@ -292,17 +304,13 @@ function isDropped({ localNode, cluster, peers }: ObservedState): boolean {
 }
 
 /**
- * Detects whether the local member's data has diverged. It must be the only member whose keyspace hash differs from the
- * majority's, and the mismatch must last for at least `evidenceMs`.
+ * Detects whether the local member's data has diverged. Independent members must have outvoted it (see
+ * count-votes.ts), and the mismatch must last for at least `evidenceMs`.
  */
 function rejoinHashDiffers(observed: ObservedState): RejoinFinding {
   const { hashes, durations, policy, cluster } = observed;
   if (unresolvedDivergence(observed) !== undefined) return noAction;
   const alarmed = hasCorruptAlarm(cluster);
-  // Report a mismatch even though the comparison of all voters was inconclusive. Without an alarm, all voters are
-  // compared only after two members have been found to differ.
-  if (hashes.kind === 'unclear' && !alarmed)
-    return reportOutcome('corruptAlarm', `the data differs between members; ${hashes.why}`);
   if (hashes.kind !== 'differ') return noAction;
   const id = localMemberId(observed);
   const [other, ...more] = hashes.others;

@@ -5,6 +5,8 @@ import { dependentStartMsMax } from '@etcd-agent/protocol';
 export type DependentUnitPhase =
   /** The stop of etcd should not have reached it. If it has stopped cleanly, an operator wanted that. */
   | 'unaffected'
+  /** Its start was waiting for etcd's, and is canceled if that one fails or is stopped. */
+  | 'queued'
   /** systemd has stopped it, or may have. */
   | 'stopped'
   /** The agent has requested its start. */
@@ -38,6 +40,8 @@ export function nextDependentUnitPhase(
     case 'unaffected':
       if (isCrashing) return 'starting';
       return isStable || state === 'stopped' ? 'done' : phase;
+    case 'queued':
+      return state === 'stopped' && !hasStartedAfterEtcd ? 'starting' : 'done';
     case 'stopped':
       // systemd queues the start behind a stop that is still in progress.
       return isStable || (state === 'stopped' && hasStartedAfterEtcd) ? 'done' : 'starting';

@@ -1,7 +1,7 @@
 /** Metrics about the cluster as this agent sees it, and about the local member. */
 import { countVoters, effectiveQuota, evaluateHealth } from '@etcd-agent/etcd';
 import { classifyExpiry } from '@etcd-agent/pki';
-import { isArchiveDegraded } from '@etcd-agent/protocol';
+import { degradesCluster, isArchiveDegraded } from '@etcd-agent/protocol';
 import { overdueBackups } from './backup-metrics.js';
 import {
   currentAssessment,
@@ -116,7 +116,9 @@ function clusterHealth(facts: MetricInputs, current: Current) {
     missing: desired.filter((name) => !members.some(({ node, role }) => node === name && role === 'voter'))
       .length,
     alarms: cluster.kind === 'known' ? cluster.alarms : [],
-    diskSpaceLow: current.plan.waiting.some(({ rule }) => rule === 'lowDiskSpace'),
+    needsOperator: [...facts.localWaits, ...current.plan.waiting].some((wait) =>
+      degradesCluster(wait, facts.waitDurations),
+    ),
     anySlow: current.observed.latency.own.slow !== null,
     snapshotsOverdue: Object.values(overdueBackups(facts)).includes(true),
     archiveDegraded: facts.archive !== undefined && isArchiveDegraded(facts.archive),

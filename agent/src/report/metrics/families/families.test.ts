@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { healingPolicySchema, type MemberSpec } from '@etcd-agent/protocol';
+import { conditions, healingPolicySchema, type MemberSpec, waitRules } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
 import type { EndpointObservation } from '../../../heal/observe/cluster/observe-cluster.js';
 import type { ObservedState } from '../../../heal/plan/observed-state.js';
@@ -215,3 +215,13 @@ test.each([
     });
   },
 );
+
+test.each(waitRules)('the metrics report %s as the table of conditions defines', (rule) => {
+  const { needsOperator, statusDelayMs } = conditions[rule];
+  expect(
+    metrics({ localWaits: [{ rule, reason: '' }], waitDurations: { [rule]: statusDelayMs } }),
+  ).toMatchObject({
+    [`repair_blocked ${rule} none ${needsOperator}`]: 1,
+    'cluster_health degraded': Number(needsOperator),
+  });
+});

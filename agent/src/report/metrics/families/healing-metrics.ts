@@ -1,12 +1,12 @@
 /** Metrics about repairs, rollbacks and planned changes on this node. */
-import { needsOperator, waitCauses, waitRules } from '@etcd-agent/protocol';
+import { isWaitRule, needsOperator, waitCauses } from '@etcd-agent/protocol';
 import { rejoinRules } from '../../../heal/plan/repair/rejoin-evidence.js';
 import { isMemberExpected, type MetricInputs, type MetricTable, msToSeconds } from './metric-inputs.js';
 
 export function healingMetrics(facts: MetricInputs): MetricTable {
   const { spec, assessment, counters, pause, restart, now } = facts;
   const all = isMemberExpected(facts) ? [...facts.localWaits, ...(assessment?.plan.waiting ?? [])] : [];
-  const waits = all.filter(({ rule }) => waitRules.some((known) => known === rule));
+  const waits = all.filter(({ rule }) => isWaitRule(rule));
   const pausedUntilMs =
     pause && Date.parse(pause.until) > now.getTime() ? Date.parse(pause.until) : undefined;
   return {

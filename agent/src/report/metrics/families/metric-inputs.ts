@@ -24,8 +24,10 @@ export interface MetricInputs {
   readonly assessment:
     | (Pick<HealAssessment, 'observation' | 'observed' | 'plan'> & { readonly ageMs: number })
     | undefined;
-  /** The waits of the loop that maintains local files. */
+  /** The waits that are not part of the healing plan. */
   readonly localWaits: readonly WaitReason[];
+  /** See `heal.durations`. */
+  readonly waitDurations?: Readonly<Record<string, number>>;
   readonly counters: Readonly<Record<string, number>>;
   /** The stored pause, which may have expired. */
   readonly pause: HealingPause | undefined;

@@ -1,7 +1,8 @@
+import { problemTypes } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
 import { buildWebhookMessage, webhookTestNotice } from './notice.js';
 import { type ProblemTrackingState, planNotices, reminderIntervalMs, repairNotices } from './plan-notices.js';
-import { type ClusterProblem, type ProblemChecks, problemTypes } from './problems.js';
+import type { ClusterProblem, ProblemChecks } from './problems.js';
 import { noticeAgeMsMax, queuedNoticesMax, retryDelayMs, trimNoticeQueue } from './queue.js';
 
 const minuteMs = 60_000;
@@ -57,7 +58,7 @@ test('a notified problem stays open while its state is unknown and across an age
 test('a problem with its own shorter delay, such as quorum loss, is notified before the default delay', () => {
   const findings = {
     ...none,
-    quorumLost: [{ ...problem, delayMsMax: minuteMs }],
+    quorumLost: [problem],
     snapshotsOverdue: [problem],
   };
   expect(replay(times(10, findings))).toEqual(['1 firing prod/quorumLost', '5 firing prod/snapshotsOverdue']);

@@ -1,7 +1,7 @@
 /** Decides when to report a problem, its end and a finished repair. */
-import { formatDuration } from '@etcd-agent/protocol';
+import { formatDuration, type ProblemType, problemTypes, webhookPolicy } from '@etcd-agent/protocol';
 import type { WebhookNotice } from './notice.js';
-import { type ClusterProblem, type ProblemChecks, type ProblemType, problemTypes } from './problems.js';
+import type { ClusterProblem, ProblemChecks } from './problems.js';
 
 export interface ProblemTrackingState {
   /** The latest notice of each problem that has been reported and is not resolved. */
@@ -45,9 +45,10 @@ export function planNotices(
   for (const type of problemTypes) {
     const check = findings?.[type] ?? 'unknown';
     if (check === 'unknown') continue;
+    const delayMsMax = webhookPolicy(type).webhookDelayMsMax ?? delayMs;
     const present = check.map((problem) => ({ problem, notice: noticeOf(type, problem, moment) }));
     for (const { problem, notice } of present) {
-      const { delayMsMin = 0, delayMsMax = delayMs } = problem;
+      const { delayMsMin = 0 } = problem;
       const reported = firing.get(notice.key);
       const isDue =
         reported === undefined

@@ -1,3 +1,4 @@
+import { type ConditionName, conditions, isWaitRule } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
 import type { ObservedState } from '../../../heal/plan/observed-state.js';
 import { planHeal } from '../../../heal/plan/plan-heal.js';
@@ -237,3 +238,49 @@ test('a degraded archive is reported with its cause, and is resolved only once i
   expect(check(0, 'archive')).toBe('unknown');
   expect(check(60_000)).toEqual([]);
 });
+
+const alarmed = (type: 'NOSPACE' | 'CORRUPT') =>
+  observed({ cluster: cluster([1, 2, 3], [1, 2, 3], { alarms: [{ type, memberId: testMemberId(1) }] }) });
+
+/** Every other condition must be reported from its wait alone. */
+const situations: Partial<Record<ConditionName, Partial<ProblemInputs>>> = {
+  quorumLost: { observed: isolated },
+  hostSilent: { observed: hostDown },
+  slowMember: { observed: withLatency({ own: latency({ slow }) }) },
+  operation: {
+    observed: observed({ localNode: localNode({ underOperation: { operation: 'a', command: 'restore' } }) }),
+  },
+  noSpace: { observed: alarmed('NOSPACE') },
+  disarmCorrupt: { observed: alarmed('CORRUPT') },
+  agentDown: { observed: observed({ peers: [peer(1), unreachablePeer(3)] }) },
+  specLost: {
+    observed: observed({
+      cluster: cluster([1, 2, 3], [1, 2, 3]),
+      peers: [peer(1), peer(3, { generation: 0 })],
+    }),
+  },
+  memberDown: { observed: observed(stoppedState()) },
+  repairOverdue: { repairMs: hourMs },
+  snapshotsOverdue: backups({ ageMs: 3 * hourMs, failure: 'disk full' }),
+  uploadsFailing: backups({ uploads: { isConfigured: false, failure: null } }),
+  archiveDegraded: { archive: { lagMs: hourMs, problem: null } },
+  certificateExpiring: { expiring: [{ name: 'peer', notAfter: later }] },
+};
+
+test.each(Object.entries(conditions))(
+  'the webhook reports %s as the table of conditions defines',
+  (name, condition) => {
+    const situation = situations[name as ConditionName];
+    const state = situation?.observed ?? observed();
+    const waiting = isWaitRule(name) ? [{ rule: name, reason: 'the reason' }] : [];
+    const types = (change: Partial<ProblemInputs>) =>
+      present(state, { ...situation, waiting, ...change }).map((key) => key.split(' ')[0]);
+    const expected = condition.needsOperator ? [condition.webhook] : [];
+    const during = (work: string) => (condition.mutedBy.some((each) => each === work) ? [] : expected);
+    expect(types({})).toEqual(expected);
+    expect(types({ isChanging: true })).toEqual(during('change'));
+    expect(types({ observed: { ...state, pause: { until: later, reason: 'work', by: 'ops' } } })).toEqual(
+      during('pause'),
+    );
+  },
+);

@@ -1,13 +1,17 @@
 /** Determines which problems need an operator at this moment. `plan-notices.ts` decides when to report them. */
 import {
   type ArchiveStatus,
+  conditionOf,
   formatDuration,
   formatSlowness,
   isArchiveDegraded,
   isArchiveUnrestorable,
+  isWaitRule,
   needsOperator,
+  type ProblemType,
+  problemTypes,
   type WaitReason,
-  waitRules,
+  webhookPolicy,
 } from '@etcd-agent/protocol';
 import {
   areUploadsOverdue,
@@ -17,24 +21,6 @@ import {
 import { quorumLostRule } from '../../../heal/plan/maintenance/cluster-rules.js';
 import type { ObservedState } from '../../../heal/plan/observed-state.js';
 
-/** The type names are part of the message format and must not change. */
-export const problemTypes = [
-  'quorumLost',
-  'nodeUnreachable',
-  'repairBlocked',
-  'slowMember',
-  'alarmActive',
-  'quotaFull',
-  'lowDiskSpace',
-  'restoreUnfinished',
-  'rolledBack',
-  'snapshotsOverdue',
-  'uploadsFailing',
-  'archiveDegraded',
-  'certificateExpiring',
-] as const;
-export type ProblemType = (typeof problemTypes)[number];
-
 export interface ClusterProblem {
   /** The affected node. Omitted if the problem concerns the whole cluster. */
   readonly node?: string;
@@ -43,9 +29,8 @@ export interface ClusterProblem {
   readonly detail: string;
   /** A read-only command that explains the problem and prints the remedy. */
   readonly next: string;
-  /** These limit the configured delay. */
+  /** Extends the configured delay. */
   readonly delayMsMin?: number;
-  readonly delayMsMax?: number;
 }
 
 /** The current problems of one type. `unknown` neither reports nor resolves any. */
@@ -64,50 +49,69 @@ export interface ProblemInputs extends BackupFacts {
 
 export type ProblemChecks = Readonly<Record<ProblemType, Check>>;
 
-/** A lost quorum is an outage, so it is reported sooner than the configured delay. */
-const quorumDelayMsMax = 60_000;
 /** A repair that copies a large database can take this long without being stuck. */
 const repairMsMax = 30 * 60_000;
 /** A running member that serves no reads may be slow, and that verdict takes time. */
 const slowVerdictMsMax = 90_000;
-/** These waits have a problem type of their own, which all agents report under one key. */
-const reportedSeparately = [
-  'quorumLost',
-  'hostSilent',
-  'noSpace',
-  'disarmCorrupt',
-  'operation',
-  'rolledBack',
-  'lowDiskSpace',
-  'slowMember',
-];
-const isAboutQuota = ({ rule, cause }: WaitReason) => rule === 'quotaFull' || cause === 'noRetention';
+
+const checks: Readonly<Record<ProblemType, (facts: ProblemInputs) => Check>> = {
+  quorumLost: lostQuorum,
+  nodeUnreachable: ({ observed }) => unreachableNodes(observed),
+  repairBlocked: (facts) => unlessOutage(facts, blockedRepair(facts)),
+  slowMember: (facts) => unlessOutage(facts, slowMember(facts.observed)),
+  alarmActive: ({ observed }) => activeAlarms(observed),
+  quotaFull: fullQuota,
+  lowDiskSpace: fromWaits('lowDiskSpace', (node) => `${node} is running out of disk space`),
+  dataAtRisk: fromWaits('dataAtRisk', (node) => `${node} reports damaged or conflicting data`),
+  backupDamaged: fromWaits('backupDamaged', (node) => `a backup on ${node} is damaged or has wrong data`),
+  fileDamaged: fromWaits('fileDamaged', (node) => `the agent on ${node} has a damaged file`),
+  restoreUnfinished: unfinishedRestore,
+  rolledBack: fromWaits(
+    'rolledBack',
+    (node) => `${node} runs with its previous configuration`,
+    (node) => `coordinator events --node ${node} --since 24h`,
+  ),
+  snapshotsOverdue,
+  uploadsFailing,
+  archiveDegraded,
+  certificateExpiring: expiringCertificates,
+};
 
 export function findClusterProblems(facts: ProblemInputs): ProblemChecks {
-  const { observed, isChanging } = facts;
+  return Object.fromEntries(problemTypes.map((type) => [type, findProblems(type, facts)])) as ProblemChecks;
+}
+
+function findProblems(type: ProblemType, facts: ProblemInputs): Check {
+  const { localNode, pause } = facts.observed;
   // A removed node resolves its problems, because it can no longer observe their end.
-  const ifMember = (check: Check): Check => (observed.localNode.removedBy === undefined ? check : []);
-  // Hosts and members are expected to be down during a command or a pause.
-  const unlessPlanned = (check: Check): Check =>
-    ifMember(isChanging || observed.pause !== undefined ? 'unknown' : check);
+  if (localNode.removedBy !== undefined) return [];
+  const planned = { change: facts.isChanging, pause: pause !== undefined };
+  return webhookPolicy(type).mutedBy.some((work) => planned[work]) ? 'unknown' : checks[type](facts);
+}
+
+/** The members that are down are part of the outage. They are reported if they stay down after it. */
+function unlessOutage(facts: ProblemInputs, check: Check): Check {
   const outage = lostQuorum(facts);
-  // The members that are down are part of the outage. They are reported if they stay down after it.
-  const unlessOutage = (check: Check): Check =>
-    outage !== 'unknown' && outage.length > 0 ? 'unknown' : check;
-  return {
-    quorumLost: ifMember(outage),
-    nodeUnreachable: unlessPlanned(unreachableNodes(observed)),
-    repairBlocked: unlessPlanned(unlessOutage(blockedRepair(facts))),
-    slowMember: ifMember(unlessOutage(slowMember(observed))),
-    alarmActive: ifMember(activeAlarms(observed)),
-    quotaFull: unlessPlanned(fullQuota(facts)),
-    lowDiskSpace: ifMember(lowDiskSpace(facts)),
-    restoreUnfinished: ifMember(unfinishedRestore(facts)),
-    rolledBack: unlessPlanned(rolledBack(facts)),
-    snapshotsOverdue: ifMember(snapshotsOverdue(facts)),
-    uploadsFailing: ifMember(uploadsFailing(facts)),
-    archiveDegraded: ifMember(archiveDegraded(facts)),
-    certificateExpiring: ifMember(expiringCertificates(facts)),
+  return outage !== 'unknown' && outage.length > 0 ? 'unknown' : check;
+}
+
+function waitsOfType(type: ProblemType, waiting: readonly WaitReason[]): WaitReason[] {
+  return waiting.filter((wait) => isWaitRule(wait.rule) && conditionOf(wait).webhook === type);
+}
+
+/** Returns a check that reports this node's waits of one type as a single problem. */
+function fromWaits(
+  type: ProblemType,
+  summary: (node: string) => string,
+  next = (node: string) => `coordinator explain ${node}`,
+): (facts: ProblemInputs) => Check {
+  return ({ observed, waiting }) => {
+    const { node } = observed.localNode;
+    const reasons = waitsOfType(type, waiting)
+      .filter(needsOperator)
+      .map(({ reason }) => reason);
+    if (reasons.length === 0) return [];
+    return [{ node, summary: summary(node), detail: reasons.join('; '), next: next(node) }];
   };
 }
 
@@ -139,7 +143,6 @@ function lostQuorum({ observed, isChanging }: ProblemInputs): Check {
           ? 'every agent responds, but too few etcd members do'
           : `${localNode.node} cannot reach the agents on ${unreachable.join(', ')}`,
       next: 'coordinator status',
-      delayMsMax: quorumDelayMsMax,
     },
   ];
 }
@@ -183,10 +186,7 @@ function blockedRepair({ observed, waiting, repairMs }: ProblemInputs): Check {
       delayMsMin,
     },
   ];
-  // The reconciler also reports routine waits, which are not healing rules.
-  const waits = waiting
-    .filter((wait) => (waitRules as readonly string[]).includes(wait.rule))
-    .filter((wait) => !reportedSeparately.includes(wait.rule) && !isAboutQuota(wait));
+  const waits = waitsOfType('repairBlocked', waiting);
   const blocked = waits.find(needsOperator);
   if (blocked !== undefined) return problem(blocked.reason);
   if (!hasQuorum(observed) || localNode.underOperation !== undefined) return 'unknown';
@@ -232,38 +232,16 @@ function activeAlarms({ cluster }: ObservedState): Check {
 
 /** The wait's own reason is not quoted, because it names the applications' key prefixes. */
 function fullQuota({ observed, waiting }: ProblemInputs): Check {
-  if (!waiting.some(isAboutQuota)) return observed.cluster.kind === 'unknown' ? 'unknown' : [];
+  if (waitsOfType('quotaFull', waiting).length === 0)
+    return observed.cluster.kind === 'unknown' ? 'unknown' : [];
   const summary = 'the database is near its quota';
   return [{ summary, detail: 'the agents cannot free enough space', next: 'coordinator status' }];
 }
 
-function lowDiskSpace({ observed: { localNode }, waiting }: ProblemInputs): Check {
-  return waiting
-    .filter(({ rule }) => rule === 'lowDiskSpace')
-    .map(({ reason }) => ({
-      node: localNode.node,
-      summary: `${localNode.node} is running out of disk space`,
-      detail: reason,
-      next: `coordinator explain ${localNode.node}`,
-    }));
-}
-
-function unfinishedRestore({ observed, isChanging }: ProblemInputs): Check {
+function unfinishedRestore({ observed }: ProblemInputs): Check {
   if (observed.localNode.underOperation === undefined) return [];
-  if (isChanging) return 'unknown';
   const summary = 'a restore or recovery has not finished';
   return [{ summary, detail: 'healing is suspended', next: 'coordinator status' }];
-}
-
-function rolledBack({ observed: { localNode }, waiting }: ProblemInputs): Check {
-  return waiting
-    .filter(({ rule }) => rule === 'rolledBack')
-    .map(({ reason }) => ({
-      node: localNode.node,
-      summary: `${localNode.node} runs with its previous configuration`,
-      detail: reason,
-      next: `coordinator events --node ${localNode.node} --since 24h`,
-    }));
 }
 
 function expiringCertificates({ observed: { localNode }, expiring }: ProblemInputs): Check {

@@ -1,6 +1,6 @@
 /**
  * Advice for each specific cause that makes an agent postpone self-healing. The causes are defined in
- * packages/protocol/src/schemas/member/waits.ts.
+ * packages/protocol/src/conditions/causes.ts.
  */
 import type { WaitCause } from '@etcd-agent/protocol';
 import type { AdviceEntry } from '../advice-entry.js';

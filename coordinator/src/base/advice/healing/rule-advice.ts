@@ -1,6 +1,6 @@
 /**
  * Advice for each self-healing rule that an agent can postpone. The rule names are defined in
- * packages/protocol/src/schemas/member/waits.ts.
+ * packages/protocol/src/conditions/table.ts.
  */
 import { minVersionsForUpgrade } from '@etcd-agent/etcd';
 import type { WaitRule } from '@etcd-agent/protocol';
@@ -23,15 +23,17 @@ import {
   slowReadsAdvice,
   watchEvents,
 } from '../healing-steps.js';
+import { salvageCopiesSteps, salvagedFile } from '../salvage-copies.js';
 import { slowMemberAdvice } from '../slow-member.js';
 import { coordinator } from '../suggested-commands.js';
+import { disputeAdvice } from './dispute-advice.js';
 
 const moveDataDirAside = (context: AdviceContext) =>
   `on ${context.node}: mv ${quotedDataDir(context)} ${quotedDataDir(context)}.old`;
 
-const resumeOrUndoRestore = ({ isResumeOnly }: AdviceContext) => [
-  `to resume the operation: ${coordinator()} restore --resume`,
-  ...(isResumeOnly ? [] : [`to roll back a restore: ${coordinator()} restore undo`]),
+const resumeOrUndoRestore = ({ operation }: AdviceContext) => [
+  `to resume the operation: ${operation?.resume ?? `${coordinator()} restore --resume`}`,
+  ...(operation?.canUndo ? [`to roll back a restore: ${coordinator()} restore undo`] : []),
 ];
 
 /**
@@ -64,6 +66,20 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
     ],
   },
   accessDenied: { cause: accessCause, next: grantRootRole },
+  damagedDatabase: {
+    cause: 'the database is damaged, so keys may be wrong or missing on this member',
+    next: ({ node, evidence }) => [
+      evidence?.override === undefined
+        ? `if the other members are sound: ${coordinator()} member replace ${node}`
+        : `the agent replaces the member if the others have a quorum; otherwise: ${coordinator()} recover`,
+      ...(evidence?.override === undefined
+        ? [`if no other member has the data, restore a snapshot: ${coordinator()} snapshot list`]
+        : []),
+      evidence?.override === undefined
+        ? `if the keys are correct, delete member/ignore-damage from the data directory on ${node}`
+        : damageOverrideAdvice(node, String(evidence.override)),
+    ],
+  },
   resumeRepair: { cause: 'a repair is in progress and waiting to run its next step', next: watchEvents },
   foreignData: {
     cause: 'the data directory contains data from another cluster',
@@ -80,7 +96,7 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
     ],
   },
   restoreFiles: {
-    cause: 'files that etcd needs are missing, and the agent has no copy of them',
+    cause: 'files that etcd needs are missing or damaged, and the agent has no intact copy',
     next: reissueCertificates,
   },
   rejoinFormer: {
@@ -109,7 +125,7 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
   },
   rejoinCorrupt: {
     isRepair: true,
-    cause: 'etcd exits with a data corruption error',
+    cause: "the member's database or WAL is damaged",
     next: watchEvents,
   },
   rejoinRolledBack: {
@@ -128,6 +144,7 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
     cause: "this member's keys differ from those of the other members",
     next: watchEvents,
   },
+  dataDisputed: disputeAdvice,
   membersDiverged: {
     cause:
       'the members have different keys, and a member that restarted during a NOSPACE alarm may be the only correct one',
@@ -142,6 +159,15 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
     next: () => [`to watch progress: ${coordinator()} heal status`],
   },
   replaceMember: { cause: 'an operator requested replacement of this member', next: watchEvents },
+  writesLost: {
+    cause:
+      "the cluster has lost writes that this member committed, probably because another member's disk was rolled back",
+    next: (context) => [
+      ...salvageCopiesSteps([{ node: context.node, path: quotedDataDir(context) }]),
+      `to continue without those writes: ${coordinator()} member replace ${context.node}`,
+      `to return to them, and discard the cluster's writes since: ${coordinator()} restore ${salvagedFile}`,
+    ],
+  },
   startEtcd: {
     cause: 'etcd is not running, and a precondition for starting it is not met',
     next: watchEvents,
@@ -219,6 +245,21 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
     cause: 'a unit that depends on etcd stopped with it and did not start again',
     next: ({ node }) => [`on ${node}: systemctl list-units --state=failed,activating`],
   },
+  backupDamaged: {
+    cause: 'a snapshot or log segment is damaged or has wrong data, and no new snapshot has replaced it yet',
+    next: ({ node }) => [
+      `${coordinator()} snapshot list   # shows what the next snapshot is waiting for`,
+      `if snapshots are no longer scheduled, move that file out of its directory on ${node}`,
+    ],
+  },
+  backupReplaced: {
+    cause: 'a wrong or damaged backup was replaced within the last hour; the disk or memory may be failing',
+    next: ({ node }) => [`on ${node}: journalctl -k -p warning`],
+  },
+  stateFileDamaged: {
+    cause: "one of the agent's state files is damaged, which can prevent its next start",
+    next: ({ node, evidence }) => [`on ${node}: ${evidence?.remedy ?? 'etcd-agent status'}`],
+  },
   memberRows: {
     cause:
       'the copy of the member list in the etcd database is incorrect; etcd 3.6 would fail to start or would list removed members',
@@ -227,3 +268,7 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
     ],
   },
 };
+
+export function damageOverrideAdvice(node: string, command: string): string {
+  return `to start etcd anyway, possibly with wrong or missing keys, copy the data directory, then on ${node}: ${command}`;
+}

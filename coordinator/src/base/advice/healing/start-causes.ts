@@ -47,9 +47,13 @@ export const startCauseAdvice = {
   diskBehind: {
     cause:
       "the member's raft log is behind its last recorded position or its WAL is corrupt, so the agent will not start etcd",
-    next: ({ node }) => [
+    next: ({ node, evidence }) => [
       ...recoverQuorum(),
-      `if no other node has newer data, back up the data directory, then start etcd anyway on ${node}: echo >/run/etcd-agent/cleared && systemctl start etcd`,
+      ...(evidence?.wal === 'damaged'
+        ? []
+        : [
+            `if no other node has newer data, back up the data directory, because etcd erases its WAL after any damage, then start etcd anyway on ${node}: echo >/run/etcd-agent/cleared && systemctl start etcd`,
+          ]),
     ],
   },
   askingOthers: {

@@ -9,6 +9,11 @@ import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
+import {
+  absentKeyWarnings,
+  checkStateDir,
+  checkStateFiles,
+} from '../../../cluster/state-check/check-state.js';
 import { stateBackupStatus } from '../../../cluster/status/backups/state-backup.js';
 import { downloadStateBackup, openRecoveryBucket } from '../../../operations/backup/bucket/download-state.js';
 import { initBackup } from '../../../operations/backup/bucket/init-backup.js';
@@ -20,8 +25,11 @@ import {
   predatesRestoreText,
 } from '../../../operations/backup/snapshots/sources/plan/remote-snapshot.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
+import { describeDamage } from '../../../store/state/damaged-file.js';
 import { clusterRecordSchema } from '../../../store/state/records.js';
+import { stateFilePaths } from '../../../store/state/state-files.js';
 import type { CliOptions } from '../../definitions/index.js';
+import { withStateDamage } from '../damaged-state.js';
 
 const uploadMsMax = 120_000;
 
@@ -72,7 +80,11 @@ export async function backupStateHandler({
   const key = await progress.phase('Upload the state', () =>
     cancellation.abortable((signal) => uploadStateBackup(cluster, uploadMsMax, signal)),
   );
-  return { document: { kind: 'StateBackup', key }, table: `State uploaded to ${key}.` };
+  return {
+    document: { kind: 'StateBackup', key },
+    table: `State uploaded to ${key}.`,
+    notes: absentKeyWarnings(await stateFilePaths(cluster.state)),
+  };
 }
 
 export async function backupVerifyHandler(
@@ -91,11 +103,14 @@ export async function backupVerifyHandler(
   const problems: string[] = [];
   if (snapshot === undefined) problems.push('the bucket has no snapshot');
   else if (!snapshot.matchesKey) problems.push('the newest snapshot is encrypted to another key');
+  if (snapshot?.defective) problems.push('the newest snapshot is wrong or damaged');
   // After a total loss, the record in the state backup decides whether s3:latest is accepted.
   const record = clusterRecordSchema.safeParse(JSON.parse(backup.files['bootstrap.json'] ?? 'null')).data;
   const isDiscarded = predatesRestore(snapshot?.incarnationId, record);
   if (isDiscarded) problems.push(`the newest snapshot ${predatesRestoreText}`);
-  if (local?.topology.name === recovery.cluster) {
+  for (const file of await checkStateFiles(backup.files))
+    problems.push(`in the backup, ${describeDamage('', file)}`);
+  if (local?.topology.name === recovery.cluster && (await checkStateDir(local.state)).length === 0) {
     const status = await stateBackupStatus(local);
     if ((await readBackupKey(local.state))?.recipient !== recovery.recipient)
       problems.push('the cluster now uses another recovery file');
@@ -104,7 +119,7 @@ export async function backupVerifyHandler(
       problems.push(`the bucket lacks the current state; to upload it: ${coordinator()} backup state`);
   }
   const { name, at } = backup;
-  return {
+  return withStateDamage(context.stateDir, {
     document: { kind: 'BackupVerify', state: { name, at }, snapshot: snapshot ?? null, problems },
     table: [
       `state:    ${name}, decrypted and authenticated`,
@@ -112,15 +127,16 @@ export async function backupVerifyHandler(
     ].join('\n'),
     exit: problems.length === 0 ? 'ok' : 'degraded',
     notes: [
+      ...absentKeyWarnings(Object.keys(backup.files)),
       ...problems.map((problem) => `warning: ${problem}`),
       ...(snapshot?.matchesKey === false
         ? [`if the agents still have the previous key, first run: ${suggestedApplyCommand('cluster.yaml')}`]
         : []),
-      snapshot?.matchesKey === true && !isDiscarded
+      snapshot?.matchesKey === true && !isDiscarded && !snapshot.defective
         ? `to test a restore: ${coordinator()} snapshot verify s3:latest --recovery-file ${shellQuote(flags.recoveryFile!)}`
         : `to upload a snapshot now: ${coordinator()} snapshot upload`,
     ],
-  };
+  });
 }
 
 export async function fetchStateBackup(

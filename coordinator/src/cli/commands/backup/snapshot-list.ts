@@ -1,6 +1,6 @@
 /** `coordinator snapshot list`: lists local snapshots, those stored by each agent and those in the bucket. */
 
-import type { StoredSnapshot } from '@etcd-agent/protocol';
+import { describeDefect } from '@etcd-agent/protocol';
 import { nextStep, type OutputNote, withNextStep } from '../../../base/advice/next-step.js';
 import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -23,6 +23,7 @@ import {
 } from '../../../operations/backup/history/plan/recovery-windows.js';
 import { queryRecoverableRanges } from '../../../operations/backup/history/replay-on-hosts.js';
 import { currentHistoryId } from '../../../operations/backup/history/resolve-recovery-target.js';
+import { listMarkedSnapshots } from '../../../operations/backup/snapshots/snapshot-defects.js';
 import {
   type BucketOverview,
   bucketOverview,
@@ -45,7 +46,7 @@ export async function snapshotListHandler(
   const [[{ responded, unreachable }, onHosts], [bucket, inLog]] = await Promise.all([
     withAgents(cluster, cluster.nodeAddresses, (connections) =>
       Promise.all([
-        queryAgents(connections, (link) => link.call('snapshot.list', {})),
+        queryAgents(connections, listMarkedSnapshots),
         queryRecoverableRanges({ ...connections, failures: [] }),
       ]),
     ),
@@ -57,7 +58,7 @@ export async function snapshotListHandler(
   const shown = flags.all ? inBucket : inBucket.slice(0, describedSnapshotsMax);
   const exit = exitCodeForResponses({ responded, unreachable });
   const onNodes = responded.flatMap(({ nodeAddress, value }) =>
-    value.snapshots.map((snapshot: StoredSnapshot) => ({ where: nodeAddress.name, ...snapshot })),
+    value.snapshots.map((snapshot) => ({ where: nodeAddress.name, ...snapshot })),
   );
   return {
     document: {
@@ -87,6 +88,9 @@ export async function snapshotListHandler(
     notes: [
       ...failedAgentNotes(unreachable, 'could not be queried'),
       ...bucketNotes(bucket),
+      ...onNodes.flatMap(({ where, name, defect }) =>
+        defect === null ? [] : [`warning: ${where}:${name} ${describeDefect(defect)}`],
+      ),
       ...problems.map((problem) => `warning: the recoverable ranges are incomplete: ${problem}`),
       ...(here.length + onNodes.length + inBucket.length === 0
         ? [withNextStep('no snapshots found', `${coordinator()} snapshot save`)]

@@ -1,5 +1,6 @@
 /** `coordinator snapshot save`: saves an etcd snapshot to a local file. */
 
+import { describeDefect } from '@etcd-agent/protocol';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -19,7 +20,7 @@ export async function snapshotSaveHandler(
   return {
     document: { kind: 'Snapshot', ...snapshot, role: source.role },
     table: savedSnapshotText(taken),
-    exit: outOfTouch ? 'degraded' : 'ok',
+    exit: outOfTouch || taken.defect !== undefined ? 'degraded' : 'ok',
     notes: [
       ...(outOfTouch
         ? [
@@ -31,7 +32,15 @@ export async function snapshotSaveHandler(
         : [
             `warning: the snapshot was saved but will not appear in ${coordinator()} snapshot list: ${unlisted}`,
           ]),
-      ...(flags.verify ? [] : [nextStep(`${coordinator()} snapshot verify ${shellQuote(taken.file)}`)]),
+      ...(taken.defect === undefined
+        ? []
+        : [
+            `warning: the database of ${source.name} ${describeDefect(taken.defect)}`,
+            nextStep(`save a snapshot of another member: ${coordinator()} snapshot save --from NODE`),
+          ]),
+      ...(flags.verify || taken.defect !== undefined
+        ? []
+        : [nextStep(`${coordinator()} snapshot verify ${shellQuote(taken.file)}`)]),
     ],
   };
 }

@@ -1,15 +1,18 @@
-/** `coordinator snapshot verify`: checks a snapshot by running a test restore. */
+/** `coordinator snapshot verify`: checks a snapshot by running a test restore on an agent. */
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
-import { Failure } from '../../../base/failure.js';
 import type { Progress } from '../../../base/progress.js';
 import type { CommandView } from '../../../base/view.js';
-import { type Cluster, nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
+import { type Cluster, nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import {
   formatPointInTime,
   withPointInTimeSnapshot,
 } from '../../../operations/backup/history/point-in-time.js';
-import { isSnapshotFromCluster } from '../../../operations/backup/snapshots/snapshot-file.js';
+import { requireNoDefect } from '../../../operations/backup/snapshots/snapshot-defects.js';
+import {
+  isSnapshotFromCluster,
+  type SnapshotFile,
+} from '../../../operations/backup/snapshots/snapshot-file.js';
 import { parseSnapshotArgument } from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
 import { withSnapshotArgument } from '../../../operations/backup/snapshots/sources/resolve-snapshot.js';
 import {
@@ -19,23 +22,16 @@ import {
 import type { CliOptions } from '../../definitions/index.js';
 import { verifiedSnapshotText } from './snapshot-view.js';
 
-/** Verifies a snapshot with a test restore. */
-export async function snapshotVerifyHandler(
+export async function verifyOnCluster(
   context: CommandContext,
-  { on, until, ...request }: CliOptions<'snapshot verify'>,
+  cluster: Cluster,
+  { on, until, ...request }: Omit<CliOptions<'snapshot verify'>, 'etcd'>,
 ): Promise<CommandView> {
-  const { stateDir, progress } = context;
+  const { progress } = context;
   const { argument = '' } = request;
-  if (argument === '' && until === undefined)
-    throw new Failure({
-      exit: 'usage',
-      what: 'specify a snapshot, --until or both',
-      next: `${coordinator()} snapshot list`,
-    });
-  const cluster = await openCluster(stateDir);
   if (until !== undefined) {
     if (on !== undefined) nodeAddressOf(cluster, on, 'snapshot verify --until end --on');
-    return withPointInTimeSnapshot(context, cluster, { ...request, until }, async (file) => {
+    return withPointInTimeSnapshot(context, cluster, { ...request, until, isTest: true }, async (file) => {
       const view = await verifyFile(cluster, file.name, file.path, on, progress);
       return {
         ...view,
@@ -48,9 +44,10 @@ export async function snapshotVerifyHandler(
   const nodes = cluster.nodeAddresses.map(({ name }) => name);
   if (rest.length > 0 && nodes.includes(node!) && parseSnapshotArgument(argument, nodes).kind !== 'bucket')
     return verifyOnNode(cluster, node!, rest.join(':'), progress);
-  return withSnapshotArgument(context, cluster, { ...request, argument }, ({ name, withFile }) =>
-    withFile((path) => verifyFile(cluster, name, path, on, progress)),
-  );
+  return withSnapshotArgument(context, cluster, { ...request, argument }, ({ name, defect, withFile }) => {
+    requireNoDefect(name, defect);
+    return withFile((path) => verifyFile(cluster, name, path, on, progress));
+  });
 }
 
 async function verifyFile(
@@ -61,17 +58,11 @@ async function verifyFile(
   progress: Progress,
 ): Promise<CommandView> {
   const { tried, unlisted } = await verifySnapshotFile(cluster, path, on, progress);
-  const { backend, ...file } = { ...tried, path: name };
+  const { backend } = tried;
   const isFromThisCluster = isSnapshotFromCluster(backend, cluster.nodeAddresses);
   return {
-    document: {
-      kind: 'SnapshotVerification',
-      ...file,
-      ofThisCluster: isFromThisCluster,
-      members: backend.members,
-      clusterVersion: backend.clusterVersion ?? null,
-    },
-    table: verifiedSnapshotText(file.path, tried),
+    document: { ...fileDocument(tried), path: name, ofThisCluster: isFromThisCluster },
+    table: verifiedSnapshotText(name, tried),
     notes: [
       ...(unlisted === undefined
         ? []
@@ -83,13 +74,21 @@ async function verifyFile(
         : [
             `warning: the snapshot is from another cluster (${backend.members.map(({ name, peerURLs }) => `${name} ${peerURLs.join(',')}`).join('; ')})`,
           ]),
-      ...(file.seal === 'none'
-        ? [
-            "warning: this is a copy of a member's db file: it has no checksum and lacks the latest WAL entries",
-          ]
-        : []),
+      ...checksumWarnings(tried),
     ],
   };
+}
+
+export function fileDocument({ backend, ...file }: SnapshotFile): NonNullable<CommandView['document']> {
+  const { members, clusterVersion = null } = backend;
+  return { kind: 'SnapshotVerification', ...file, members, clusterVersion };
+}
+
+export function checksumWarnings({ seal }: SnapshotFile): string[] {
+  if (seal === 'right') return [];
+  return [
+    "warning: this is a copy of a member's db file: it has no checksum and lacks the latest WAL entries",
+  ];
 }
 
 async function verifyOnNode(

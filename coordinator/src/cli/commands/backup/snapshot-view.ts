@@ -1,10 +1,13 @@
 /** Formats snapshot lists and details. */
-import type { SnapshotContent, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
+
+import type { SnapshotContent, SnapshotScheduleView } from '@etcd-agent/protocol';
 import { formatBytes } from '@etcd-agent/protocol';
 import {
   type SnapshotSourceMember,
   sourceRoleLabels,
 } from '../../../operations/backup/snapshots/plan/pick-source.js';
+import type { MarkedSnapshot } from '../../../operations/backup/snapshots/snapshot-defects.js';
+import type { SnapshotFile } from '../../../operations/backup/snapshots/snapshot-file.js';
 import type { ListedSnapshot } from '../../../operations/backup/snapshots/sources/bucket-snapshots.js';
 import { bucketScheme } from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
 import type { SavedSnapshotEntry } from '../../../store/state/saved-snapshots.js';
@@ -45,9 +48,19 @@ export function verifiedSnapshotText(name: string, { on, bytes, sha256, content 
   ]);
 }
 
+export function untestedSnapshotText({ path, bytes, sha256, seal }: SnapshotFile): string {
+  return lines(`${path} is only partly verified`, [
+    ['size', `${formatBytes(bytes)} (${bytes} bytes)`],
+    ['sha256', sha256],
+    ['checksum', seal === 'right' ? 'matches' : 'none'],
+    ['database', 'no damage found'],
+    ['untested', 'whether etcd can restore the file and serve its keys'],
+  ]);
+}
+
 /** A snapshot saved on this machine. `there` is true if the file still exists at its original path. */
 export type LocalSnapshot = SavedSnapshotEntry & { readonly there: boolean };
-type AgentSnapshot = StoredSnapshot & { readonly where: string };
+type AgentSnapshot = MarkedSnapshot & { readonly where: string };
 
 export function snapshotTable(
   here: readonly LocalSnapshot[],
@@ -72,7 +85,7 @@ export function snapshotTable(
       each.verified?.content.revision ?? '-',
       each.verified === null ? '-' : String(each.verified.content.keys),
       formatBytes(each.bytes),
-      each.verified === null ? 'no' : each.verified.at.slice(0, 19).concat('Z'),
+      storedState(each),
     ]),
     ...[...bucket]
       .reverse()
@@ -88,8 +101,20 @@ export function snapshotTable(
   ]);
 }
 
-function uploadState({ complete, description, ofThisCluster, encryptedBytes }: ListedSnapshot): string {
+function storedState({ verified, defect }: MarkedSnapshot): string {
+  if (defect !== null) return defect.kind === 'wrong' ? 'no (wrong data)' : 'no (damaged)';
+  return verified === null ? 'no' : verified.at.slice(0, 19).concat('Z');
+}
+
+function uploadState({
+  complete,
+  defective,
+  description,
+  ofThisCluster,
+  encryptedBytes,
+}: ListedSnapshot): string {
   if (!complete) return 'no (incomplete)';
+  if (defective) return 'no (wrong data)';
   if (description === undefined) return '-';
   if (description === null) return 'no (unreadable description)';
   if (description.encryptedBytes !== encryptedBytes) return 'no (wrong size)';

@@ -5,13 +5,17 @@ import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { OutdatedCaFailure } from '../../../cluster/link/missed-rotation.js';
+import { absentKeyWarnings } from '../../../cluster/state-check/check-state.js';
 import { refreshState, type StateRefreshResult } from '../../../operations/backup/state/refresh-state.js';
 import {
   createStateFromFiles,
   unpackStateExport,
   writeStateExport,
 } from '../../../operations/backup/state/transfer-state.js';
+import { StateDir } from '../../../store/state/state-dir.js';
+import { stateFilePaths } from '../../../store/state/state-files.js';
 import type { CliOptions } from '../../definitions/index.js';
+import { withStateDamage } from '../damaged-state.js';
 import { readPassphrase } from '../passphrase.js';
 
 export async function exportStateHandler(
@@ -25,6 +29,7 @@ export async function exportStateHandler(
     document: { kind: 'StateExport', cluster, file },
     table: `State directory of ${cluster} exported to ${file}. Store the passphrase separately.`,
     notes: [
+      ...absentKeyWarnings(await stateFilePaths(await StateDir.open(context.stateDir))),
       nextStep(`on the other host: coordinator state import ${shellQuote(file)}`),
       'use only one copy of the state directory from now on: agents reject changes from an outdated copy',
     ],
@@ -44,7 +49,11 @@ export async function importStateHandler(
   const result = await refreshState(context, {});
   const source = result.newer ? ', refreshed from the agents (the export was out of date)' : '';
   const headline = `State imported to ${context.stateDir}; configuration generation ${result.generation}${source}.`;
-  return viewOf('StateImport', context, headline, { ...result, notes: [] });
+  // A damaged export is still imported, because it may hold the only copy of the other files.
+  return withStateDamage(
+    context.stateDir,
+    viewOf('StateImport', context, headline, { ...result, notes: [] }),
+  );
 }
 
 /** A state backup that was downloaded by other means is opened with the passphrase in the recovery file. */

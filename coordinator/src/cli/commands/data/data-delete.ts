@@ -30,18 +30,22 @@ export async function dataDeleteHandler(
   });
   const outcome = await runChange(context, change, {
     ...flags,
-    preview: (_, { counts }) => countTable(counts),
+    preview: (_, { counts, warnings }) => [countTable(counts), ...warningLines(warnings)].join('\n'),
   });
-  const { counts } = outcome.observed;
+  const { counts, warnings } = outcome.observed;
   if (outcome.kind === 'done')
-    return deletedKeysView(counts, outcome.result.saved, outcome.result.deletion, outcome.result);
+    return deletedKeysView(counts, outcome.result.saved, outcome.result.deletion, outcome.result, warnings);
   return {
-    document: { kind: 'DataDelete', outcome: flags.dryRun ? 'planned' : 'nothing', counts },
+    document: { kind: 'DataDelete', outcome: flags.dryRun ? 'planned' : 'nothing', counts, warnings },
     table: countTable(counts),
     notes: flags.dryRun
-      ? [...outcome.notes, nextStep(rerunCommandWithoutDryRun())]
+      ? [...warningLines(warnings), ...outcome.notes, nextStep(rerunCommandWithoutDryRun())]
       : ['there is nothing to delete'],
   };
+}
+
+function warningLines(warnings: readonly string[]): string[] {
+  return warnings.map((warning) => `warning: ${warning}`);
 }
 
 function countTable(counts: readonly PrefixKeyCount[]): string {
@@ -54,6 +58,7 @@ export function deletedKeysView(
   saved: UndoSnapshot,
   end: DeleteKeysResult,
   { command, seconds }: { readonly command: string; readonly seconds: number },
+  warnings: readonly string[] = [],
 ): CommandView {
   const { deleted, left, transactions, longestMs, interrupted } = end;
   const head = interrupted ? 'interrupted: ' : '';
@@ -68,10 +73,12 @@ export function deletedKeysView(
       longestMs: Math.round(longestMs),
       seconds,
       snapshot: saved,
+      warnings,
     },
     table: `${head}${deleted} key${deleted === 1 ? '' : 's'} deleted in ${seconds.toFixed(1)} s (${transactions} transaction${transactions === 1 ? '' : 's'}, longest ${Math.round(longestMs)} ms); ${left} left`,
     exit: interrupted ? 'interrupted' : left === 0 ? 'ok' : 'failed',
     notes: [
+      ...warningLines(warnings),
       ...(left === 0 || interrupted
         ? []
         : [

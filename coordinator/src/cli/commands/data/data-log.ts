@@ -1,11 +1,13 @@
 /** `coordinator data log PREFIX`. */
 
+import { kubernetes } from '@etcd-agent/etcd';
 import { dataRestoreCommand } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import {
   coordinator,
   pinRerunOption,
   rerunCommand,
+  rerunCommandWithArgument,
   rerunCommandWithOption,
 } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -20,11 +22,16 @@ import {
 } from '../../../operations/data/history/read-log.js';
 import type { ListedKeyChange } from '../../../operations/data/history/search-history.js';
 import { formatRevisionRange } from '../../../operations/data/keys/restore-request.js';
-import { escapedKey, restoreObjectsCommand } from '../../../operations/data/objects/find-deletion.js';
+import {
+  escapedKey,
+  formatRoots,
+  restoreObjectsCommand,
+} from '../../../operations/data/objects/find-deletion.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
 
 const undoCommandsMax = 3;
+const objectUndoCommandsMax = 10;
 const shownValueChars = 100;
 const dayMs = 86_400_000;
 
@@ -40,36 +47,68 @@ export async function dataLogHandler(
     });
   const cluster = await openCluster(context.stateDir);
   const log = await readKeyHistory(context, cluster, request);
-  const { node, changes, more, historyAfter, warnings } = log;
+  const { node, changes, more, historyAfter, warnings, earlierDeletions = [] } = log;
+  const shown = [...earlierDeletions, ...changes];
   return {
     document: {
       kind: 'DataLog',
       prefix: request.prefix,
       node,
-      changes: changes.map((change) => ({
-        ...change,
-        revision: String(change.revision),
-        lastRevision: String(change.lastRevision),
-        leased: change.leased ?? null,
-        cascade: change.cascade?.target,
-        undo: undoCommand(change),
-      })),
+      changes: changes.map(changeDocument),
+      earlierDeletions: earlierDeletions.map(changeDocument),
       more,
       historyAfter: historyAfter && { ...historyAfter, revision: String(historyAfter.revision) },
     },
-    table: changes.length === 0 ? 'no changes found' : changeTable(changes, request.values),
+    table: changes.length === 0 ? 'no changes found' : changeTable(shown, request.values),
     notes: [
       ...warnings.map((warning) => `warning: ${warning}`),
       ...missingTimeNotes(log, request),
+      ...earlierDeletionNotes(log),
       ...olderNotes(log, cluster.topology.snapshots?.continuous === true),
       ...(log.omitsRoutine
-        ? ['Kubernetes events and Lease renewals are listed only under their own prefix']
+        ? ['Kubernetes events, Lease renewals and routine deletions are listed only under their own prefix']
         : []),
       ...unsearchedNotes(log),
-      ...missingUndoNotes(changes),
-      ...undoNotes(changes),
+      ...(shown.length === 0 ? nodePrefixNotes(request.prefix) : []),
+      ...missingUndoNotes(shown),
+      ...undoNotes(shown),
     ],
   };
+}
+
+function changeDocument(change: ListedKeyChange): object {
+  const { objects } = change;
+  return {
+    ...change,
+    revision: String(change.revision),
+    lastRevision: String(change.lastRevision),
+    leased: change.leased ?? null,
+    cascade: change.cascade?.target,
+    objects: objects && {
+      names: objects.names,
+      roots: objects.roots,
+      terminating: objects.isTerminating,
+      routine: objects.isRoutine,
+    },
+    undo: undoCommand(change),
+  };
+}
+
+function earlierDeletionNotes({
+  changes,
+  earlierDeletions,
+  more,
+  hasOlderArchive,
+}: KeyHistoryReport): string[] {
+  if (earlierDeletions === undefined || !more) return [];
+  return [
+    ...(earlierDeletions.length > 0
+      ? [`before revision ${changes[0]?.revision}, only the newest Kubernetes deletions are listed`]
+      : []),
+    ...(hasOlderArchive
+      ? [`to search the archive for older deletions: ${rerunCommandWithOption('--since', '1d')}`]
+      : []),
+  ];
 }
 
 function isEmptyPeriod({ since, until }: KeyHistoryRequest): boolean {
@@ -101,8 +140,11 @@ function changeTable(changes: readonly ListedKeyChange[], hasValues: boolean): s
   return renderTable(head, rows);
 }
 
-function keysText({ operation, key, keys, leased = 0, cascade }: ListedKeyChange): string {
-  if (cascade !== undefined) return `${key} (${keys} object${keys === 1 ? '' : 's'})`;
+function keysText({ operation, key, keys, leased = 0, cascade, objects }: ListedKeyChange): string {
+  const count = `${keys} object${keys === 1 ? '' : 's'}`;
+  if (objects !== undefined)
+    return `${formatRoots(objects.names, objects.roots)} (${count}${objects.isTerminating ? ', terminating' : ''})`;
+  if (cascade !== undefined) return `${key} (${count})`;
   const showsLeases = operation === 'delete' && leased > 0;
   if (keys === 1) return showsLeases ? `${key} (leased)` : key;
   return `${key}* (${keys} keys${showsLeases ? `, ${leased} leased` : ''})`;
@@ -111,6 +153,11 @@ function keysText({ operation, key, keys, leased = 0, cascade }: ListedKeyChange
 export function undoCommand({ undo, ...change }: Omit<ListedKeyChange, 'at' | 'abandoned'>): string | null {
   if (undo.kind === 'none') return null;
   const from = undo.from === undefined ? '' : `--from ${shellQuote(undo.from)} `;
+  if (change.objects !== undefined) {
+    const { registry, lastRootRevision } = change.objects;
+    const range = formatRevisionRange({ revision: change.revision, lastRevision: lastRootRevision });
+    return `${restoreObjectsCommand({ root: registry, kind: 'objects', name: '' })} ${from}--deleted ${range}`;
+  }
   if (change.cascade !== undefined) {
     const point = from === '' ? `--deleted ${change.revision}` : `${from}--until ${change.revision - 1}`;
     return `${restoreObjectsCommand(change.cascade.target)} ${point}`;
@@ -118,19 +165,18 @@ export function undoCommand({ undo, ...change }: Omit<ListedKeyChange, 'at' | 'a
   return `${dataRestoreCommand(change.key)} ${from}--deleted ${formatRevisionRange(change)}`;
 }
 
-/** Prefers the current history, then the newest cascade, then the largest deletes, and among equals the newest. */
+/** Prefers the current history, then Kubernetes deletions, then the largest deletes, and among equals the newest. */
 function undoNotes(changes: readonly ListedKeyChange[]): string[] {
-  const newestCascade = changes.findLast(({ cascade }) => cascade)?.cascade;
-  const rankOf = ({ cascade, keys }: ListedKeyChange): number =>
-    cascade && cascade === newestCascade ? Number.MAX_SAFE_INTEGER : keys;
+  const rankOf = ({ cascade, objects, keys }: ListedKeyChange): number =>
+    cascade || objects?.isRoutine === false ? Number.MAX_SAFE_INTEGER : keys;
   const deletes = changes
     .flatMap((change) => (change.undo.kind === 'restore' ? [{ ...change, keys: change.undo.keys }] : []))
     .sort((a, b) => Number(b.abandoned) - Number(a.abandoned) || rankOf(a) - rankOf(b));
   const notes = deletes
-    .slice(-undoCommandsMax)
+    .slice(changes.some(({ objects }) => objects) ? -objectUndoCommandsMax : -undoCommandsMax)
     .map(
       (change) =>
-        `to undo the delete of ${subjectText(change)} at revision ${change.revision}: ${undoCommand(change)}`,
+        `to undo the delete of ${subjectText(change)} at revision ${change.revision}${repetitionText(change, changes)}: ${undoCommand(change)}`,
     );
   if (deletes.length === notes.length) return notes;
   return [
@@ -139,7 +185,18 @@ function undoNotes(changes: readonly ListedKeyChange[]): string[] {
   ];
 }
 
-function subjectText({ keys, cascade }: ListedKeyChange): string {
+/** An undo keeps existing objects, so the older one would win if both were pasted. */
+function repetitionText(
+  { key, revision, objects }: ListedKeyChange,
+  changes: readonly ListedKeyChange[],
+): string {
+  const later =
+    objects && changes.findLast((each) => each.objects && each.key === key && each.revision > revision);
+  return later ? ` (an older state; it was deleted again at ${later.revision})` : '';
+}
+
+function subjectText({ keys, cascade, objects }: ListedKeyChange): string {
+  if (objects !== undefined) return formatRoots(objects.names, objects.roots);
   if (cascade !== undefined) return `${cascade.target.kind} ${escapedKey(cascade.target.name)}`;
   return `${keys} key${keys === 1 ? '' : 's'}`;
 }
@@ -204,4 +261,10 @@ function unsearchedNotes({ unsearched }: KeyHistoryReport): string[] {
   return [
     `to search the history before a restore, up to ${localTimeText(until.at)}: ${rerunCommandWithOption('--from', `${where}:${name}`)}`,
   ];
+}
+
+function nodePrefixNotes(prefix: string): string[] {
+  const stored = kubernetes.storedNodePrefix(prefix);
+  if (stored === undefined) return [];
+  return [`Kubernetes stores Nodes under minions: ${rerunCommandWithArgument(prefix, stored)}`];
 }

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import type { KeyMetadata } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView, OutputFormat } from '../../../base/view.js';
+import { readEarlierKey } from '../../../operations/data/history/read-earlier-key.js';
 import { decodeUtf8, formatKey, parseEscapedKey } from '../../../operations/data/keys/key-text.js';
 import { countKeys, type KeyListing, listKeys, readKey } from '../../../operations/data/keys/list-keys.js';
 import type { KeyGroupCounter } from '../../../operations/data/keys/plan/group-counts.js';
@@ -69,9 +70,12 @@ async function print(keys: readonly KeyMetadata[], format: OutputFormat): Promis
 /** Prints a key's raw value. JSON and YAML output also include the key's revisions. */
 export async function dataGetHandler(
   context: CommandContext,
-  { key, format }: CliOptions<'data get'>,
+  { key, format, ...source }: CliOptions<'data get'>,
 ): Promise<CommandView> {
-  const { value, revision, ...facts } = await readKey(context, key);
+  const isCurrent = (source.revision ?? source.until ?? source.from) === undefined;
+  const { value, revision, ...facts } = isCurrent
+    ? await readKey(context, key)
+    : await readEarlierKey(context, key, source);
   if (format === 'table') {
     if (!process.stdout.write(value)) await once(process.stdout, 'drain');
     return { document: undefined, table: undefined };
@@ -90,6 +94,12 @@ export async function dataGetHandler(
   };
 }
 
-function keyMetadataView({ key, createRevision, modRevision, version, lease }: KeyMetadata) {
+function keyMetadataView({
+  key,
+  createRevision,
+  modRevision,
+  version,
+  lease,
+}: Pick<KeyMetadata, 'key'> & Partial<KeyMetadata>) {
   return { key: formatKey(key), createRevision, modRevision, version, lease };
 }

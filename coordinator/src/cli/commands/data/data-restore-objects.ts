@@ -1,6 +1,6 @@
-/** `coordinator data restore --namespace NAME` and `--crd NAME`. */
+/** `coordinator data restore --objects`, `--namespace NAME` and `--crd NAME`. */
 import { EtcdError, kubernetes, pageBytesMax } from '@etcd-agent/etcd';
-import { pinRerunOption } from '../../../base/advice/suggested-commands.js';
+import { coordinator, pinRerunOption } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
@@ -9,10 +9,12 @@ import { withKeyRestoreSource } from '../../../operations/data/history/key-sourc
 import { openKeyClient } from '../../../operations/data/keys/failover-key-client.js';
 import { etcdRequestLimits } from '../../../operations/data/keys/plan/restore-plan.js';
 import { keyAccessFailure } from '../../../operations/data/keys/restore-failures.js';
+import type { RevisionRange } from '../../../operations/data/keys/restore-request.js';
 import { findObjectDeletion, findTargetObject } from '../../../operations/data/objects/find-deletion.js';
 import { createLiveObjectReader } from '../../../operations/data/objects/live-reader.js';
+import { readDeletedObjects } from '../../../operations/data/objects/read-deleted.js';
 import {
-  type ObjectRestoreRequest,
+  type ObjectSelection,
   readKubernetesObjects,
 } from '../../../operations/data/objects/read-objects.js';
 import { RestoreObjectsChange } from '../../../operations/data/objects/restore-objects.js';
@@ -24,7 +26,7 @@ import { objectRestorePlanText, objectRestoreView } from './objects-view.js';
 type Flags = CliOptions<'data restore'>;
 
 export async function dataRestoreObjects(context: CommandContext, flags: Flags): Promise<CommandView> {
-  const named = validate(flags);
+  const named = flags.objects ? validateDeleted(flags) : validate(flags);
   const cluster = await openCluster(context.stateDir);
   const keyClient = await openKeyClient(
     context,
@@ -32,6 +34,11 @@ export async function dataRestoreObjects(context: CommandContext, flags: Flags):
   );
   try {
     const target = await findTargetObject(createLiveObjectReader(keyClient), named, flags.prefix ?? '');
+    if (target.kind === 'objects')
+      return await withValueSpool(context.stateDir, async (spool) => {
+        const request = { ...target, cluster, keyClient, spool, from: flags.from, only: flags.only };
+        return restore(context, await readDeletedObjects(context, request), flags);
+      });
     const isSourceChosen = (flags.from ?? flags.until ?? flags.revision) !== undefined;
     const revision = flags.deleted ? Number(flags.deleted.revision) : null;
     const deletion = isSourceChosen
@@ -48,9 +55,13 @@ export async function dataRestoreObjects(context: CommandContext, flags: Flags):
       'latin1',
     );
     return await withValueSpool(context.stateDir, (spool) =>
-      withKeyRestoreSource(context, options, prefix, (source) =>
-        restore(context, { ...source, cluster, keyClient, spool, target, deletion }, flags),
-      ),
+      withKeyRestoreSource(context, options, { prefix, objectsOf: target }, async (source) => {
+        const request = { ...source, cluster, keyClient, spool, target, deletion };
+        const selection = await context.progress.phase('Read the objects', (report) =>
+          readKubernetesObjects(request, report),
+        );
+        return restore(context, selection, flags);
+      }),
     );
   } catch (error) {
     throw error instanceof EtcdError ? keyAccessFailure(error, 'cannot read the objects') : error;
@@ -61,18 +72,32 @@ export async function dataRestoreObjects(context: CommandContext, flags: Flags):
 
 async function restore(
   context: CommandContext,
-  request: ObjectRestoreRequest,
+  selection: ObjectSelection,
   flags: Flags,
 ): Promise<CommandView> {
-  const selection = await context.progress.phase('Read the objects', (report) =>
-    readKubernetesObjects(request, report),
-  );
   const show = (plan: kubernetes.RestorePlan): void =>
     context.terminal.show(objectRestorePlanText(selection, plan, flags.keys));
   const change = new RestoreObjectsChange(context, selection, flags.dryRun ? undefined : show);
   const outcome = await runChange(context, change, { ...flags, preview: () => '' });
   if (outcome.kind === 'declined') throw declinedFailure();
-  return objectRestoreView(selection, outcome, flags.keys);
+  const view = objectRestoreView(selection, outcome, flags.keys);
+  return selection.unavailable?.length && !flags.dryRun ? { exit: 'failed', ...view } : view;
+}
+
+function validateDeleted(flags: Flags): { kind: 'objects'; name: string; deleted: RevisionRange } {
+  const { deleted, all, overwrite, namespace, crd, until, revision, recoveryFile } = flags;
+  if (
+    deleted === undefined ||
+    all ||
+    overwrite ||
+    (namespace ?? crd ?? until ?? revision ?? recoveryFile) !== undefined
+  )
+    throw new Failure({
+      exit: 'usage',
+      what: '--objects requires --deleted, and accepts no other selection than --only and --from',
+      next: `${coordinator()} data log /registry/   # prints the undo of each deletion`,
+    });
+  return { kind: 'objects', name: '', deleted };
 }
 
 function validate(flags: Flags): Omit<kubernetes.CascadeTarget, 'root'> {

@@ -22,7 +22,7 @@ import {
   describeRestoreSource,
   formatRevisionRange,
   type KeyRestoreRequest,
-  underPrefixText,
+  selectedKeysText,
 } from '../../../operations/data/keys/restore-request.js';
 import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';
 import type { CliOptions } from '../../definitions/index.js';
@@ -33,9 +33,17 @@ export async function dataRestoreHandler(
   context: CommandContext,
   flags: CliOptions<'data restore'>,
 ): Promise<CommandView> {
-  const { prefix = '', from, revision, until, deleted, overwrite } = flags;
+  const { prefix = '', exact, from, revision, until, deleted, overwrite } = flags;
   limitHeapGrowth();
-  if ((flags.namespace ?? flags.crd) !== undefined) return dataRestoreObjects(context, flags);
+  if (flags.only.length > 0 && !flags.objects)
+    throw new Failure({ exit: 'usage', what: '--only requires --objects' });
+  const selectsObjects = flags.objects || (flags.namespace ?? flags.crd) !== undefined;
+  if (exact && (prefix === '' || flags.all || selectsObjects))
+    throw new Failure({
+      exit: 'usage',
+      what: '--exact requires a key, and cannot be combined with --all, --objects, --namespace or --crd',
+    });
+  if (selectsObjects) return dataRestoreObjects(context, flags);
   // Unlike objects, keys do not stay in memory, so a small young generation costs no time.
   setFlagsFromString('--semi-space-growth-factor=1');
   // An empty or missing prefix is usually an unset shell variable, so it must not select every key.
@@ -44,6 +52,7 @@ export async function dataRestoreHandler(
       exit: 'usage',
       what: 'specify either a non-empty prefix or --all',
       ...refusalAdvice.restoreUsage(),
+      ...(deleted && { cause: 'the undo of a Kubernetes deletion takes --objects instead' }),
     });
   if (deleted !== undefined && (until ?? revision) !== undefined)
     throw new Failure({
@@ -55,12 +64,14 @@ export async function dataRestoreHandler(
     throw new Failure({
       exit: 'usage',
       what: 'specify --until, --from or both, or else --revision or --deleted',
-      ...refusalAdvice.restoreUsage(flags.all ? { keys: '--all' } : {}),
+      ...refusalAdvice.restoreUsage(
+        flags.all ? { keys: '--all' } : { keys: exact ? 'KEY --exact' : 'PREFIX' },
+      ),
     });
   // Reject an invalid prefix before the download.
   keyRangesToRestore(prefix);
-  return withKeyRestoreSource(context, flags, parseEscapedKey(prefix), (source) =>
-    restoreKeys(context, { prefix, ...source, overwrite }, flags),
+  return withKeyRestoreSource(context, flags, { prefix: parseEscapedKey(prefix) }, (source) =>
+    restoreKeys(context, { prefix, exact, ...source, overwrite }, flags),
   );
 }
 
@@ -95,7 +106,7 @@ function differenceText(
   { counts, samples, revision, sourceRevision }: PrefixComparison,
   listsAllKeys: boolean,
 ): string {
-  const { prefix, source, overwrite, until, deleted } = request;
+  const { source, overwrite, until, deleted } = request;
   const labels: Record<KeyDiffState, readonly [state: string, action: string]> = {
     missing: ['missing', 'restore'],
     changed: ['changed', overwrite ? 'overwrite' : 'keep'],
@@ -116,7 +127,7 @@ function differenceText(
   const listed = states.filter((state) => listsAllKeys && counts[state] > 0);
   return [
     ...(until?.at ? [formatPointInTime(until)] : []),
-    `Keys${underPrefixText(prefix)} ${selection}, compared with the cluster at revision ${revision}:`,
+    `Keys${selectedKeysText(request)} ${selection}, compared with the cluster at revision ${revision}:`,
     renderTable(head, rows),
     ...listed.map((state) => `\n${labels[state].join(', ')}:\n  ${samples[state].join('\n  ')}`),
   ].join('\n');

@@ -1,4 +1,4 @@
-/** Shows the plan and the result of restoring a Namespace or CRD. Values are never printed. */
+/** Shows the plan and the result of restoring Kubernetes objects. Values are never printed. */
 
 import { kubernetes } from '@etcd-agent/etcd';
 import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
@@ -9,14 +9,16 @@ import type { CommandView } from '../../../base/view.js';
 import { formatPointInTime } from '../../../operations/backup/history/point-in-time.js';
 import type { KeyRestoreResult } from '../../../operations/data/keys/restore-prefix.js';
 import { describeRestoreSource } from '../../../operations/data/keys/restore-request.js';
-import { restoreObjectsCommand } from '../../../operations/data/objects/find-deletion.js';
+import { describeTarget, restoreObjectsCommand } from '../../../operations/data/objects/find-deletion.js';
 import type { ObjectSelection } from '../../../operations/data/objects/read-objects.js';
+import { unparsedKeyWarnings } from '../../../operations/data/objects/unparsed-keys.js';
 import type { ChangeOutcome } from '../../../operations/runner/change.js';
 import { renderTable } from '../../output/table.js';
 
 type Plan = kubernetes.RestorePlan;
 type Objects = readonly kubernetes.PlannedObject[];
 
+const listedRootsMax = 100;
 const sampleNamesMax = 5;
 const sampleCharsMax = 36;
 const actions = ['restore', 'keep', 'skip'] as const;
@@ -53,13 +55,18 @@ export function objectRestorePlanText(selection: ObjectSelection, plan: Plan, li
       (group) => `${group[0]!.kind} ${namesOf(group)}: ${group[0]![field]}`,
     );
   const warnings = [...linesOf('warning'), ...plan.risks, ...historyWarnings(selection)];
+  if (plan.rewrites.length > 0)
+    warnings.push(
+      `${plan.rewrites.length} kept objects share a revision, so controllers may have missed them; they are rewritten unchanged`,
+    );
   if (plan.hazard !== undefined) warnings.push(`the controller manager must be stopped: ${plan.hazard}`);
   const moment = deletion
     ? `, just before its deletion${deletion.at ? ` at ${localTimeText(deletion.at)}` : ''}`
     : '';
   return [
     ...(until?.at ? [formatPointInTime(until)] : []),
-    `Objects of ${target.kind} ${target.name} in ${describeRestoreSource(selection)}${moment}:`,
+    ...rootLines(selection, listsAll),
+    `Objects of ${describeTarget(target)} in ${describeRestoreSource(selection)}${moment}:`,
     renderTable(['ACTION', 'KIND', 'COUNT', 'NAMES', 'REASON'], rows),
     ...linesOf('detail'),
     ...warnings.map((warning) => `warning: ${warning}`),
@@ -97,10 +104,11 @@ function restoredView(
   const { created, overwritten, conflicts, tooLarge, skipped, seconds } = tally;
   const countOf = (action: string): number => plan.objects.filter((each) => each.action === action).length;
   const restored = created + overwritten;
-  if (restored === countOf('restore'))
+  const rewritten = plan.rewrites.length > 0 ? ` (${plan.rewrites.length} rewritten)` : '';
+  if (restored === countOf('restore') && !interrupted)
     return {
       document: { ...documentOf(selection, plan, 'restored'), ...tally },
-      table: `${restored} object${restored === 1 ? '' : 's'} restored in ${seconds.toFixed(1)} s; ${countOf('keep')} kept, ${countOf('skip')} skipped`,
+      table: `${restored} object${restored === 1 ? '' : 's'} restored in ${seconds.toFixed(1)} s; ${countOf('keep')} kept${rewritten}, ${countOf('skip')} skipped`,
       notes: [...remainderNotes(plan), ...(plan.hazard ? [nextStep(kubernetes.startControllersAdvice)] : [])],
     };
   const outcome = interrupted ? 'interrupted' : 'incomplete';
@@ -119,8 +127,33 @@ function restoredView(
   };
 }
 
-function historyWarnings({ target, deletion }: ObjectSelection): string[] {
-  if (deletion === undefined) return [];
+function rootLines({ roots, objects: selected }: ObjectSelection, listsAll: boolean): string[] {
+  if (roots === undefined) return [];
+  const shown = listsAll ? roots : roots.slice(0, listedRootsMax);
+  const rows = shown.map(({ name, objects }) => [name, objects === 0 ? 'not selected' : String(objects)]);
+  return [
+    renderTable(['DELETED', 'OBJECTS'], rows),
+    ...(shown.length < roots.length
+      ? [`and ${roots.length - shown.length} more; --keys lists them all`]
+      : []),
+    ...(selected.some(({ resource }) => /^(replicasets|controllerrevisions|jobs)$/.test(resource))
+      ? ['Owned Pods are not listed, because their controllers create new ones.']
+      : []),
+    ...(roots.length > 1 ? ['To restore only some of them, add --only KIND/[NAMESPACE/]NAME for each.'] : []),
+    '',
+  ];
+}
+
+function historyWarnings(selection: ObjectSelection): string[] {
+  return [...deletionWarnings(selection), ...unparsedKeyWarnings(selection)];
+}
+
+function deletionWarnings({ target, deletion, unavailable = [] }: ObjectSelection): string[] {
+  if (deletion === undefined)
+    return unavailable.map(
+      (key) =>
+        `${key} cannot be restored, because its deletion began before the available history; a snapshot may have it`,
+    );
   const { preceding, previousRevision } = deletion;
   const warnings: string[] = [];
   if (preceding.objects > 0)
@@ -134,10 +167,18 @@ function historyWarnings({ target, deletion }: ObjectSelection): string[] {
   return warnings;
 }
 
-function remainderNotes({ prerequisites, hasRecreated }: Plan): (string | NextStep)[] {
+function remainderNotes({ prerequisites, replaceable }: Plan): (string | NextStep)[] {
   const notes: (string | NextStep)[] = [];
-  if (hasRecreated)
-    notes.push(`to replace an object that was created again, delete it, and then run: ${rerunCommand()}`);
+  const claims = replaceable.filter(({ kind }) => kind === 'persistentvolumeclaim');
+  const others = replaceable.filter(({ kind }) => kind !== 'persistentvolumeclaim');
+  if (others.length > 0)
+    notes.push(
+      `created again: ${sampleOf(others)}. Deleting such an object destroys its current contents and the objects that it owns. To get the previous one anyway, stop any tool that creates it, delete it, and then run: ${rerunCommand()}`,
+    );
+  if (claims.length > 0)
+    notes.push(
+      `created again: ${sampleOf(claims)}. Deleting a claim destroys the data on its new volume, unless the reclaim policy is Retain. To get the previous volume anyway, scale the workload to 0, delete the claim, and scale up only after you run: ${rerunCommand()}`,
+    );
   if (prerequisites.length > 0)
     notes.push(
       nextStep(
@@ -150,6 +191,15 @@ function remainderNotes({ prerequisites, hasRecreated }: Plan): (string | NextSt
   return notes;
 }
 
+function sampleOf(objects: Objects): string {
+  const names = objects
+    .slice(0, sampleNamesMax)
+    .map(({ kind, namespace, name }) => [kind, namespace, name].filter(Boolean).join('/'));
+  return (
+    names.join(', ') + (objects.length > names.length ? ` and ${objects.length - names.length} more` : '')
+  );
+}
+
 function documentOf(
   selection: ObjectSelection,
   { objects, risks, hazard }: Plan,
@@ -160,6 +210,7 @@ function documentOf(
     kind: 'ObjectRestore',
     outcome,
     target,
+    roots: selection.roots,
     source: { ...('file' in source && { file: source.file }), revision: sourceRevision },
     until: until ?? null,
     deleted: deleted ?? null,

@@ -1,18 +1,28 @@
 /** `coordinator explain NODE`: shows a node's state, the agent's next step, any blockers and suggested actions. */
+import type { WaitReason } from '@etcd-agent/protocol';
+import { disputeSides } from '../../../base/advice/healing/dispute-advice.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
 import { OutdatedCaFailure } from '../../../cluster/link/missed-rotation.js';
-import { nodeAddressOf, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
-import { isResumeOnly } from '../../../cluster/record/unfinished-restore.js';
+import { memberEndpoints } from '../../../cluster/members/member-clients.js';
+import {
+  type Cluster,
+  nodeAddressOf,
+  openCluster,
+  readClusterRecord,
+} from '../../../cluster/record/open-cluster.js';
+import { describeUnfinishedOperation } from '../../../cluster/record/unfinished-restore.js';
 import { queryLatency } from '../../../cluster/status/latency.js';
 import { reachabilityRows } from '../../../cluster/status/reachability.js';
 import { tlsRemedy } from '../../../cluster/status/tls-advice.js';
+import { type DifferingKeys, findDifferingKeys } from '../../../operations/data/dispute/differing-keys.js';
+import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { type ExplainInputs, explainAdviceLines, explainSections } from '../../output/explain.js';
 
 export async function explainHandler(
-  { stateDir }: CommandContext,
+  { stateDir, terminal }: CommandContext,
   { node }: CliOptions<'explain'>,
 ): Promise<CommandView> {
   const cluster = await openCluster(stateDir);
@@ -22,13 +32,20 @@ export async function explainHandler(
     queryAgents(connections, async (link) =>
       link.nodeAddress === nodeAddress
         ? { own: await Promise.all([link.call('heal.status', {}), queryLatency(link)]) }
-        : { view: await link.call('peer.view', {}) },
+        : { peer: await link.call('heal.status', {}) },
     ),
   );
   const outdated = unreachable.find(({ failure }) => failure instanceof OutdatedCaFailure);
   if (outdated !== undefined && responded.length === 0) throw outdated.failure;
   const [status, latency] = responded.find(({ value }) => value.own !== undefined)?.value.own ?? [];
-  const views = responded.flatMap(({ value }) => value.view ?? []);
+  const peers = responded.flatMap(({ value }) => value.peer ?? []);
+  const views = peers.map(({ view }) => view);
+  // A dispute concerns every node, but this node's agent may only have compared its member with one that matches.
+  const dispute = [status, ...peers]
+    .flatMap((each) => each?.waiting ?? [])
+    .find(({ rule }) => rule === 'dataDisputed');
+  if (dispute !== undefined) terminal.show('comparing the keys of the members that differ');
+  const differingKeys = dispute && (await compareSides(cluster, dispute));
   const inputs: ExplainInputs = {
     node,
     dataDir: nodeAddress.dataDir,
@@ -44,8 +61,10 @@ export async function explainHandler(
         : { kind: 'answers', status },
     latency,
     views,
+    dispute,
+    differingKeys,
     isRemoved: record?.unwanted.includes(node) === true,
-    isResumeOnly: await isResumeOnly(cluster.state, record),
+    operation: await describeUnfinishedOperation(cluster.state, record),
     tlsRemedy: await tlsRemedy(cluster, status),
     now: new Date(),
   };
@@ -59,6 +78,7 @@ export async function explainHandler(
       status: status ?? null,
       latency: latency ?? null,
       sights: reachabilityRows(views).filter((row) => row.node === node),
+      ...(differingKeys === undefined ? {} : { differingKeys }),
       advice: explainAdviceLines(inputs),
     },
     table: [
@@ -70,4 +90,11 @@ export async function explainHandler(
       .filter((each) => each.nodeAddress !== nodeAddress)
       .map((each) => `${each.nodeAddress.name}: ${each.failure.parts.what}`),
   };
+}
+
+async function compareSides(cluster: Cluster, { evidence = {} }: WaitReason): Promise<DifferingKeys> {
+  const nodes = disputeSides(evidence).flatMap(
+    (side) => cluster.nodeAddresses.find(({ name }) => side.includes(name)) ?? [],
+  );
+  return findDifferingKeys(memberEndpoints(nodes), await readAdminCredentials(cluster.state));
 }

@@ -87,7 +87,7 @@ export function noSpaceAlarmSteps({ etcd, maintenance }: Topology): readonly str
 
 export function corruptAlarmSteps(): readonly string[] {
   return [
-    'Members may have inconsistent data, and etcd is rejecting writes. The agents compare keys and, if only one member differs,',
+    'Members may have inconsistent data, and etcd is rejecting writes. The agents compare keys and, if one member is outvoted,',
     `replace it and disarm the alarm. To watch progress: ${coordinator()} heal status; ${coordinator()} events --follow`,
   ];
 }

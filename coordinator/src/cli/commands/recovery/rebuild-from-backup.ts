@@ -31,7 +31,7 @@ import {
 } from '../../../operations/rebuild/plan/plan-rebuild.js';
 import { refuseChangedRecoveryPoint } from '../../../operations/rebuild/recovery-point.js';
 import type { RebuildRequest } from '../../../operations/rebuild/request.js';
-import { patronictlCommand } from '../../../operations/recovery/locks/plan/patroni.js';
+import { patroniResumeNotes } from '../../../operations/recovery/locks/plan/lock-report.js';
 import { runStages, type StagedOutcome } from '../../../operations/runner/run-stages.js';
 import { readPackageFiles } from '../../../operations/setup/install-agent/package-files.js';
 import { checkedSshOptions } from '../../../operations/setup/install-agent/targets.js';
@@ -110,7 +110,7 @@ async function rebuildView(
 ): Promise<CommandView> {
   const { plan } = outcome;
   const { cluster, point } = plan;
-  const warnings = [...plan.warnings, ...(restored?.warnings ?? [])];
+  const warnings = [...new Set([...plan.warnings, ...(restored?.warnings ?? [])])];
   const document = {
     kind: 'Rebuild',
     cluster,
@@ -138,15 +138,15 @@ async function rebuildView(
       exit: healthExitCode(members),
       notes: [
         ...outcome.notes,
-        ...paused.map(
-          (prefix) =>
-            `Patroni cluster ${prefix} was restored paused; if it still is, check its primary and run: ${patronictlCommand('resume', prefix)}`,
-        ),
+        ...(paused.length === 0
+          ? []
+          : ['if you have not resumed Patroni since the rebuild, the following still applies']),
+        ...patroniResumeNotes(paused, record?.edited?.keptPatroniConfig),
         status,
       ],
     };
   }
-  const view = await operationResultView(await openCluster(stateDir), restored.result);
+  const view = operationResultView(await openCluster(stateDir), restored.result);
   return {
     ...view,
     document: { ...document, restore: view.document },

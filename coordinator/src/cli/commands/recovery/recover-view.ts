@@ -1,13 +1,30 @@
 /** Formats a recovery plan: a comparison of the surviving members, the potential data loss and the steps to run. */
+
+import { damageOverrideAdvice } from '../../../base/advice/healing/rule-advice.js';
+import { restoreCopiesAdvice } from '../../../base/advice/salvage-copies.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
-import { describeDataLoss } from '../../../operations/recovery/lost-quorum/plan/data-loss.js';
+import {
+  formatReview,
+  reviewDocument,
+} from '../../../operations/recovery/from-snapshot/plan/review-findings.js';
+import { unknownLeasedKeyComparison } from '../../../operations/recovery/locks/plan/leased-keys.js';
+import { noLockChanges } from '../../../operations/recovery/locks/plan/lock-report.js';
+import type {
+  RecoveryPreview,
+  RecoverySource,
+} from '../../../operations/recovery/lost-quorum/choose-source.js';
+import type { SurvivorCopy } from '../../../operations/recovery/lost-quorum/fetch-survivors.js';
 import type {
   ObservedDisks,
   QuorumRecoveryPlan,
+  RecoveryPlan,
+  SalvageRecoveryPlan,
 } from '../../../operations/recovery/lost-quorum/plan/plan-recover.js';
-import { describeRecoverySteps } from '../../../operations/recovery/lost-quorum/plan/steps.js';
+import { gradeRecovery } from '../../../operations/recovery/lost-quorum/plan/recovery-grade.js';
+import { chosenNode, describeRecoverySteps } from '../../../operations/recovery/lost-quorum/plan/steps.js';
 import { formatNumberedSteps } from '../../../operations/runner/run-change.js';
 import { renderTable } from '../../output/table.js';
+import { describeSalvage, sourceRows, sourceTable } from './salvage-view.js';
 
 const etcdLabels = { runs: 'running', silent: 'unresponsive', stopped: 'stopped' } as const;
 
@@ -24,7 +41,13 @@ export function survivorTable({ candidates, empty, silent }: ObservedDisks): str
   ]);
   const head = ['NODE', 'ETCD', 'REVISION', 'COMMITTED', 'LAST INDEX', 'LOG WRITTEN', 'COMPLETE UNTIL'];
   const others = [
-    ...empty.map(({ node, why }) => `${node}: ${why}`),
+    ...empty.flatMap(({ node, why, override }) => [
+      `${node}: ${why}`,
+      ...(override === undefined ? [] : [`  ${damageOverrideAdvice(node, override)}`]),
+    ]),
+    ...candidates.flatMap(({ survivor: { node, startError } }) =>
+      startError === undefined ? [] : [`${node}: etcd cannot start on its data: ${startError}`],
+    ),
     ...silent.map(
       ({ node, why, etcdAnswers, givenUp }) =>
         `${node}: ${givenUp ? 'abandoned: ' : ''}${why}${etcdAnswers ? '; etcd is still running' : ''}`,
@@ -41,54 +64,91 @@ export function survivorTable({ candidates, empty, silent }: ObservedDisks): str
 }
 
 /** Formats the plan shown above the confirmation prompt. */
-export function recoveryPlanText(cluster: string, plan: QuorumRecoveryPlan): string {
-  const { chosen, recommended, reason, candidates, takePart, givenUp } = plan;
+export function recoveryPlanText(cluster: string, plan: RecoveryPlan, source: RecoverySource): string {
+  const { preview } = source;
+  const review =
+    'unreadable' in preview
+      ? [`warning: ${unreviewedWarning(preview.unreadable)}`]
+      : formatReview(preview.reviewed.findings);
+  const { candidates, takePart, givenUp } = plan;
+  const { summary, caveats } = gradeRecovery(plan);
+  const nodes = plan.kind === 'salvage' ? plan.nodes : candidates.map(({ survivor }) => survivor.node);
+  const others = nodes.filter((node) => node !== chosenNode(plan));
+  return [
+    ...(plan.kind === 'salvage' ? salvageChoice(cluster, plan, source) : survivorChoice(cluster, plan)),
+    ...[summary, ...caveats, ...warnings(plan)].map((sentence) => `  - ${sentence}`),
+    ...source.warnings.map((warning) => `  warning: ${warning}`),
+    ...review.map((line) => `  ${line}`),
+    '',
+    'Steps:',
+    formatNumberedSteps(describeRecoverySteps(plan)).replace(/^/gm, ' '),
+    ...(others.length === 0 ? [] : [`To recover from another node: --from ${others.join('|')}`]),
+    ...(givenUp.length === 0 ? [] : [`${givenUp.join(', ')}: will rejoin automatically once back online.`]),
+    `Initial members: ${takePart.join(', ')}.`,
+  ].join('\n');
+}
+
+function survivorChoice(cluster: string, plan: QuorumRecoveryPlan): string[] {
+  const { chosen, recommended, reason } = plan;
   const { node } = chosen.survivor;
-  const isOther = node !== recommended.survivor.node;
   return [
     `Cluster ${cluster} has no quorum, and too few of its ${plan.voters.length} voters have data to form one.`,
     '',
     survivorTable(plan),
     '',
     `Recommended: ${recommended.survivor.node}, because ${reason}.`,
-    ...(isOther ? [`Chosen by --from: ${node}.`] : []),
+    ...(node === recommended.survivor.node ? [] : [`Chosen by --from: ${node}.`]),
     '',
     `If you recover from ${node}:`,
-    ...describeDataLoss(chosen).map((sentence) => `  - ${sentence}`),
-    ...warnings(plan).map((warning) => `  - ${warning}`),
-    '',
-    'Steps:',
-    formatNumberedSteps(describeRecoverySteps(plan)).replace(/^/gm, ' '),
-    ...(candidates.length > 1
-      ? [
-          `To recover from another node: --from ${candidates
-            .filter((each) => each !== chosen)
-            .map(({ survivor }) => survivor.node)
-            .join('|')}`,
-        ]
-      : []),
-    ...(givenUp.length === 0 ? [] : [`${givenUp.join(', ')}: will rejoin automatically once back online.`]),
-    `Initial members: ${takePart.join(', ')}.`,
-  ].join('\n');
-}
-
-/** Lists the snapshots that a recovery saved, and the survivors that have none. */
-export function survivorSnapshotNotes(
-  { candidates }: QuorumRecoveryPlan,
-  saved: readonly { readonly node: string; readonly file: string }[],
-): string[] {
-  const nodes = saved.map(({ node }) => node);
-  const skipped = candidates.map(({ survivor }) => survivor.node).filter((node) => !nodes.includes(node));
-  return [
-    `saved a snapshot of ${skipped.length === 0 ? 'each surviving member' : nodes.join(', ')} for use with ${coordinator()} restore FILE: ${saved.map(({ file }) => file).join(', ')}`,
-    ...skipped.map(
-      (node) =>
-        `warning: no snapshot of ${node} was saved, because its raft log could not be applied; its only copy is next to its data directory`,
-    ),
   ];
 }
 
-function warnings({ givenUp, mayGoOn, silent }: QuorumRecoveryPlan): string[] {
+function salvageChoice(cluster: string, plan: SalvageRecoveryPlan, source: RecoverySource): string[] {
+  const rows = sourceRows(source);
+  const damaged = rows.filter(({ problems }) => problems.length > 0);
+  const empty = plan.empty.filter((each) => !damaged.some(({ node }) => node === each.node));
+  const others = survivorTable({ ...plan, candidates: [], empty });
+  const dataDirs = damaged.some(({ kind }) => kind === 'database') ? plan.dataDirs : [];
+  const advice = [
+    `A backup elsewhere may be newer: ${coordinator()} snapshot list`,
+    ...(dataDirs.length === 0
+      ? []
+      : [`A damaged database may have later writes. To repair it, ${restoreCopiesAdvice(dataDirs)}`]),
+    '',
+  ];
+  return [
+    `Cluster ${cluster} has no quorum, and too few of its members have intact data to form one.`,
+    '',
+    sourceTable(rows),
+    ...(others === '' ? [] : [others]),
+    '',
+    ...(plan.grade.grade === 'incomplete' ? advice : []),
+    `If you recover from ${describeSalvage(plan.best)}:`,
+  ];
+}
+
+/** Lists the snapshots that a recovery saved, and the survivors that have none. */
+export function survivorSnapshotNotes(copies: readonly SurvivorCopy[]): string[] {
+  return copies.map((copy) => {
+    if (copy.kind === 'saved')
+      return `saved a snapshot of ${copy.node} for use with ${coordinator()} restore FILE: ${copy.file}`;
+    if (copy.kind === 'skipped')
+      return `warning: no snapshot of ${copy.node} was saved (${copy.why}); its previous data is next to its data directory`;
+    return `warning: the snapshot of ${copy.node} was not downloaded (${copy.why}); its host keeps it for up to a day: ${coordinator()} recover --resume`;
+  });
+}
+
+export function recoveryReviewDocument(preview: RecoveryPreview): ReturnType<typeof reviewDocument> {
+  if (!('unreadable' in preview)) return reviewDocument(preview.reviewed.findings);
+  const leasedKeys = unknownLeasedKeyComparison(preview.unreadable, new Map());
+  return { ...noLockChanges, leasedKeys, warnings: [unreviewedWarning(preview.unreadable)] };
+}
+
+function unreviewedWarning(reason: string): string {
+  return `the data cannot be reviewed yet (${reason}); a lock may change its holder, Patroni is restored paused unless you pass --exact, and kube-controller-manager must be stopped first`;
+}
+
+function warnings({ givenUp, mayGoOn, silent }: RecoveryPlan): string[] {
   if (givenUp.length === 0) return [];
   const running = silent.filter(({ etcdAnswers }) => etcdAnswers).map(({ node }) => node);
   const names = givenUp.join(', ');

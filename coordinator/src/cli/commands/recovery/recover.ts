@@ -1,5 +1,5 @@
 /**
- * `coordinator recover`: rebuilds the cluster from one surviving member after quorum loss, or suggests a safer
+ * `coordinator recover`: rebuilds the cluster from the surviving data after quorum loss, or suggests a safer
  * alternative.
  */
 
@@ -8,13 +8,17 @@ import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/sug
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { stopWatchersWarning } from '../../../operations/recovery/from-snapshot/plan/revisions.js';
+import { fetchSurvivorSnapshots } from '../../../operations/recovery/lost-quorum/fetch-survivors.js';
+import { gradeRecovery } from '../../../operations/recovery/lost-quorum/plan/recovery-grade.js';
 import { recoverChange } from '../../../operations/recovery/lost-quorum/recover-change.js';
 import { runChange } from '../../../operations/runner/run-change.js';
+import { readRecoveryGrade } from '../../../store/state/recovery-files.js';
 import type { CliOptions } from '../../definitions/index.js';
-import { recoveryPlanText, survivorSnapshotNotes } from './recover-view.js';
+import { recoveryPlanText, recoveryReviewDocument, survivorSnapshotNotes } from './recover-view.js';
 import { recoveryDocument, recoveryRefusedView } from './recovery-refusal.js';
 import { resumeRestore } from './restore.js';
 import { restoredClusterView } from './restore-view.js';
+import { gradedResultView, sourceRows, withGrade } from './salvage-view.js';
 
 export async function recoverHandler(
   context: CommandContext,
@@ -24,25 +28,38 @@ export async function recoverHandler(
   if (flags.resume) return resumeRestore(context, flags.timeoutMs, `${coordinator()} recover`);
   const outcome = await runChange(context, recoverChange(context, flags), {
     ...flags,
-    preview: (plan, { cluster }) =>
-      plan.kind === 'recover' ? recoveryPlanText(cluster.topology.name, plan) : '',
+    preview: (plan, { cluster, source }) =>
+      'takePart' in plan ? recoveryPlanText(cluster.topology.name, plan, source) : '',
   });
   const { plan, observed, steps } = outcome;
-  const { name } = observed.cluster.topology;
-  if (plan.kind !== 'recover') return recoveryRefusedView(name, plan);
-  if (outcome.kind !== 'done')
-    return {
-      document: { ...recoveryDocument(name, plan), steps },
-      table: recoveryPlanText(name, plan),
+  const { cluster, source } = observed;
+  const { name } = cluster.topology;
+  if (!('takePart' in plan)) {
+    const { notes = [], ...view } = recoveryRefusedView(name, plan);
+    return { ...view, notes: [...source.warnings.map((warning) => `warning: ${warning}`), ...notes] };
+  }
+  if (outcome.kind !== 'done') {
+    const review = recoveryReviewDocument(source.preview);
+    const view = {
+      document: {
+        ...recoveryDocument(name, plan),
+        ...review,
+        ...(plan.kind === 'salvage' && { sources: sourceRows(source) }),
+        warnings: [...review.warnings, ...source.warnings],
+        steps,
+      },
+      table: recoveryPlanText(name, plan, source),
       notes: [
         ...(observed.facts.canBump ? [] : [stopWatchersWarning.trimEnd()]),
         ...outcome.notes,
         nextStep(rerunCommandWithoutDryRun()),
       ],
     };
-  const { notes = [], ...view } = restoredClusterView(observed.cluster, outcome.result);
-  return {
-    ...view,
-    notes: [...survivorSnapshotNotes(plan, outcome.result.saved), ...notes],
-  };
+    return withGrade(view, gradeRecovery(plan));
+  }
+  const { id } = outcome.result.operation;
+  const grade = await readRecoveryGrade(cluster.state, id);
+  const { notes = [], ...view } = gradedResultView(restoredClusterView(cluster, outcome.result), grade);
+  const copies = await fetchSurvivorSnapshots(context, cluster, id);
+  return { ...view, notes: [...survivorSnapshotNotes(copies), ...notes] };
 }

@@ -17,7 +17,7 @@ afterEach(() => setCommandArgs([]));
 
 it('the suggested command adds --without for unreachable nodes and keeps the existing options', () => {
   setCommandArgs(['recover', '--without', 'n2', '--from', 'n0', '--dry-run']);
-  const observed = { candidates: [], empty: [], silent: [], voters: [] };
+  const observed = { candidates: [], empty: [], silent: [], voters: [], dataDirs: [] };
   const { notes } = recoveryRefusedView('c1', {
     kind: 'silent',
     missing: ['n3', 'n4'],
@@ -47,8 +47,15 @@ it("the recover command's plan and result promise no snapshot of a surviving nod
   const plan = planQuorumRecovery(
     recoveryInputs([...survivors, ...[2, 3, 4].map((at) => reachableNode(at, 5, 'wiped'))]),
   ) as QuorumRecoveryPlan;
-  expect(recoveryPlanText('c1', plan)).toContain('skip etcd1 if the log cannot be applied');
-  expect(survivorSnapshotNotes(plan, [{ node: 'etcd0', file: '/etcd0.db' }])).toEqual([
+  expect(recoveryPlanText('c1', plan, { plan, preview: { unreadable: '' }, warnings: [] })).toContain(
+    'skip etcd1 if the log cannot be applied',
+  );
+  expect(
+    survivorSnapshotNotes([
+      { node: 'etcd0', kind: 'saved', file: '/etcd0.db' },
+      { node: 'etcd1', kind: 'skipped', why: 'its log is damaged' },
+    ]),
+  ).toEqual([
     expect.stringMatching(/^saved a snapshot of etcd0 for/),
     expect.stringMatching(/^warning: no snapshot of etcd1 was saved/),
   ]);
@@ -58,7 +65,7 @@ it('recover --from with an invalid node lists the surviving nodes in a shell com
   const plan = { kind: 'noSuchSurvivor', from: 'n2', survivors: ['n0', 'n1'] } as const;
   expect(() => requireRecoveryReport('c1', plan)).toThrow(
     expect.objectContaining({
-      parts: expect.objectContaining({ next: 'coordinator recover --from NODE   # one of n0, n1' }),
+      parts: expect.objectContaining({ next: expect.stringContaining('--from NODE   # one of n0, n1') }),
     }),
   );
 });

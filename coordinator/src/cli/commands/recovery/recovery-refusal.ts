@@ -2,7 +2,8 @@
 
 import { readdressAdvice } from '../../../base/advice/healing-steps.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
-import { refusalAdvice, restoreDataCopyAdvice } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { restoreCopiesAdvice } from '../../../base/advice/salvage-copies.js';
 import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandView } from '../../../base/view.js';
 import { describeDataLoss } from '../../../operations/recovery/lost-quorum/plan/data-loss.js';
@@ -10,14 +11,17 @@ import type {
   ObservedDisks,
   QuorumRecoveryDecision,
   RecoveryCandidate,
+  RecoveryPlan,
+  SalvageRecoveryPlan,
 } from '../../../operations/recovery/lost-quorum/plan/plan-recover.js';
 import type { RecoveryReport } from '../../../operations/recovery/lost-quorum/plan/refuse-recovery.js';
+import { chosenNode } from '../../../operations/recovery/lost-quorum/plan/steps.js';
 import { survivorTable } from './recover-view.js';
 
 /** Explains why recovery was refused and what to do instead. */
 export function recoveryRefusedView(
   cluster: string,
-  plan: Exclude<RecoveryReport, { kind: 'recover' }>,
+  plan: Exclude<RecoveryReport, RecoveryPlan>,
 ): CommandView {
   switch (plan.kind) {
     case 'start':
@@ -47,7 +51,7 @@ export function recoveryRefusedView(
       return {
         document: { ...recoveryDocument(cluster, plan), aside: plan.aside },
         table: [
-          `No reachable node has data for cluster ${cluster}.`,
+          `No reachable node has usable data for cluster ${cluster}.`,
           '',
           survivorTable(plan),
           ...plan.aside.map(
@@ -55,7 +59,7 @@ export function recoveryRefusedView(
           ),
         ].join('\n'),
         exit: 'refused',
-        notes: [nextStep(noSurvivorAdvice({ aside: plan.aside[0] }))],
+        notes: [nextStep(noSurvivorAdvice(plan))],
       };
   }
 }
@@ -87,26 +91,39 @@ function startNotes({ intact }: Extract<QuorumRecoveryDecision, { kind: 'start' 
   return [...next.map(nextStep), `then: ${coordinator()} status`];
 }
 
-export function recoveryDocument(cluster: string, plan: { readonly kind: string } & ObservedDisks) {
-  const recovery = plan as Partial<Extract<QuorumRecoveryDecision, { kind: 'recover' }>>;
+export function recoveryDocument(cluster: string, plan: RecoveryReport) {
   return {
     kind: 'RecoverPlan' as const,
     cluster,
-    outcome: plan.kind,
+    outcome: plan.kind === 'salvage' ? 'recover' : plan.kind,
     voters: plan.voters.length,
     survivors: plan.candidates.map(survivorDocument),
     empty: plan.empty,
     silent: plan.silent,
-    ...(recovery.chosen === undefined
-      ? {}
-      : {
-          recommended: recovery.recommended!.survivor.node,
-          reason: recovery.reason,
-          chosen: recovery.chosen.survivor.node,
-          losses: { ...recovery.chosen.losses, sentences: describeDataLoss(recovery.chosen) },
-          takePart: recovery.takePart,
-          givenUp: recovery.givenUp,
-        }),
+    ...('takePart' in plan && { chosen: chosenNode(plan), takePart: plan.takePart, givenUp: plan.givenUp }),
+    ...(plan.kind === 'salvage' && salvageDocument(plan)),
+    ...(plan.kind === 'recover' && {
+      recommended: plan.recommended.survivor.node,
+      reason: plan.reason,
+      losses: { ...plan.chosen.losses, sentences: describeDataLoss(plan.chosen) },
+    }),
+  };
+}
+
+function salvageDocument({ best, nodes, grade, candidates, improvesOnSurvivor }: SalvageRecoveryPlan) {
+  const { kind, owner, name, index, revision } = best.base;
+  const kept = improvesOnSurvivor ? candidates[0]?.losses.kept : undefined;
+  return {
+    recommended: nodes[0],
+    reason: "its data and the hosts' logs reach the latest raft entry",
+    losses: {
+      kept: kept ?? { notKnown: 'raft entries have no timestamps' },
+      unconfirmed: '0',
+      sentences: grade.caveats,
+    },
+    base: { kind, node: owner, path: name, index: String(index), revision: String(revision) },
+    lastIndex: String(best.lastIndex),
+    uncommitted: best.uncommitted,
   };
 }
 
@@ -139,19 +156,11 @@ function survivorsUnreachableAdvice({
   ].join('\n');
 }
 
-/**
- * Advice shown when no reachable node has data to recover from. `aside` is the location of a quarantined data
- * directory, if there is one.
- */
-function noSurvivorAdvice({
-  aside,
-}: {
-  aside: { readonly node: string; readonly path: string } | undefined;
-}): string {
+/** Only `snapshot save --data-dir` repairs a damaged database, and it needs no current agent. */
+function noSurvivorAdvice({ aside, dataDirs }: Extract<RecoveryReport, { kind: 'noData' }>): string {
+  const copies = dataDirs.length > 0 ? dataDirs : aside.slice(0, 1);
   return [
     `${coordinator()} snapshot list; ${coordinator()} restore FILE`,
-    ...(aside === undefined
-      ? []
-      : [`or, if the quarantined data is newer: ${restoreDataCopyAdvice(aside.path, aside.node)}`]),
+    ...(copies.length === 0 ? [] : [`or, if the data on the hosts is newer, ${restoreCopiesAdvice(copies)}`]),
   ].join('\n');
 }

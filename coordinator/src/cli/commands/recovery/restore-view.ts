@@ -3,36 +3,36 @@
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
-import { coordinator, formatStoredCommand } from '../../../base/advice/suggested-commands.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandView } from '../../../base/view.js';
 import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { canUndoOperation } from '../../../cluster/record/unfinished-restore.js';
 import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
 import { memberRows } from '../../../cluster/status/members.js';
 import {
   formatPointInTime,
   type ResolvedPointInTime,
 } from '../../../operations/backup/history/point-in-time.js';
+import type { OpenSnapshot } from '../../../operations/recovery/from-snapshot/pipeline/open-snapshot.js';
+import type { ClusterOperationResult } from '../../../operations/recovery/from-snapshot/pipeline/run-operation.js';
 import type { RestorePlan } from '../../../operations/recovery/from-snapshot/plan/plan-restore.js';
 import type { RestoreUndoPlan } from '../../../operations/recovery/from-snapshot/plan/plan-undo.js';
+import { formatReview } from '../../../operations/recovery/from-snapshot/plan/review-findings.js';
 import { watchingClientsText } from '../../../operations/recovery/from-snapshot/plan/revisions.js';
-import type { RestorableSnapshot } from '../../../operations/recovery/from-snapshot/restorable-snapshot.js';
 import type { RestoreObservation } from '../../../operations/recovery/from-snapshot/restore-change.js';
-import type { ClusterOperationResult } from '../../../operations/recovery/from-snapshot/run-operation.js';
 import type { RestoreUndoObservation } from '../../../operations/recovery/from-snapshot/undo-change.js';
-import { formatLockReport, patroniResumeNotes } from '../../../operations/recovery/locks/plan/lock-report.js';
+import { patroniResumeNotes } from '../../../operations/recovery/locks/plan/lock-report.js';
 import { formatNumberedSteps } from '../../../operations/runner/run-change.js';
 import { endpointHealthLine, memberTable } from '../../output/members.js';
 
 export function restorePlanText(
-  { path, sha256, bytes }: RestorableSnapshot,
+  { name, copy: { sha256, bytes } }: OpenSnapshot,
   plan: RestorePlan,
   { cluster, etcd, tested }: RestoreObservation,
   until?: ResolvedPointInTime,
 ): string {
   return [
-    `Restore of ${cluster.topology.name} from ${path}${until ? ' and the archived log' : ''} (${bytes} bytes, ${sha256.slice(0, 12)})`,
+    `Restore of ${cluster.topology.name} from ${name}${until ? ' and the archived log' : ''} (${bytes} bytes, ${sha256.slice(0, 12)})`,
     ...(until ? [`  ${formatPointInTime(until)}`] : []),
     `  the cluster will run etcd ${etcd.version.text}${etcd.change === undefined ? ', which is already installed' : ''}`,
     ...plan.losses.map((line) => `  ${line}`),
@@ -41,7 +41,7 @@ export function restorePlanText(
       : []),
     ...(plan.bumpRevision === 0 ? [] : [`  the revision will be raised by ${plan.bumpRevision}`]),
     ...plan.warnings.map((line) => `  warning: ${line}`),
-    ...formatLockReport(tested.locks).map((line) => `  ${line}`),
+    ...formatReview(tested.reviewed.findings).map((line) => `  ${line}`),
     'Steps:',
     formatNumberedSteps(plan.steps).replace(/^/gm, ' '),
   ].join('\n');
@@ -60,7 +60,10 @@ export function undoPlanText(
           `  warning: etcd will reuse revisions that clients have already seen: stop ${watchingClientsText} first, and start them again afterwards`,
         ]
       : []),
-    ...formatLockReport(previous.locks).map((line) => `  ${line}`),
+    ...(previous.kind === 'moveBack' && previous.why !== undefined
+      ? [`  to raise the revision instead, first correct this: ${previous.why}`]
+      : []),
+    ...formatReview(previous.reviewed.findings).map((line) => `  ${line}`),
     'Steps:',
     formatNumberedSteps(steps).replace(/^/gm, ' '),
   ].join('\n');
@@ -70,7 +73,6 @@ export function undoPlanText(
 export function restoredClusterView(
   { nodeAddresses }: Cluster,
   { operation, record, observation, missed, authDrift }: ClusterOperationResult,
-  onNewHosts = false,
 ): CommandView {
   const shown = nodeAddresses.filter(({ name }) =>
     observation.endpoints.some((endpoint) => endpoint.name === name),
@@ -80,7 +82,7 @@ export function restoredClusterView(
     .filter(({ health }) => health.kind === 'unhealthy')
     .map(({ name }) => name);
   const pausedPatroni = record.edited?.pausedPatroni ?? [];
-  const previousData = canUndoOperation(operation, record)
+  const previousData = operation.canUndo
     ? `the previous data is kept on every node; to roll back: ${coordinator()} restore undo`
     : 'the previous data is kept on every node, next to the data directory';
   return {
@@ -113,11 +115,9 @@ export function restoredClusterView(
         : []),
       ...(missed.length === 0
         ? []
-        : [
-            `once those nodes are reachable: ${formatStoredCommand(operation.command)}; they will then rejoin automatically`,
-          ]),
-      ...(onNewHosts ? [] : [previousData]),
-      ...patroniResumeNotes(pausedPatroni),
+        : [`once those nodes are reachable: ${operation.resume}; they will then rejoin automatically`]),
+      ...(operation.kind === 'rebuild' ? [] : [previousData]),
+      ...patroniResumeNotes(pausedPatroni, record.edited?.keptPatroniConfig),
     ],
   };
 }
@@ -125,7 +125,7 @@ export function restoredClusterView(
 /** Reports that there is no restore to resume. `begin` is the command to suggest for starting a new one. */
 export function nothingToResumeView(
   { record: now, updated, missed }: PublishSpecsResult,
-  begin: string,
+  begin: string | undefined,
 ): CommandView {
   return {
     document: { kind: 'Restore', outcome: 'nothingUnderWay', generation: now.generation, told: updated },
@@ -136,7 +136,8 @@ export function nothingToResumeView(
     exit: missed.length === 0 ? 'ok' : 'degraded',
     notes: [
       ...failedAgentNotes(missed, 'still uses its previous configuration'),
-      updated.length === 0 ? `to start one: ${begin}` : nextStep(`${coordinator()} explain ${updated[0]}`),
+      ...(updated.length === 0 && begin !== undefined ? [`to start one: ${begin}`] : []),
+      ...updated.slice(0, 1).map((node) => nextStep(`${coordinator()} explain ${node}`)),
     ],
   };
 }

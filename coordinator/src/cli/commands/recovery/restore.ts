@@ -4,59 +4,62 @@ import { existsSync } from 'node:fs';
 import { nextStep } from '../../../base/advice/next-step.js';
 import {
   coordinator,
-  formatStoredCommand,
   pinRerunArgument,
+  rerunCommandWithFlag,
   rerunCommandWithoutDryRun,
 } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
-import { Failure, type Remedy } from '../../../base/failure.js';
+import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
-import { isUndoing } from '../../../cluster/record/bootstrapped-record.js';
-import { isOnNewHosts } from '../../../cluster/record/cluster-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
-import { resumeRestoreCommand } from '../../../cluster/record/unfinished-restore.js';
+import type { UnfinishedOperation } from '../../../cluster/record/unfinished-restore.js';
+import { describeUnfinishedOperation } from '../../../cluster/record/unfinished-restore.js';
 import type { PointInTimeRequest } from '../../../operations/backup/history/failures.js';
 import {
   pointInTimeAuditAliases,
   type ResolvedPointInTime,
-  withPointInTimeSnapshot,
+  withPointInTimeSource,
 } from '../../../operations/backup/history/point-in-time.js';
 import {
   findWritesAfterSnapshot,
   type WritesAfterSnapshot,
 } from '../../../operations/backup/history/writes-after-snapshot.js';
+import { refuseDamagedDatabase } from '../../../operations/backup/snapshots/snapshot-defects.js';
 import type { SnapshotRequest } from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
 import { withSnapshotArgument } from '../../../operations/backup/snapshots/sources/resolve-snapshot.js';
+import type { OpenSnapshot } from '../../../operations/recovery/from-snapshot/pipeline/open-snapshot.js';
+import { withOpenSnapshot } from '../../../operations/recovery/from-snapshot/pipeline/open-snapshot.js';
+import {
+  readBootstrappedRecord,
+  readOriginalRestoreOptions,
+} from '../../../operations/recovery/from-snapshot/pipeline/record.js';
+import type { ClusterOperationResult } from '../../../operations/recovery/from-snapshot/pipeline/run-operation.js';
 import type { RestorePlan } from '../../../operations/recovery/from-snapshot/plan/plan-restore.js';
 import {
   isSameRecoveryPoint,
   type OriginalRestoreOptions,
   requireSameExactFlag,
 } from '../../../operations/recovery/from-snapshot/plan/rerun.js';
-import {
-  readBootstrappedRecord,
-  readOriginalRestoreOptions,
-} from '../../../operations/recovery/from-snapshot/record.js';
-import {
-  type RestorableSnapshot,
-  readRestorableSnapshot,
-} from '../../../operations/recovery/from-snapshot/restorable-snapshot.js';
+import { reviewDocument } from '../../../operations/recovery/from-snapshot/plan/review-findings.js';
 import {
   RestoreChange,
   type RestoreObservation,
   readRecordForRestore,
 } from '../../../operations/recovery/from-snapshot/restore-change.js';
 import { resumeRestoreChange } from '../../../operations/recovery/from-snapshot/resume-change.js';
-import type { ClusterOperationResult } from '../../../operations/recovery/from-snapshot/run-operation.js';
 import { undoRestoreChange } from '../../../operations/recovery/from-snapshot/undo-change.js';
+import { fetchSurvivorSnapshots } from '../../../operations/recovery/lost-quorum/fetch-survivors.js';
 import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { unfinishedMigration } from '../../../store/state/migration-record.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
+import { readRecoveryGrade } from '../../../store/state/recovery-files.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import type { CliOptions } from '../../definitions/index.js';
+import { survivorSnapshotNotes } from './recover-view.js';
 import { withQuotaCheck } from './restore-quota.js';
 import { nothingToResumeView, restoredClusterView, restorePlanText, undoPlanText } from './restore-view.js';
+import { gradedResultView } from './salvage-view.js';
 
 export async function restoreHandler(
   context: CommandContext,
@@ -103,22 +106,19 @@ async function restoreSnapshot(
     );
     return resumeRerun(context, flags);
   }
-  const canUndo = record === undefined || !(await isOnNewHosts(cluster.state, record.bootstrapId));
-  return withSnapshotArgument(context, cluster, request, async ({ name, sha256, listing, withFile }) => {
+  const operation = await describeUnfinishedOperation(cluster.state, record);
+  return withSnapshotArgument(context, cluster, request, async (source) => {
+    const { name, listing } = source;
     // The nodes already have the snapshot of an interrupted restore, so resuming needs no download.
-    if (sha256 !== undefined && isRerun(record, name, sha256, canUndo)) return resumeRerun(context, flags);
-    return withFile(async (path) => {
-      const file = await context.progress.phase('Read the snapshot', () => readRestorableSnapshot(path));
-      if (isRerun(record, name, file.sha256, canUndo)) return resumeRerun(context, flags);
+    if (source.sha256 !== undefined && isRerun(record, operation, name, source.sha256))
+      return resumeRerun(context, flags);
+    return withOpenSnapshot(context.progress, source, async (snapshot) => {
+      const { sha256 } = snapshot.copy;
+      if (isRerun(record, operation, name, sha256)) return resumeRerun(context, flags);
       pinRerunArgument(argument, name);
-      const revision = Number(file.backend.revision);
-      const after = await findWritesAfterSnapshot(cluster, {
-        argument: name,
-        sha256: file.sha256,
-        revision,
-        listing,
-      });
-      return restoreFrom(context, cluster, name, file, { ...flags, alias }, after);
+      const revision = Number(snapshot.backend.revision);
+      const after = await findWritesAfterSnapshot(cluster, { argument: name, sha256, revision, listing });
+      return restoreFrom(context, cluster, snapshot, { ...flags, alias }, after);
     });
   });
 }
@@ -136,9 +136,10 @@ async function restoreUntil(
     return resumeRerun(context, flags);
   }
   await readRecordForRestore(cluster);
-  return withPointInTimeSnapshot(context, cluster, request, async ({ name, path, until }) => {
-    const file = await context.progress.phase('Read the snapshot', () => readRestorableSnapshot(path));
-    const view = await restoreFrom(context, cluster, name, file, { ...flags, ...aliases }, { until });
+  return withPointInTimeSource(context, cluster, request, async (source, until) => {
+    const view = await withOpenSnapshot(context.progress, source, (snapshot) =>
+      restoreFrom(context, cluster, snapshot, { ...flags, ...aliases }, { until }),
+    );
     return { ...view, document: { ...view.document!, until } };
   });
 }
@@ -154,62 +155,72 @@ async function resumeRerun(
   { exact, timeoutMs }: Pick<CliOptions<'restore'>, 'exact' | 'timeoutMs'>,
 ): Promise<CommandView> {
   const state = await StateDir.open(context.stateDir);
-  const record = await readBootstrappedRecord(state);
-  const canUndo = !isUndoing(record) && !(await isOnNewHosts(state, record.bootstrapId));
-  requireSameExactFlag(await readOriginalRestoreOptions(state, record.underWay?.id), exact, canUndo);
+  const operation = await readUnfinishedOperation(context);
+  if (operation !== undefined)
+    requireSameExactFlag(await readOriginalRestoreOptions(state, operation.id), exact, operation);
   return resumeRestore(context, timeoutMs);
 }
 
+async function readUnfinishedOperation({
+  stateDir,
+}: CommandContext): Promise<UnfinishedOperation | undefined> {
+  const state = await StateDir.open(stateDir);
+  return describeUnfinishedOperation(state, await readBootstrappedRecord(state));
+}
+
 /** Whether a restore of this snapshot was interrupted. Throws Failure if the interrupted restore used another one. */
-function isRerun(record: ClusterRecord | undefined, name: string, sha256: string, canUndo: boolean): boolean {
-  if (record?.underWay?.kind !== 'restore') return false;
+function isRerun(
+  record: ClusterRecord | undefined,
+  operation: UnfinishedOperation | undefined,
+  name: string,
+  sha256: string,
+): boolean {
+  if (record?.underWay?.kind !== 'restore' || operation === undefined) return false;
   const started = record.edited?.originalSha256 ?? record.underWay.snapshot.sha256;
   if (started === sha256) return true;
   // `readRecordForRestore` handles operations that restore the members' own data.
-  if (
-    record.underWay.command !== resumeRestoreCommand ||
-    (record.readdressing ?? record.undoes) !== undefined
-  )
-    return false;
+  const { id, kind, title, resume, canUndo } = operation;
+  if (kind === 'undo' || kind === 'recover' || kind === 'readdress') return false;
   throw new Failure({
     exit: 'refused',
-    what: `a restore has not finished: operation ${record.underWay.id}`,
+    what: `${title} has not finished: operation ${id}`,
     where: [`it uses snapshot ${started.slice(0, 12)}, but ${name} is ${sha256.slice(0, 12)}`],
-    ...otherRestoreInProgressAdvice({ canRollBack: canUndo }),
+    cause: 'a restore must finish with the snapshot that it started with',
+    next: `${resume}   # finishes with the original snapshot${canUndo ? `\nto roll back instead: ${coordinator()} restore undo` : ''}`,
   });
 }
 
 async function restoreFrom(
   context: CommandContext,
   cluster: Cluster,
-  path: string,
-  file: RestorableSnapshot,
+  snapshot: OpenSnapshot,
   flags: CliOptions<'restore'> & Pick<OriginalRestoreOptions, 'alias' | 'pinnedAlias'>,
   { until, omitted, lines = [] }: Partial<WritesAfterSnapshot> & { readonly until?: ResolvedPointInTime },
 ): Promise<CommandView> {
-  const { sha256, bytes, seal } = file;
+  if (!flags.skipHashCheck) refuseDamagedDatabase(snapshot, rerunCommandWithFlag('--skip-hash-check'));
+  const { sha256, bytes } = snapshot.copy;
   const preview = (plan: RestorePlan, observed: RestoreObservation) =>
-    restorePlanText({ ...file, path }, { ...plan, losses: [...plan.losses, ...lines] }, observed, until);
-  const outcome = await runChange(context, new RestoreChange(context, { ...flags, file }), {
+    restorePlanText(snapshot, { ...plan, losses: [...plan.losses, ...lines] }, observed, until);
+  const outcome = await runChange(context, new RestoreChange(context, { ...flags, snapshot }), {
     ...flags,
     preview,
   });
   const { plan, observed, notes } = outcome;
   if (outcome.kind === 'done') {
-    const view = await operationResultView(observed.cluster, outcome.result);
+    const view = operationResultView(observed.cluster, outcome.result);
     return omitted === undefined ? view : { ...view, notes: [...lines, ...(view.notes ?? [])] };
   }
   return {
     document: {
       ...plan,
-      ...observed.tested.locks,
+      ...reviewDocument(observed.tested.reviewed.findings, plan.warnings),
       kind: 'RestorePlan',
       cluster: cluster.topology.name,
       etcdVersion: observed.etcd.version.text,
-      file: path,
+      file: snapshot.name,
       sha256,
       bytes,
-      seal,
+      seal: snapshot.seal,
       ...(omitted && { omitted }),
     },
     table: preview(plan, observed),
@@ -227,38 +238,35 @@ export async function resumeRestore(
   timeoutMs: number,
   begin = `${coordinator()} restore FILE`,
 ): Promise<CommandView> {
-  const record = await readBootstrappedRecord(await StateDir.open(context.stateDir));
+  const operation = await readUnfinishedOperation(context);
   const outcome = await runChange(
     context,
     resumeRestoreChange(
       context,
-      isUndoing(record) ? loggedActions.restoreUndo : loggedActions.restore,
+      operation?.kind === 'undo' ? loggedActions.restoreUndo : loggedActions.restore,
       timeoutMs,
     ),
   );
   if (outcome.kind !== 'done') throw declinedFailure();
   const { observed, result } = outcome;
+  const { cluster } = observed;
+  const copies = await fetchSurvivorSnapshots(context, cluster, result.record.bootstrapId);
   const view =
     'operation' in result
-      ? await operationResultView(observed.cluster, result)
-      : nothingToResumeView(result, begin);
-  if ((await unfinishedMigration(observed.cluster.state, result.record)) === undefined) return view;
-  return {
-    ...view,
-    notes: [
-      ...(view.notes ?? []),
-      nextStep('run the same migrate command again to compare the keys with the source'),
-    ],
-  };
+      ? gradedResultView(
+          operationResultView(cluster, result),
+          await readRecoveryGrade(cluster.state, result.operation.id),
+        )
+      : nothingToResumeView(result, copies.length === 0 ? begin : undefined);
+  const notes = [...survivorSnapshotNotes(copies), ...(view.notes ?? [])];
+  if ((await unfinishedMigration(cluster.state, result.record)) !== undefined)
+    notes.push(nextStep('run the same migrate command again to compare the keys with the source'));
+  return { ...view, notes };
 }
 
-export async function operationResultView(
-  cluster: Cluster,
-  result: ClusterOperationResult,
-): Promise<CommandView> {
-  const onNewHosts = await isOnNewHosts(cluster.state, result.operation.id);
-  return withQuotaCheck(cluster, result.observation, (observed) =>
-    restoredClusterView(cluster, { ...result, observation: observed }, onNewHosts),
+export function operationResultView(cluster: Cluster, result: ClusterOperationResult): CommandView {
+  return withQuotaCheck(cluster, result.observation, (observation) =>
+    restoredClusterView(cluster, { ...result, observation }),
   );
 }
 
@@ -268,13 +276,6 @@ function missingSnapshotArgument(): Failure {
     what: 'no snapshot file specified',
     next: `${coordinator()} restore FILE (see ${coordinator()} snapshot list), ${coordinator()} restore --until TIME, or ${coordinator()} restore --resume`,
   });
-}
-
-function otherRestoreInProgressAdvice({ canRollBack }: { canRollBack: boolean }): Remedy {
-  return {
-    cause: 'a restore must finish with the snapshot that it started with',
-    next: `${coordinator()} restore --resume   # finishes with the original snapshot${canRollBack ? `\nto roll back instead: ${coordinator()} restore undo` : ''}`,
-  };
 }
 
 export async function restoreUndoHandler(
@@ -290,17 +291,17 @@ export async function restoreUndoHandler(
         'an undo uses the data that the restore moved aside, and raises the revision if etcd supports that',
       next: `${coordinator()} restore undo --dry-run`,
     });
-  const record = await readBootstrappedRecord(await StateDir.open(context.stateDir));
-  if (flags.resume && !isUndoing(record)) {
-    if (record.underWay === undefined)
+  const operation = await readUnfinishedOperation(context);
+  if (flags.resume && operation?.kind !== 'undo') {
+    if (operation === undefined)
       return resumeRestore(context, flags.timeoutMs, `${coordinator()} restore undo`);
     throw new Failure({
       exit: 'refused',
-      what: `there is no undo to resume, but operation ${record.underWay.id} has not finished`,
-      next: `${formatStoredCommand(record.underWay.command)}   # finishes that operation`,
+      what: `there is no undo to resume, but operation ${operation.id} has not finished`,
+      next: `${operation.resume}   # finishes that operation`,
     });
   }
-  if (isUndoing(record) && flags.without.length === 0 && !flags.dryRun)
+  if (operation?.kind === 'undo' && flags.without.length === 0 && !flags.dryRun)
     return flags.resume ? resumeRestore(context, flags.timeoutMs) : resumeRerun(context, flags);
   const outcome = await runChange(context, undoRestoreChange(context, flags), {
     ...flags,
@@ -311,7 +312,7 @@ export async function restoreUndoHandler(
   return {
     document: {
       ...plan,
-      ...observed.previous.locks,
+      ...reviewDocument(observed.previous.reviewed.findings),
       kind: 'RestoreUndoPlan',
       cluster: observed.cluster.topology.name,
       operation: observed.of,

@@ -24,12 +24,13 @@ import {
 import { renewalTimerNotes } from '../../../operations/security/certificates/renewal-timer.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
+import { withStateDamage } from '../damaged-state.js';
 
 export async function certsCheckHandler({ stateDir }: CommandContext): Promise<CommandView> {
   const { certificates, silent } = await gatherCertificates(await openCluster(stateDir));
   const rows = certificateRows(certificates, new Date());
   const exit = certificateExitCode(rows);
-  return {
+  return withStateDamage(stateDir, {
     document: { kind: 'Certificates', certificates: rows, silent: silent.map(({ node }) => node) },
     table: certificateTable(rows),
     exit: exit === 'ok' && silent.length > 0 ? 'degraded' : exit,
@@ -37,7 +38,7 @@ export async function certsCheckHandler({ stateDir }: CommandContext): Promise<C
       ...silent.map(({ node, why }) => `cannot read certificates from ${node}: ${why}`),
       ...renewalCommands(rows).map((command) => nextStep(`${coordinator()} ${command}`)),
     ],
-  };
+  });
 }
 
 export async function certsRenewHandler(

@@ -8,12 +8,13 @@ import type { PreflightFinding } from '../../../cluster/preflight/findings.js';
 import { preflightNextSteps } from '../../../cluster/preflight/next-steps.js';
 import { checkCluster } from '../../../operations/setup/check/check-cluster.js';
 import { renderTable } from '../../output/table.js';
+import { withStateDamage } from '../damaged-state.js';
 
 export async function checkHandler(context: CommandContext): Promise<CommandView> {
   const { findings, exit, isRunning, keyNotes } = await checkCluster(context);
   const count = (result: PreflightFinding['result']) =>
     findings.filter((finding) => finding.result === result).length;
-  return {
+  return withStateDamage(context.stateDir, {
     document: { kind: 'Check', findings },
     table: renderTable(
       ['NODE', 'CHECK', 'RESULT', 'MESSAGE'],
@@ -26,5 +27,5 @@ export async function checkHandler(context: CommandContext): Promise<CommandView
       ...preflightNextSteps(findings),
       ...(exit === 'ok' ? [nextStep(`${coordinator()} ${isRunning ? 'status' : 'bootstrap'}`)] : []),
     ],
-  };
+  });
 }

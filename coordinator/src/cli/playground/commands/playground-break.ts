@@ -30,6 +30,7 @@ import {
 } from '../follow-healing.js';
 import { trapInterruptSignals } from '../interruption.js';
 import { playgroundDir, playgroundPaths, readPlaygroundMarker, runningAgents } from '../layout.js';
+import { requireLinux } from '../require-linux.js';
 
 /**
  * Injects the fault and reports the repair's progress on stderr. Throws Failure if the member does not recover in
@@ -48,6 +49,7 @@ export async function playgroundBreakHandler(
       next: `specify exactly one of ${playgroundFaults.map((each) => `--${each}`).join(', ')}`,
     });
   }
+  requireLinux();
   const dir = playgroundDir(flags.dir);
   const cluster = await openPlayground(dir);
   const credentials = await readAdminCredentials(cluster.state);

@@ -30,6 +30,7 @@ import {
   runningAgents,
 } from '../layout.js';
 import { startPlayground, stopPlayground } from '../playground.js';
+import { requireLinux } from '../require-linux.js';
 
 /** How often a foreground `playground up` checks whether another command has stopped the playground. */
 const stoppedMs = 500;
@@ -42,6 +43,7 @@ export async function playgroundUpHandler(
   if (flags.nodes < 1 || flags.nodes > nodesMax) {
     throw new Failure({ exit: 'usage', what: `--nodes ${flags.nodes} is not between 1 and ${nodesMax}` });
   }
+  requireLinux();
   const dir = playgroundDir(flags.dir);
   setStateFlag(playgroundPaths(dir).state);
   const before = await readPlaygroundMarker(playgroundPaths(dir));
@@ -147,6 +149,7 @@ export async function playgroundStatusHandler(
   { progress }: CommandContext,
   flags: CliOptions<'playground status'>,
 ): Promise<CommandView> {
+  requireLinux();
   const dir = playgroundDir(flags.dir);
   const mark = await readPlaygroundMarker(playgroundPaths(dir));
   if (mark === undefined) {
@@ -177,6 +180,7 @@ export async function playgroundDownHandler(
   { progress }: CommandContext,
   flags: CliOptions<'playground down'>,
 ): Promise<CommandView> {
+  requireLinux();
   const dir = playgroundDir(flags.dir);
   const { stopped } = await stopPlayground(dir, progress, { remove: !flags.keep });
   return {

@@ -26,3 +26,16 @@ export function hashDifferences(hashes: readonly MemberHash[]): string[] {
   );
   return [`the keyspace hashes differ: ${each.join(', ')}`];
 }
+
+/** Like `hashDifferences`, for the result of `compareKeyspaces`. */
+export function keyspaceDifferences(
+  members: readonly { readonly node: string }[],
+  groups: readonly number[],
+): string[] {
+  const sides = [...new Set(groups)].map((group) =>
+    members.flatMap(({ node }, at) => (groups[at] === group ? node : [])).join(', '),
+  );
+  return sides.length <= 1
+    ? []
+    : [`the keys on ${sides[0]} differ from those on ${sides.slice(1).join(' and on ')}`];
+}

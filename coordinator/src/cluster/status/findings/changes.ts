@@ -1,9 +1,8 @@
 /** Findings about changes that are in progress or were interrupted. */
 
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { coordinator, formatStoredCommand } from '../../../base/advice/suggested-commands.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { runningVersions } from '../../agents/plan/versions.js';
-import { isUndoing } from '../../record/bootstrapped-record.js';
 import {
   isMinorVersionChange,
   isRestartPending,
@@ -26,18 +25,15 @@ export function checkAdoption({ record }: ClusterSummary): Finding {
   };
 }
 
-export function checkRestore({ record }: ClusterSummary): Finding {
-  if (record?.underWay === undefined) return { json: { underWay: null } };
-  const { id, nodes, command } = record.underWay;
-  const what = isUndoing(record)
-    ? 'a restore or recovery is being rolled back'
-    : 'a restore or recovery is in progress';
+export function checkRestore({ record, facts: { operation } }: ClusterSummary): Finding {
+  if (operation === undefined) return { json: { underWay: null } };
+  const { id, nodes, title, resume } = operation;
   return {
     section: 'restore',
     lines: [
-      `${what} on ${nodes.join(', ')} (operation ${id}); healing is suspended until it finishes: ${formatStoredCommand(command)}`,
+      `${title} is in progress on ${nodes.join(', ')} (operation ${id}); healing is suspended until it finishes: ${resume}`,
     ],
-    json: { underWay: record.underWay },
+    json: { underWay: record?.underWay },
   };
 }
 

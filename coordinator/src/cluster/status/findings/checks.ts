@@ -22,6 +22,7 @@ import {
   checkVersions,
   resumeChecks,
 } from './changes.js';
+import { checkConditions } from './conditions.js';
 import type { StatusCheck } from './finding.js';
 import { checkBlockedRepairs, checkCrashes, checkPauses, checkWebhook } from './healing.js';
 import {
@@ -40,7 +41,7 @@ import {
   checkHardening,
   checkTrust,
 } from './security.js';
-import { checkKeyPermissions, checkRebuild, checkStateBackup } from './state-dir.js';
+import { checkKeyPermissions, checkRebuild, checkStateBackup, checkStateDamage } from './state-dir.js';
 import {
   checkAlarms,
   checkDiskBudgets,
@@ -51,6 +52,7 @@ import {
 
 /** Findings appear in this order in the headline, within a section of the page and in the live views. */
 export const statusChecks: readonly StatusCheck[] = [
+  checkStateDamage,
   checkKeyPermissions,
   checkRebuild,
   checkStateCa,
@@ -73,6 +75,7 @@ export const statusChecks: readonly StatusCheck[] = [
   checkWrites,
   checkLatency,
   checkDiskSpace,
+  checkConditions,
   checkCrashes,
   checkAuthDrift,
   checkTrust,

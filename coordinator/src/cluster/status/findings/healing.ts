@@ -68,7 +68,7 @@ function repairAdvice({
   return (
     adviceForNodes(advised, facts.cluster.nodeAddresses, {
       tlsRemedyOf: (node) => certificateRemedy(node, trust),
-      isResumeOnly: facts.isResumeOnly,
+      operation: facts.operation,
     })
       // The agents only watch because of the adoption, not because of the topology.
       .filter(({ situation }) => !isPartlyAdopted(record) || situation !== 'mode')

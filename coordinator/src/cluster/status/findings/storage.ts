@@ -74,16 +74,12 @@ export function checkNearQuota({ facts }: ClusterSummary): Finding {
   };
 }
 
+/** `checkConditions` prints these and sets the verdict. */
 export function checkDiskSpace({ healing }: ClusterSummary): Finding {
   const lowDisks = healing.flatMap(({ node, waiting }) =>
     waiting.filter(({ rule }) => rule === 'lowDiskSpace').map(({ reason }) => ({ node, reason })),
   );
-  return {
-    severity: lowDisks.length > 0 ? 'degraded' : 'info',
-    lines: lowDisks.map(({ node, reason }) => `${node}: ${reason}`),
-    json: { lowDisks },
-    node: lowDisks[0]?.node,
-  };
+  return { json: { lowDisks } };
 }
 
 export function checkDiskBudgets({ facts }: ClusterSummary): Finding {

@@ -1,5 +1,4 @@
-import { EtcdError, type RangePage } from '@etcd-agent/etcd';
-import { ResponseTooLarge } from '@etcd-agent/platform';
+import { EtcdError, isInRange, type RangePage } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
 import { compareKeys, type KeyReader } from './compare-keys.js';
 import { changesBetweenRevisions } from './source.js';
@@ -19,12 +18,11 @@ const stored = (key: string, more: Partial<Stored> = {}): Stored => ({
 /** Serves the sorted keys of each revision, and rejects pages with more than `pageKeysMax` keys. */
 function readerOf(revisions: Record<string, readonly Stored[]>, pageKeysMax = Infinity): KeyReader {
   return {
-    async range({ from, limit = Infinity, revision = '' }) {
-      const rest = revisions[revision]?.filter(({ key }) => Buffer.compare(key, from) >= 0);
+    async range({ from, end, limit = Infinity, revision = '' }) {
+      const rest = revisions[revision]?.filter(({ key }) => isInRange(key, { from, end }));
       if (rest === undefined) throw new EtcdError('compacted', 'test', 'compacted');
       const keys = rest.slice(0, limit);
-      if (keys.length > pageKeysMax)
-        throw new EtcdError('unreachable', 'test', 'too large', new ResponseTooLarge(1));
+      if (keys.length > pageKeysMax) throw new EtcdError('tooLarge', 'test', 'too large');
       return { keys, more: rest.length > limit, count: rest.length, revision };
     },
   };
@@ -56,6 +54,27 @@ it('missing and extra keys are named, with binary bytes escaped', async () => {
 it('every page is compared, even if large values force smaller pages', async () => {
   const keys = Array.from({ length: 300 }, (_, at) => stored(String(1000 + at)));
   expect(await compare(keys, keys.slice(0, -1), 5)).toMatchObject({ keys: 300, differences: 1 });
+});
+
+it('a page may end with a key of 1 MB', async () => {
+  const keys = ['a', 'b', 'c', 'd'.repeat(1e6), 'e'].map((key) => stored(key));
+  expect(await compare(keys, keys)).toMatchObject({ keys: 5, differences: 0 });
+});
+
+it('etcd visits each key a few times, not once per page', async () => {
+  const keys = Array.from({ length: 20_000 }, (_, at) => stored(`/app/${100_000 + at}`));
+  const store = readerOf({ 1: keys, 2: [] });
+  let visits = 0;
+  const reader: KeyReader = {
+    async range(query) {
+      const page = await store.range(query);
+      visits += page.count;
+      return page;
+    },
+  };
+  const found = await compareKeys({ reader, revision: '1' }, { reader, revision: '2' }, { note: () => {} });
+  expect(found.keys).toBe(keys.length);
+  expect(visits / keys.length).toBeLessThan(8);
 });
 
 const plain = stored('a');

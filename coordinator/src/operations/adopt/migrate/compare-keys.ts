@@ -1,7 +1,6 @@
 /** Compares two key-value stores at fixed revisions, holding one page of each in memory. */
 
-import { EtcdError, type ForeignEtcdClient, type RangePage } from '@etcd-agent/etcd';
-import { ResponseTooLarge } from '@etcd-agent/platform';
+import { type ForeignEtcdClient, prefixRange, type RangePage, walkKeys } from '@etcd-agent/etcd';
 import type { PhaseReporter } from '../../../base/progress.js';
 
 export type KeyReader = Pick<ForeignEtcdClient, 'range'>;
@@ -86,25 +85,16 @@ export function printableKey({ left, right }: KeyPair): string {
 }
 
 async function* scan({ reader, revision }: KeySpace): AsyncGenerator<StoredKey, undefined> {
-  let from: Uint8Array = Uint8Array.of(0);
-  let limit = pageKeysFirst;
-  for (;;) {
-    let page: RangePage;
-    try {
-      page = await reader.range({ from, end: 'toLast', limit, revision });
-    } catch (error) {
-      if (!isTooLarge(error) || limit === 1) throw error;
-      limit = Math.min(pageKeysFirst, Math.ceil(limit / 2));
-      continue;
-    }
-    yield* page.keys;
-    if (!page.more) return undefined;
-    from = Buffer.concat([page.keys.at(-1)!.key, Uint8Array.of(0)]);
-    const bytes = page.keys.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-    limit = Math.min(limit * 4, pageKeysMax, Math.ceil((limit * pageBytes) / bytes));
+  let pageKeys = pageKeysFirst;
+  const pages = walkKeys<StoredKey>({
+    range: prefixRange(new Uint8Array()),
+    revision,
+    limit: () => pageKeys,
+    call: (run) => run({ page: (range, limit) => reader.range({ ...range, limit, revision }) }),
+  });
+  for await (const { keys } of pages) {
+    yield* keys;
+    const bytes = keys.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+    pageKeys = Math.min(pageKeys * 4, pageKeysMax, Math.ceil((keys.length * pageBytes) / bytes));
   }
-}
-
-function isTooLarge(error: unknown): boolean {
-  return error instanceof EtcdError && (error.kind === 'tooLarge' || error.cause instanceof ResponseTooLarge);
 }

@@ -13,7 +13,7 @@ import {
   pickHealthyMember,
 } from '../../../cluster/record/open-maintenance.js';
 import { clearMigration, type MigrationRecord } from '../../../store/state/migration-record.js';
-import type { ClusterOperationResult } from '../../recovery/from-snapshot/run-operation.js';
+import type { ClusterOperationResult } from '../../recovery/from-snapshot/pipeline/run-operation.js';
 import type { AuditedSteps } from '../../runner/change.js';
 import { openForeignClient } from '../connect/client.js';
 import type { ForeignConnection } from '../connect/connection.js';

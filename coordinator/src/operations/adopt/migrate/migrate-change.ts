@@ -2,18 +2,20 @@
 
 import { rm } from 'node:fs/promises';
 import { systemClock } from '@etcd-agent/platform';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { durationText } from '../../../base/durations.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { saveMigration } from '../../../store/state/migration-record.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
+import { refuseDamagedDatabase } from '../../backup/snapshots/snapshot-defects.js';
+import type { OpenSnapshot } from '../../recovery/from-snapshot/pipeline/open-snapshot.js';
+import { openSnapshotFile } from '../../recovery/from-snapshot/pipeline/open-snapshot.js';
 import type { RestorePlan } from '../../recovery/from-snapshot/plan/plan-restore.js';
-import {
-  type RestorableSnapshot,
-  readRestorableSnapshot,
-} from '../../recovery/from-snapshot/restorable-snapshot.js';
+import { reviewWarnings } from '../../recovery/from-snapshot/plan/review-findings.js';
 import { RestoreChange, type RestoreObservation } from '../../recovery/from-snapshot/restore-change.js';
+import { patronictlCommand } from '../../recovery/locks/plan/patroni.js';
 import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
 import type { ForeignConnection } from '../connect/connection.js';
 import {
@@ -69,7 +71,7 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
   readonly audit = auditMigration;
   private download: string | undefined;
   /** The snapshot is taken once. `since` is the source's revision when the check for writers began. */
-  private taken: { file: RestorableSnapshot; change: RestoreChange; since: string } | undefined;
+  private taken: { snapshot: OpenSnapshot; change: RestoreChange; since: string } | undefined;
 
   constructor(
     private readonly context: CommandContext,
@@ -101,6 +103,15 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
     requireNoAuthLockout(restore.auth.snapshot, restore.etcd.version, withoutCertificate);
     // Omit the restore's warning that the snapshot is from another cluster.
     const plan = this.taken!.change.plan({ ...restore, tested: { ...restore.tested, warnings: [] } });
+    const { findings } = restore.tested.reviewed;
+    const replacedPatroni = findings.locks.patroni
+      .filter(
+        ({ currentLeader, restoredLeader }) => currentLeader !== null && currentLeader !== restoredLeader,
+      )
+      .map(
+        ({ prefix }) =>
+          `Patroni cluster ${prefix} uses the target and loses its leader key, which can promote a replica; first run ${patronictlCommand('pause --wait', prefix)} and stop Patroni`,
+      );
     const writers =
       changes.kind === 'writing'
         ? [`clients are writing to the source (${changes.evidence}); stop them before you migrate`]
@@ -111,7 +122,13 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
         target.keys === 0
           ? []
           : [`${target.name} has ${keyCountText(target.keys)}, which will be moved aside`],
-      warnings: [...writers, ...v2KeyWarnings(source), ...plan.warnings],
+      warnings: [
+        ...writers,
+        ...v2KeyWarnings(source),
+        ...plan.warnings,
+        ...reviewWarnings(findings),
+        ...replacedPatroni,
+      ],
       steps: [...plan.steps, ...finishMigrationSteps],
     };
   }
@@ -135,11 +152,11 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
     { source, restore }: ObservedMigration,
     audited: AuditedSteps,
   ): Promise<MigrationResult> {
-    const { file, change } = this.taken!;
+    const { snapshot, change } = this.taken!;
     const migration = {
       operation: audited.id,
       sourceClusterId: source.clusterId,
-      revision: file.backend.revision,
+      revision: snapshot.backend.revision,
       bumpRevision: plan.bumpRevision,
       auth: restore.auth.snapshot,
     };
@@ -161,18 +178,24 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
       if (!dryRun) requireWritesStopped(await changesSinceRevision(source, since));
     });
     if (!dryRun) await removeSnapshotDownloads(state);
-    const file = await progress.phase('Save a snapshot of the source', async (report) => {
+    const snapshot = await progress.phase('Save a snapshot of the source', async (report) => {
       this.download = await downloadSourceSnapshot(source, state, report);
-      return readRestorableSnapshot(this.download);
+      return openSnapshotFile(this.download);
     });
+    refuseDamagedDatabase(
+      { name: "the source's database", defect: snapshot.defect },
+      `or save a snapshot with etcdctl, then: ${coordinator()} restore FILE --skip-hash-check`,
+      'replace the damaged member of the source cluster, then run the same command again',
+    );
     const restore = {
-      file,
+      snapshot,
       without: [],
       bumpRevision: undefined,
       skipHashCheck: false,
+      // The source has stopped writing, so its applications lose nothing and their keys must stay identical.
       exact: true,
       timeoutMs,
     };
-    return { file, since, change: new RestoreChange(this.context, restore) };
+    return { snapshot, since, change: new RestoreChange(this.context, restore) };
   }
 }

@@ -8,8 +8,8 @@ import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { type MigrationRecord, unfinishedMigration } from '../../../store/state/migration-record.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import { readBootstrappedRecord } from '../../recovery/from-snapshot/record.js';
-import { runClusterOperation } from '../../recovery/from-snapshot/run-operation.js';
+import { readBootstrappedRecord } from '../../recovery/from-snapshot/pipeline/record.js';
+import { runClusterOperation } from '../../recovery/from-snapshot/pipeline/stages.js';
 import type { Change } from '../../runner/change.js';
 import {
   auditMigration,

@@ -1,5 +1,3 @@
-/** Writes the progress of an adoption to the state directory, and sends the resulting member specs. */
-import * as z from 'zod';
 import { removeEtcdLogin } from '../../../cluster/auth/etcd-login.js';
 import { runOnAllAgents } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
@@ -8,12 +6,12 @@ import { saveClusterRecord } from '../../../cluster/record/cluster-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { memberSpecs, specDigests } from '../../../cluster/specs/specs.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
+import { originalsSchema } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import type { ForeignConnection } from '../connect/connection.js';
 
 /** Holds the topology, CAs and operator credentials as they were before the adoption, by path. */
 const originalsFile = 'before-adoption.json';
-const originalsSchema = z.record(z.string(), z.string());
 const replacedDirectories = ['ca', 'admin'];
 
 export type Adoption = NonNullable<ClusterRecord['adoption']>;

@@ -2,12 +2,22 @@
  * Reaches the members the way applications do: at their original URLs, with the operator's original credentials. That
  * works for taken and untaken members alike.
  */
-import { EtcdError, type ForeignEtcdClient, hashAtRevision, type Member } from '@etcd-agent/etcd';
+import {
+  compareKeyspaces,
+  EtcdError,
+  type ForeignEtcdClient,
+  hashAtRevision,
+  type Member,
+} from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { hashCheckDbBytesMax } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { Failure } from '../../../base/failure.js';
-import { hashDifferences, type MemberHash } from '../../../cluster/members/plan/hash-differences.js';
+import {
+  hashDifferences,
+  keyspaceDifferences,
+  type MemberHash,
+} from '../../../cluster/members/plan/hash-differences.js';
 import type { ClusterState, MemberState } from '../../../cluster/members/plan/member-states.js';
 import type { MemberConnector } from '../../rolling/transfer-leadership.js';
 import { openForeignClient } from '../connect/client.js';
@@ -47,7 +57,7 @@ export class OriginalClusterAccess {
     );
   }
 
-  /** Throws Failure unless all members have the same keys. Skips a database that would take too long to hash. */
+  /** Throws Failure unless all members have the same keys. */
   async requireEqualHashes(): Promise<void> {
     const limits = { clock: systemClock, everyMs: 500, untilMs: systemClock.monotonicMs() + compareMsMax };
     const where = await observeUntil(
@@ -72,9 +82,11 @@ export class OriginalClusterAccess {
     const clients = this.members.map(({ url }) => openForeignClient(url, this.connection, hashMsMax));
     try {
       const { revision, dbSizeBytes } = await clients[0]!.status();
-      if (clients.length < 2 || dbSizeBytes > hashCheckDbBytesMax) return [];
+      if (clients.length < 2) return [];
+      await Promise.all(clients.map((client) => client.range(oneKey)));
+      if (dbSizeBytes > hashCheckDbBytesMax)
+        return keyspaceDifferences(this.members, await compareKeyspaces(clients));
       const hashOf = async (client: ForeignEtcdClient, at: number): Promise<MemberHash> => {
-        await client.range(oneKey);
         return { node: this.members[at]!.node, ...(await hashAtRevision(client, revision)) };
       };
       return hashDifferences(await Promise.all(clients.map(hashOf)));

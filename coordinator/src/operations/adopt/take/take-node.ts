@@ -1,7 +1,7 @@
 /** Takes one node and verifies its member. If anything fails, restores the previous configuration of that node. */
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { Failure } from '../../../base/failure.js';
-import { toNodeFailure } from '../../../cluster/link/dial-error.js';
+import { isResponseLost, toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { observeMembers } from '../../../cluster/members/observe-members.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
@@ -9,7 +9,7 @@ import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { IssuedNodeCertificates } from '../../security/certificates/issue-node-certificates.js';
 import type { AdoptionState } from './adoption-state.js';
-import { memberSwitchMsMax } from './observe-agents.js';
+import { memberSwitchMsMax, observeAdoptionAgents } from './observe-agents.js';
 import type { OriginalClusterAccess } from './original-cluster-access.js';
 
 /** The agent has already seen the member serve requests, so this only has to outlast an election. */
@@ -33,11 +33,13 @@ export async function takeOverNode(
   const { name } = link.nodeAddress;
   const specs = await adoption.save({ taken: [...adoption.taken, name] });
   try {
-    await link.call(
-      'adopt.take',
-      { spec: specs.find(({ node }) => node === name)!, certificates },
-      memberSwitchMsMax,
-    );
+    await link
+      .call('adopt.take', { spec: specs.find(({ node }) => node === name)!, certificates }, memberSwitchMsMax)
+      .catch(async (error: unknown) => {
+        if (!isResponseLost(error)) throw error;
+        const { statuses } = await observeAdoptionAgents({ links: [link], failures: [] });
+        if (statuses.get(name)?.stage !== 'taken') throw error;
+      });
     await verify(change, before);
   } catch (error) {
     const { parts } = error instanceof Failure ? error : toNodeFailure(link.nodeAddress, error);

@@ -15,6 +15,8 @@ import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
 import { offsiteFailure, readS3Credentials } from '../../../cluster/secrets/s3-access.js';
+import { checkStateFiles } from '../../../cluster/state-check/check-state.js';
+import { describeDamage, isEssential } from '../../../store/state/damaged-file.js';
 import { decryptStateFiles, type StateFiles } from '../../../store/state/state-encryption.js';
 
 export interface StateBackup {
@@ -73,12 +75,26 @@ export async function downloadStateBackup(
           : { next: importCommand(listed[0].name) }),
       });
     const files = await open(bucket, recovery, requested);
-    if (!(files instanceof Failure)) return { name: requested.name, at: requested.at, files };
+    const damaged =
+      files instanceof Failure || name !== 's3:latest' ? undefined : await findEssentialDamage(files);
+    if (!(files instanceof Failure) && damaged === undefined)
+      return { name: requested.name, at: requested.at, files };
     const earlier = await firstIntact(bucket, recovery, listed.slice(index + 1, index + 1 + attemptsMax));
+    const command = earlier && importCommand(earlier.name);
+    if (files instanceof Failure)
+      throw new Failure({
+        exit: 'identity',
+        what: files.parts.what,
+        ...earlierStateBackupAdvice({ command }),
+      });
     throw new Failure({
       exit: 'identity',
-      what: files.parts.what,
-      ...earlierStateBackupAdvice({ command: earlier && importCommand(earlier.name) }),
+      what: `in the state backup ${requested.name}, ${damaged}`,
+      cause: 'the file was already damaged when the backup was uploaded',
+      next: [
+        ...(command === undefined ? [] : [`${command}   # an earlier backup, which may lack later changes`]),
+        `${importCommand(requested.name)}   # this backup, with the damaged file`,
+      ].join('\n'),
     });
   } catch (error) {
     throw isOffsiteError(error) ? offsiteFailure(error, 'cannot read the state backup') : error;
@@ -97,8 +113,17 @@ async function listBackups(bucket: Bucket, cluster: string): Promise<Listed[]> {
 }
 
 async function firstIntact(bucket: Bucket, recovery: RecoveryFile, candidates: readonly Listed[]) {
-  for (const each of candidates) if (!((await open(bucket, recovery, each)) instanceof Failure)) return each;
+  for (const each of candidates) {
+    const files = await open(bucket, recovery, each);
+    if (!(files instanceof Failure) && (await findEssentialDamage(files)) === undefined) return each;
+  }
   return undefined;
+}
+
+/** Earlier releases uploaded the state without checking it. */
+async function findEssentialDamage(files: StateFiles): Promise<string | undefined> {
+  const damaged = (await checkStateFiles(files)).find(isEssential);
+  return damaged && describeDamage('', damaged);
 }
 
 async function open(

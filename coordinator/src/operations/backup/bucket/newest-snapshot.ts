@@ -11,6 +11,7 @@ export interface NewestSnapshot {
   readonly incarnationId: string | undefined;
   /** Whether the snapshot is encrypted to the key in the recovery file. */
   readonly matchesKey: boolean;
+  readonly defective?: true;
 }
 
 /** Reads only the snapshot's description. Returns undefined if the bucket has no complete snapshot. */
@@ -33,6 +34,7 @@ export async function newestSnapshot(
       revision: String(revision),
       incarnationId,
       matchesKey: recipients.includes(recipient),
+      ...(newest.defective && { defective: true }),
     };
   } catch (error) {
     throw isOffsiteError(error) ? offsiteFailure(error, 'cannot read the snapshots in the bucket') : error;

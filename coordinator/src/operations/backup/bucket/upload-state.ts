@@ -4,10 +4,10 @@ import { Failure } from '../../../base/failure.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { claimBucketPrefix } from '../../../cluster/secrets/claim-prefix.js';
 import { offsiteFailure, readS3Credentials, readS3Destination } from '../../../cluster/secrets/s3-access.js';
+import { readIntactStateFiles } from '../../../cluster/state-check/check-state.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
 import { readBackupReceipt, saveBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
 import { encryptStateFiles } from '../../../store/state/state-encryption.js';
-import { readStateFiles } from '../../../store/state/state-files.js';
 
 const uploadsKept = 50;
 
@@ -51,7 +51,7 @@ async function upload({ state, topology }: Cluster, startTimeout: () => AbortSig
   const connect = () => new Bucket(destination, credentials, { signal: startTimeout(), attempts: 2 });
   await claimBucketPrefix(state, connect(), topology.name);
   const { files, backupKey, at } = await state.whileLocked('coordinator backup state', async () => ({
-    files: await readStateFiles(state),
+    files: await readIntactStateFiles(state),
     backupKey: await readBackupKey(state),
     at: new Date().toISOString(),
   }));

@@ -22,6 +22,11 @@ import type { ArchiveRange } from './plan/recovery-windows.js';
 export type BucketBaseSnapshot = Omit<ArchiveRange, 'until' | 'afterGap'> & { readonly index: number };
 export type RemoteLogSegment = SegmentName & StoredObject & { readonly history: string };
 
+export interface LogChain {
+  readonly chain: RemoteLogSegment[];
+  readonly range: ArchiveRange;
+}
+
 /** Each base costs a few requests, so `snapshot list` covers only the newest ones. */
 const listedBasesMax = 64;
 
@@ -37,18 +42,23 @@ export class BucketLogArchive {
 
   /** Returns undefined unless the log can continue this snapshot. */
   async baseOf(snapshot: RemoteSnapshot): Promise<BucketBaseSnapshot | undefined> {
+    if (snapshot.defective) return undefined;
     const description = await this.describe(snapshot);
     if (description?.logIndex === undefined) return undefined;
     const { history, logIndex: index, sha256, revision, takenAt: at } = description;
     return { where: 's3', history, name: snapshot.name, sha256, index, from: { revision, at } };
   }
 
-  /** Lists the unbroken log after a snapshot, at least up to the first segment for which `isEnough` is true. */
-  async after(
-    base: BucketBaseSnapshot,
+  /** Lists the unbroken log after a snapshot. Names do not reveal a fork, so a replay uses `latestBranchAfter`. */
+  async after(base: BucketBaseSnapshot, isEnough: (segment: SegmentName) => boolean): Promise<LogChain> {
+    return chainAfter(base, await this.segmentsFrom(base, isEnough));
+  }
+
+  /** Lists the segments that reach `index` or beyond, at least up to the first for which `isEnough` is true. */
+  async segmentsFrom(
+    { history, index }: Pick<BucketBaseSnapshot, 'history' | 'index'>,
     isEnough: (segment: SegmentName) => boolean,
-  ): Promise<{ chain: RemoteLogSegment[]; range: ArchiveRange }> {
-    const { history, index, from } = base;
+  ): Promise<RemoteLogSegment[]> {
     const prefix = `${logPrefix(this.bucket.destination, this.cluster)}${history}/`;
     const parse = (object: StoredObject): RemoteLogSegment[] => {
       const name = parseSegmentName(object.key.slice(prefix.length), '.age');
@@ -62,11 +72,7 @@ export class BucketLogArchive {
       .catch((error: unknown) => {
         throw backupReadFailure(error, 'cannot list the archived log');
       });
-    const segments = objects.flatMap(parse).sort((a, b) => a.last - b.last || b.revision - a.revision);
-    return {
-      chain: contiguousSegmentsAfter(segments, index),
-      range: { ...base, ...logExtent(segments, index, from) },
-    };
+    return objects.flatMap(parse).sort((a, b) => a.last - b.last || b.revision - a.revision);
   }
 
   /** @param snapshots newest first */
@@ -113,4 +119,11 @@ export class BucketLogArchive {
       throw backupReadFailure(error, what, { otherSnapshot });
     }
   }
+}
+
+export function chainAfter(base: BucketBaseSnapshot, segments: readonly RemoteLogSegment[]): LogChain {
+  return {
+    chain: contiguousSegmentsAfter(segments, base.index),
+    range: { ...base, ...logExtent(segments, base.index, base.from) },
+  };
 }

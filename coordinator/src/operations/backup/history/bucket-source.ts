@@ -14,7 +14,7 @@ import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/point-in-time.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { type LatestHistory, latestHistory } from '../snapshots/sources/latest-history.js';
-import { predatesRestoreText } from '../snapshots/sources/plan/remote-snapshot.js';
+import { isUsableUpload, predatesRestoreText } from '../snapshots/sources/plan/remote-snapshot.js';
 import type { BucketBaseSnapshot, BucketLogArchive, RemoteLogSegment } from './bucket-log.js';
 import {
   abandonedHistoryAdvice,
@@ -25,6 +25,8 @@ import {
   type PointInTimeRequest,
   withAdvice,
 } from './failures.js';
+import { latestBranchAfter } from './latest-branch.js';
+import { isAbandoned } from './log-forks.js';
 import { recoveryPointLateness } from './plan/lateness.js';
 import {
   type ArchiveRange,
@@ -42,6 +44,8 @@ import {
 
 /** If no segment reached the bucket sooner than this after its last sample, the uploader's clock may be behind. */
 const uploadMsMax = 60_000;
+const forkWarning =
+  'the log in the bucket has forked, because the cluster once lost committed writes; they are not restored';
 
 export interface ReplaySource {
   readonly base: BucketBaseSnapshot;
@@ -89,7 +93,13 @@ export async function findReplaySource(
   )) {
     const base = await log.baseOf(snapshot);
     if (base === undefined || !isSelected(base)) continue;
-    const { chain, range } = await log.after(base, isPast);
+    const { chain, range, forks } = await latestBranchAfter(base, {
+      ...search,
+      read: (segment) => read({ base, chain: [] }, segment),
+      isEnough: (segment) => segment.last >= base.index && isPast(segment),
+    });
+    if (isAbandoned(forks, base.index, snapshot.modifiedAt)) continue;
+    if (forks.length > 0 && !warnings.includes(forkWarning)) warnings.push(forkWarning);
     if (until.kind === 'time')
       point ??= pointInGap(range, until.atMs) ?? (await resolveInChain({ base, chain }, read, until.atMs));
     if (!rangeStartsByTarget(base, point!)) continue;
@@ -100,7 +110,11 @@ export async function findReplaySource(
     const endsAtIndex = chain.some(({ last }) => last === index);
     if (!endsAtIndex && !rangeReachesTarget(range, point!)) break;
     if (target === 'end') {
-      await refuseOutdatedEnd(log, snapshots, range);
+      // A snapshot of a lost branch can have a higher revision without being newer.
+      const later = snapshots.filter(
+        ({ modifiedAt }) => !isAbandoned(forks, Number.POSITIVE_INFINITY, modifiedAt),
+      );
+      await refuseOutdatedEnd(log, later, range);
       return { base, chain, point: { target, resolvedMs: Date.parse(range.until.at) }, warnings };
     }
     const needed = [{ ...base.from, last: base.index }, ...chain].findIndex(
@@ -133,7 +147,7 @@ export async function olderBaseSnapshotAdvice(
 ): Promise<{ next: string }> {
   const previous = snapshots
     .slice(snapshots.findIndex(({ name }) => name === base.name) + 1)
-    .find(({ complete }) => complete);
+    .find(isUsableUpload);
   const older = previous && (await log.baseOf(previous));
   return older?.history === base.history
     ? {
@@ -147,7 +161,7 @@ async function refuseOtherHistory(
   { log, request }: BucketSearch,
   latest: LatestHistory | undefined,
 ): Promise<void> {
-  const newest = latest?.snapshots.find(({ complete }) => complete);
+  const newest = latest?.snapshots.find(isUsableUpload);
   const base = newest && (await log.baseOf(newest));
   if (base === undefined || base.history === latest?.history) return;
   throw new Failure({
@@ -168,8 +182,13 @@ async function refuseOutdatedEnd(
       throw new Failure({
         exit: 'refused',
         what: `the log in the bucket ends at revision ${until.revision}, but s3:${snapshot.name} is newer`,
-        cause: 'snapshots.continuous was probably disabled before that snapshot',
-        next: `for the newest data, use s3:${snapshot.name} without --until\n${commandWithUntil(until.revision, 'the end of the log')}`,
+        cause: snapshot.defective
+          ? 'that snapshot is wrong or damaged'
+          : 'snapshots.continuous was probably disabled before that snapshot',
+        next: [
+          ...(snapshot.defective ? [] : [`for the newest data, use s3:${snapshot.name} without --until`]),
+          commandWithUntil(until.revision, 'the end of the log'),
+        ].join('\n'),
       });
 }
 

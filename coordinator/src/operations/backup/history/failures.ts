@@ -10,18 +10,17 @@ import {
 import { Failure } from '../../../base/failure.js';
 import { localTimeText, type PointInTime } from '../../../base/point-in-time.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import type { KeyFilter } from '../snapshots/sources/snapshot-source.js';
 import type { RecoveryTarget, RecoveryWindow } from './plan/recovery-windows.js';
 
-export interface PointInTimeRequest {
+export interface PointInTimeRequest extends KeyFilter {
   readonly until: PointInTime;
   /** The snapshot to start from. `latest` and `s3:latest` only select where to look. */
   readonly argument: string | undefined;
   /** The option that takes the snapshot, if it is not positional. */
   readonly option?: '--from';
-  /** If set, the replayed file may lack all other keys. */
-  readonly prefix?: Uint8Array;
-  /** If the file has the history after this revision, it may also lack the keys that were not deleted since. */
-  readonly deletedAfter?: number;
+  /** Set if the purpose is to test the archive, so that no earlier replay may be reused. */
+  readonly isTest?: boolean;
   /** Set by a dry run, whose suggested command must select the same state later. */
   readonly isRepeatable?: boolean;
   readonly recoveryFile?: string | undefined;
@@ -57,7 +56,7 @@ export function noArchiveFailure(
         }
       : {
           cause: 'snapshots.continuous is not enabled, so only snapshots reach back beyond a compaction',
-          next: `${list}   # then use a snapshot without --until\nfor future restores, ${editTopologyAdvice('set snapshots.continuous: true')}`,
+          next: `${list}   # then use a snapshot without --until\nif the cluster has lost quorum, its disks may have newer data: ${coordinator()} recover --dry-run   # shows what survives\nfor future restores, ${editTopologyAdvice('set snapshots.continuous: true')}`,
         }),
   });
 }

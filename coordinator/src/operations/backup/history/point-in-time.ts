@@ -1,7 +1,5 @@
 /** Turns `--until` into an ordinary snapshot, from the hosts' archives if possible and otherwise from the bucket. */
 
-import { ignoreErrors } from '@etcd-agent/platform';
-import { Fault, LinkError } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { pinRerunArgument, pinRerunOption } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -10,13 +8,14 @@ import { logPositionToPointInTime } from '../../../base/log-position.js';
 import { localTimeText, type PointInTime } from '../../../base/point-in-time.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { locatedAgentSnapshot } from '../snapshots/sources/locate-on-agent.js';
-import { withPlaintextSnapshot } from '../snapshots/sources/located-snapshot.js';
 import { parseSnapshotArgument } from '../snapshots/sources/plan/snapshot-argument.js';
+import type { SnapshotSource } from '../snapshots/sources/snapshot-source.js';
+import { withTemporarySnapshot } from '../snapshots/sources/snapshot-source.js';
 import { type PointInTimeRequest, withAdvice } from './failures.js';
 import type { RecoveryTarget } from './plan/recovery-windows.js';
+import type { ReplayedSnapshot } from './replay-combined-log.js';
 import { replayFromBucket } from './replay-from-bucket.js';
-import { type ReplayedSnapshot, replayOnHosts } from './replay-on-hosts.js';
+import { replayOnHosts } from './replay-on-hosts.js';
 import { resolveLogEnd } from './resolve-log-end.js';
 import { withHistoryAgents } from './resolve-recovery-target.js';
 
@@ -24,8 +23,10 @@ import { withHistoryAgents } from './resolve-recovery-target.js';
 export interface ResolvedPointInTime {
   readonly requested: string;
   readonly revision: string;
-  /** A time at which the revision was current. Null if a revision was requested. */
+  /** A time at which the revision was current. Null if a revision was requested, or was read from a WAL. */
   readonly at: string | null;
+  /** The number of applied WAL entries that are not marked as committed. Omitted if it is 0. */
+  readonly uncommitted?: number;
   /** Omitted if there are none. */
   readonly warnings?: readonly string[];
 }
@@ -44,41 +45,51 @@ export function withPointInTimeSnapshot<T>(
   request: PointInTimeRequest,
   use: (file: ReplayedSnapshotFile) => Promise<T>,
 ): Promise<T> {
+  return withPointInTimeSource(context, cluster, request, ({ name, withFile }, until) =>
+    withFile((path) => use({ name, path, until })),
+  );
+}
+
+/** Leaves the result on the host that replayed it, until it is downloaded. The source has the name of the base snapshot. */
+export function withPointInTimeSource<T>(
+  context: CommandContext,
+  cluster: Cluster,
+  request: PointInTimeRequest,
+  use: (source: SnapshotSource, until: ResolvedPointInTime) => Promise<T>,
+): Promise<T> {
   pinUntilOption(request.until);
   return withHistoryAgents(cluster, async (connections) => {
-    const {
-      link,
-      snapshot,
-      revision,
-      base: name,
-      point,
-      warnings = [],
-    } = await replay(context, cluster, connections, request);
-    pinState(request, { base: name, revision, point });
+    const replayed = await replay(context, cluster, connections, request);
+    const { link, snapshot, revision, base: name, point, warnings = [], uncommitted = 0 } = replayed;
+    pinState(request, replayed);
     if (request.isRepeatable && point.target === 'end')
       context.terminal.show(
         'the suggested command also includes any writes that are archived before it runs',
       );
-    return withPlaintextSnapshot(context, { ...locatedAgentSnapshot(link, snapshot), name }, async (path) => {
-      // A restore must send its own copy, because this one is deleted when the connection closes.
-      await link.call('snapshot.forget', { sha256: snapshot.sha256 }).catch(ignoreErrors(Fault, LinkError));
-      for (const each of connections.links) each.close();
-      const until = {
-        ...toResolvedPointInTime(request.until, revision, point),
-        ...(warnings.length > 0 && { warnings }),
-      };
-      return use({ name, path, until });
-    });
+    const host = { link, snapshot };
+    const withFile: SnapshotSource['withFile'] = (read) =>
+      withTemporarySnapshot(context, name, host, (path) => {
+        // An older agent deletes its result when the connection closes, so a restore must not find and rely on it.
+        for (const each of connections.links) each.close();
+        return read(path);
+      });
+    const until = {
+      ...toResolvedPointInTime(request.until, revision, point),
+      ...(uncommitted > 0 && { uncommitted }),
+      ...(warnings.length > 0 && { warnings }),
+    };
+    return use({ name, sha256: snapshot.sha256, host, withFile }, until);
   });
 }
 
 /** Makes suggested commands select the state that was replayed. */
 function pinState(
   { until, argument, option, isRepeatable }: PointInTimeRequest,
-  { base, revision, point: { target } }: Pick<ReplayedSnapshot, 'base' | 'revision' | 'point'>,
+  { base, revision, point: { target }, isBeyondBucket }: ReplayedSnapshot,
 ): void {
   if (isRepeatable) pinRerunArgument(argument, base);
   else if (until.kind !== 'end') return;
+  if (isBeyondBucket) return;
   // A revision determines the keys, which are all that `--from` reads, but not the users and leases.
   if (option === '--from') pinRerunOption('--until', String(revision));
   else if (target !== 'end') pinRerunOption('--until', logPositionToPointInTime(target).typed);
@@ -127,7 +138,7 @@ async function replay(
   cluster: Cluster,
   connections: AgentConnections,
   request: PointInTimeRequest,
-): Promise<ReplayedSnapshot & Pick<ResolvedPointInTime, 'warnings'>> {
+): Promise<ReplayedSnapshot> {
   const { argument, recoveryFile, until } = request;
   const parsed = parseSnapshotArgument(
     argument ?? 'latest',

@@ -1,17 +1,19 @@
 /** Replays the log in the bucket. Only the coordinator has the key, so it decrypts everything and sends it to an agent. */
 
-import { stat } from 'node:fs/promises';
 import { isOffsiteError } from '@etcd-agent/offsite/formats';
-import { ignoreErrors, sha256OfFile } from '@etcd-agent/platform';
-import { Fault, formatBytes, historyLimits, LinkError, snapshotBytesMax } from '@etcd-agent/protocol';
+import { sha256OfFile } from '@etcd-agent/platform';
+import { describeDefect, formatBytes, historyLimits, snapshotBytesMax } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import { localDisk } from '../../../base/local-disk.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { followTaskProgress } from '../../../cluster/link/follow-task.js';
 import { openLocalFile, sendFile } from '../../../cluster/link/send-file.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { forgetOnHost } from '../salvage/salvage-on-hosts.js';
+import { findDefectInFile } from '../snapshots/snapshot-defects.js';
 import { type BucketSnapshots, listBucketSnapshots } from '../snapshots/sources/bucket-snapshots.js';
 import { type DecryptionKeys, readDecryptionKeys } from '../snapshots/sources/decryption-keys.js';
 import { locateSnapshotInBucket } from '../snapshots/sources/locate-in-bucket.js';
@@ -25,7 +27,8 @@ import {
   type ReplaySource,
 } from './bucket-source.js';
 import { commandWithUntil, type PointInTimeRequest } from './failures.js';
-import { type ReplayedSnapshot, requestReplay, tryHostsInOrder } from './replay-on-hosts.js';
+import { continueBucketReplay, type ReplayedSnapshot, surveyBeyondBucket } from './replay-combined-log.js';
+import { requestReplay, tryHostsInOrder } from './replay-on-hosts.js';
 
 const limits = { idleMs: 15_000, attempts: 3 };
 const concurrentReads = 8;
@@ -37,7 +40,7 @@ export async function replayFromBucket(
   { links }: AgentConnections,
   request: PointInTimeRequest,
   snapshotName: string,
-): Promise<ReplayedSnapshot & Pick<ReplaySource, 'warnings'>> {
+): Promise<ReplayedSnapshot> {
   const { progress } = context;
   const keys = await readDecryptionKeys(request.recoveryFile, 'the log in the bucket');
   const { source, read, ifDamaged } = await progress.phase('Find the log in the bucket', async () => {
@@ -55,6 +58,12 @@ export async function replayFromBucket(
     keys,
     ifDamaged,
   );
+  const lastIndex = source.chain.at(-1)?.last ?? base.index;
+  const beyond =
+    point.target === 'end' ? await surveyBeyondBucket(context, links, base.history, lastIndex) : undefined;
+  // A replay that will be continued needs all keys, and an agent that can continue it.
+  const replayRequest = beyond === undefined ? request : { isTest: request.isTest ?? false };
+  const candidates = new Set([...(beyond?.hosts ?? []).map(({ link }) => link), ...links]);
   const replayOn = async (link: NodeLink, basePath: string, logPath: string) => {
     const { sha256, history, index } = base;
     try {
@@ -62,26 +71,36 @@ export async function replayFromBucket(
       await link.call('snapshot.verify', { sha256, trial: false }, historyLimits.replayMsMax);
       const uploaded = { history, index, sha256: await sha256OfFile(logPath) };
       await send(link, logPath, uploaded.sha256);
-      const replayed = await requestReplay(link, { sha256, uploaded, target: point.target }, request);
-      const end = { revision: replayed.revision, index: source.chain.at(-1)?.last ?? index };
+      const replayed = await requestReplay(link, { sha256, uploaded, target: point.target }, replayRequest);
+      const end = { revision: replayed.revision, index: lastIndex };
       const target = point.target === 'end' ? end : point.target;
       return { ...replayed, link, base: argument, point: { ...point, target }, warnings };
     } finally {
-      await link.call('snapshot.forget', { sha256 }).catch(ignoreErrors(Fault, LinkError));
+      await forgetOnHost(link, sha256);
     }
   };
-  return withPlaintextSnapshot(context, concatLogSegments(source, read), (logPath) =>
-    withPlaintextSnapshot(context, snapshot, (basePath) =>
-      tryHostsInOrder(
+  const replayed = await withPlaintextSnapshot(context, concatLogSegments(source, read), (logPath) =>
+    withPlaintextSnapshot(context, snapshot, async (basePath) => {
+      const defect = await findDefectInFile(basePath);
+      if (defect !== undefined) {
+        const what = `${argument} ${describeDefect(defect)}`;
+        // A named snapshot is accepted, because a rebuild has no other way to use the last copy.
+        if (snapshotName === 'latest') throw new Failure({ exit: 'refused', what, ...ifDamaged });
+        context.terminal.show(`warning: ${what}`);
+      }
+      return tryHostsInOrder(
         context,
-        links.map((link) => ({ link })),
+        [...candidates].map((link) => ({ link })),
         ({ link }) =>
           progress.phase(`Replay the log on ${link.nodeAddress.name}`, (report) =>
             followTaskProgress(link, report, replayOn(link, basePath, logPath)),
           ),
-      ),
-    ),
+      );
+    }),
   );
+  return beyond === undefined
+    ? replayed
+    : continueBucketReplay(context, beyond, replayed, lastIndex, request);
 }
 
 export async function openBucketSearch(
@@ -156,6 +175,6 @@ export function concatLogSegments(source: ReplaySource, read: LogSegmentReader):
 }
 
 async function send(link: NodeLink, path: string, sha256: string): Promise<void> {
-  const file = await openLocalFile(path, { sha256, bytes: (await stat(path)).size });
+  const file = await openLocalFile(path, { sha256, bytes: (await localDisk.stat(path)).size });
   await sendFile(link, 'snapshot', file, () => {}).finally(() => file.close());
 }

@@ -1,4 +1,4 @@
-/** Replays the log that a host has archived. If one host's archive is unusable, the next one is tried. */
+/** Replays the log that a host has archived. If one host's archive is unusable, the next one is tried, and then all logs together. */
 
 import { existsSync } from 'node:fs';
 import {
@@ -11,6 +11,7 @@ import {
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import { system } from '../../../base/system.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
@@ -19,6 +20,7 @@ import { followTaskProgress } from '../../../cluster/link/follow-task.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { checkSnapshotFile } from '../snapshots/snapshot-file.js';
 import { parseSnapshotArgument } from '../snapshots/sources/plan/snapshot-argument.js';
+import { keySelectionOf } from '../snapshots/sources/snapshot-source.js';
 import {
   abandonedHistoryAdvice,
   noArchiveFailure,
@@ -33,26 +35,29 @@ import {
   type RecoveryTarget,
   recoveryWindowsOf,
 } from './plan/recovery-windows.js';
+import { type ReplayedSnapshot, replayCombinedLog, withUnreadWals } from './replay-combined-log.js';
 import { currentHistoryId, historyQueryMsMax, resolveRecoveryTarget } from './resolve-recovery-target.js';
 
-type HostRange = ArchiveRange & { readonly link: NodeLink };
-
-/** A replayed snapshot, which the agent keeps until `link` is closed. */
-export interface ReplayedSnapshot extends RpcResult<AgentMethods, 'history.replay'> {
+type HostRange = ArchiveRange & {
   readonly link: NodeLink;
-  /** The argument that selects the base snapshot. */
-  readonly base: string;
-  readonly point: RecoveryTarget;
-}
+  /** Whether the range ends at a state that its member was serving during the query. */
+  readonly isUpToDate: boolean;
+};
 
 /** `problems` names the agents that could not be queried. */
 export async function queryRecoverableRanges(
   connections: AgentConnections,
 ): Promise<{ ranges: HostRange[]; problems: string[] }> {
   const { responded, unreachable } = await queryAgents(connections, async (link) => {
+    const startMs = Date.now() + link.clock.offsetMs - link.clock.uncertainMs;
     const { ranges = [] } =
       (await ignoreUnknownMethod(link.call('history.ranges', {}, historyQueryMsMax))) ?? {};
-    return ranges.map((range) => ({ ...range, link, where: link.nodeAddress.name }));
+    return ranges.map((range) => ({
+      ...range,
+      link,
+      where: link.nodeAddress.name,
+      isUpToDate: Date.parse(range.until.at) >= startMs,
+    }));
   });
   return {
     ranges: responded.flatMap(({ value }) => value),
@@ -68,8 +73,9 @@ export async function replayOnHosts(
 ): Promise<ReplayedSnapshot> {
   const { progress, terminal } = context;
   const current = await currentHistoryId(cluster);
-  const { point, candidates, revisionMin } = await progress.phase('Find the archived log', async () => {
+  const { point, ranges, problems, advice } = await progress.phase('Find the archived log', async () => {
     const { ranges: all, problems } = await queryRecoverableRanges(connections);
+    const advice = abandonedHistoryAdvice(request, recoveryWindowsOf(all, current));
     try {
       const ranges = await selectRecoverableRanges(cluster, all, current, request.argument);
       if (ranges[0] === undefined)
@@ -81,16 +87,46 @@ export async function replayOnHosts(
       if (!cluster.topology.snapshots?.continuous)
         terminal.show('warning: snapshots.continuous is disabled, so the newest writes are not archived');
       const point = await resolveRecoveryTarget(connections, ranges[0].history, request.until);
-      const candidates = candidateReplayRanges(ranges, point);
-      if (candidates.length === 0)
-        throw outsideRecoveryWindowFailure(point, recoveryWindowsOf(ranges, current), problems);
       if (point.target === 'end')
         for (const why of problems) terminal.show(`warning: newer writes may be archived elsewhere: ${why}`);
-      return { point, candidates, revisionMin: point.target === 'end' ? newestRevision(ranges) : 0 };
+      return { point, ranges, problems, advice };
     } catch (error) {
-      throw withAdvice(error, abandonedHistoryAdvice(request, recoveryWindowsOf(all, current)));
+      throw withAdvice(error, advice);
     }
   });
+
+  const { target } = point;
+  const hasEnd = ranges.some(({ isUpToDate }) => isUpToDate);
+  const combine = () => replayCombinedLog(context, connections.links, ranges, point, request);
+  // Reading every WAL and archive takes longer, so it comes first only if the archives may lack the newest writes.
+  const first = target === 'end' && !hasEnd ? await combine() : undefined;
+  if (first !== undefined && !('problems' in first)) return first;
+  try {
+    if (candidateReplayRanges(ranges, point).length === 0)
+      throw withAdvice(
+        outsideRecoveryWindowFailure(point, recoveryWindowsOf(ranges, current), problems),
+        advice,
+      );
+    return withUnreadWals(await replayOneArchive(context, ranges, point, request), first?.problems ?? []);
+  } catch (error) {
+    const isInFuture = hasEnd && target !== 'end' && target.revision > newestRevision(ranges);
+    if (!(error instanceof Failure) || error.parts.exit === 'interrupted' || isInFuture) throw error;
+    const combined = first ?? (await combine());
+    if (!('problems' in combined)) return combined;
+    const where = [...(error.parts.where ?? []), ...combined.problems];
+    throw new Failure({ ...error.parts, where }, { cause: error });
+  }
+}
+
+function replayOneArchive(
+  context: CommandContext,
+  ranges: readonly HostRange[],
+  point: RecoveryTarget,
+  request: PointInTimeRequest,
+): Promise<ReplayedSnapshot> {
+  const { progress } = context;
+  const candidates = candidateReplayRanges(ranges, point);
+  const revisionMin = point.target === 'end' ? newestRevision(ranges) : 0;
   return tryHostsInOrder(context, candidates, async ({ link, where, name, sha256, from, until }) => {
     const { target } = point;
     const replayed = await progress.phase(
@@ -111,19 +147,27 @@ export async function replayOnHosts(
   });
 }
 
-/** An older agent cannot select keys, and returns the whole database instead. */
+/** An older agent selects fewer keys or none, and repeats every replay. */
 export async function requestReplay(
   link: NodeLink,
   params: RpcParams<AgentMethods, 'history.replay'>,
-  request: Pick<PointInTimeRequest, 'prefix' | 'deletedAfter'>,
+  request: Omit<PointInTimeRequest, 'until' | 'argument'>,
 ): Promise<RpcResult<AgentMethods, 'history.replay'>> {
-  const { keyBytesMax, replayMsMax } = historyLimits;
-  const prefix = Buffer.from(request.prefix ?? []).toString('base64', 0, keyBytesMax);
-  const keys = { prefix, deletedAfter: request.deletedAfter };
+  const { replayMsMax } = historyLimits;
+  const keys = keySelectionOf(request);
+  const kept = await ignoreUnknownMethod(
+    link.call(
+      'history.replayAndKeep',
+      { ...params, keys, reuse: !request.isTest, requestId: system.randomUUID() },
+      replayMsMax,
+    ),
+  );
+  if (kept !== undefined) return kept;
   const selected =
-    prefix === '' && keys.deletedAfter === undefined
-      ? undefined
-      : await ignoreUnknownMethod(link.call('history.replayKeys', { ...params, keys }, replayMsMax));
+    keys &&
+    (await ignoreUnknownMethod(
+      link.call('history.replayKeys', { ...params, keys: { ...keys, objectsOf: undefined } }, replayMsMax),
+    ));
   return selected ?? link.call('history.replay', params, replayMsMax);
 }
 

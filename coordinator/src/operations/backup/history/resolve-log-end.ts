@@ -19,13 +19,10 @@ export async function resolveLogEnd(
   argument: string | undefined,
 ): Promise<{ position: LogPosition; atMs: number; problems: string[] } | undefined> {
   const history = await currentHistoryId(cluster);
-  const startMs = Date.now();
   const { ranges: all, problems } = await queryRecoverableRanges(connections);
   const ranges = await selectRecoverableRanges(cluster, all, history, argument);
   const best = candidateReplayRanges(ranges, { target: 'end' }).find(
-    ({ until, link: { clock } }) =>
-      until.revision >= newestRevision(ranges) &&
-      Date.parse(until.at) >= startMs + clock.offsetMs - clock.uncertainMs,
+    ({ until, isUpToDate }) => isUpToDate && until.revision >= newestRevision(ranges),
   );
   if (best === undefined) return undefined;
   const { link } = best;

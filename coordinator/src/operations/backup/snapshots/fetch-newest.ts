@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { FileError, ignoreErrors, linuxFiles, modifiedAt, sha256OfFile } from '@etcd-agent/platform';
-import { formatBytes } from '@etcd-agent/protocol';
+import { describeDefect, formatBytes } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
@@ -69,21 +69,30 @@ export async function fetchNewestSnapshot(
   const settings = cluster.topology.snapshots;
   return withAgentSnapshots(cluster, async (found) => {
     const candidates = requireScheduledSnapshots(cluster, found);
-    const predatesRestore = await newestSnapshotPredatesRestore(cluster, candidates[0]!);
+    const newest = candidates.find(({ defect }) => defect === null);
+    const predatesRestore = newest !== undefined && (await newestSnapshotPredatesRestore(cluster, newest));
+    // An earlier copy of such a snapshot may be wrong, or the only intact one. It is neither counted nor pruned.
+    const defective = candidates.flatMap((each) => (each.defect ? [fetchedFileName(each, bootstrapId)] : []));
     await removeAbandoned(directory, partialDownloadFiles(await linuxFiles.list(directory), bootstrapId));
     const skipped: FetchedSnapshot['skipped'][number][] = [];
     const damaged: string[] = [];
     for (const snapshot of candidates) {
+      const identity = { node: snapshot.link.nodeAddress.name, name: snapshot.name };
+      if (snapshot.defect !== null) {
+        skipped.push({ ...identity, why: `it ${describeDefect(snapshot.defect)}` });
+        continue;
+      }
       const name = fetchedFileName(snapshot, bootstrapId);
       const file = join(directory, name);
       damaged.push(...(await moveAsideIfDamaged(file, snapshot)));
       const copied = !(await linuxFiles.exists(file));
       const why = copied ? await tryDownload(context, snapshot, directory, file) : undefined;
       if (why !== undefined) {
-        skipped.push({ node: snapshot.link.nodeAddress.name, name: snapshot.name, why });
+        skipped.push({ ...identity, why });
         continue;
       }
-      const old = fetchedFilesToPrune(await linuxFiles.list(directory), bootstrapId, name, keep);
+      const present = (await linuxFiles.list(directory)).filter((each) => !defective.includes(each));
+      const old = fetchedFilesToPrune(present, bootstrapId, name, keep);
       return {
         ...{ file, snapshot, predatesRestore, copied, damaged, skipped, silent: found.unreachable },
         every: settings?.every ?? null,

@@ -1,12 +1,14 @@
 /** Tests that pruning removes either exactly the snapshots that the operator confirmed or none at all. */
 import { randomUUID } from 'node:crypto';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import type { StoredSnapshot } from '@etcd-agent/protocol';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { silentContext } from '../../../base/context.js';
 import * as connect from '../../../cluster/link/connect.js';
 import * as authority from '../../../store/ca/authority.js';
+import { recordSurvivorSnapshots } from '../../../store/state/recovery-files.js';
 import { tryUpdateSnapshotIndex } from '../../../store/state/saved-snapshots.js';
-import { bootstrappedTestCluster } from '../../../testing/fake-agents.js';
+import { bootstrappedTestCluster, fakeLink } from '../../../testing/fake-agents.js';
 import { runChange } from '../../runner/run-change.js';
 import { pruneSnapshotsChange } from './prune.js';
 
@@ -71,4 +73,32 @@ it('pruning is refused during an unfinished restore, which may need a snapshot t
   const onPrompt = vi.fn();
   await expect(prune(onPrompt, restoring)).rejects.toMatchObject({ parts: { exit: 'refused' } });
   expect(onPrompt).not.toHaveBeenCalled();
+});
+
+it("superseded copies are pruned on every host, except a survivor's snapshot that has not been downloaded", async () => {
+  const { cluster, record } = await bootstrappedTestCluster();
+  const copy = (day: number, verified: object | null = null) =>
+    ({
+      name: `${day}.snapshot.db`,
+      sha256: `${day}`.repeat(64),
+      bytes: 1,
+      at: `2026-01-0${day}T00:00:00.000Z`,
+      origin: 'received',
+      seal: 'right',
+      verified,
+    }) as StoredSnapshot;
+  await recordSurvivorSnapshots(cluster.state, record.bootstrapId, [{ node: 'n0', snapshot: copy(1) }]);
+  const stored = [
+    [copy(1), copy(3, {})],
+    [copy(2), copy(3)],
+  ];
+  const links = stored.map((snapshots, at) =>
+    fakeLink(cluster.nodeAddresses[at]!, { 'snapshot.list': () => ({ snapshots }) as never }),
+  );
+  vi.spyOn(connect, 'connectToNodes').mockResolvedValue({ links, failures: [] });
+  const context = silentContext(cluster.state.path);
+  const { steps } = await runChange(context, pruneSnapshotsChange(context, { keep: 1, maxAgeMs: 1 }), {
+    dryRun: true,
+  });
+  expect(steps).toEqual(['remove n1: 2.snapshot.db']);
 });

@@ -9,8 +9,10 @@ import type { AgentResponses } from '../../../cluster/agents/query-agents.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { refuseDuringRestore } from '../../../cluster/record/bootstrapped-record.js';
+import { withBusyRetry } from '../../../cluster/link/wait-while-busy.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
+import { refuseDuringRestore } from '../../../cluster/record/unfinished-restore.js';
+import { readPendingSurvivors } from '../../../store/state/recovery-files.js';
 import {
   type SavedSnapshotEntry,
   savedSnapshots,
@@ -35,6 +37,8 @@ interface Observed
   readonly state: StateDir;
   /** The snapshots that this coordinator saved and that still exist on disk. */
   readonly saved: readonly SavedSnapshotEntry[];
+  /** The hashes of the snapshots that `recover --resume` has yet to download. */
+  readonly pending: readonly string[];
   readonly nowMs: number;
 }
 
@@ -50,23 +54,26 @@ export function pruneSnapshotsChange(
     async observe(scope) {
       const cluster = await openCluster(stateDir);
       const { state, nodeAddresses } = cluster;
+      const record = await readClusterRecord(state);
       // Refuse to prune while a restore is unfinished, because resuming the restore requires its snapshot.
-      refuseDuringRestore(await readClusterRecord(state));
+      await refuseDuringRestore(state, record);
+      const survivors = (record && (await readPendingSurvivors(state, record.bootstrapId))) ?? [];
+      const pending = survivors.flatMap((each) => ('snapshot' in each ? [each.snapshot.sha256] : []));
       const responses = await queryAgents(await scope.agents(cluster, nodeAddresses), async (link) => ({
         link,
         ...(await link.call('snapshot.list', {})),
       }));
       const notes = await savedSnapshots(state);
       const exists = await Promise.all(notes.map(snapshotFileExists));
-      return { ...responses, state, saved: notes.filter((_, at) => exists[at]), nowMs: Date.now() };
+      return { ...responses, state, pending, saved: notes.filter((_, at) => exists[at]), nowMs: Date.now() };
     },
-    plan: ({ saved, responded, nowMs }) => [
+    plan: ({ saved, responded, pending, nowMs }) => [
       ...snapshotsToPrune(saved, request, nowMs).map((note) => ({ where: 'here' as const, ...note })),
       ...responded.flatMap(({ nodeAddress, value }) =>
         // Apply the retention rules to all of the agent's snapshots, including scheduled ones, but delete only those
         // that the coordinator uploaded.
-        snapshotsToPrune(value.snapshots, request, nowMs)
-          .filter(({ origin }) => origin === 'received')
+        snapshotsToPrune(withTestsOfOtherHosts(value.snapshots, responded), request, nowMs)
+          .filter(({ origin, sha256 }) => origin === 'received' && !pending.includes(sha256))
           .map((snapshot) => ({ where: nodeAddress.name, file: snapshot.name, ...snapshot })),
       ),
     ],
@@ -83,14 +90,28 @@ export function pruneSnapshotsChange(
   };
 }
 
+/** A restore tests only one of the identical copies. */
+function withTestsOfOtherHosts(
+  snapshots: readonly StoredSnapshot[],
+  hosts: Observed['responded'],
+): StoredSnapshot[] {
+  const tested = hosts.flatMap(({ value }) => value.snapshots).filter(({ verified }) => verified !== null);
+  return snapshots.map((snapshot) => ({
+    ...snapshot,
+    verified: snapshot.verified ?? tested.find(({ sha256 }) => sha256 === snapshot.sha256)?.verified ?? null,
+  }));
+}
+
 const stepOf = ({ where, file }: PrunedSnapshot) => `remove ${where}: ${file}`;
 
 async function remove(snapshot: PrunedSnapshot, { state, responded }: Observed): Promise<void> {
   if ('origin' in snapshot) {
     const { link } = responded.find(({ nodeAddress }) => nodeAddress.name === snapshot.where)!.value;
-    await link.call('snapshot.forget', { sha256: snapshot.sha256 }).catch((error: unknown) => {
-      throw toNodeFailure(link.nodeAddress, error);
-    });
+    await withBusyRetry(link)
+      .call('snapshot.forget', { sha256: snapshot.sha256 })
+      .catch((error: unknown) => {
+        throw toNodeFailure(link.nodeAddress, error);
+      });
     return;
   }
   await unlink(snapshot.file);

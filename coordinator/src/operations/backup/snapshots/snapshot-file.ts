@@ -15,6 +15,7 @@ import {
   SnapshotDigest,
 } from '@etcd-agent/etcd';
 import { allocatePage } from '@etcd-agent/platform';
+import type { AgentMethods, RpcResult } from '@etcd-agent/protocol';
 import { snapshotBytesMax } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
@@ -30,6 +31,9 @@ const blockMsMax = 20;
 /** The launcher disables the optimizing compiler, which pays off for scans of a file of this size. */
 const optimizedBytesMin = 64 * 1024 ** 2;
 
+/** The part of a BackendSummary that an agent reports. */
+export type SnapshotBackend = RpcResult<AgentMethods, 'snapshot.describe'>['backend'];
+
 export interface SnapshotFile {
   readonly path: string;
   readonly bytes: number;
@@ -39,14 +43,10 @@ export interface SnapshotFile {
   readonly backend: BackendSummary;
 }
 
-/**
- * Verifies a snapshot file, passing each chunk to the `onChunk` callback in order. Throws Failure if the file is corrupt
- * or is not a snapshot.
- */
-export async function checkSnapshotFile(
-  file: string,
-  onChunk: (chunk: Uint8Array) => void = () => {},
-): Promise<SnapshotFile> {
+export class DamagedSnapshotFailure extends Failure {}
+
+/** Throws Failure if the file is corrupt or is not a snapshot. */
+export async function checkSnapshotFile(file: string): Promise<SnapshotFile> {
   const path = resolve(file);
   const status = await statIfExists(path);
   if (status?.isDirectory() === true)
@@ -66,19 +66,21 @@ export async function checkSnapshotFile(
       exit: 'usage',
       what: `${path} is too large to be a snapshot (${status.size} bytes)`,
     });
-  if (status.size >= optimizedBytesMin) setFlagsFromString('--opt');
+  optimizeScansOf(status.size);
   const digest = new SnapshotDigest();
-  await localDisk.readChunks(path, (chunk) => {
-    digest.update(chunk);
-    onChunk(chunk);
-  });
+  await localDisk.readChunks(path, (chunk) => digest.update(chunk));
   const { seal, ...sum } = digest.sum();
   if (seal === 'wrong')
     throw damaged(
       path,
       'its SHA-256 checksum does not match: the file is corrupt, truncated or not a snapshot',
+      refusalAdvice.snapshotAltered(),
     );
   return { path, ...sum, seal, backend: await readSnapshotBackend(path) };
+}
+
+export function optimizeScansOf(bytes: number): void {
+  if (bytes >= optimizedBytesMin) setFlagsFromString('--opt');
 }
 
 /** Reads a snapshot's metadata without scanning the whole file. Throws Failure if the file is not an etcd database. */
@@ -116,7 +118,7 @@ export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Pr
  * because repairs and restores change them.
  */
 export function isSnapshotFromCluster(
-  { members }: BackendSummary,
+  { members }: SnapshotBackend,
   nodeAddresses: readonly NodeAddress[],
 ): boolean {
   const urls = new Set(nodeAddresses.map(({ peerURL }) => peerURL));
@@ -131,7 +133,7 @@ export function isSnapshotFromCluster(
  * the snapshot without error but misinterpret the data.
  */
 export function refuseNewerSnapshot(
-  { path, backend }: Pick<SnapshotFile, 'path' | 'backend'>,
+  { path, backend }: { readonly path: string; readonly backend: SnapshotBackend },
   etcdVersion: EtcdVersion,
 ): void {
   const snapshotVersion = parseEtcdVersion(backend.clusterVersion ?? '');
@@ -144,7 +146,7 @@ export function refuseNewerSnapshot(
 }
 
 /** Whether the snapshot was written by a newer etcd minor version than `ours`. */
-export function isSnapshotTooNewFor({ clusterVersion }: BackendSummary, etcdVersion: EtcdVersion): boolean {
+export function isSnapshotTooNewFor({ clusterVersion }: SnapshotBackend, etcdVersion: EtcdVersion): boolean {
   const snapshotVersion = parseEtcdVersion(clusterVersion ?? '');
   return snapshotVersion !== undefined && isNewerMinor(snapshotVersion, etcdVersion);
 }
@@ -156,11 +158,11 @@ function isNewerMinor(snapshotVersion: EtcdVersion, etcdVersion: EtcdVersion): b
   );
 }
 
-function damaged(path: string, why: string): Failure {
-  return new Failure({
+function damaged(path: string, why: string, advice = refusalAdvice.snapshotDamaged()): Failure {
+  return new DamagedSnapshotFailure({
     exit: 'failed',
     what: `${path} is not a valid snapshot`,
     cause: why,
-    ...refusalAdvice.snapshotDamaged(),
+    ...advice,
   });
 }

@@ -1,8 +1,9 @@
 /** Saves a snapshot, preferably from a follower, and verifies it with a test restore on an agent. */
 import { basename, dirname, resolve } from 'node:path';
 import { ignoreErrors } from '@etcd-agent/platform';
-import { formatBytes } from '@etcd-agent/protocol';
+import { describeDefect, formatBytes } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import { type Progress, throttleByPercent } from '../../../base/progress.js';
 import { system } from '../../../base/system.js';
@@ -12,6 +13,8 @@ import { type SavedSnapshotEntry, tryUpdateSnapshotIndex } from '../../../store/
 import { findSnapshotSourceMember } from './find-source.js';
 import { type SnapshotSourceMember, sourceRoleLabels } from './plan/pick-source.js';
 import { saveSnapshot } from './save-snapshot.js';
+import { type Defect, findDefectInFile } from './snapshot-defects.js';
+import { optimizeScansOf } from './snapshot-file.js';
 import { statIfExists } from './stat-if-exists.js';
 import { testRestoreFromFile } from './test-restore-on-agent.js';
 
@@ -29,6 +32,8 @@ export interface TakeSnapshotRequest {
 
 export interface TakenSnapshot extends SavedSnapshotEntry {
   readonly source: SnapshotSourceMember;
+  /** Set if the member's database is damaged. The file is kept, because it may be the last copy. */
+  readonly defect?: Defect;
   /** The reason the snapshot could not be recorded in the state directory. The file itself is still valid. */
   readonly unlisted?: string;
 }
@@ -57,7 +62,9 @@ export async function takeSnapshot(
       }),
   );
   const noted = { ...saved, verified: null };
-  return { ...noted, source, ...(await note(cluster, noted)) };
+  optimizeScansOf(saved.bytes);
+  const defect = await findDefectInFile(saved.file);
+  return { ...noted, source, ...(defect && { defect }), ...(await note(cluster, noted)) };
 }
 
 /** Runs a test restore of a newly saved snapshot. On error, throws Failure but keeps the file. */
@@ -66,6 +73,13 @@ export async function verifyTakenSnapshot(
   taken: TakenSnapshot,
   progress: Progress,
 ): Promise<TakenSnapshot> {
+  if (taken.defect !== undefined)
+    throw new Failure({
+      exit: 'failed',
+      what: `the database of ${taken.node} ${describeDefect(taken.defect)}`,
+      where: [`its snapshot was kept as ${taken.file}`],
+      next: `${coordinator()} member replace ${taken.node}   # in a cluster of one member, restore an earlier snapshot instead`,
+    });
   const { on, content } = await testRestoreFromFile(cluster, taken.file, { preferred: taken.node }, progress);
   const verified = { at: system.clock.now().toISOString(), on, content };
   const { source, unlisted: _, ...snapshot } = taken;

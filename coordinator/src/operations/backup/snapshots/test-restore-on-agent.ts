@@ -26,6 +26,7 @@ import { withBusyRetry } from '../../../cluster/link/wait-while-busy.js';
 import { type Cluster, nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import { tryUpdateSnapshotIndex } from '../../../store/state/saved-snapshots.js';
 import { findSnapshotSourceMember } from './find-source.js';
+import { findDefectInFile, requireNoDefect } from './snapshot-defects.js';
 import {
   checkSnapshotFile,
   isSnapshotTooNewFor,
@@ -56,6 +57,7 @@ export async function testRestoreFromFile(
   progress: Progress,
 ): Promise<TestedSnapshotFile> {
   const file = await checkSnapshotFile(path);
+  requireNoDefect(file.path, await findDefectInFile(file.path));
   const nodeAddresses =
     on === undefined ? [...cluster.nodeAddresses] : [nodeAddressOf(cluster, on, 'snapshot verify FILE --on')];
   nodeAddresses.sort((a, b) => Number(b.name === preferred) - Number(a.name === preferred));

@@ -5,6 +5,7 @@ import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
+import { readIntactStateFiles } from '../../../cluster/state-check/check-state.js';
 import { appendAuditEntry } from '../../../store/audit/audit.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { saveBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
@@ -15,7 +16,7 @@ import {
   passphraseCharsMin,
   type StateFiles,
 } from '../../../store/state/state-encryption.js';
-import { readStateFiles, writeStateFiles } from '../../../store/state/state-files.js';
+import { writeStateFiles } from '../../../store/state/state-files.js';
 
 /** Exports the state directory to an encrypted file, and returns the cluster name. */
 export async function writeStateExport(
@@ -33,7 +34,7 @@ export async function writeStateExport(
     });
   }
   await state.whileLocked('coordinator state export', async () => {
-    const files = await readStateFiles(state);
+    const files = await readIntactStateFiles(state);
     const encrypted = await progress.phase('Encrypt', () =>
       encryptStateFiles(files, topology.name, passphrase),
     );

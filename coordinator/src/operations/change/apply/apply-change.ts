@@ -5,11 +5,11 @@ import type { UploadConfig, WebhookConfig } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
-import { refuseDuringRestore } from '../../../cluster/record/bootstrapped-record.js';
 import { saveTopology } from '../../../cluster/record/cluster-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import { refuseDuringRestore } from '../../../cluster/record/unfinished-restore.js';
 import type { SecretConfig } from '../../../cluster/secrets/agent-secrets.js';
 import { nodesWithLostSpec, type PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
@@ -232,7 +232,7 @@ async function observeApply(
 ): Promise<ApplyObservation> {
   const { state, topology, nodeAddresses } = cluster;
   const record = await readClusterRecord(state);
-  refuseDuringRestore(record);
+  await refuseDuringRestore(cluster.state, record);
   const { topology: target } = reading;
   const { install } = target.etcd;
   const etcdFile =

@@ -4,11 +4,13 @@
  * same safety checks as for a repair.
  */
 import type { Member } from '@etcd-agent/etcd';
+import { observeUntil } from '@etcd-agent/platform';
 import type { GuardResultView } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
+import { system } from '../../../base/system.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
-import { toNodeFailure } from '../../../cluster/link/dial-error.js';
+import { isResponseLost, toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { findMemberEntry } from '../../../cluster/members/plan/member-states.js';
 import { refuseApparentQuorumLoss } from '../../../cluster/members/plan/tls-failure.js';
@@ -26,6 +28,8 @@ import { pickVoter } from './pick-voter.js';
  * few seconds if etcd is not ready for a membership change.
  */
 const removeMsMax = 60_000;
+/** How long to watch the member list after a lost response. A later request names the same ID, so it removes no other member. */
+const lostResponseMsMax = 20_000;
 
 export interface MemberRemovalContext {
   readonly cluster: Cluster;
@@ -128,7 +132,11 @@ async function removeListed(
     facts = { ...facts, memberId: entry.id, voter: voter?.nodeAddress.name ?? null };
     if (voter === undefined) throw noVoter(connections, observation);
     wasRequested = true;
-    const { guards, removed } = await remove(voter, entry.id, false);
+    const { guards, removed } = await remove(voter, entry.id, false).catch(async (error: unknown) => {
+      if (!isResponseLost(error)) throw error;
+      if (await waitUntilRemoved(removal)) return { guards: confirmed.guards, removed: true };
+      return remove(voter, entry.id, false);
+    });
     facts = { ...facts, guards };
     if (removed) return { kind: 'removed', facts };
     const wasSent = guards.some(({ guard }) => guard === 'etcd');
@@ -159,6 +167,16 @@ async function recheck(
     if (!(error instanceof Failure)) throw error;
     return 'unknown';
   }
+}
+
+function waitUntilRemoved(removal: MemberRemovalContext): Promise<boolean> {
+  const { clock } = system;
+  const isRemoved = async () => (await recheck(removal, 'stillThere')) === 'removed';
+  return observeUntil(isRemoved, Boolean, {
+    clock,
+    everyMs: 500,
+    untilMs: clock.monotonicMs() + lostResponseMsMax,
+  });
 }
 
 function entryIn({ cluster, node }: MemberRemovalContext, { members }: ClusterView): Member | undefined {

@@ -1,7 +1,9 @@
+import { LinkError } from '@etcd-agent/protocol';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { silentContext } from '../../../base/context.js';
 import * as connect from '../../../cluster/link/connect.js';
 import { connectToNodes } from '../../../cluster/link/connect.js';
+import { ResponseLostError } from '../../../cluster/link/dial-error.js';
 import { readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { publishSpecs } from '../../../cluster/specs/publish-specs.js';
 import { readAuditLog } from '../../../store/audit/audit-log.js';
@@ -81,6 +83,19 @@ it.each([
     expect(records).toMatchObject([{ outcome }]);
   },
 );
+
+it('after a lost response, a replacement waits for the repair to start instead of requesting another', async () => {
+  const lost = vi.fn(() =>
+    Promise.reject(new ResponseLostError('member.replace', new LinkError('closed', 'reset'))),
+  );
+  let polls = 0;
+  const records = await replace({
+    'member.replace': ({ dryRun }) => (dryRun ? response(false) : lost()),
+    'heal.status': () => healStatusOf('n2', { repair: ++polls > 2 ? repair : null }),
+  });
+  expect(records).toMatchObject([{ outcome: 'ok' }]);
+  expect(lost).toHaveBeenCalledOnce();
+});
 
 it('refuses to replace a healthy member if the etcd binary installed on its host is too old to rejoin', async () => {
   const observation = {

@@ -3,6 +3,7 @@
  * rejoin.
  */
 import { isOlderMinor, parseEtcdVersion, skipsMinor } from '@etcd-agent/etcd';
+import { observeUntil } from '@etcd-agent/platform';
 import type {
   AgentMethods,
   HealStatus,
@@ -14,8 +15,10 @@ import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
 import { rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import { system } from '../../../base/system.js';
 import { withAgent, withAgents } from '../../../cluster/agents/query-agents.js';
 import { queryLatencies } from '../../../cluster/agents/query-latencies.js';
+import { isResponseLost } from '../../../cluster/link/dial-error.js';
 import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { publishSpecs, refuseStaleState } from '../../../cluster/specs/publish-specs.js';
@@ -42,6 +45,8 @@ interface Requested {
 
 /** Timeout for the request. The agent may wait several seconds for its safety checks to pass. */
 const requestMsMax = 60_000;
+/** How long to wait for the repair to start if the response to the request is lost. */
+const lostResponseMsMax = 20_000;
 const allowRejoinStep = 'allow the removed node to rejoin';
 
 /**
@@ -73,7 +78,10 @@ export function replaceMemberChange(
     async execute(_, observed, operation) {
       const before = await observed.status();
       if (!observed.isDesired) await allowRejoin(stateDir, node, operation);
-      return { before, response: await operation.step('request the repair', () => requestRepair(observed)) };
+      return {
+        before,
+        response: await operation.step('request the repair', () => requestRepair(observed, before)),
+      };
     },
     audit: ({ response }) =>
       response === 'begun'
@@ -140,14 +148,33 @@ async function allowRejoin(stateDir: string, node: string, operation: AuditedSte
   });
 }
 
-async function requestRepair({ request, status }: Observed): Promise<Requested['response']> {
+async function requestRepair(
+  { request, status, preview }: Observed,
+  before: HealStatus,
+): Promise<Requested['response']> {
   try {
     return await request();
   } catch (error) {
+    if (isResponseLost(error) && (await waitUntilRepairStarts(status, before)))
+      return { ...preview, accepted: true };
     const now = await status().catch(() => undefined);
     if (now !== undefined && now.repair !== null) return 'begun';
     throw error;
   }
+}
+
+function waitUntilRepairStarts(status: Observed['status'], before: HealStatus): Promise<boolean> {
+  const { clock } = system;
+  const hasStarted = async () => {
+    const now = await status().catch(() => undefined);
+    if (now === undefined) return false;
+    return now.repair !== null || now.history.at(-1)?.endedAt !== before.history.at(-1)?.endedAt;
+  };
+  return observeUntil(hasStarted, Boolean, {
+    clock,
+    everyMs: 500,
+    untilMs: clock.monotonicMs() + lostResponseMsMax,
+  });
 }
 
 function notUpdated(node: string): Failure {

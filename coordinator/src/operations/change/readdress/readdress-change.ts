@@ -7,19 +7,23 @@ import { parseEtcdVersion } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../../base/context.js';
 import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
 import { oldestVersion } from '../../../cluster/agents/plan/versions.js';
+import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
-import { resumeRecoverCommand } from '../../../cluster/record/unfinished-restore.js';
+import {
+  describeUnfinishedOperation,
+  resumeRecoverCommand,
+} from '../../../cluster/record/unfinished-restore.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { addressMovesOf, withOldAndNewAddresses } from '../../../store/topology/changes/address-moves.js';
 import { diffTopologies, diffTopologiesByNodeName } from '../../../store/topology/changes/differences.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { ParsedTopology, Topology } from '../../../store/topology/read.js';
 import { linksForNodes, observeForRestore } from '../../recovery/from-snapshot/observe.js';
-import { havePeerURLsChanged, readRecordBeforeOperation } from '../../recovery/from-snapshot/record.js';
-import { restoreCluster } from '../../recovery/from-snapshot/restore-cluster.js';
-import type { ClusterOperationResult } from '../../recovery/from-snapshot/run-operation.js';
-import { operationAuditDetails } from '../../recovery/from-snapshot/run-operation.js';
+import { reviewLossless } from '../../recovery/from-snapshot/pipeline/review.js';
+import type { ClusterOperationResult } from '../../recovery/from-snapshot/pipeline/run-operation.js';
+import { operationAuditDetails } from '../../recovery/from-snapshot/pipeline/run-operation.js';
+import { installData } from '../../recovery/from-snapshot/pipeline/stages.js';
 import { observeForRecovery } from '../../recovery/lost-quorum/observe.js';
 import { rehearseTopology } from '../../rehearsal/rehearse.js';
 import type { Change, ResourceScope } from '../../runner/change.js';
@@ -43,12 +47,6 @@ export interface ReaddressRequest {
 }
 
 type Observed = Awaited<ReturnType<typeof observe>>;
-
-/**
- * Placeholder until the members are stopped and the real snapshot is taken. The dummy checksum prevents agents from
- * restoring too early. No revision bump is needed because no history is lost.
- */
-const pendingSnapshot = { sha256: '0'.repeat(64), bytes: 1, bumpRevision: 0 };
 
 export function readdressChange(
   context: CommandContext,
@@ -101,20 +99,17 @@ export function readdressChange(
           ),
         ),
       );
-      return restoreCluster(
+      const readdressing = { topology: reading.sources.get('cluster.yaml')!, sources: [...sources], quorum };
+      return installData(
         { cluster, connections, progress, audited, timeoutMs },
         {
           before: record,
           etcdVersion: etcd.text,
           revisions: restore.revisions,
-          readdressing: { topology: reading.sources.get('cluster.yaml')!, sources: [...sources], quorum },
-          operation: {
-            kind: 'restore',
-            id: audited.id,
-            command: resumeRecoverCommand,
-            nodes: [...nodes],
-            snapshot: pendingSnapshot,
-          },
+          reviewed: reviewLossless({ kind: 'stoppedMembers', readdressing }),
+          command: resumeRecoverCommand,
+          nodes,
+          bumpRevision: 0,
         },
       );
     },
@@ -125,13 +120,8 @@ export function readdressChange(
 /** Whether an interrupted address change was targeting exactly this topology. */
 export async function isReaddressingTo(stateDir: string, topology: Topology): Promise<boolean> {
   const { state, topology: stored } = await openCluster(stateDir);
-  const record = await readClusterRecord(state);
-  if (record?.underWay?.command !== resumeRecoverCommand || diffTopologies(stored, topology).length > 0)
-    return false;
-  return havePeerURLsChanged(
-    await readRecordBeforeOperation(state, record.underWay.id),
-    nodeAddressesOf(topology),
-  );
+  const operation = await describeUnfinishedOperation(state, await readClusterRecord(state));
+  return operation?.kind === 'readdress' && diffTopologies(stored, topology).length === 0;
 }
 
 async function observe(scope: ResourceScope, stateDir: string, topology: Topology) {
@@ -142,9 +132,10 @@ async function observe(scope: ResourceScope, stateDir: string, topology: Topolog
   const connections = await scope.agents(cluster, desired);
   const installed = await installedEtcdVersions(connections);
   const etcd = oldestVersion([...installed.values()]) ?? parseEtcdVersion(record.etcdVersion)!;
-  const [disks, restore] = await Promise.all([
+  const [disks, restore, stores] = await Promise.all([
     observeForRecovery(cluster, record, desired, connections),
     observeForRestore(cluster, record, connections, etcd),
+    queryAgents(connections, (link) => link.call('snapshot.list', {})),
   ]);
   return {
     cluster,
@@ -153,6 +144,7 @@ async function observe(scope: ResourceScope, stateDir: string, topology: Topolog
     etcd,
     installed,
     restore,
+    snapshotDirs: stores.responded.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, ...value })),
     monitoringNotes: await monitoringNotes(stored, cluster.nodeAddresses),
     changes: diffTopologiesByNodeName(stored.topology, topology),
     moves: addressMovesOf(stored.nodeAddresses, desired),

@@ -1,6 +1,5 @@
 /** Finds the two states that `data restore --deleted` compares: before the first delete, and after the last one. */
 import { compactedRevision } from '@etcd-agent/etcd';
-import { linuxFiles } from '@etcd-agent/platform';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -8,6 +7,7 @@ import { Failure } from '../../../base/failure.js';
 import type { PointInTime } from '../../../base/point-in-time.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { type ReplayedSnapshotFile, withPointInTimeSnapshot } from '../../backup/history/point-in-time.js';
+import { readSnapshot } from '../../backup/snapshots/snapshot-file.js';
 import type { KeyRestoreRequest, RevisionRange } from '../keys/restore-request.js';
 import { resolveUncompactedRevision } from './live-revision.js';
 
@@ -54,9 +54,7 @@ export async function withDeletedKeysSource<T>(
     });
   };
   return withReplay(Number(deleted.lastRevision), async (after) => {
-    const compacted = await compactedRevision((offset, length) =>
-      linuxFiles.readRange(after.path, offset, length),
-    );
+    const compacted = await readSnapshot(after.path, compactedRevision);
     // The result of a replay has its own history, so one replay is usually enough.
     if (compacted <= before) return use({ file: after.name, path: after.path, ...access });
     return withReplay(before, ({ name, path }) =>

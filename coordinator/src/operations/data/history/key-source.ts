@@ -1,14 +1,19 @@
-/** Resolves the options of `data restore` to a revision or a file. */
+/** Resolves the options of `data restore` and `data get` to a revision or a file. */
+
+import { describeDefect } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import type { PointInTime } from '../../../base/point-in-time.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { withPointInTimeSnapshot } from '../../backup/history/point-in-time.js';
+import { type Defect, findDefectInFile } from '../../backup/snapshots/snapshot-defects.js';
 import { withSnapshotArgument } from '../../backup/snapshots/sources/resolve-snapshot.js';
+import type { KeyFilter } from '../../backup/snapshots/sources/snapshot-source.js';
+import { withSelectedKeys } from '../../backup/snapshots/sources/snapshot-source.js';
 import type { KeyRestoreSource, RevisionRange } from '../keys/restore-request.js';
 import { withDeletedKeysSource } from './deletion-source.js';
 import { resolveUncompactedRevision } from './live-revision.js';
 
-interface SourceOptions {
+export interface SourceOptions {
   readonly from: string | undefined;
   readonly revision: string | undefined;
   readonly until: PointInTime | undefined;
@@ -17,30 +22,43 @@ interface SourceOptions {
   readonly credentialsFile: string | undefined;
 }
 
-/** A downloaded file exists only until `use` returns, and may lack the keys without the prefix. */
+/** A downloaded file exists only until `use` returns, and may lack the keys that `filter` does not select. */
 export async function withKeyRestoreSource<T>(
   context: CommandContext,
   { from, revision, until, deleted, recoveryFile, credentialsFile }: SourceOptions,
-  prefix: Uint8Array,
+  filter: KeyFilter & { readonly prefix: Uint8Array },
   use: (source: KeyRestoreSource) => Promise<T>,
 ): Promise<T> {
   if (revision !== undefined) return use({ source: { revision } });
   const cluster = await openCluster(context.stateDir);
   const access = { recoveryFile, credentialsFile };
   if (deleted !== undefined)
-    return withDeletedKeysSource(context, cluster, { deleted, prefix, from, ...access }, (source) =>
-      use({ source, deleted }),
+    return withDeletedKeysSource(
+      context,
+      cluster,
+      { deleted, prefix: filter.prefix, from, ...access },
+      (source) => use({ source, deleted }),
     );
   if (until === undefined)
-    return withSnapshotArgument(context, cluster, { argument: from!, ...access }, ({ name, withFile }) =>
-      withFile((path) => use({ source: { file: name, path, ...access } })),
+    return withSnapshotArgument(context, cluster, { argument: from!, ...access }, (source) =>
+      withSelectedKeys(context, source, filter, async (path) => {
+        // A host has checked the whole snapshot, of which the file may be an extract.
+        const defect = source.defect ?? (source.host ? undefined : await findDefectIfReadable(path));
+        if (defect !== undefined) context.terminal.show(`warning: ${source.name} ${describeDefect(defect)}`);
+        return use({ source: { file: source.name, path, ...access } });
+      }),
     );
   const live = from === undefined ? await resolveUncompactedRevision(context, cluster, until) : undefined;
   if (live !== undefined) return use({ source: { revision: live.revision }, until: live });
   return withPointInTimeSnapshot(
     context,
     cluster,
-    { until, argument: from, option: '--from', prefix, ...access },
+    { until, argument: from, option: '--from', ...filter, ...access },
     ({ name, path, ...resolved }) => use({ source: { file: name, path, ...access }, ...resolved }),
   );
+}
+
+/** The restore itself explains why a file cannot be read. */
+function findDefectIfReadable(path: string): Promise<Defect | undefined> {
+  return findDefectInFile(path).catch(() => undefined);
 }

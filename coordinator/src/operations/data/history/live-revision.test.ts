@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { silentContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import { createAuthorities } from '../../../store/ca/authority.js';
 import { bootstrappedTestCluster } from '../../../testing/fake-agents.js';
 import { FailoverKeyClient } from '../keys/failover-key-client.js';
 import { resolveUncompactedRevision } from './live-revision.js';
@@ -9,9 +10,7 @@ test('without quorum, data restore stops after the first request has used up its
   onTestFinished,
 }) => {
   const { cluster } = await bootstrappedTestCluster();
-  for (const dir of ['ca', 'admin']) await cluster.state.makeDirectory(dir);
-  for (const file of ['ca/etcd-root-ca.pem', 'admin/etcd-client.pem', 'admin/etcd-client-key.pem'])
-    await cluster.state.write('unused', ...file.split('/'));
+  await createAuthorities(cluster.state, 'test', cluster.topology.pkiSettings, new Date());
   const failure = new Failure({ exit: 'noQuorum', what: 'no quorum' });
   const call = vi.spyOn(FailoverKeyClient.prototype, 'call').mockRejectedValue(failure);
   onTestFinished(() => call.mockRestore());

@@ -1,16 +1,19 @@
 /** Lists the changes of one history. One agent reads them from its own disk, so no quorum is needed. */
 import { ignoreErrors } from '@etcd-agent/platform';
 import {
+  type AgentMethods,
   Fault,
   historyLimits,
   ignoreUnknownMethod,
   type KeyChange,
   type KeyChangeLog,
   LinkError,
+  type RpcResult,
 } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { PointInTime } from '../../../base/point-in-time.js';
+import { agentFeatureLevel } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { ArchiveRange } from '../../backup/history/plan/recovery-windows.js';
 import { tryHostsInOrder } from '../../backup/history/replay-on-hosts.js';
@@ -48,6 +51,8 @@ export interface ListedKeyChange extends KeyChange {
 
 export interface KeyHistorySearchResult extends Omit<KeyChangeLog, 'changes'> {
   readonly changes: readonly ListedKeyChange[];
+  /** Undefined unless the prefix has Kubernetes objects. */
+  readonly earlierDeletions?: readonly ListedKeyChange[] | undefined;
   readonly omitsRoutine?: boolean | undefined;
   readonly node: string;
   readonly warnings: readonly string[];
@@ -58,6 +63,9 @@ export interface KeyHistorySearchResult extends Omit<KeyChangeLog, 'changes'> {
   /** If the history is abandoned, a snapshot that selects it. */
   readonly snapshot: string | undefined;
 }
+
+/** The first agent level that groups Kubernetes deletions. */
+const deletionsLevel = 12;
 
 type Bound = { atMs: number } | { revision: number } | null;
 
@@ -99,9 +107,12 @@ async function searchHosts(
   const log = await tryHostsInOrder(context, abandoned === undefined ? hosts : archives, (host) =>
     read(context, host, search, boundOf(since, host.link)),
   );
-  if (since !== undefined || log.more || log.historyAfter === null || archives.length === 0) return log;
+  // Kubernetes compacts every five minutes, so its deletions are searched even if other changes fill the list.
+  const isFull = log.more && log.earlierDeletions === undefined;
+  if (since !== undefined || isFull || log.historyAfter === null || archives.length === 0) return log;
   // The operator is probably looking for that delete, and should not have to wait for older changes.
-  if (hasCompleteDeletions(log) && (await isReplaySlow(archives[0]!)))
+  const changes = [...(log.earlierDeletions ?? []), ...log.changes];
+  if (hasCompleteDeletions({ ...log, changes }) && (await isReplaySlow(archives[0]!)))
     return { ...log, hasOlderArchive: true };
   return readRecentArchive(log.historyAfter.revision).catch((error: unknown) => ({
     ...log,
@@ -130,13 +141,20 @@ async function read(
   const node = link.nodeAddress.name;
   const abandoned = search.abandoned !== undefined;
   const subject = abandoned ? 'history before a restore' : since && !search.since ? 'archive' : 'history';
-  const { changes, compacted, ...log } = await progress.phase(`Read the ${subject} on ${node}`, () =>
-    queryAgent(link, search, since),
+  const { changes, earlierDeletions, compacted, ...log } = await progress.phase(
+    `Read the ${subject} on ${node}`,
+    () => queryAgent(link, search, since),
   );
   const sources = { compacted, ranges: search.ranges };
+  const withUndo = (change: KeyChange): ListedKeyChange => ({
+    ...change,
+    abandoned,
+    undo: planKeyUndo(change, sources),
+  });
   return {
     ...log,
-    changes: changes.map((change) => ({ ...change, abandoned, undo: planKeyUndo(change, sources) })),
+    changes: changes.map(withUndo),
+    earlierDeletions: earlierDeletions?.map(withUndo),
     node,
     warnings,
     hasOlderArchive: false,
@@ -149,7 +167,7 @@ async function queryAgent(
   link: NodeLink,
   { prefix, until, limit, values, abandoned, deletion }: Search,
   since: Bound,
-): Promise<KeyChangeLog & { readonly compacted: number | null }> {
+): Promise<RpcResult<AgentMethods, 'history.changes'>> {
   const params = {
     prefix: Buffer.from(parseEscapedKey(prefix)).toString('base64'),
     since,
@@ -157,10 +175,11 @@ async function queryAgent(
     limit,
     values,
   };
+  const groupsDeletions = deletion === undefined && (await agentFeatureLevel(link)) >= deletionsLevel;
   const log = await ignoreUnknownMethod(
     link.call(
       'history.changes',
-      { ...params, deletion, history: abandoned ?? null },
+      { ...params, ...(groupsDeletions && { groupsDeletions }), deletion, history: abandoned ?? null },
       historyLimits.replayMsMax,
     ),
   );

@@ -2,10 +2,11 @@
  * Deletes key ranges in small transactions, pausing between them so that other clients can write. Each transaction is
  * idempotent, so rerunning an interrupted deletion removes the remaining keys.
  */
-import { EtcdError, type KeyRange, keyAfter, walkKeys } from '@etcd-agent/etcd';
+import { EtcdError, isInRange, type KeyRange, keyAfter, walkKeys } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
+import { BatchPacer } from './batch-pacer.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
-import { type BatchPacing, batchKeysMax, nextBatchPacing } from './plan/batch-pacing.js';
+import { nextBatchPacing } from './plan/batch-pacing.js';
 
 /**
  * Maximum number of deletion passes. Without a limit, a client that keeps writing keys could prolong the deletion
@@ -15,6 +16,8 @@ const passesMax = 3;
 
 export interface DeleteKeysOptions {
   readonly ranges: readonly KeyRange[];
+  /** The keys in these ranges are deleted one per transaction. */
+  readonly singleRanges?: readonly KeyRange[];
   readonly keyClient: Pick<FailoverKeyClient, 'call'>;
   readonly clock: Clock;
   readonly onProgress: (deleted: number) => void;
@@ -48,11 +51,12 @@ export class DeleteKeysError extends Error {
 /** Deletes all keys in the given ranges. Throws {@link DeleteKeysError} if an etcd request fails. */
 export async function deleteKeys(deletion: DeleteKeysOptions): Promise<DeleteKeysResult> {
   const { ranges, keyClient, signal } = deletion;
+  const pacer = new BatchPacer(deletion.clock, nextBatchPacing);
   let end: DeleteKeysResult = { deleted: 0, left: 0, transactions: 0, longestMs: 0, interrupted: false };
   try {
     for (let pass = 0; pass < passesMax; pass += 1) {
       for (const range of ranges) {
-        for await (const done of deleteRange(range, deletion)) {
+        for await (const done of deleteRange(range, deletion, pacer)) {
           end = {
             ...end,
             deleted: end.deleted + done.keys,
@@ -86,19 +90,25 @@ export async function countKeysInRanges(
 
 async function* deleteRange(
   range: KeyRange,
-  { keyClient, clock }: DeleteKeysOptions,
+  { keyClient, singleRanges = [] }: DeleteKeysOptions,
+  pacer: BatchPacer,
 ): AsyncGenerator<{ readonly keys: number; readonly tookMs: number }> {
-  let pace: BatchPacing = { keys: batchKeysMax, pauseMs: 0 };
   const call = keyClient.call.bind(keyClient);
-  for await (const { keys } of walkKeys({ range, limit: () => pace.keys, revision: '0', call })) {
-    const startedMs = clock.monotonicMs();
+  for await (const { keys } of walkKeys({ range, limit: () => pacer.keys, revision: '0', call })) {
+    if (keys.some(({ key }) => singleRanges.some((each) => isInRange(key, each)))) {
+      // One small request at a time needs no pauses.
+      for (const { key } of keys) {
+        const startedMs = performance.now();
+        await call((client) => client.deleteRange({ from: key, end: keyAfter(key) }));
+        yield { keys: 1, tookMs: performance.now() - startedMs };
+      }
+      continue;
+    }
     // Delete everything from the first to the last key of this page, inclusive. Keys written to that range since the
     // page was read are also deleted, as they would be if the whole prefix were deleted in one request.
     const page = { from: keys[0]!.key, end: keyAfter(keys.at(-1)!.key) };
-    await call((client) => client.deleteRange(page));
-    const tookMs = clock.monotonicMs() - startedMs;
-    pace = nextBatchPacing(pace, tookMs);
-    yield { keys: keys.length, tookMs };
-    await clock.sleep(pace.pauseMs);
+    await call((client) => pacer.time(client, 0, () => client.deleteRange(page)));
+    yield { keys: keys.length, tookMs: pacer.lastMs };
+    await pacer.pause();
   }
 }

@@ -1,5 +1,5 @@
 /** Deletes all keys under the given prefixes. A snapshot is saved first and verified with a test restore. */
-import { pageBytesMax } from '@etcd-agent/etcd';
+import { decodeLatin1, kubernetes, pageBytesMax, prefixRange } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { dataRestoreCommand, refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
@@ -19,8 +19,14 @@ import type { DeleteKeysResult } from './delete-keys.js';
 import { countKeysInRanges, DeleteKeysError, deleteKeys } from './delete-keys.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { openKeyClient } from './failover-key-client.js';
+import { keysAtRevision } from './key-difference.js';
 import { parseEscapedKey } from './key-text.js';
-import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
+import {
+  deletionRanges,
+  invalidPrefixReason,
+  planWatchedDeletion,
+  type WatchedDeletion,
+} from './plan/deletion-ranges.js';
 import { throttleProgress } from './throttle-progress.js';
 
 export interface DeletePrefixesRequest {
@@ -39,7 +45,7 @@ export interface UndoSnapshot {
   readonly revision: string;
 }
 
-interface Observed {
+interface Observed extends WatchedDeletion {
   readonly cluster: Cluster;
   readonly keyClient: FailoverKeyClient;
   readonly counts: readonly PrefixKeyCount[];
@@ -82,7 +88,10 @@ export function deletePrefixesChange(
         rethrowAsEtcdFailure('cannot count the keys', { next: `${coordinator()} status` }),
       );
       if (counts.some(({ keys }) => keys > 0)) await resolveSnapshotDestination(cluster, snapshot);
-      return { cluster, keyClient, counts };
+      const watched = await observeWatchedKeys(keyClient, prefixes).catch(
+        rethrowAsEtcdFailure('cannot check for Kubernetes API servers', { next: `${coordinator()} status` }),
+      );
+      return { cluster, keyClient, counts, ...watched };
     },
     plan: ({ counts }) => counts.reduce((sum, { keys }) => sum + keys, 0),
     outline: (total, { cluster, counts }) => ({
@@ -138,6 +147,7 @@ async function saveAndDelete(
     keyClient,
     counts,
     prefixes,
+    singleRanges,
     snapshot,
     total,
   }: DeletePrefixesRequest & Observed & { readonly total: number },
@@ -162,7 +172,7 @@ async function saveAndDelete(
       progress.phase('Delete the keys', ({ note }) => {
         const onProgress = throttleProgress((deleted) => note(`${deleted} of ${total} keys`));
         const ranges = deletionRanges(prefixes.map(parseEscapedKey));
-        return deleteKeys({ ranges, keyClient, clock: systemClock, onProgress, signal });
+        return deleteKeys({ ranges, singleRanges, keyClient, clock: systemClock, onProgress, signal });
       }),
     );
     return { saved, deletion, command, seconds: (performance.now() - startedMs) / 1_000 };
@@ -195,4 +205,17 @@ async function countEach(
       keys: await countKeysInRanges(deletionRanges([parseEscapedKey(prefix)]), keyClient),
     });
   return counts;
+}
+
+async function observeWatchedKeys(
+  keyClient: FailoverKeyClient,
+  prefixes: readonly string[],
+): Promise<WatchedDeletion> {
+  const watched = await kubernetes.findWatchedPrefixes(
+    (prefix) => keysAtRevision(keyClient, prefixRange(Buffer.from(prefix, 'latin1')), '0'),
+    prefixes.map((prefix) => decodeLatin1(parseEscapedKey(prefix))),
+    Date.now(),
+  );
+  const ranges = deletionRanges(watched.map((prefix) => Buffer.from(prefix, 'latin1')));
+  return planWatchedDeletion(ranges, await countKeysInRanges(ranges, keyClient));
 }

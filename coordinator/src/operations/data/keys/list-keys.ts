@@ -133,12 +133,11 @@ async function now(keyClient: FailoverKeyClient): Promise<string> {
  * Maximum value size that this client can read. This is well above etcd's default limit of 1.5 MiB, because operators
  * can raise that limit.
  */
-const valueBytesMax = 64 * 1024 * 1024;
+export const valueBytesMax = 64 * 1024 * 1024;
 
 /** Reads a single key and its value. */
 export async function readKey(context: CommandContext, text: string) {
-  const key = parseEscapedKey(text);
-  if (key.length === 0 || isOwn(key)) throw noSuchKey(text);
+  const key = parseApplicationKey(text);
   const keyClient = await openKeyClient(context, valueBytesMax);
   try {
     const found = await keyClient.call((client) => client.read(key));
@@ -151,6 +150,13 @@ export async function readKey(context: CommandContext, text: string) {
   } finally {
     keyClient.close();
   }
+}
+
+/** Throws Failure for an empty key, and for the agents' own keys. */
+export function parseApplicationKey(text: string): Uint8Array {
+  const key = parseEscapedKey(text);
+  if (key.length === 0 || isOwn(key)) throw noSuchKey(text);
+  return key;
 }
 
 function isOwn(key: Uint8Array): boolean {

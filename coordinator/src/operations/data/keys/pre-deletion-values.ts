@@ -58,7 +58,7 @@ export class SkippedObjects {
     if (live === undefined) this.missing += 1;
     if (this.commands.length === commandsMax) return;
     const markedSeconds = kubernetes.deletionTimestampMsOf(value)! / 1_000;
-    this.commands.push(`${dataRestoreCommand(formatKey(key))} --until @${markedSeconds} --dry-run`);
+    this.commands.push(`${dataRestoreCommand(formatKey(key), true)} --until @${markedSeconds} --dry-run`);
   }
 
   warning(): string {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { noKeysFailure } from './restore-failures.js';
+import { fullRestoreCommand } from './restore-request.js';
 
 const advice = (prefix: string) =>
   String(noKeysFailure({ prefix, source: { revision: '7' }, overwrite: true }).parts.next);
@@ -18,4 +19,10 @@ it.each([
 
 it('if the restore source has no keys under /, the error does not suggest another data restore command', () => {
   expect(advice('/')).not.toContain('data restore');
+});
+
+it('advice keeps --exact for the key, and omits it for the broader prefix', () => {
+  const request = { prefix: '/app/a', exact: true, source: { revision: '7' }, overwrite: true };
+  expect(fullRestoreCommand(request)).toContain(' /app/a --exact --revision 7 --overwrite');
+  expect(noKeysFailure(request).parts.next).toContain(' /app/ --revision 7 --dry-run');
 });

@@ -11,7 +11,7 @@ import {
   formatRevisionRange,
   fullRestoreCommand,
   type KeyRestoreRequest,
-  underPrefixText,
+  selectedKeysText,
 } from './restore-request.js';
 
 /**
@@ -21,7 +21,7 @@ import {
 export function keyRestoreFailure(
   error: unknown,
   what: string,
-  { prefix, source, deleted }: KeyRestoreRequest,
+  { prefix, exact, source, deleted }: KeyRestoreRequest,
   retention?: number | 'auto',
 ): unknown {
   if (!(error instanceof EtcdError && error.kind === 'compacted' && 'revision' in source))
@@ -29,7 +29,7 @@ export function keyRestoreFailure(
   // The source revision is never newer than the compared one, so it is always the first to be compacted.
   const advice = deleted
     ? refusalAdvice.comparisonOutdated()
-    : revisionCompactedAdvice({ prefix, revision: source.revision, retention });
+    : revisionCompactedAdvice({ prefix, exact, revision: source.revision, retention });
   return new Failure(
     { exit: 'failed', what: `${what}: revision ${source.revision} has been compacted`, ...advice },
     { cause: error },
@@ -56,7 +56,10 @@ export function keyAccessFailure(error: unknown, what: string): unknown {
   return failure('the revision of the comparison has been compacted', refusalAdvice.comparisonOutdated());
 }
 
-export function refuseFutureRevision({ prefix, source, deleted }: KeyRestoreRequest, current: string): void {
+export function refuseFutureRevision(
+  { prefix, exact, source, deleted }: KeyRestoreRequest,
+  current: string,
+): void {
   if (!('revision' in source)) return;
   const revision = deleted?.lastRevision ?? source.revision;
   if (BigInt(revision) <= BigInt(current)) return;
@@ -65,7 +68,7 @@ export function refuseFutureRevision({ prefix, source, deleted }: KeyRestoreRequ
     what: `revision ${revision} does not exist yet; the cluster is at revision ${current}`,
     next: deleted
       ? listDeletes(prefix)
-      : `${dataRestoreCommand(prefix)} --revision N --dry-run   # N is a revision before the keys were deleted or changed`,
+      : `${dataRestoreCommand(prefix, exact)} --revision N --dry-run   # N is a revision before the keys were deleted or changed`,
   });
 }
 
@@ -75,14 +78,14 @@ export function noKeysFailure(request: KeyRestoreRequest): Failure {
   if (deleted !== undefined)
     return new Failure({
       exit: 'failed',
-      what: `no key${underPrefixText(prefix)} was deleted at revision ${formatRevisionRange(deleted)}`,
+      what: `no key${selectedKeysText(request)} was deleted at revision ${formatRevisionRange(deleted)}`,
       next: listDeletes(prefix),
     });
   const parent = prefix.slice(0, prefix.slice(0, -1).lastIndexOf('/') + 1) || '/';
-  const command = `${fullRestoreCommand({ ...request, prefix: parent, overwrite: false })} --dry-run`;
+  const command = `${fullRestoreCommand({ ...request, prefix: parent, exact: false, overwrite: false })} --dry-run`;
   return new Failure({
     exit: 'failed',
-    what: `${describeRestoreSource(request)} has no keys${underPrefixText(prefix)}`,
+    what: `${describeRestoreSource(request)} has no keys${selectedKeysText(request)}`,
     ...noKeysInSourceAdvice({ command: parent === prefix || prefix === '' ? undefined : command }),
   });
 }
@@ -93,16 +96,18 @@ function listDeletes(prefix: string): string {
 
 function revisionCompactedAdvice({
   prefix,
+  exact,
   revision,
   retention,
 }: {
   revision: string;
   prefix: string;
+  exact: boolean | undefined;
   retention?: number | 'auto' | undefined;
 }): Remedy {
   return {
     cause: `etcd discards its history up to the compacted revision${retention === undefined ? '' : `; when the database is near its quota, the agents ${retention === 'auto' ? 'compact it' : `keep only the last ${retention} revisions`} (maintenance.emergencyRetention)`}`,
-    next: `${coordinator()} snapshot list   # find a snapshot that has the keys\n${dataRestoreCommand(prefix)} --from FILE\nif snapshots.continuous is enabled: ${dataRestoreCommand(prefix)} --until ${revision}`,
+    next: `${coordinator()} snapshot list   # find a snapshot that has the keys\n${dataRestoreCommand(prefix, exact)} --from FILE\nif snapshots.continuous is enabled: ${dataRestoreCommand(prefix, exact)} --until ${revision}`,
   };
 }
 

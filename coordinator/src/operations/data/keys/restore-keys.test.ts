@@ -28,6 +28,7 @@ async function restore(
       nowMs += writeMs;
       return conflicts;
     },
+    ping: async () => {},
     read: async (key: Uint8Array) => ({ value: store.get(String(key)) }),
   } as unknown as KeyClient;
   const writer = new KeyWriter({
@@ -85,4 +86,15 @@ it('skips a key that has acquired a lease in the cluster', () => {
   expect(
     keyDiffStateOf({ source: stored('a'), live: { ...stored('a', 'other'), lease: '1f', modRevision: '5' } }),
   ).toBe('leased');
+});
+
+it.each([
+  ['protobuf objects', 'k8s\0object', 2],
+  ['encrypted objects', 'k8s:enc:aescbc:v1:key1:text', 2],
+  ['JSON objects', '{"apiVersion":"v1","kind":"Db","metadata":{"uid":"1"}}', 2],
+  ['other values', '{"apiVersion":"v1"}', 1],
+])('separates only Kubernetes objects, under any root: %s', async (_, value, transactions) => {
+  const values = { '/tenant/dbs/shop/a': value, '/tenant/dbs/shop/b': value };
+  expect(await restore(values)).toMatchObject({ created: 2, transactions });
+  expect(await restore(values, { losesReplies: true })).toMatchObject({ created: 2, conflicts: 0 });
 });

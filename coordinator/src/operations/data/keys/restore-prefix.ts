@@ -24,6 +24,7 @@ import {
 import { parseEscapedKey } from './key-text.js';
 import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
 import { etcdRequestLimits, type SourceAndLiveKey } from './plan/restore-plan.js';
+import { PostgresKeys } from './postgres-keys.js';
 import { isMarkedForDeletion, SkippedObjects, withPreDeletionValues } from './pre-deletion-values.js';
 import { keyRestoreFailure, noKeysFailure, refuseFutureRevision } from './restore-failures.js';
 import { type KeyRestoreCounts, KeyWriter } from './restore-keys.js';
@@ -31,7 +32,7 @@ import {
   describeRestoreSource,
   fullRestoreCommand,
   type KeyRestoreRequest,
-  underPrefixText,
+  selectedKeysText,
 } from './restore-request.js';
 import { SnapshotKeyReader } from './snapshot-key-reader.js';
 import { throttleProgress } from './throttle-progress.js';
@@ -57,11 +58,11 @@ interface Observed {
 }
 
 /** Returns the key ranges under the prefix, or all application keys if it is empty. Throws Failure if the prefix is invalid. */
-export function keyRangesToRestore(prefix: string): readonly KeyRange[] {
-  const prefixes = [parseEscapedKey(prefix)];
-  const why = prefix === '' ? undefined : invalidPrefixReason(prefixes);
+export function keyRangesToRestore(prefix: string, exact = false): readonly KeyRange[] {
+  const key = parseEscapedKey(prefix);
+  const why = prefix === '' ? undefined : invalidPrefixReason([key]);
   if (why !== undefined) throw new Failure({ exit: 'usage', what: why, ...refusalAdvice.restoreUsage() });
-  return deletionRanges(prefixes);
+  return exact ? [{ from: key, end: keyAfter(key) }] : deletionRanges([key]);
 }
 
 /** The plan is the number of keys to write. Call `close` after the run. */
@@ -83,7 +84,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
     private readonly onCompared: (comparison: PrefixComparison) => void,
     private readonly listsAllKeys: boolean,
   ) {
-    this.ranges = keyRangesToRestore(request.prefix);
+    this.ranges = keyRangesToRestore(request.prefix, request.exact);
   }
 
   async observe(scope: ResourceScope): Promise<Observed> {
@@ -114,14 +115,14 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
   }
 
   outline(total: number, { cluster, comparison: { counts, revision } }: Observed): ChangeOutline {
-    const { prefix, source, overwrite, deleted } = this.request;
+    const { prefix, exact, source, overwrite, deleted } = this.request;
     const { name } = cluster.topology;
     const steps = [
       ...(counts.missing > 0
-        ? [`restore the missing keys${underPrefixText(prefix)} (${counts.missing})`]
+        ? [`restore the missing keys${selectedKeysText(this.request)} (${counts.missing})`]
         : []),
       ...(total > counts.missing
-        ? [`overwrite the changed keys${underPrefixText(prefix)} (${counts.changed})`]
+        ? [`overwrite the changed keys${selectedKeysText(this.request)} (${counts.changed})`]
         : []),
     ];
     return {
@@ -132,7 +133,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
             name,
           }
         : { question: `Restore these keys in ${name} from ${describeRestoreSource(this.request)}?` },
-      before: { prefix, source, ...(deleted && { deleted }), revision, counts },
+      before: { prefix, ...(exact && { exact }), source, ...(deleted && { deleted }), revision, counts },
       resume: fullRestoreCommand(this.request),
     };
   }
@@ -216,9 +217,10 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
     const { revision } = await keyClient.call((client) => client.count(oneKey, '0')).catch(fail);
     refuseFutureRevision(request, revision);
     const skipped = new SkippedObjects();
+    const postgresKeys = new PostgresKeys(request.overwrite);
     const difference = await progress.phase('Compare the keys', ({ note }) =>
       summarizeKeyDiff(
-        this.pairs(keyClient, { revision, sourceRevision }, skipped),
+        postgresKeys.collect(this.pairs(keyClient, { revision, sourceRevision }, skipped)),
         throttleProgress((keys) => note(`${keys} keys`)),
         this.listsAllKeys,
       ).catch(fail),
@@ -226,14 +228,16 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
     const { missing, changed, identical, leased } = difference.counts;
     if (missing + changed + identical + leased === 0)
       throw skipped.count > 0 ? skipped.failure() : noKeysFailure(request);
+    const isRevert = request.exact === true && missing === 0;
     const warnings = [
       ...(skipped.count > 0 ? [skipped.warning()] : []),
+      ...postgresKeys.warnings(),
       ...(backend === undefined || isSnapshotFromCluster(backend, cluster.nodeAddresses)
         ? []
         : ['the snapshot is from another cluster, or predates an address change']),
-      ...(kubernetes.overlapsPrefixes(decodeLatin1(parseEscapedKey(prefix)))
+      ...(!isRevert && kubernetes.overlapsPrefixes(decodeLatin1(parseEscapedKey(prefix)))
         ? [
-            'if Kubernetes uses these keys, its controllers may delete restored objects whose owners are missing; stop the API servers first, or use --namespace or --crd',
+            'if Kubernetes uses these keys, its controllers may delete restored objects whose owners are missing; stop the API servers first, or use --objects, --namespace or --crd',
           ]
         : []),
     ];

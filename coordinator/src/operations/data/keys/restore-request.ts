@@ -26,6 +26,8 @@ export interface RevisionRange {
 export interface KeyRestoreRequest extends KeyRestoreSource {
   /** Escaped as in the output of `data list`. Empty for `--all`. */
   readonly prefix: string;
+  /** If true, `prefix` is a whole key, and selects no longer ones. */
+  readonly exact?: boolean;
   readonly overwrite: boolean;
 }
 
@@ -38,7 +40,7 @@ export interface KeyRestoreSource {
 }
 
 export function fullRestoreCommand(request: KeyRestoreRequest): string {
-  return `${dataRestoreCommand(request.prefix)} ${formatRestoreSourceFlags(request)}${request.overwrite ? ' --overwrite' : ''}`;
+  return `${dataRestoreCommand(request.prefix, request.exact)} ${formatRestoreSourceFlags(request)}${request.overwrite ? ' --overwrite' : ''}`;
 }
 
 export function formatRevisionRange<T extends string | number>({
@@ -62,7 +64,8 @@ function snapshotOptions({ file, recoveryFile, credentialsFile }: FromSnapshot):
   ].join(' ');
 }
 
-export function underPrefixText(prefix: string): string {
+export function selectedKeysText({ prefix, exact }: KeyRestoreRequest): string {
+  if (exact) return ` named ${prefix}`;
   return prefix === '' ? '' : ` under ${prefix}`;
 }
 

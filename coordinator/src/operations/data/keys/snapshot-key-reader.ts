@@ -1,9 +1,9 @@
 /** A verified snapshot as the source of `data restore`. The file stays open, so it can be pruned or renamed meanwhile. */
 
-import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
+import { fstatSync, readSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { BoltError, type KeyRange, type StoredKey, snapshotKeys } from '@etcd-agent/etcd';
-import { allocatePage } from '@etcd-agent/platform';
+import { allocatePage, openForReading, type ReadableFile, statFileSync } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { checkSnapshotFile, type SnapshotFile } from '../../backup/snapshots/snapshot-file.js';
@@ -16,7 +16,7 @@ export class SnapshotKeyReader {
 
   private constructor(
     readonly file: SnapshotFile,
-    private readonly descriptor: number,
+    private readonly handle: ReadableFile,
     private readonly modifiedMs: number | undefined,
   ) {}
 
@@ -26,7 +26,7 @@ export class SnapshotKeyReader {
     const file = await checkSnapshotFile(path);
     if (file.seal === 'none')
       throw unusable(file, 'it has no checksum: the file is truncated, or is a copy of a database file');
-    return new SnapshotKeyReader(file, openSync(file.path, 'r'), modifiedMs);
+    return new SnapshotKeyReader(file, await openForReading(file.path), modifiedMs);
   }
 
   /** @param revision an earlier one than the snapshot's, which it has not compacted */
@@ -45,26 +45,27 @@ export class SnapshotKeyReader {
 
   /** Throws Failure if the checksum may no longer cover the bytes that were read. */
   requireUnchanged(): void {
-    const { mtimeMs, size } = fstatSync(this.descriptor);
+    const { mtimeMs, size } = fstatSync(this.handle.fd);
     if (mtimeMs !== this.modifiedMs || size !== this.file.bytes)
       throw unusable(this.file, 'the file was modified after its checksum was verified');
   }
 
   close(): void {
-    closeSync(this.descriptor);
+    // Nothing was written, so a failure to close loses nothing.
+    this.handle.close().catch(() => {});
   }
 
   private async read(offset: number, length: number): Promise<Uint8Array> {
     this.reads += 1;
     if (this.reads % readsPerYield === 0) await setImmediate();
     const buffer = allocatePage(length);
-    return buffer.subarray(0, readSync(this.descriptor, buffer, 0, length, offset));
+    return buffer.subarray(0, readSync(this.handle.fd, buffer, 0, length, offset));
   }
 }
 
 function modificationTime(path: string): number | undefined {
   try {
-    return statSync(path).mtimeMs;
+    return statFileSync(path, { throwIfNoEntry: false })?.mtimeMs;
   } catch {
     // checkSnapshotFile reports the problem.
     return undefined;

@@ -16,11 +16,18 @@ export interface ObjectDeletion extends CascadeDeleteSummary {
   readonly at: string | null;
 }
 
-export async function findTargetObject(
+/** A Namespace or CRD, or the objects of any deletion, whose `name` lists the roots. */
+export type RestoreTarget =
+  | kubernetes.CascadeTarget
+  | { readonly root: string; readonly kind: 'objects'; readonly name: string };
+
+const namedRootsCharsMax = 60;
+
+export async function findTargetObject<Named extends Omit<RestoreTarget, 'root'>>(
   reader: kubernetes.LiveKeyReader,
-  named: Omit<kubernetes.CascadeTarget, 'root'>,
+  named: Named,
   prefix: string,
-): Promise<kubernetes.CascadeTarget> {
+): Promise<Named & { readonly root: string }> {
   const roots = await kubernetes.findRegistryRoots(reader, decodeLatin1(parseEscapedKey(prefix)));
   if (roots.length === 1) return { ...named, root: roots[0]! };
   if (roots.length === 0)
@@ -37,9 +44,20 @@ export async function findTargetObject(
   });
 }
 
-export function restoreObjectsCommand({ root, kind, name }: kubernetes.CascadeTarget): string {
+export function restoreObjectsCommand({ root, kind, name }: RestoreTarget): string {
   const prefix = kubernetes.defaultRegistryRoots.includes(root) ? '' : `${shellQuote(escapedKey(root))} `;
-  return `${coordinator()} data restore ${prefix}--${kind} ${shellQuote(escapedKey(name))}`;
+  const command = `${coordinator()} data restore ${prefix}--${kind}`;
+  return kind === 'objects' ? command : `${command} ${shellQuote(escapedKey(name))}`;
+}
+
+export function describeTarget({ kind, name }: RestoreTarget): string {
+  return kind === 'objects' ? name : `${kind} ${name}`;
+}
+
+export function formatRoots(names: readonly string[], total: number = names.length): string {
+  const shown = names.slice(0, 3);
+  while (shown.length > 1 && shown.join(', ').length > namedRootsCharsMax) shown.pop();
+  return shown.join(', ') + (total > shown.length ? ` and ${total - shown.length} more` : '');
 }
 
 export function escapedKey(key: string): string {

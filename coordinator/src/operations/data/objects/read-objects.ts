@@ -9,8 +9,9 @@ import { keysAtRevision } from '../keys/key-difference.js';
 import { describeRestoreSource, type KeyRestoreSource } from '../keys/restore-request.js';
 import { SnapshotKeyReader } from '../keys/snapshot-key-reader.js';
 import { throttleProgress } from '../keys/throttle-progress.js';
-import { type ObjectDeletion, restoreObjectsCommand } from './find-deletion.js';
+import { type ObjectDeletion, type RestoreTarget, restoreObjectsCommand } from './find-deletion.js';
 import { keyRangeUnderPrefix } from './live-reader.js';
+import { listUnparsedKeys, missingUnparsedKeys } from './unparsed-keys.js';
 import type { ValueSpool } from './value-spool.js';
 
 export interface ObjectRestoreRequest extends KeyRestoreSource {
@@ -22,8 +23,17 @@ export interface ObjectRestoreRequest extends KeyRestoreSource {
   readonly deletion: ObjectDeletion | undefined;
 }
 
-export interface ObjectSelection extends ObjectRestoreRequest {
+export interface ObjectSelection extends Omit<ObjectRestoreRequest, 'target'> {
+  readonly target: RestoreTarget;
+  /** With `--objects`, all roots of the deletion. `objects` counts the selected ones of each. */
+  readonly roots?: readonly { readonly name: string; readonly objects: number }[];
+  /** The command that repeats this selection, if the target and the source do not determine it. */
+  readonly command?: string;
+  /** The keys whose intact values precede the available history. */
+  readonly unavailable?: readonly string[];
   readonly objects: readonly kubernetes.SourceObject[];
+  /** The deleted keys that are not among the objects, because their layout is unknown. */
+  readonly unparsed?: readonly string[];
   readonly sourceRevision: string;
   readonly isFromOtherCluster: boolean;
 }
@@ -38,8 +48,8 @@ export async function readKubernetesObjects(
   const newest = 'revision' in source ? source.revision : snapshot!.file.backend.revision;
   const sourceRevision = deleted ? String(Number(deleted.revision) - 1) : newest;
   // Each range of a snapshot costs a scan of the whole file.
-  const prefixes =
-    (snapshot ? undefined : deletion?.directories) ?? kubernetes.registryPrefixesOf(target.root);
+  const directories = snapshot ? undefined : deletion?.directories;
+  const prefixes = directories ?? kubernetes.registryPrefixesOf(target.root);
   const report = throttleProgress((count) => note(`${count} keys`));
   async function* keys(): AsyncGenerator<StoredKey> {
     let count = 0;
@@ -53,12 +63,18 @@ export async function readKubernetesObjects(
   }
   try {
     const presumed = deletion?.presumedDependents && new Set(deletion.presumedDependents);
-    const objects = await kubernetes.selectObjects(target, keys(), spool.store, presumed);
+    const selected = await kubernetes.selectObjects(target, keys(), spool.store, presumed);
+    const objects = selected.filter(({ relation }) => relation !== 'unparsed');
     snapshot?.requireUnchanged();
     requireIntactTarget(request, objects);
     const isFromOtherCluster =
       snapshot !== undefined && !isSnapshotFromCluster(snapshot.file.backend, cluster.nodeAddresses);
-    return { ...request, objects, sourceRevision, isFromOtherCluster };
+    // The directories are those of the keys that the agent could parse.
+    const earlier = directories
+      ? await listUnparsedKeys(keyClient, target.root, sourceRevision)
+      : selected.filter(({ relation }) => relation === 'unparsed').map(({ key }) => key);
+    const unparsed = await missingUnparsedKeys(keyClient, target, earlier);
+    return { ...request, objects, unparsed, sourceRevision, isFromOtherCluster };
   } finally {
     snapshot?.close();
   }

@@ -1,4 +1,4 @@
-/** The `data restore` operation for a Namespace or CRD. Unlike a prefix, it is compared again after the prompt. */
+/** The `data restore` operation for Kubernetes objects. Unlike a prefix, they are compared again after the prompt. */
 import { type GuardedPut, kubernetes } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { rerunCommand } from '../../../base/advice/suggested-commands.js';
@@ -6,13 +6,14 @@ import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { PhaseReporter } from '../../../base/progress.js';
 import type { AuditedSteps, Change, ChangeOutline } from '../../runner/change.js';
+import { formatKey } from '../keys/key-text.js';
 import { type EtcdRequestLimits, etcdRequestLimits, txnBytesPerKey } from '../keys/plan/restore-plan.js';
 import { keyAccessFailure } from '../keys/restore-failures.js';
 import { KeyWriter } from '../keys/restore-keys.js';
 import type { KeyRestoreResult } from '../keys/restore-prefix.js';
 import { describeRestoreSource, formatRestoreSourceFlags } from '../keys/restore-request.js';
 import { throttleProgress } from '../keys/throttle-progress.js';
-import { restoreObjectsCommand } from './find-deletion.js';
+import { describeTarget, restoreObjectsCommand } from './find-deletion.js';
 import { createLiveObjectReader } from './live-reader.js';
 import type { ObjectSelection } from './read-objects.js';
 
@@ -58,19 +59,23 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeyRestoreResult
     return plan;
   }
 
-  outline({ objects, risks, hazard }: Plan): ChangeOutline {
+  outline({ objects, risks, hazard, rewrites }: Plan): ChangeOutline {
     const { target, cluster, source, sourceRevision, deleted } = this.selection;
     const { name } = cluster.topology;
     const byKind = kubernetes.indexBy(objects.filter(kubernetes.isRestored), ({ kind }) => [kind]);
-    const what = `${target.kind} ${target.name} in ${name} from ${describeRestoreSource(this.selection)}`;
+    const what = `${describeTarget(target)} in ${name} from ${describeRestoreSource(this.selection)}`;
+    const steps = [...byKind].map(([kind, { length }]) => `restore ${kind} (${length})`);
+    if (rewrites.length > 0) steps.unshift(`rewrite objects that share a revision (${rewrites.length})`);
     return {
-      steps: [...byKind].map(([kind, { length }]) => `restore ${kind} (${length})`),
+      steps,
       confirmation:
         risks.length > 0
           ? { question: `This restores ${what}, although ${risks.join(', and ')}.`, name }
           : { question: `Restore ${what}?` },
       before: { target, source, sourceRevision, risks, hazard },
-      resume: `${restoreObjectsCommand(target)} ${deleted ? `--deleted ${deleted.revision}` : formatRestoreSourceFlags(this.selection)}`,
+      resume:
+        this.selection.command ??
+        `${restoreObjectsCommand(target)} ${deleted ? `--deleted ${deleted.revision}` : formatRestoreSourceFlags(this.selection)}`,
     };
   }
 
@@ -93,19 +98,17 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeyRestoreResult
   private async compare(): Promise<Plan> {
     const { target, objects, isFromOtherCluster } = this.selection;
     const live = await kubernetes.readLiveState(this.reader, target.root, objects);
-    const current = live.objects.get(kubernetes.cascadeTargetKey(target));
-    if (
-      kubernetes.isTerminating(current) &&
-      !objects.some(({ content }) => content?.uid === current!.content!.uid)
-    )
-      throw new Failure({
-        exit: 'refused',
-        what: `another ${target.kind} named ${target.name} is being deleted`,
-        next: `when it is gone: ${rerunCommand()}`,
-      });
-    const plan = kubernetes.planRestore(target, objects, live, (decisions) =>
-      this.fitsTransaction(decisions),
-    );
+    for (const object of objects) {
+      const container = kubernetes.cascadeTargetAt(object);
+      const current = live.objects.get(object.key);
+      if (container && kubernetes.isTerminating(current) && current?.content?.uid !== object.content?.uid)
+        throw new Failure({
+          exit: 'refused',
+          what: `another ${container.kind} named ${formatKey(keyBytes(container.name))} is being deleted`,
+          next: `when it is gone: ${rerunCommand()}`,
+        });
+    }
+    const plan = kubernetes.planRestore(objects, live, (decisions) => this.fitsTransaction(decisions));
     const risks = [...plan.risks];
     if (isFromOtherCluster) risks.push('the snapshot is from another cluster, or predates an address change');
     if (
@@ -144,7 +147,7 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeyRestoreResult
   }
 
   private async write(
-    { groups }: Plan,
+    { groups, rewrites }: Plan,
     { note }: PhaseReporter,
     signal: AbortSignal,
   ): Promise<KeyRestoreResult> {
@@ -158,13 +161,15 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeyRestoreResult
       beforeBatch: ({ created, overwritten }) => report(created + overwritten),
     });
     const { tally } = writer;
+    let end: 'complete' | 'interrupted';
     try {
+      end = await writer.rewrite(rewrites.map(keyBytes), signal);
       for (const { decisions, isAtomic, waits } of groups) {
         if (waits) await systemClock.sleep(watchDelayMs);
         // Later groups depend on this one, so a skipped object requires a new plan.
         if (signal.aborted || tally.conflicts + tally.tooLarge > 0) break;
-        if (isAtomic) await writer.write([...this.puts(decisions)]);
-        else await writer.writeAll(this.puts(decisions), signal);
+        if (isAtomic) end = await this.writeFamily(writer, decisions, signal);
+        else end = await writer.writeAll(this.puts(decisions), signal);
       }
     } catch (error) {
       throw keyAccessFailure(
@@ -172,16 +177,32 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeyRestoreResult
         `stopped after restoring ${tally.created + tally.overwritten} of ${total} objects`,
       );
     }
-    const interrupted = signal.aborted && tally.created + tally.overwritten < total;
+    const interrupted =
+      end === 'interrupted' || (signal.aborted && tally.created + tally.overwritten < total);
     return { ...tally, interrupted, seconds: (performance.now() - startedMs) / 1_000 };
+  }
+
+  private async writeFamily(
+    writer: KeyWriter,
+    decisions: readonly kubernetes.RestoreDecision[],
+    signal: AbortSignal,
+  ): Promise<'complete' | 'interrupted'> {
+    await writer.writeTogether([...this.puts(decisions)]);
+    if (writer.tally.conflicts > 0) return 'complete';
+    const sharing = kubernetes.keysSharingRevision(decisions.map(({ object }) => object));
+    return writer.rewrite(sharing.map(keyBytes), signal);
   }
 
   private *puts(decisions: readonly kubernetes.RestoreDecision[]): Generator<GuardedPut> {
     for (const { object, live } of decisions)
       yield {
-        key: Buffer.from(object.key, 'latin1'),
+        key: keyBytes(object.key),
         value: this.selection.spool.load(object.offset, object.bytes),
         modRevision: live?.modRevision ?? '0',
       };
   }
+}
+
+function keyBytes(key: string): Buffer {
+  return Buffer.from(key, 'latin1');
 }

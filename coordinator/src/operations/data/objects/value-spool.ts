@@ -1,6 +1,6 @@
 /** Keeps values in an unnamed file, so that they take no memory and outlast a compaction during the prompt. */
 
-import { closeSync, openSync, readSync, writeFileSync } from 'node:fs';
+import { readSync, writeFileSync } from 'node:fs';
 import { createUnnamedFile } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
@@ -18,13 +18,12 @@ export async function withValueSpool<T>(
   use: (spool: ValueSpool) => Promise<T>,
 ): Promise<T> {
   const file = await createUnnamedFile(directory);
-  const descriptor = openSync(file.path, 'r+');
   const pending: Uint8Array[] = [];
   let written = 0;
   let end = 0;
   const flush = (): void => {
     try {
-      writeFileSync(descriptor, Buffer.concat(pending.splice(0)));
+      writeFileSync(file.fd, Buffer.concat(pending.splice(0)));
       written = end;
     } catch (cause) {
       const what = `cannot write to ${directory}: ${(cause as Error).message}`;
@@ -46,12 +45,11 @@ export async function withValueSpool<T>(
       load(offset, bytes) {
         if (written < end) flush();
         const value = Buffer.allocUnsafe(bytes);
-        if (readSync(descriptor, value, 0, bytes, offset) === bytes) return value;
+        if (readSync(file.fd, value, 0, bytes, offset) === bytes) return value;
         throw new Error(`a temporary file in ${directory} is truncated`);
       },
     });
   } finally {
-    closeSync(descriptor);
     await file.close();
   }
 }

@@ -1,29 +1,22 @@
 /** Collects each member's revision and data directory state, which are needed to plan or undo a restore. */
 
-import { type EtcdAdmin, EtcdError, type EtcdVersion, featuresOf, hashAtRevision } from '@etcd-agent/etcd';
-import type { SnapshotContent } from '@etcd-agent/protocol';
-import { dbLoadMsPerByte } from '@etcd-agent/protocol';
+import { type EtcdVersion, featuresOf } from '@etcd-agent/etcd';
 import type { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { SlowAgentFailure, toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import { probeCluster } from '../../../cluster/members/probe-members.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import { isSnapshotFromCluster } from '../../backup/snapshots/snapshot-file.js';
-import type { RestoreFacts, RestoreNodeFacts, RestorePlan } from './plan/plan-restore.js';
+import type { RestoreFacts, RestoreNodeFacts } from './plan/plan-restore.js';
 import type { RestoreUndoNode } from './plan/plan-undo.js';
 import { currentRevisionHistory, type RevisionHistory } from './plan/revisions.js';
-import type { RestorableSnapshot } from './restorable-snapshot.js';
 
 /** Timeout for etcd status requests. It is short so that a hung member does not delay planning. */
 const responseMsMax = 3_000;
-/** Timeout for a HashKV request, before the time for the database's size. */
-const hashMsMin = 60_000;
 
 /**
  * Collects the inputs for the restore planner. The snapshot and option fields of the result are set to defaults, which
@@ -125,70 +118,6 @@ export async function observeForUndo(
       };
     }),
   );
-}
-
-/** Checks whether the snapshot was taken from this cluster, and returns messages to show with the plan. */
-export async function observeSnapshotOrigin(
-  cluster: Cluster,
-  { backend, overlay }: RestorableSnapshot,
-  content: SnapshotContent,
-): Promise<Pick<RestorePlan, 'losses' | 'warnings'>> {
-  // No member has ever had the last revision of an edited snapshot.
-  const same = overlay === undefined ? await isOfThisCluster(cluster, content) : undefined;
-  if (same?.equal === true)
-    return {
-      losses: [`the snapshot is from this cluster: ${same.node} had identical keys at that revision`],
-      warnings: [],
-    };
-  // The KV hashes cannot always be compared, for example after a compaction or a restore. In that case, use the member
-  // addresses in the snapshot to determine whether it came from this cluster.
-  if (same === undefined && isSnapshotFromCluster(backend, cluster.nodeAddresses))
-    return { losses: [], warnings: [] };
-  const warning =
-    same === undefined
-      ? 'no member address in the snapshot matches these nodes: the snapshot is from another cluster, or predates an address change'
-      : `${same.node} had different keys at revision ${content.revision}: the snapshot is from another cluster, or this cluster's history has diverged from it`;
-  return { losses: [], warnings: [warning] };
-}
-
-/**
- * Checks whether the snapshot came from this cluster by comparing its KV hash with a member's hash at the same
- * revision. Returns undefined if no member responds or a later compaction prevents the comparison.
- */
-async function isOfThisCluster(
-  cluster: Cluster,
-  content: Pick<SnapshotContent, 'revision' | 'hash' | 'compactRevision' | 'dbSizeBytes'>,
-): Promise<{ readonly node: string; readonly equal: boolean } | undefined> {
-  const credentials = await readAdminCredentials(cluster.state);
-  for (const { name, clientURL } of cluster.nodeAddresses) {
-    const admin = await etcdNetwork.connectEtcd({
-      endpoint: clientURL,
-      ...credentials,
-      deadlineMs: Math.ceil(hashMsMin + content.dbSizeBytes * dbLoadMsPerByte),
-    });
-    try {
-      const { hash, compactRevision } = await hashIfResponding(admin, content.revision);
-      // The other members have the same compaction, and each would read its whole database to say so.
-      return compactRevision === content.compactRevision
-        ? { node: name, equal: hash === content.hash }
-        : undefined;
-    } catch (error) {
-      if (!(error instanceof EtcdError)) throw error;
-    } finally {
-      admin.close();
-    }
-  }
-  return undefined;
-}
-
-/** Returns the member's KV hash at `revision`, even without quorum. Throws EtcdError if the request times out. */
-async function hashIfResponding(admin: EtcdAdmin, revision: string) {
-  const responded = new AbortController();
-  const timeout = system.clock.sleep(responseMsMax, responded.signal).then(() => {
-    throw new EtcdError('deadline', admin.endpoint, 'no response');
-  });
-  await Promise.race([admin.status(), timeout]).finally(() => responded.abort());
-  return hashAtRevision(admin, revision);
 }
 
 /**

@@ -1,79 +1,155 @@
-/** Reads the data that a restore moved aside, so that the plan of `restore undo` can show its effect on locks. */
+/** The source of `restore undo`: the data that a restore moved aside. */
+
 import type { EtcdVersion } from '@etcd-agent/etcd';
-import type { SnapshotContent } from '@etcd-agent/protocol';
+import { ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
+import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { Progress } from '../../../base/progress.js';
-import type { AgentConnections } from '../../../cluster/link/connect.js';
-import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import { type LockReport, noLockChanges } from '../locks/plan/lock-report.js';
-import { reviewLocks } from '../locks/review-locks.js';
+import { readRecoveryGrade } from '../../../store/state/recovery-files.js';
+import { hostedSource } from '../../backup/snapshots/sources/snapshot-source.js';
+import {
+  isDataRejection,
+  type PreviousDataTarget,
+  type Rejections,
+  requireUndamagedQuorum,
+} from './check-previous-data.js';
 import { linksForNodes, observeForRestore } from './observe.js';
+import { withOpenSnapshot } from './pipeline/open-snapshot.js';
+import { snapshotQuarantine } from './pipeline/quarantine-snapshot.js';
+import type { QuarantinedData, Reviewed, SnapshotReview } from './pipeline/review.js';
+import { reviewLossless, reviewSnapshot, reviewUnreadable } from './pipeline/review.js';
+import type { PreparedSnapshot } from './pipeline/stages.js';
+import { deliverSnapshot } from './pipeline/stages.js';
 import { type RestoreFacts, requireRestorable } from './plan/plan-restore.js';
-import { type RestoreUndoFacts, requireUndoable, undoRefusedMessage } from './plan/plan-undo.js';
-import { withQuarantineSnapshot } from './quarantine-snapshot.js';
-import { type RestorableSnapshot, withSnapshotEdits } from './restorable-snapshot.js';
-import { uploadAndTestSnapshot } from './upload-and-test.js';
+import { requireUndoable } from './plan/plan-undo.js';
 
-export interface RestoreUndoTarget {
-  readonly cluster: Cluster;
+export interface RestoreUndoTarget extends PreviousDataTarget {
   readonly record: ClusterRecord;
-  readonly connections: AgentConnections;
-  /** The ID of the restore to undo. */
-  readonly of: string;
   readonly etcd: EtcdVersion;
-  readonly facts: RestoreUndoFacts;
 }
 
-export interface PreRestoreData {
-  readonly locks: LockReport;
-  /** The snapshot that the nodes have tested. Undefined if each node moves its own data back. */
-  readonly snapshot?: RestorableSnapshot & { readonly content: SnapshotContent };
-}
+export type PreRestoreData =
+  | ({ readonly kind: 'snapshot' } & PreparedSnapshot)
+  /** Each node moves its own data back. `why` is set if a snapshot was preferred, but failed. */
+  | { readonly kind: 'moveBack'; readonly reviewed: Reviewed<QuarantinedData>; readonly why?: string };
 
 export async function preparePreRestoreData(
+  context: CommandContext,
   target: RestoreUndoTarget,
   exact: boolean,
-  progress: Progress,
 ): Promise<PreRestoreData> {
+  await refuseUndoOfSalvage(target);
+  const { facts } = target;
+  const tested: Rejections = new Map();
+  const data = await choosePreRestoreData(context, target, exact, tested);
+  const hasServed = requireUndoable({ ...facts, canBump: false }).goesBack;
+  // A downgraded etcd rejects even intact data.
+  if (data.kind === 'moveBack' && hasServed && !facts.started && facts.switchesTo === undefined)
+    await requireUndamagedQuorum(context.progress, target, tested);
+  return data;
+}
+
+async function choosePreRestoreData(
+  context: CommandContext,
+  target: RestoreUndoTarget,
+  exact: boolean,
+  tested: Rejections,
+): Promise<PreRestoreData> {
+  const { progress } = context;
   const { cluster, connections, of, facts } = target;
-  const needsSnapshot = requireUndoable(facts).source !== undefined;
+  const quarantines = { kind: 'quarantines', of } as const;
+  const prefersSnapshot = requireUndoable(facts).source !== undefined;
   const { source, goesBack } = requireUndoable({ ...facts, editsData: true });
-  if (source === undefined) {
-    if (!goesBack) return { locks: noLockChanges };
-    return reviewLocks(cluster, { unreadable: 'the previous data cannot be opened in advance' }, exact);
+  const link = connections.links.find(({ nodeAddress }) => nodeAddress.name === source);
+  if (link === undefined) {
+    const reviewed = goesBack
+      ? await reviewUnreadable(cluster, quarantines, 'the previous data cannot be opened in advance')
+      : reviewLossless(quarantines);
+    return { kind: 'moveBack', reviewed };
   }
-  let isOptional = !needsSnapshot;
-  try {
-    return await progress.phase(`Take a snapshot of the pre-restore data on ${source}`, (report) =>
-      withQuarantineSnapshot(
-        cluster.state,
-        linksForNodes(connections, [source])[0]!,
-        of,
-        report,
-        async (original) => {
-          isOptional = false;
-          const { locks, edited } = await reviewLocks(cluster, original, exact);
-          if (!needsSnapshot && edited === undefined) return { locks };
-          const file = withSnapshotEdits(original, edited);
-          const { nodes } = await planUndoFromSnapshot(target, { ...file, content: undefined });
-          const content = await uploadAndTestSnapshot(file, linksForNodes(connections, nodes), report);
-          return { locks, snapshot: { ...file, content } };
-        },
+  // A snapshot would copy one side's data to every member. After an address change, there is no other way.
+  if (facts.moved !== true && (await wasDisputed(target)))
+    return {
+      kind: 'moveBack',
+      reviewed: await reviewUnreadable(
+        cluster,
+        quarantines,
+        'the members had different data, so each gets its own back',
       ),
+    };
+  let review: SnapshotReview | undefined;
+  try {
+    const snapshot = await progress.phase(`Take a snapshot of the pre-restore data on ${source}`, (report) =>
+      snapshotQuarantine(cluster.state, link, of, report),
+    );
+    tested.set(link.nodeAddress.name, undefined);
+    return await withOpenSnapshot<PreRestoreData>(
+      progress,
+      hostedSource(context, { link, snapshot }),
+      async (opened) => {
+        review = await reviewSnapshot(cluster, progress, opened, exact);
+        const unedited = review.approveUnedited(quarantines);
+        if (unedited !== undefined && !prefersSnapshot) return { kind: 'moveBack', reviewed: unedited };
+        const { nodes } = await planUndoFromSnapshot(target, { bytes: snapshot.bytes, content: undefined });
+        const links = linksForNodes(connections, nodes);
+        return {
+          kind: 'snapshot',
+          ...(await deliverSnapshot({ cluster, progress, links }, await review.applyEdits())),
+        };
+      },
     );
   } catch (error) {
-    // Moving the data back needs no disk space, so it must remain possible if the snapshot fails.
-    if (!isOptional || !(error instanceof Failure) || error.parts.exit === 'interrupted') throw error;
-    return reviewLocks(cluster, { unreadable: error.parts.what }, exact);
+    if (isDataRejection(error) && !tested.has(link.nodeAddress.name)) {
+      tested.set(link.nodeAddress.name, error);
+      await requireUndamagedQuorum(progress, target, tested);
+      const without = [...facts.without, ...tested.keys()].join(' ');
+      const others = `${coordinator()} restore undo --without ${without}   # uses the other nodes' data`;
+      const next = [others, error.parts.next ?? []].flat().join('\n');
+      throw new Failure({ ...error.parts, next }, { cause: error });
+    }
+    // Moving the data back needs no disk space, so it must remain possible if a host cannot take or store the snapshot.
+    if (!(error instanceof Failure) || !['failed', 'refused'].includes(error.parts.exit) || facts.moved)
+      throw error;
+    const why = [error.parts.what, ...(error.parts.where ?? [])].join('; ');
+    const reviewed =
+      review === undefined
+        ? await reviewUnreadable(cluster, quarantines, error.parts.what)
+        : review.approveUnedited(quarantines);
+    if (reviewed === undefined) throw error;
+    return { kind: 'moveBack', reviewed, ...(prefersSnapshot && { why }) };
   }
+}
+
+/** Data that merely lacks writes, as on a disk that was rolled back, passes `requireUndamagedQuorum`. */
+async function refuseUndoOfSalvage({ cluster, record, of }: RestoreUndoTarget): Promise<void> {
+  if (record.underWay !== undefined || (await readRecoveryGrade(cluster.state, of))?.source !== 'salvage')
+    return;
+  throw new Failure({
+    exit: 'refused',
+    what: 'a recovery from salvaged data cannot be undone',
+    cause: 'the previous data is damaged or incomplete; it remains next to each data directory',
+    next: `to use other data: ${coordinator()} snapshot list; ${coordinator()} restore FILE`,
+  });
+}
+
+async function wasDisputed({ connections, facts }: RestoreUndoTarget): Promise<boolean> {
+  const { responded } = await queryAgents(connections, (link) =>
+    ignoreUnknownMethod(link.call('heal.dispute', {})),
+  );
+  return responded.some(({ value }) => value?.clusterId === facts.previous.clusterId);
 }
 
 /** Plans the restore of the previous data's snapshot. */
 export async function planUndoFromSnapshot(
   { cluster, record, connections, etcd, facts: { without } }: RestoreUndoTarget,
-  snapshot: RestoreFacts['snapshot'],
+  snapshot: Pick<RestoreFacts['snapshot'], 'bytes' | 'content'>,
 ) {
-  const facts = { ...(await observeForRestore(cluster, record, connections, etcd)), without, snapshot };
-  return { ...requireRestorable(facts, undoRefusedMessage), revisions: facts.revisions };
+  const observed = await observeForRestore(cluster, record, connections, etcd);
+  const facts = { ...observed, without, snapshot: { ...observed.snapshot, ...snapshot } };
+  return {
+    ...requireRestorable(facts, 'cannot restore a snapshot of the previous data'),
+    revisions: facts.revisions,
+  };
 }

@@ -1,49 +1,42 @@
-/** Restores a cluster from a snapshot file, replacing its current data. */
+/** Restores a cluster from a snapshot, replacing its current data. */
 
-import { type AuthSettings, effectiveQuota, readStoredAuth } from '@etcd-agent/etcd';
-import type { SnapshotContent } from '@etcd-agent/protocol';
+import { type AuthSettings, effectiveQuota } from '@etcd-agent/etcd';
+import { describeDefect } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { expectedAuth } from '../../../cluster/auth/auth-drift.js';
 import type { KnownAuthSettings } from '../../../cluster/auth/plan/authentication.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
-import {
-  desiredNodes,
-  readLostClusterRecord,
-  requireBootstrappedRecord,
-} from '../../../cluster/record/bootstrapped-record.js';
+import { desiredNodes, readLostClusterRecord } from '../../../cluster/record/bootstrapped-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { resumeRestoreCommand } from '../../../cluster/record/unfinished-restore.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { readLogin } from '../../../store/ca/etcd-login-file.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import {
-  isSnapshotTooNewFor,
-  readSnapshot,
-  refuseNewerSnapshot,
-} from '../../backup/snapshots/snapshot-file.js';
+import { isSnapshotTooNewFor, refuseNewerSnapshot } from '../../backup/snapshots/snapshot-file.js';
 import { rehearseTopology } from '../../rehearsal/rehearse.js';
 import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
-import type { LockReport } from '../locks/plan/lock-report.js';
-import { reviewLocks } from '../locks/review-locks.js';
-import { linksForNodes, observeForRestore, observeSnapshotOrigin } from './observe.js';
+import { readRecordAllowingRollback, requireDataMovedBack } from './abandon-rollback.js';
+import { linksForNodes, observeForRestore } from './observe.js';
+import type { OpenSnapshot } from './pipeline/open-snapshot.js';
+import { recordAuthSettings } from './pipeline/record.js';
+import type { ClusterOperationResult } from './pipeline/run-operation.js';
+import { operationAuditDetails } from './pipeline/run-operation.js';
+import type { PreparedSnapshot } from './pipeline/stages.js';
+import { installData, isStillCurrent, prepareSnapshot } from './pipeline/stages.js';
 import { authWarnings, requireLoginUser } from './plan/authentication.js';
 import type { RestoreEtcdChoice } from './plan/choose-etcd.js';
 import type { RestoreFacts, RestorePlan } from './plan/plan-restore.js';
 import { requireRestorable } from './plan/plan-restore.js';
 import type { OriginalRestoreOptions } from './plan/rerun.js';
 import { revisionHistoryAfterRestore, stopWatchersWarning } from './plan/revisions.js';
-import { type RestorableSnapshot, snapshotEditRecord, withSnapshotEdits } from './restorable-snapshot.js';
-import { recordAuthSettings, restoreCluster } from './restore-cluster.js';
 import { observeRestoreEtcd, savePreviousEtcdBinaries } from './restore-etcd.js';
-import type { ClusterOperationResult } from './run-operation.js';
-import { operationAuditDetails } from './run-operation.js';
-import { reuploadSnapshotIfMissing, uploadAndTestSnapshot } from './upload-and-test.js';
+import { observeSnapshotOrigin } from './snapshot-origin.js';
 
-export interface FileRestoreRequest extends Pick<OriginalRestoreOptions, 'alias' | 'pinnedAlias'> {
-  readonly file: RestorableSnapshot;
+export interface RestoreRequest extends Pick<OriginalRestoreOptions, 'alias' | 'pinnedAlias'> {
+  readonly snapshot: OpenSnapshot;
   readonly without: readonly string[];
   readonly bumpRevision: number | undefined;
   readonly skipHashCheck: boolean;
@@ -59,12 +52,7 @@ export interface RestoreObservation {
   readonly etcd: RestoreEtcdChoice;
   readonly facts: RestoreFacts;
   readonly auth: { readonly before: KnownAuthSettings | undefined; readonly snapshot: AuthSettings };
-  readonly tested: {
-    /** The snapshot as it is restored, including any edits. */
-    readonly file: RestorableSnapshot;
-    readonly content: SnapshotContent;
-    readonly locks: LockReport;
-  } & Pick<RestorePlan, 'losses' | 'warnings'>;
+  readonly tested: PreparedSnapshot & Pick<RestorePlan, 'losses' | 'warnings'>;
 }
 
 const refused = 'cannot start the restore';
@@ -81,21 +69,22 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
 
   constructor(
     private readonly context: CommandContext,
-    private readonly request: FileRestoreRequest,
+    private readonly request: RestoreRequest,
   ) {}
 
   async observe(scope: ResourceScope): Promise<RestoreObservation> {
     const { stateDir, progress } = this.context;
-    const { file, without, bumpRevision, skipHashCheck, exact = false } = this.request;
+    const { snapshot, without, bumpRevision, skipHashCheck, exact = false } = this.request;
     const cluster = await openCluster(stateDir);
     const record = await readRecordForRestore(cluster);
     const connections = await scope.agents(cluster, cluster.nodeAddresses);
+    await requireDataMovedBack(cluster, record, connections);
     const nodes = desiredNodes(cluster.nodeAddresses, record)
       .map(({ name }) => name)
       .filter((name) => !without.includes(name));
     const links = linksForNodes(connections, nodes);
     const etcd = await observeRestoreEtcd(cluster, record, links, progress);
-    refuseSnapshotVersion(file, etcd);
+    refuseSnapshotVersion(snapshot, etcd);
     const observeFacts = async (): Promise<RestoreFacts> => ({
       ...(await observeForRestore(cluster, record, connections, etcd.version)),
       without,
@@ -103,46 +92,42 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
       allowNoChecksum: skipHashCheck,
       switchesTo: etcd.change?.to.version,
       quotaBytes: effectiveQuota(cluster.topology.etcd),
-      snapshot: { ...file, content: this.tested && originalContent(this.tested) },
+      snapshot: snapshotFacts(snapshot, this.tested),
     });
-    if (this.tested === undefined) {
+    if (this.tested === undefined || !(await isStillCurrent(cluster, this.tested, links))) {
       requireRestorable(await progress.phase('Inspect the nodes', observeFacts), refused);
-      const { locks, edited } = await progress.phase('Compare the leased keys', () =>
-        reviewLocks(cluster, file, exact),
-      );
-      const sent = withSnapshotEdits(file, edited);
-      const content = await progress.phase(`Send the snapshot to ${nodes.join(', ')} and test it`, (report) =>
-        uploadAndTestSnapshot(sent, links, report, etcd.change?.program),
+      const prepared = await prepareSnapshot(
+        { cluster, progress, links, binary: etcd.change?.program },
+        snapshot,
+        exact,
       );
       const origin = await progress.phase('Compare the snapshot with the cluster', () =>
-        observeSnapshotOrigin(cluster, sent, content),
+        observeSnapshotOrigin(cluster, record, snapshot, prepared),
       );
-      this.tested = { file: sent, content, locks, ...origin };
-    } else await reuploadSnapshotIfMissing(this.tested.file, links, progress);
-    const [facts, before, snapshot] = await Promise.all([
-      observeFacts(),
-      expectedAuth(cluster, record),
-      readSnapshot(file.path, readStoredAuth),
-    ]);
+      this.tested = { ...prepared, ...origin };
+    }
+    const [facts, before] = await Promise.all([observeFacts(), expectedAuth(cluster, record)]);
     if (cluster.topology.etcd.clientCertificates !== undefined)
-      requireLoginUser(snapshot, (await readLogin(cluster.state))?.name);
+      requireLoginUser(snapshot.auth, (await readLogin(cluster.state))?.name);
     return {
       cluster,
       record,
       connections,
       etcd,
       facts,
-      auth: { before, snapshot },
+      auth: { before, snapshot: snapshot.auth },
       tested: this.tested,
     };
   }
 
   plan({ facts, tested, auth, etcd }: RestoreObservation): RestorePlan {
     const plan = requireRestorable(facts, refused);
+    const { name, defect } = this.request.snapshot;
     return {
       ...plan,
       losses: [...plan.losses, ...tested.losses],
       warnings: [
+        ...(defect === undefined ? [] : [`${name} ${describeDefect(defect)}`]),
         ...plan.warnings,
         ...tested.warnings,
         ...authWarnings(auth.before, auth.snapshot, etcd.version),
@@ -164,11 +149,11 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
         clusterId,
         generation,
         losses,
-        snapshot: this.request.file.sha256,
+        snapshot: this.request.snapshot.copy.sha256,
         alias: this.request.alias,
         pinnedAlias: this.request.pinnedAlias,
         exact: this.request.exact,
-        restoredRevision: this.request.file.backend.revision,
+        restoredRevision: this.request.snapshot.backend.revision,
       },
       resume: resumeRestoreCommand,
       confirmation: { question, name },
@@ -197,7 +182,6 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
   ): Promise<ClusterOperationResult> {
     const { cluster, record, connections, etcd, facts, tested } = observed;
     const { timeoutMs } = this.request;
-    const { file } = tested;
     const { id } = audited;
     const { change } = etcd;
     if (change !== undefined)
@@ -205,24 +189,25 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
         savePreviousEtcdBinaries(cluster.state, id, change.from),
       );
     await recordAuthSettings(cluster, observed.auth.before, audited);
-    const snapshot = { sha256: file.sha256, bytes: file.bytes, bumpRevision };
-    return restoreCluster(
+    return installData(
       { cluster, connections, progress: this.context.progress, audited, timeoutMs },
       {
         before: record,
         etcdVersion: etcd.version.text,
         switchTo: change?.to,
-        edited: snapshotEditRecord(file, tested.locks),
+        reviewed: tested.reviewed,
         revisions: revisionHistoryAfterRestore(facts.revisions, tested.content.revision, bumpRevision),
-        operation: { kind: 'restore', id, command: resumeRestoreCommand, nodes: [...nodes], snapshot },
+        command: resumeRestoreCommand,
+        nodes,
+        bumpRevision,
       },
     );
   }
 }
 
 /**
- * Reads the cluster record. Throws Failure if any operation other than an address change is in progress. A failed
- * address change can leave the cluster with no usable data, so a restore must remain possible. A cluster that is being
+ * Reads the cluster record. Throws Failure if any operation other than an address change or a rollback is in progress.
+ * Either can leave the cluster with no usable data, so a restore must remain possible. A cluster that is being
  * rebuilt is restored before its bootstrap completes.
  */
 export async function readRecordForRestore(cluster: Cluster): Promise<ClusterRecord> {
@@ -233,22 +218,31 @@ export async function readRecordForRestore(cluster: Cluster): Promise<ClusterRec
     (await readLostClusterRecord(cluster.state)) !== undefined
   )
     return record;
-  return record?.readdressing === undefined ? requireBootstrappedRecord(cluster) : record;
+  return record?.readdressing === undefined ? readRecordAllowingRollback(cluster) : record;
 }
 
-/** The plan counts the lost writes from the snapshot's own revision, not from the one that an edit adds. */
-function originalContent({ file, content }: RestoreObservation['tested']): SnapshotContent {
-  return file.overlay === undefined ? content : { ...content, revision: file.backend.revision };
+function snapshotFacts(
+  { copy: { bytes }, seal, backend }: OpenSnapshot,
+  prepared: PreparedSnapshot | undefined,
+): RestoreFacts['snapshot'] {
+  if (prepared === undefined) return { bytes, seal, isKubernetes: false, content: undefined };
+  const { reviewed, content } = prepared;
+  // The plan counts the lost writes from the snapshot's own revision, not from the one that an edit adds.
+  const { revision } = reviewed.data.edited === undefined ? content : backend;
+  return { bytes, seal, isKubernetes: reviewed.findings.isKubernetes, content: { ...content, revision } };
 }
 
-function refuseSnapshotVersion(file: RestorableSnapshot, { version, change }: RestoreEtcdChoice): void {
-  if (change !== undefined && isSnapshotTooNewFor(file.backend, version))
+function refuseSnapshotVersion(
+  { name, backend }: OpenSnapshot,
+  { version, change }: RestoreEtcdChoice,
+): void {
+  if (change !== undefined && isSnapshotTooNewFor(backend, version))
     throw new Failure({
       exit: 'refused',
-      what: `${file.path} was written by a newer etcd than ${version.text}, the version specified in the topology`,
+      what: `${name} was written by a newer etcd than ${version.text}, the version specified in the topology`,
       cause:
         'downgrading etcd requires a snapshot from before the upgrade; to keep the newer etcd, set it in etcd.install and apply the topology',
       next: `${coordinator()} snapshot list`,
     });
-  refuseNewerSnapshot(file, version);
+  refuseNewerSnapshot({ path: name, backend }, version);
 }

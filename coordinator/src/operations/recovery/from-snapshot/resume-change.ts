@@ -12,9 +12,10 @@ import { publishSpecs } from '../../../cluster/specs/publish-specs.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { Change } from '../../runner/change.js';
 import { linksForNodes } from './observe.js';
-import { readBootstrappedRecord } from './record.js';
-import type { ClusterOperationResult } from './run-operation.js';
-import { operationAuditDetails, runClusterOperation } from './run-operation.js';
+import { readBootstrappedRecord } from './pipeline/record.js';
+import type { ClusterOperationResult } from './pipeline/run-operation.js';
+import { operationAuditDetails } from './pipeline/run-operation.js';
+import { runClusterOperation } from './pipeline/stages.js';
 
 interface Observed {
   readonly cluster: Cluster;

@@ -8,9 +8,14 @@ import { oldestInstalledVersion } from '../../../cluster/agents/etcd-versions.js
 import { expectedAuth } from '../../../cluster/auth/auth-drift.js';
 import { isLoginNewerThan } from '../../../cluster/auth/etcd-login.js';
 import type { KnownAuthSettings } from '../../../cluster/auth/plan/authentication.js';
-import { desiredNodes, isUndoing, refuseDuringRestore } from '../../../cluster/record/bootstrapped-record.js';
+import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
-import { resumeRestoreCommand } from '../../../cluster/record/unfinished-restore.js';
+import {
+  describeUnfinishedOperation,
+  havePeerURLsChanged,
+  refuseDuringRestore,
+  resumeRestoreCommand,
+} from '../../../cluster/record/unfinished-restore.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
@@ -18,6 +23,11 @@ import { rehearseTopology } from '../../rehearsal/rehearse.js';
 import type { Change, ResourceScope } from '../../runner/change.js';
 import { patronictlCommand } from '../locks/plan/patroni.js';
 import { linksForNodes, observeForUndo, observeRevisions } from './observe.js';
+import { readBootstrappedRecord, readRecordBeforeOperation, recordAuthSettings } from './pipeline/record.js';
+import type { ClusterOperationContext, ClusterOperationResult } from './pipeline/run-operation.js';
+import { operationAuditDetails } from './pipeline/run-operation.js';
+import type { PreparedSnapshot } from './pipeline/stages.js';
+import { installData, isStillCurrent } from './pipeline/stages.js';
 import { loginUserMissingAdvice } from './plan/advice.js';
 import {
   type RestoreUndoFacts,
@@ -32,16 +42,7 @@ import {
   preparePreRestoreData,
   type RestoreUndoTarget,
 } from './pre-restore-data.js';
-import { havePeerURLsChanged, readBootstrappedRecord, readRecordBeforeOperation } from './record.js';
-import { snapshotEditRecord } from './restorable-snapshot.js';
-import { recordAuthSettings, restoreCluster, undoRestore } from './restore-cluster.js';
 import { readPreviousEtcdBinaries } from './restore-etcd.js';
-import {
-  type ClusterOperationContext,
-  type ClusterOperationResult,
-  operationAuditDetails,
-} from './run-operation.js';
-import { linksMissingSnapshot } from './upload-and-test.js';
 
 export type RestoreUndoObservation = Awaited<ReturnType<typeof observe>> & {
   readonly previous: PreRestoreData;
@@ -55,9 +56,10 @@ interface UndoRequest {
 }
 
 export function undoRestoreChange(
-  { stateDir, progress }: CommandContext,
+  command: CommandContext,
   { without, exact = false, timeoutMs }: UndoRequest,
 ): Change<RestoreUndoObservation, RestoreUndoPlan, ClusterOperationResult> {
+  const { stateDir, progress } = command;
   let last: RestoreUndoObservation | undefined;
   return {
     action: loggedActions.restoreUndo,
@@ -67,14 +69,17 @@ export function undoRestoreChange(
     async observe(scope) {
       const target = await observe(scope, stateDir, without);
       const isReusable = last !== undefined && (await isStillPrepared(last, target));
-      const previous = isReusable ? last!.previous : await preparePreRestoreData(target, exact, progress);
+      const previous = isReusable ? last!.previous : await preparePreRestoreData(command, target, exact);
       last = { ...target, previous };
       return last;
     },
     plan(observed) {
+      const { facts, previous } = observed;
+      const hasSnapshot = previous.kind === 'snapshot';
       const plan = requireUndoable({
-        ...observed.facts,
-        editsData: observed.previous.snapshot !== undefined,
+        ...facts,
+        editsData: hasSnapshot,
+        canBump: facts.canBump && hasSnapshot,
       });
       if (plan.source === undefined && !exact) refuseExposedPatroni(observed);
       return plan;
@@ -105,25 +110,24 @@ export function undoRestoreChange(
       }
       return warnings;
     },
-    async execute({ nodes, source, goesBack }, observed, audited) {
-      const { cluster, record, connections, of, former, revisions, etcd, switchTo } = observed;
-      const { id } = audited;
+    async execute({ nodes, goesBack }, observed, audited) {
+      const { cluster, record, connections, former, revisions, etcd, switchTo, previous } = observed;
       const context = { cluster, connections, progress, audited, timeoutMs };
       const auth = await expectedAuth(cluster, record);
-      if (source !== undefined) return undoByRestoring(context, observed, id, auth);
+      if (previous.kind === 'snapshot') return undoByRestoring(context, observed, previous, auth);
       await recordAuthSettings(cluster, auth, audited);
       // If the restored cluster never served requests, no client has seen its revisions, so ignore them.
       const { highest } = goesBack ? revisions : (record.revisions ?? revisions);
-      return undoRestore(
-        context,
-        record,
-        { kind: 'undo', id, command: resumeRestoreCommand, nodes: [...nodes], of },
-        {
-          etcdVersion: switchTo?.version ?? etcd.text,
-          switchTo,
-          revisions: { highest, raises: former.revisions?.raises ?? [], repeated: goesBack },
-        },
-      );
+      return installData(context, {
+        reviewed: previous.reviewed,
+        before: record,
+        command: resumeRestoreCommand,
+        nodes,
+        bumpRevision: 0,
+        etcdVersion: switchTo?.version ?? etcd.text,
+        switchTo,
+        revisions: { highest, raises: former.revisions?.raises ?? [], repeated: goesBack },
+      });
     },
     audit: operationAuditDetails,
   };
@@ -135,7 +139,8 @@ async function observe(scope: ResourceScope, stateDir: string, without: readonly
   for (const node of without) nodeAddressOf(cluster, node, 'restore undo --without');
   const record = await readBootstrappedRecord(state);
   // An interrupted undo must be resumed with `restore --resume`, unless this run uses `--without` to exclude nodes.
-  if (isUndoing(record) && without.length === 0) refuseDuringRestore(record);
+  const unfinished = await describeUnfinishedOperation(state, record);
+  if (unfinished?.kind === 'undo' && without.length === 0) await refuseDuringRestore(state, record);
   const of = await restoreOf(state, record);
   const previousRecord = await readRecordBeforeOperation(state, of);
   if (
@@ -187,15 +192,15 @@ async function isStillPrepared(
   last: RestoreUndoObservation,
   { record, connections, facts }: RestoreUndoTarget,
 ): Promise<boolean> {
-  const { snapshot } = last.previous;
   if (last.record.generation !== record.generation) return false;
-  if (snapshot === undefined) return true;
+  if (last.previous.kind === 'moveBack') return true;
   const links = linksForNodes(connections, requireUndoable(facts).nodes);
-  return (await linksMissingSnapshot(snapshot, links)).length === 0;
+  return isStillCurrent(last.cluster, last.previous, links);
 }
 
 /** Data that is moved back cannot be edited. An undo that has already started must be able to finish. */
-function refuseExposedPatroni({ record, facts, previous: { locks } }: RestoreUndoObservation): void {
+function refuseExposedPatroni({ record, facts, previous }: RestoreUndoObservation): void {
+  const { locks } = previous.reviewed.findings;
   const prefix = locks.patroni[0]?.prefix ?? record.edited?.pausedPatroni[0];
   if (prefix === undefined || locks.leasedKeys.kind === 'compared' || facts.started) return;
   throw new Failure({
@@ -218,20 +223,23 @@ function refuseExposedPatroni({ record, facts, previous: { locks } }: RestoreUnd
 async function undoByRestoring(
   context: ClusterOperationContext,
   observed: RestoreUndoObservation,
-  id: string,
+  { reviewed, content }: PreparedSnapshot,
   auth: KnownAuthSettings | undefined,
 ): Promise<ClusterOperationResult> {
-  const { cluster, record, of, etcd, previous } = observed;
-  const tested = previous.snapshot!;
-  const { nodes, bumpRevision, revisions } = await planUndoFromSnapshot(observed, tested);
-  const snapshot = { sha256: tested.sha256, bytes: tested.bytes, bumpRevision };
+  const { cluster, record, of, etcd } = observed;
+  const { nodes, bumpRevision, revisions } = await planUndoFromSnapshot(observed, {
+    bytes: reviewed.data.copy.bytes,
+    content,
+  });
   await recordAuthSettings(cluster, auth, context.audited);
-  return restoreCluster(context, {
+  return installData(context, {
+    reviewed,
     before: record,
+    command: resumeRestoreCommand,
+    nodes,
+    bumpRevision,
     etcdVersion: etcd.text,
-    revisions: revisionHistoryAfterRestore(revisions, tested.content.revision, bumpRevision),
+    revisions: revisionHistoryAfterRestore(revisions, content.revision, bumpRevision),
     undoes: of,
-    edited: snapshotEditRecord(tested, previous.locks),
-    operation: { kind: 'restore', id, command: resumeRestoreCommand, nodes: [...nodes], snapshot },
   });
 }

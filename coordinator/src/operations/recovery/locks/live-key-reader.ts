@@ -4,6 +4,9 @@ import {
   EtcdError,
   type KeyClient,
   type LeaseReader,
+  leasedKeyBytes,
+  leasedKeyBytesMax,
+  leasedKeysMax,
   leaseMapKey,
   type StoredKey,
 } from '@etcd-agent/etcd';
@@ -11,8 +14,6 @@ import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 
-/** Each lease and each key takes a request, so this many take several seconds. */
-export const leasedKeysMax = 10_000;
 const deadlineMs = 5_000;
 const responseBytesMax = 32 * 1024 ** 2;
 const concurrentReads = 16;
@@ -45,12 +46,17 @@ export class LiveKeyReader {
     const keys: string[] = [];
     await this.attempt(async (client) => {
       let leases = 0;
+      let bytes = 0;
       for await (const lease of client.listLeases()) {
         leases += 1;
-        for (const key of lease.keys.map(leaseMapKey)) if (select(key)) keys.push(key);
-        if (Math.max(leases, keys.length) <= leasedKeysMax) continue;
-        this.problem = `the cluster has more than ${leasedKeysMax} leases or leased keys`;
-        return;
+        for (const key of lease.keys.map(leaseMapKey).filter(select)) {
+          bytes += leasedKeyBytes(key);
+          if (bytes <= leasedKeyBytesMax) keys.push(key);
+        }
+        if (bytes > leasedKeyBytesMax) this.problem = 'the list of leased keys is too long';
+        if (Math.max(leases, keys.length) > leasedKeysMax)
+          this.problem = `the cluster has more than ${leasedKeysMax} leases or leased keys`;
+        if (this.problem !== undefined) return;
       }
     });
     return keys.slice(0, leasedKeysMax);

@@ -1,115 +1,109 @@
-/** Compares the locks in a snapshot with those in the running cluster, and makes the snapshot safe for Patroni. */
-import { createHash } from 'node:crypto';
+/** Compares the locks in a snapshot with those in the running cluster, and plans the edits that make it safe for Patroni. */
+
+import type { KeyEdit, SnapshotScan, SnapshotScanQuery, StoredKey } from '@etcd-agent/etcd';
 import {
+  canBeLockKey,
   decodeLatin1,
-  type EditedSnapshot,
-  editSnapshot,
-  leaseMapKey,
-  prefixRange,
-  type StoredKey,
-  snapshotKeys,
+  formatKey,
+  isKubernetesKey,
+  isStolonClusterData,
+  patroniPrefix,
+  stolonKeyOfKeeper,
+  valueDigest,
 } from '@etcd-agent/etcd';
-import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { readSnapshot } from '../../backup/snapshots/snapshot-file.js';
-import { LiveKeyReader, leasedKeysMax } from './live-key-reader.js';
-import { canBeLockKey, compareLeasedKeys, unknownLeasedKeyComparison } from './plan/leased-keys.js';
+import { type Cluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
+import { LiveKeyReader } from './live-key-reader.js';
+import { compareLeasedKeys, unknownLeasedKeyComparison } from './plan/leased-keys.js';
 import type { LockReport } from './plan/lock-report.js';
-import { isPatroniInitializeKey, patroniKeys, patroniPrefix, planPatroniRestore } from './plan/patroni.js';
+import { type PatroniFacts, patroniKeys, planPatroniRestore } from './plan/patroni.js';
 
 export interface LockReview {
   readonly locks: LockReport;
-  /** The data to restore instead of the snapshot, if it needs a change. */
-  readonly edited: EditedSnapshot | undefined;
+  /** The changes that the data needs before a client sees it. */
+  readonly edits: readonly KeyEdit[];
+  readonly isKubernetes: boolean;
 }
 
 /** The snapshot to restore, or the reason why the data cannot be read in advance. */
-export type RestoredData = { readonly path: string } | { readonly unreadable: string };
+export type RestoredData =
+  | { scan(query: SnapshotScanQuery): Promise<SnapshotScan> }
+  | { readonly unreadable: string };
+
+type PatroniOptions = Pick<PatroniFacts, 'exact' | 'rolledBackBefore'>;
 
 export async function reviewLocks(cluster: Cluster, data: RestoredData, exact: boolean): Promise<LockReview> {
+  const edited = (await readClusterRecord(cluster.state))?.edited;
+  const rolledBackBefore =
+    edited?.pausedPatroni.filter((prefix) => !edited.keptPatroniConfig?.includes(prefix)) ?? [];
   const live = await LiveKeyReader.open(cluster);
   try {
-    const { current, restored, prefixes, isComplete } = await observeLeasedKeys(live, data);
-    const values = await observeValues(live, data, prefixes.flatMap(patroniKeys));
-    if ('unreadable' in data) {
-      const { clusters } = planPatroniRestore({ prefixes, ...values, exact: true });
-      const leasedKeys = unknownLeasedKeyComparison(data.unreadable, current);
-      return { locks: { leasedKeys, patroni: clusters }, edited: undefined };
-    }
-    const { clusters, edits } = planPatroniRestore({ prefixes, ...values, exact });
-    for (const { key } of edits) restored.delete(leaseMapKey(key));
-    const problem = live.problem ?? (isComplete ? undefined : `there are more than ${leasedKeysMax}`);
-    const leasedKeys =
-      problem === undefined
-        ? compareLeasedKeys(current, restored)
-        : unknownLeasedKeyComparison(problem, restored);
-    const edited =
-      edits.length === 0 ? undefined : await readSnapshot(data.path, (readAt) => editSnapshot(readAt, edits));
-    return { locks: { leasedKeys, patroni: clusters }, edited };
+    return await review(live, data, { exact, rolledBackBefore });
   } finally {
     live.close();
   }
 }
 
-/** Reads the keys that have a lease on either side from both sides, and finds the Patroni clusters. */
-async function observeLeasedKeys(live: LiveKeyReader, data: RestoredData) {
+async function review(live: LiveKeyReader, data: RestoredData, options: PatroniOptions): Promise<LockReview> {
   const current = new Map<string, string>();
-  const restored = new Map<string, string>();
-  const prefixes = new Set<string>();
-  let isComplete = true;
-  const detectPatroni = ({ key, value }: StoredKey): void => {
-    const prefix = patroniPrefix(leaseMapKey(key), decodeLatin1(value));
-    if (prefix !== undefined) prefixes.add(prefix);
+  const livePrefixes = new Set<string>();
+  const addCurrent = ({ key, value }: StoredKey): void => {
+    const prefix = patroniPrefix(decodeLatin1(key), decodeLatin1(value));
+    if (prefix !== undefined) livePrefixes.add(prefix);
+    current.set(decodeLatin1(key), valueDigest(value));
   };
-  const addCurrent = (stored: StoredKey): void => {
-    detectPatroni(stored);
-    current.set(leaseMapKey(stored.key), digestOf(stored));
-  };
-  const isCompared = (key: string, lease: string): boolean =>
-    current.has(key) || (lease !== '0' && canBeLockKey(key));
-
   await live.read(await live.leased(canBeLockKey), addCurrent);
-  await readRestored(
-    data,
-    (key, lease) => isCompared(key, lease) || isPatroniInitializeKey(key),
-    (stored) => {
-      detectPatroni(stored);
-      const key = leaseMapKey(stored.key);
-      if (!isCompared(key, stored.lease)) return;
-      if (restored.size < leasedKeysMax) restored.set(key, digestOf(stored));
-      else isComplete = false;
-    },
-  );
+  const query = { keys: [...current.keys()], patroniPrefixes: [...livePrefixes].sort() };
+  if ('unreadable' in data) {
+    const { clusters } = await planPatroni(
+      live,
+      { ...query, patroniValues: [] },
+      { ...options, exact: true },
+    );
+    const leasedKeys = unknownLeasedKeyComparison(data.unreadable, current);
+    return {
+      locks: { leasedKeys, patroni: clusters, stolon: await findStolon(live, query.keys, []) },
+      edits: [],
+      isKubernetes: query.keys.some(isKubernetesKey),
+    };
+  }
+  const scan = await data.scan(query);
+  const restored = new Map(scan.digests);
   const unread = [...restored.keys()].filter((key) => !current.has(key));
-  if (isComplete) await live.read(unread, addCurrent);
-  return { current, restored, prefixes: [...prefixes].sort(), isComplete };
+  if (scan.isComplete) await live.read(unread, addCurrent);
+  const { clusters, edits } = await planPatroni(live, scan, options);
+  for (const { key } of edits) restored.delete(decodeLatin1(key));
+  const problem =
+    live.problem ?? (scan.isComplete ? undefined : `there are more than ${scan.digests.length}`);
+  const leasedKeys =
+    problem === undefined
+      ? compareLeasedKeys(current, restored)
+      : unknownLeasedKeyComparison(problem, restored);
+  const stolon = await findStolon(live, query.keys, scan.stolonKeys);
+  return { locks: { leasedKeys, patroni: clusters, stolon }, edits, isKubernetes: scan.isKubernetes };
 }
 
-async function observeValues(live: LiveKeyReader, data: RestoredData, keys: readonly string[]) {
+async function planPatroni(
+  live: LiveKeyReader,
+  { patroniPrefixes: prefixes, patroniValues }: Pick<SnapshotScan, 'patroniPrefixes' | 'patroniValues'>,
+  options: PatroniOptions,
+): Promise<ReturnType<typeof planPatroniRestore>> {
   const current = new Map<string, string>();
-  const restored = new Map<string, string>();
-  if (keys.length === 0) return { current, restored };
-  const selected = new Set(keys);
-  await live.read(keys, ({ key, value }) => current.set(leaseMapKey(key), decodeLatin1(value)));
-  await readRestored(
-    data,
-    (key) => selected.has(key),
-    ({ key, value }) => restored.set(leaseMapKey(key), decodeLatin1(value)),
+  await live.read(prefixes.flatMap(patroniKeys), ({ key, value }) =>
+    current.set(decodeLatin1(key), decodeLatin1(value)),
   );
-  return { current, restored };
+  return planPatroniRestore({ prefixes, current, restored: new Map(patroniValues), ...options });
 }
 
-async function readRestored(
-  data: RestoredData,
-  select: (key: string, lease: string) => boolean,
-  take: (stored: StoredKey) => void,
-): Promise<void> {
-  if ('unreadable' in data) return;
-  await readSnapshot(data.path, async (readAt) => {
-    const range = { ...prefixRange(new Uint8Array()), select };
-    for await (const stored of snapshotKeys(readAt, range)) take(stored);
+/** Also finds running Stolon clusters, because the restored data may be unreadable or older than they are. */
+async function findStolon(
+  live: LiveKeyReader,
+  leasedKeys: readonly string[],
+  restoredKeys: readonly string[],
+): Promise<string[]> {
+  const keys = new Set(restoredKeys);
+  const candidates = new Set(leasedKeys.flatMap((key) => stolonKeyOfKeeper(key) ?? []));
+  await live.read([...candidates], ({ key, value }) => {
+    if (isStolonClusterData(decodeLatin1(key), decodeLatin1(value))) keys.add(decodeLatin1(key));
   });
-}
-
-function digestOf({ value }: StoredKey): string {
-  return createHash('sha256').update(value).digest('base64');
+  return [...keys].sort().map((key) => formatKey(Buffer.from(key, 'latin1')));
 }

@@ -1,21 +1,55 @@
 /** Collects the inputs for planning a recovery: each agent's disk report, and whether any member still serves reads. */
 
+import type { EtcdVersion } from '@etcd-agent/etcd';
+import type { CommandContext } from '../../../base/context.js';
 import { withPeerTlsErrors } from '../../../cluster/agents/peer-tls.js';
 import { agentFeatureLevel, queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { SlowAgentFailure } from '../../../cluster/link/dial-error.js';
+import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { memberConnectivity, probeCluster } from '../../../cluster/members/probe-members.js';
+import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
-import type { ObservedNode, RecoveryInputs } from './plan/inputs.js';
+import type { ObservedNode, RecoveryInputs, ReportedDisk } from './plan/inputs.js';
 
 /**
  * Timeout for etcd requests. It can be short because a healthy member responds immediately unless an election is in
  * progress.
  */
 const responseMsMax = 3_000;
+/** The first agent level with `disk.damage`. */
+const damageLevel = 12;
+
+export interface RecoveryContext extends CommandContext {
+  readonly cluster: Cluster;
+  readonly record: ClusterRecord;
+  readonly etcd: EtcdVersion;
+  /** Connections to all reachable agents. */
+  readonly connections: AgentConnections;
+  readonly options: {
+    readonly giveUp: readonly string[];
+    readonly from: string | undefined;
+    readonly dryRun: boolean;
+    readonly exact: boolean;
+    readonly timeoutMs: number;
+  };
+}
+
+export async function observeDisks({
+  cluster,
+  progress,
+  record,
+  connections,
+  options,
+}: RecoveryContext): Promise<RecoveryInputs> {
+  const observation = await progress.phase('Inspect the data on every node', () =>
+    observeForRecovery(cluster, record, desiredNodes(cluster.nodeAddresses, record), connections),
+  );
+  return { ...observation, givenUp: options.giveUp, from: options.from };
+}
 
 export async function observeForRecovery(
   cluster: Cluster,
@@ -24,10 +58,7 @@ export async function observeForRecovery(
   connections: AgentConnections,
 ): Promise<Omit<RecoveryInputs, 'givenUp' | 'from'>> {
   const [{ responded, unreachable }, { endpoints }] = await Promise.all([
-    queryAgents(connections, async (link) => ({
-      report: await link.call('disk.report', {}),
-      agentLevel: await agentFeatureLevel(link),
-    })),
+    queryAgents(connections, observeDisk),
     probeCluster(nodeAddresses, await readAdminCredentials(cluster.state), responseMsMax).then((view) =>
       withPeerTlsErrors(view, connections),
     ),
@@ -53,4 +84,10 @@ export async function observeForRecovery(
     contacts: memberConnectivity(endpoints),
     reads: endpoints.filter(({ health }) => health.kind === 'healthy').map(({ name }) => name),
   };
+}
+
+async function observeDisk(link: NodeLink): Promise<ReportedDisk> {
+  const agentLevel = await agentFeatureLevel(link);
+  const damage = agentLevel >= damageLevel ? await link.call('disk.damage', {}) : undefined;
+  return { report: await link.call('disk.report', {}), agentLevel, damage };
 }

@@ -1,34 +1,29 @@
-/** Rebuilds a cluster from one survivor after a majority of the members have lost their data. */
+/** Rebuilds a cluster from the surviving data after a majority of the members have lost their data. */
 
 import type { CommandContext } from '../../../base/context.js';
 import { oldestInstalledVersion } from '../../../cluster/agents/etcd-versions.js';
 import { refuseApparentQuorumLoss } from '../../../cluster/members/plan/tls-failure.js';
-import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
+import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { resumeRecoverCommand } from '../../../cluster/record/unfinished-restore.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import type { SavedSnapshot } from '../../backup/snapshots/save-snapshot.js';
 import type { Change } from '../../runner/change.js';
+import { readRecordAllowingRollback, requireDataMovedBack } from '../from-snapshot/abandon-rollback.js';
 import { observeForRestore } from '../from-snapshot/observe.js';
+import type { ClusterOperationResult } from '../from-snapshot/pipeline/run-operation.js';
+import { operationAuditDetails } from '../from-snapshot/pipeline/run-operation.js';
 import type { RestoreFacts } from '../from-snapshot/plan/plan-restore.js';
 import { stopWatchersWarning } from '../from-snapshot/plan/revisions.js';
-import type { ClusterOperationResult } from '../from-snapshot/run-operation.js';
-import { operationAuditDetails } from '../from-snapshot/run-operation.js';
-import { describeDataLoss } from './plan/data-loss.js';
+import { chooseSource, type RecoverySource } from './choose-source.js';
+import { observeDisks, type RecoveryContext } from './observe.js';
 import type { RecoveryInputs } from './plan/inputs.js';
-import type { QuorumRecoveryPlan } from './plan/plan-recover.js';
-import { planQuorumRecovery } from './plan/plan-recover.js';
+import type { RecoveryPlan } from './plan/plan-recover.js';
+import { gradeRecovery } from './plan/recovery-grade.js';
 import type { RecoveryReport } from './plan/refuse-recovery.js';
-import { requireRecoveryPlanUnchanged, requireRecoveryReport } from './plan/refuse-recovery.js';
-import { describeRecoverySteps } from './plan/steps.js';
-import type { RecoveryContext } from './run-recovery.js';
-import {
-  observeDisks,
-  planRecoveryRestore,
-  restoreFromSurvivor,
-  saveSurvivorSnapshots,
-} from './run-recovery.js';
+import { planRecoveryRestore, requireRecoveryPlanUnchanged } from './plan/refuse-recovery.js';
+import { chosenNode, describeRecoverySteps } from './plan/steps.js';
+import { runRecovery } from './run-recovery.js';
 
 interface Observed extends RecoveryContext {
   /**
@@ -38,6 +33,7 @@ interface Observed extends RecoveryContext {
   readonly shown: RecoveryInputs;
   readonly disks: RecoveryInputs;
   readonly facts: RestoreFacts;
+  readonly source: RecoverySource;
 }
 
 const reasons = {
@@ -47,10 +43,11 @@ const reasons = {
 };
 
 export function recoverChange(
-  { stateDir, progress }: CommandContext,
+  context: CommandContext,
   options: RecoveryContext['options'],
-): Change<Observed, RecoveryReport, ClusterOperationResult & { readonly saved: readonly SavedSnapshot[] }> {
+): Change<Observed, RecoveryReport, ClusterOperationResult> {
   let shown: RecoveryInputs | undefined;
+  let source: RecoverySource | undefined;
   return {
     action: loggedActions.recover,
     // The outage was not planned, and a repair must never wait for maintenance.
@@ -59,61 +56,64 @@ export function recoverChange(
     excludesMaintenance: false,
     duringAdoption: 'refused',
     async observe(scope) {
-      const cluster = await openCluster(stateDir);
+      const cluster = await openCluster(context.stateDir);
       for (const node of options.giveUp) nodeAddressOf(cluster, node, 'recover --without');
       if (options.from !== undefined) nodeAddressOf(cluster, options.from, 'recover --from');
-      const record = await requireBootstrappedRecord(cluster);
+      const record = await readRecordAllowingRollback(cluster);
       const connections = await scope.agents(cluster, cluster.nodeAddresses);
+      await requireDataMovedBack(cluster, record, connections);
       const nodes = desiredNodes(cluster.nodeAddresses, record).map(({ name }) => name);
       const etcd = await oldestInstalledVersion(connections, nodes, record);
-      const work = { cluster, progress, record, connections, etcd, options };
+      const work = { ...context, cluster, record, connections, etcd, options };
       const [disks, facts] = await Promise.all([
         observeDisks(work),
         observeForRestore(cluster, record, connections, etcd),
       ]);
+      refuseApparentQuorumLoss(disks.contacts ?? [], options.giveUp);
       shown ??= disks;
-      return { ...work, shown, disks, facts };
+      source ??= await chooseSource(work, shown, facts);
+      return { ...work, shown, disks, facts, source };
     },
-    plan(observed) {
-      refuseApparentQuorumLoss(observed.disks.contacts ?? [], options.giveUp);
-      const plan = requireRecoveryReport(observed.cluster.topology.name, planQuorumRecovery(observed.shown));
-      if (plan.kind === 'recover')
-        planRecoveryRestore(requireRecoveryPlanUnchanged(plan, observed.disks), observed.facts);
-      return plan;
-    },
+    plan: planRecovery,
     outline(plan, { cluster, record, facts }) {
-      if (plan.kind !== 'recover') return { steps: [], refusal: reasons[plan.kind] };
-      const question = `${facts.canBump ? '' : stopWatchersWarning}This creates a new cluster from the data on ${plan.chosen.survivor.node}.`;
+      if (!('takePart' in plan)) return { steps: [], refusal: reasons[plan.kind] };
+      const data = plan.kind === 'salvage' ? 'the salvaged data' : `the data on ${chosenNode(plan)}`;
+      const question = `${facts.canBump ? '' : stopWatchersWarning}This creates a new cluster from ${data}.`;
       return {
         nodes: plan.takePart,
         steps: describeRecoverySteps(plan),
-        before: beforeOf(record, plan),
+        before: { ...beforeOf(record, plan), exact: options.exact },
         resume: resumeRecoverCommand,
         confirmation: { question, name: cluster.topology.name },
       };
     },
     async execute(plan, work, audited) {
-      if (plan.kind !== 'recover') throw new RangeError(`a plan of kind ${plan.kind} has no steps`);
-      const { saved, file } = await saveSurvivorSnapshots(work, plan, audited);
-      return { ...(await restoreFromSurvivor(work, plan, audited, file)), saved };
+      if (!('takePart' in plan)) throw new RangeError(`a plan of kind ${plan.kind} has no steps`);
+      return runRecovery(work, plan, audited);
     },
     audit: operationAuditDetails,
   };
 }
 
-function beforeOf({ clusterId, generation }: ClusterRecord, plan: QuorumRecoveryPlan) {
+function planRecovery({ source: { plan }, shown, disks, facts }: Observed): RecoveryReport {
+  if ('takePart' in plan) planRecoveryRestore(requireRecoveryPlanUnchanged(plan, shown, disks), facts);
+  return plan;
+}
+
+function beforeOf({ clusterId, generation }: ClusterRecord, plan: RecoveryPlan) {
   const survivors = plan.candidates.map(({ survivor: { node, committed, revision } }) => ({
     node,
     committed,
     revision,
   }));
-  const { chosen, givenUp } = plan;
+  const { grade, caveats } = gradeRecovery(plan);
   return {
     clusterId,
     generation,
     survivors,
-    chosen: chosen.survivor.node,
-    losses: describeDataLoss(chosen),
-    givenUp,
+    chosen: chosenNode(plan),
+    grade,
+    losses: caveats,
+    givenUp: plan.givenUp,
   };
 }

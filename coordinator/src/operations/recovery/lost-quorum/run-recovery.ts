@@ -1,145 +1,98 @@
-/**
- * Runs a recovery after the operator confirms it. First saves and verifies snapshots, then performs a regular restore.
- * The plan is revalidated before the snapshots are saved and again before any data is moved.
- */
-import type { EtcdVersion } from '@etcd-agent/etcd';
-import type { Progress } from '../../../base/progress.js';
-import type { AgentConnections } from '../../../cluster/link/connect.js';
-import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
-import type { Cluster } from '../../../cluster/record/open-cluster.js';
+/** Hands the data of a recovery to the restore pipeline. The plan is validated again just before any data is moved. */
+
+import { Failure } from '../../../base/failure.js';
+import { runOnAllAgents } from '../../../cluster/link/connect.js';
 import { resumeRecoverCommand } from '../../../cluster/record/unfinished-restore.js';
-import type { ClusterRecord } from '../../../store/state/records.js';
-import { tryUpdateSnapshotIndex } from '../../../store/state/saved-snapshots.js';
-import type { SavedSnapshot } from '../../backup/snapshots/save-snapshot.js';
+import type { SurvivorSnapshot } from '../../../store/state/recovery-files.js';
+import { recordRecoveryGrade, recordSurvivorSnapshots } from '../../../store/state/recovery-files.js';
 import type { AuditedSteps } from '../../runner/change.js';
-import { observeForRestore } from '../from-snapshot/observe.js';
-import type { RestoreFacts } from '../from-snapshot/plan/plan-restore.js';
-import { requireRestorable } from '../from-snapshot/plan/plan-restore.js';
+import { linksForNodes, observeForRestore } from '../from-snapshot/observe.js';
+import type { ClusterOperationResult } from '../from-snapshot/pipeline/run-operation.js';
+import { installData, isStillCurrent } from '../from-snapshot/pipeline/stages.js';
+import { restoreReserveBytes } from '../from-snapshot/plan/plan-restore.js';
+import { formatReview } from '../from-snapshot/plan/review-findings.js';
 import { revisionHistoryAfterRestore } from '../from-snapshot/plan/revisions.js';
-import { type RestorableSnapshot, readRestorableSnapshot } from '../from-snapshot/restorable-snapshot.js';
-import { restoreCluster } from '../from-snapshot/restore-cluster.js';
-import type { ClusterOperationResult } from '../from-snapshot/run-operation.js';
-import { uploadAndTestSnapshot } from '../from-snapshot/upload-and-test.js';
-import { observeForRecovery } from './observe.js';
+import type { RecoverySource } from './choose-source.js';
+import { observeDisks, type RecoveryContext } from './observe.js';
 import type { RecoveryInputs } from './plan/inputs.js';
-import type { QuorumRecoveryPlan } from './plan/plan-recover.js';
-import { requireRecoveryPlanUnchanged } from './plan/refuse-recovery.js';
-import { saveSurvivorSnapshot, UnappliedLogFailure } from './save-survivors.js';
+import type { RecoveryPlan } from './plan/plan-recover.js';
+import { gradeRecovery } from './plan/recovery-grade.js';
+import { planRecoveryRestore, requireRecoveryPlanUnchanged } from './plan/refuse-recovery.js';
+import { chosenNode, savedSurvivors } from './plan/steps.js';
+import { type PreparedRecovery, prepareSalvage, prepareSurvivor, saveOnHost } from './prepare-data.js';
 
-export interface RecoveryContext {
-  readonly cluster: Cluster;
-  readonly progress: Progress;
-  readonly record: ClusterRecord;
-  readonly etcd: EtcdVersion;
-  /** Connections to all reachable agents. */
-  readonly connections: AgentConnections;
-  readonly options: {
-    readonly giveUp: readonly string[];
-    readonly from: string | undefined;
-    readonly timeoutMs: number;
-  };
-}
-
-export async function observeDisks({
-  cluster,
-  progress,
-  record,
-  connections,
-  options,
-}: RecoveryContext): Promise<RecoveryInputs> {
-  const observation = await progress.phase('Inspect the data on every node', () =>
-    observeForRecovery(cluster, record, desiredNodes(cluster.nodeAddresses, record), connections),
-  );
-  return { ...observation, givenUp: options.giveUp, from: options.from };
-}
-
-/**
- * Saves a snapshot of each surviving member whose log can be applied. In the result, `file` is the snapshot to restore.
- */
-export async function saveSurvivorSnapshots(
-  context: RecoveryContext,
-  plan: QuorumRecoveryPlan,
+/** The data whose review the plan showed is used if it is still current. */
+export async function runRecovery(
+  context: RecoveryContext & { readonly shown: RecoveryInputs; readonly source: RecoverySource },
+  confirmed: RecoveryPlan,
   audited: AuditedSteps,
-): Promise<{ readonly saved: readonly SavedSnapshot[]; readonly file: RestorableSnapshot }> {
-  const { cluster, progress, record, connections } = context;
-  const now = requireRecoveryPlanUnchanged(plan, await observeDisks(context));
-  await cluster.state.makeDirectory('survivors');
-  await cluster.state.makeDirectory('survivors', audited.id);
-  const directory = cluster.state.file('survivors', audited.id);
-  const saved: SavedSnapshot[] = [];
-  let chosen: SavedSnapshot | undefined;
-  for (const { survivor } of now.candidates) {
-    const { node } = survivor;
-    const isChosen = node === plan.chosen.survivor.node;
-    const link = connections.links.find(({ nodeAddress }) => nodeAddress.name === node)!;
-    let each: SavedSnapshot;
-    try {
-      each = await audited.step(`save ${node}`, () =>
-        progress.phase(`Save a snapshot of ${node}`, (report) =>
-          saveSurvivorSnapshot(survivor, {
-            state: cluster.state,
-            incarnationId: record.bootstrapId,
-            link,
-            directory,
-            report,
-          }),
-        ),
-      );
-    } catch (error) {
-      if (error instanceof UnappliedLogFailure && !isChosen) continue;
-      throw error;
-    }
-    saved.push(each);
-    await tryUpdateSnapshotIndex(cluster.state, 'coordinator recover', (notes) => [
-      ...notes,
-      { ...each, verified: null },
-    ]);
-    if (isChosen) chosen = each;
-  }
-  return { saved, file: await readRestorableSnapshot(chosen!.file) };
-}
-
-export async function restoreFromSurvivor(
-  context: RecoveryContext,
-  plan: QuorumRecoveryPlan,
-  audited: AuditedSteps,
-  file: RestorableSnapshot,
 ): Promise<ClusterOperationResult> {
-  const { cluster, progress, record, connections, options } = context;
-  const links = connections.links.filter(({ nodeAddress }) => plan.takePart.includes(nodeAddress.name));
-  const content = await audited.step('test the snapshot on every node', () =>
-    progress.phase(`Send the snapshot to ${plan.takePart.join(', ')} and test it`, (report) =>
-      uploadAndTestSnapshot(file, links, report),
-    ),
-  );
-  const { nodes, bumpRevision, revisions } = planRecoveryRestore(plan, {
-    ...(await observeForRestore(cluster, record, connections, context.etcd)),
-    snapshot: { ...file, content },
+  const { cluster, progress, terminal, record, connections, options, shown } = context;
+  const { preview, survey } = context.source;
+  const plan = requireRecoveryPlanUnchanged(confirmed, shown, await observeDisks(context));
+  const isCurrent =
+    'reviewed' in preview &&
+    hasSameLog(confirmed, plan) &&
+    (await isStillCurrent(cluster, preview, linksForNodes(connections, plan.takePart)));
+  const prepare = (): Promise<PreparedRecovery> =>
+    plan.kind === 'salvage' ? prepareSalvage(context, plan, survey) : prepareSurvivor(context, plan);
+  const prepared = isCurrent ? preview : await audited.step(`save ${chosenNode(plan)}`, prepare);
+  const { reviewed, content } = prepared;
+  if (!isCurrent) for (const line of formatReview(reviewed.findings)) terminal.show(line);
+  await audited.step("record the survivors' snapshots", async () => {
+    await recordRecoveryGrade(cluster.state, audited.id, gradeRecovery(plan));
+    const saved = await saveEverySurvivor(context, plan, prepared);
+    if (saved.length > 0) await recordSurvivorSnapshots(cluster.state, audited.id, saved);
   });
+  const facts = await observeForRestore(cluster, record, connections, context.etcd);
+  const snapshot = { ...facts.snapshot, bytes: reviewed.data.copy.bytes, content };
+  const { nodes, bumpRevision, revisions } = planRecoveryRestore(plan, { ...facts, snapshot });
   // Check once more whether a host has come back and restored quorum. This is the last chance to avoid data loss.
-  requireRecoveryPlanUnchanged(plan, await observeDisks(context));
-  return restoreCluster(
+  requireRecoveryPlanUnchanged(confirmed, shown, await observeDisks(context));
+  return installData(
     { cluster, connections, progress, audited, timeoutMs: options.timeoutMs },
     {
+      reviewed,
       before: record,
+      command: resumeRecoverCommand,
+      nodes,
+      bumpRevision,
       etcdVersion: context.etcd.text,
       revisions: revisionHistoryAfterRestore(revisions, content.revision, bumpRevision),
-      operation: {
-        kind: 'restore',
-        id: audited.id,
-        command: resumeRecoverCommand,
-        nodes: [...nodes],
-        snapshot: { sha256: file.sha256, bytes: file.bytes, bumpRevision },
-      },
     },
   );
 }
 
-/** Plans the restore that completes the recovery. Throws Failure if a precondition is not met. */
-export function planRecoveryRestore({ givenUp }: QuorumRecoveryPlan, facts: RestoreFacts) {
-  const plan = requireRestorable(
-    { ...facts, without: givenUp, leaveOut: '--without' },
-    'cannot start the recovery',
-  );
-  return { ...plan, revisions: facts.revisions };
+function hasSameLog(confirmed: RecoveryPlan, now: RecoveryPlan): boolean {
+  if (confirmed.kind === 'salvage' || now.kind === 'salvage') return true;
+  const before = confirmed.chosen.survivor;
+  const after = now.chosen.survivor;
+  return before.keptIndex === after.keptIndex && before.lastTerm === after.lastTerm;
+}
+
+/** The other survivors' snapshots are optional, because their data is only moved aside. */
+async function saveEverySurvivor(
+  context: RecoveryContext,
+  plan: RecoveryPlan,
+  chosen: PreparedRecovery,
+): Promise<SurvivorSnapshot[]> {
+  const saved: SurvivorSnapshot[] =
+    plan.kind === 'recover' ? [{ node: chosenNode(plan), snapshot: chosen.original }] : [];
+  for (const survivor of savedSurvivors(plan)) {
+    const { node } = survivor;
+    if (saved.some((each) => each.node === node)) continue;
+    try {
+      const [store] = await runOnAllAgents(linksForNodes(context.connections, [node]), (link) =>
+        link.call('snapshot.list', {}),
+      );
+      // The restored data needs as much space again.
+      if ((store?.freeBytes ?? 0) < 2 * chosen.original.bytes + restoreReserveBytes)
+        saved.push({ node, problem: 'its host has too little disk space' });
+      else saved.push({ node, snapshot: (await saveOnHost(context, survivor)).snapshot });
+    } catch (error) {
+      if (!(error instanceof Failure) || error.parts.exit === 'interrupted') throw error;
+      saved.push({ node, problem: error.parts.cause ?? error.parts.what });
+    }
+  }
+  return saved;
 }

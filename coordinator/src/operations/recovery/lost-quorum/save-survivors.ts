@@ -1,24 +1,18 @@
 /**
- * Backs up a surviving member to the coordinator host before any data is moved. A snapshot is saved only if it is known
+ * Saves a snapshot of a surviving member on its host, before any data is moved. A snapshot is saved only if it is known
  * to contain every log entry that the plan keeps. An unchanged database proves nothing, because etcd may be loading it.
  */
 
-import { join } from 'node:path';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
-import { formatDuration, rpcLimits } from '@etcd-agent/protocol';
-import { restoreDataCopyAdvice } from '../../../base/advice/refusals.js';
+import type { StoredSnapshot } from '@etcd-agent/protocol';
+import { formatDuration } from '@etcd-agent/protocol';
+import { restoreCopiesAdvice } from '../../../base/advice/salvage-copies.js';
 import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import type { PhaseReporter } from '../../../base/progress.js';
+import { callWithProgress } from '../../../cluster/agents/data-call.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { fetchSnapshot } from '../../../cluster/link/fetch-file.js';
-import { followTaskProgress } from '../../../cluster/link/follow-task.js';
-import { withBusyRetry } from '../../../cluster/link/wait-while-busy.js';
-import { readAdminCredentials } from '../../../store/ca/authority.js';
-import type { StateDir } from '../../../store/state/state-dir.js';
-import { type SavedSnapshot, saveSnapshot } from '../../backup/snapshots/save-snapshot.js';
-import { readSnapshotBackend } from '../../backup/snapshots/snapshot-file.js';
 import {
   appliedIndexIn,
   compareDecimalStrings,
@@ -31,34 +25,33 @@ const stallMsMax = 60_000;
 const pollMs = 500;
 
 interface SaveContext {
-  readonly state: StateDir;
   readonly incarnationId: string;
   readonly link: NodeLink;
-  readonly directory: string;
   readonly report: PhaseReporter;
 }
 
-/** Saves a snapshot of one surviving member to `directory`. Throws UnappliedLogFailure or another Failure. */
+/** Throws UnappliedLogFailure or another Failure. */
 export async function saveSurvivorSnapshot(
   survivor: SurvivingMember,
   context: SaveContext,
-): Promise<SavedSnapshot> {
+): Promise<StoredSnapshot> {
+  const { link, report } = context;
   const catchUp = logCatchUpMethod(survivor);
   try {
     if (catchUp === 'replay') {
-      context.report.note(`replaying the raft log up to index ${survivor.keptIndex}`);
-      return await saveThroughAgent('snapshot.ofWal', context);
+      report.note(`replaying the raft log up to index ${survivor.keptIndex}`);
+      return await callWithProgress(link, report, 'snapshot.ofWal', {});
     }
     if (catchUp === 'ownEtcd') await waitUntilApplied(survivor, context);
-    return await saveDatabase(survivor, context);
+    return await callWithProgress(link, report, 'snapshot.ofDatabase', {});
   } catch (error) {
-    const failure = error instanceof Failure ? error : toNodeFailure(context.link.nodeAddress, error);
+    const failure = toNodeFailure(link.nodeAddress, error);
     throw catchUp === 'none' ? failure : new UnappliedLogFailure(survivor, failure);
   }
 }
 
 /** The member's database lacks log entries, and they could not be applied. */
-export class UnappliedLogFailure extends Failure {
+class UnappliedLogFailure extends Failure {
   constructor({ node, keptIndex, replayBlocker, report }: SurvivingMember, reason: Failure) {
     super(
       {
@@ -70,7 +63,7 @@ export class UnappliedLogFailure extends Failure {
             ? `upgrade the etcd-agent package on ${node}, so that the agent can replay the log, then: ${rerunCommand()}`
             : (reason.parts.next ?? `${coordinator()} explain ${node}`),
           `to recover from another node: ${coordinator()} recover --from NODE`,
-          `or, as a last resort, restore its database without the latest WAL entries: ${restoreDataCopyAdvice(report.dataDir ?? '', node)}`,
+          `or stop its etcd, and ${restoreCopiesAdvice([{ node, path: report.dataDir ?? '' }])}`,
         ].join('\n'),
       },
       { cause: reason },
@@ -100,32 +93,4 @@ async function waitUntilApplied(
       });
     applied = latest;
   }
-}
-
-async function saveDatabase({ node, etcd }: SurvivingMember, context: SaveContext): Promise<SavedSnapshot> {
-  const credentials = await readAdminCredentials(context.state);
-  // A login requires quorum, so the snapshot API is unavailable to a coordinator that needs a password.
-  if (etcd !== 'runs' || credentials.login !== undefined)
-    return saveThroughAgent('snapshot.ofDatabase', context);
-  return saveSnapshot({
-    endpoint: context.link.nodeAddress.clientURL,
-    node,
-    credentials,
-    directory: context.directory,
-    nameOf: (revision) => `${node}-rev${revision}.snapshot.db`,
-    onProgress: () => {},
-  });
-}
-
-async function saveThroughAgent(
-  method: 'snapshot.ofDatabase' | 'snapshot.ofWal',
-  { link, directory, report }: SaveContext,
-): Promise<SavedSnapshot> {
-  const node = link.nodeAddress.name;
-  const saving = withBusyRetry(link).call(method, {}, rpcLimits.dataRequestMsMax);
-  const { sha256, bytes, at } = await followTaskProgress(link, report, saving);
-  const file = join(directory, `${node}-database.snapshot.db`);
-  await fetchSnapshot(link, sha256, file);
-  const { revision } = await readSnapshotBackend(file);
-  return { file, node, revision, keys: null, bytes, sha256, at };
 }

@@ -5,8 +5,8 @@ import type { CommandContext } from '../../../base/context.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
 import { probeCluster } from '../../../cluster/members/probe-members.js';
 import type { PreflightFinding } from '../../../cluster/preflight/findings.js';
-import { refuseDuringRestore } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
+import { refuseDuringRestore } from '../../../cluster/record/unfinished-restore.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -82,7 +82,7 @@ async function observe(
 ): Promise<BootstrapObservation> {
   const cluster = await openCluster(stateDir);
   const record = await readClusterRecord(cluster.state);
-  refuseDuringRestore(record);
+  await refuseDuringRestore(cluster.state, record);
   const links = new BootstrapLinks(cluster);
   scope.defer(() => links.close());
   await links.connect(record, false);

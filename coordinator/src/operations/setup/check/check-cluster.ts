@@ -13,12 +13,11 @@ import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { checkAgentConfig } from '../../../cluster/preflight/check-agent-config.js';
 import { checkAuthentication } from '../../../cluster/preflight/check-authentication.js';
 import { checkDependentUnits } from '../../../cluster/preflight/check-dependents.js';
-import { keyComparisonFindings } from '../../../cluster/preflight/check-etcd.js';
 import { evaluatePreflight } from '../../../cluster/preflight/evaluate.js';
 import { type PreflightFinding, preflightFinding } from '../../../cluster/preflight/findings.js';
 import { runPreflight } from '../../../cluster/preflight/run.js';
 import { type Cluster, clusterLinkCredentials, openCluster } from '../../../cluster/record/open-cluster.js';
-import { isResumeOnly } from '../../../cluster/record/unfinished-restore.js';
+import { describeUnfinishedOperation } from '../../../cluster/record/unfinished-restore.js';
 import { syncEtcdVersion } from '../../../cluster/specs/publish-specs.js';
 import { stateDirCertificates } from '../../../cluster/status/gather.js';
 import {
@@ -105,7 +104,6 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
         record,
         members.map(({ value }) => value.etcd),
       )),
-      ...keyComparisonFindings(members.map(({ nodeAddress, value: { etcd } }) => ({ nodeAddress, etcd }))),
       ...expiries
         .flatMap(({ node, rows }) => expiryFindings(node, rows))
         .filter(({ node, result }) => node !== own || result !== 'ok'),
@@ -167,7 +165,7 @@ async function healingFindings(
   const { name: node, dataDir } = nodeAddress;
   const status = await call('heal.status', {}).catch(() => undefined);
   if (status === undefined) return [];
-  const about = { node, dataDir, isResumeOnly: await isResumeOnly(cluster.state, record) };
+  const about = { node, dataDir, operation: await describeUnfinishedOperation(cluster.state, record) };
   return adviceForNode(about, status, await tlsRemedy(cluster, status)).map((advice) => ({
     node,
     check: ['access', 'accessDenied'].includes(advice.situation) ? 'access' : 'healing',

@@ -30,7 +30,7 @@ export interface WalkKeysOptions<Key = KeyMetadata> {
 }
 
 /** Yields non-empty pages in key order. */
-export async function* walkKeys<Key extends KeyMetadata = KeyMetadata>({
+export async function* walkKeys<Key extends Pick<KeyMetadata, 'key'> = KeyMetadata>({
   range,
   limit,
   revision,

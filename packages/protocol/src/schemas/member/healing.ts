@@ -121,8 +121,8 @@ export const peerViewSchema = z.strictObject({
 export type PeerView = z.infer<typeof peerViewSchema>;
 
 /**
- * The largest database for which members' hashes are compared automatically. At this size, computing the hash blocks
- * writes on a member for about a second.
+ * The largest database for which routine comparisons use HashKV, which blocks writes for about a second at this size.
+ * Larger ones are compared page by page.
  */
 export const hashCheckDbBytesMax = 1024 ** 3;
 

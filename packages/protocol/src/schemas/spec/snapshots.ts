@@ -100,6 +100,11 @@ export function clusterFromSnapshotName(name: string): string {
   return name.replace(/-\d{8}T\d{6}Z-rev\d+\.snapshot\.db$/, '');
 }
 
+/** Returns 0 unless the name is that of a scheduled snapshot. */
+export function revisionFromSnapshotName(name: string): number {
+  return Number(/-rev(\d+)\.snapshot\.db$/.exec(name)?.[1] ?? 0);
+}
+
 export const storedSnapshotSchema = z.strictObject({
   name: snapshotNameSchema,
   /** Hash of the whole file. */
@@ -121,6 +126,25 @@ export const storedSnapshotSchema = z.strictObject({
   verified: z.strictObject({ at: instantSchema, content: snapshotContentSchema }).nullable(),
 });
 export type StoredSnapshot = z.infer<typeof storedSnapshotSchema>;
+
+/** The reason why a snapshot does not count as a backup. */
+export const snapshotDefectSchema = z.object({
+  /**
+   * - `wrong`: its keys differ from those of the other members.
+   * - `damaged`: the database in it is damaged, although its checksum matches.
+   * - `altered`: this copy is unreadable or does not match its checksum. Other copies may be intact.
+   */
+  kind: z.enum(['wrong', 'damaged', 'altered']),
+  reason: z.string(),
+  /** When the defect was found. */
+  at: instantSchema,
+});
+export type SnapshotDefect = z.infer<typeof snapshotDefectSchema>;
+
+/** Returns the rest of a sentence that starts with the snapshot's name. */
+export function describeDefect({ kind, reason }: Pick<SnapshotDefect, 'kind' | 'reason'>): string {
+  return `${kind === 'wrong' ? 'has wrong data' : 'is damaged'}: ${reason}`;
+}
 
 /** Maximum number of snapshots stored on an agent, regardless of the retention policy. */
 export const storedSnapshotsMax = 200;

@@ -1,6 +1,9 @@
-/** Lists the deletion of a Kubernetes Namespace or CRD as one change. */
+/** Lists a Kubernetes deletion as one change. */
 import { formatKey, kubernetes } from '@etcd-agent/etcd';
 import type { KeyChange } from '@etcd-agent/protocol';
+import { historyLimits } from '@etcd-agent/protocol';
+import type { ChangeAuthors } from './authors.js';
+import { type ChangeRow, toChangeRow } from './change-row.js';
 
 type Change = Omit<KeyChange, 'at'>;
 
@@ -42,4 +45,60 @@ export function withCascadingDeletes(
   return [...rows, ...cascades.filter(({ lastRevision }) => lastRevision >= oldest)].sort(
     (a, b) => b.lastRevision - a.lastRevision,
   );
+}
+
+const namedRootsMax = 3;
+
+export interface DeletionSummary {
+  readonly deletion: kubernetes.Deletion;
+  /** The delete of its main root, by which its user is found. */
+  readonly row: ChangeRow;
+}
+
+export function summarizeDeletion(deletion: kubernetes.Deletion): DeletionSummary {
+  const { path, lastRevision } = kubernetes.rootsByImportance(deletion)[0]!;
+  const key = Buffer.from(path.key, 'latin1');
+  return {
+    deletion,
+    row: toChangeRow({
+      revision: lastRevision,
+      operation: 'delete',
+      key,
+      value: Buffer.of(),
+      hasLease: false,
+    }),
+  };
+}
+
+export function describeDeletion(
+  { deletion, row }: DeletionSummary,
+  authors: ChangeAuthors,
+  filter: kubernetes.LogFilter,
+): Change {
+  const { families, first, last } = deletion;
+  const roots = kubernetes.rootsByImportance(deletion);
+  const names = [...new Set(roots.map(({ path, kind }) => kubernetes.objectName(path, kind)))];
+  const members = families.flatMap((family) => family.members);
+  const cascade = filter.cascadeOf(roots[0]!);
+  return {
+    ...(cascade && describeCascadingDelete(cascade, false)),
+    revision: first,
+    lastRevision: members.reduce((newest, { lastRevision }) => Math.max(newest, lastRevision), last),
+    operation: 'delete',
+    key: formatKey(Buffer.from(row.key.slice(0, historyLimits.keyBytesMax), 'latin1')),
+    keys: new Set(members.map(({ path }) => path.key)).size,
+    leased: members.filter(({ values }) => values[0]?.hasLease).length,
+    user: authors.attribute(row).user,
+    truncated: row.key.length > historyLimits.keyBytesMax,
+    objects: {
+      registry: roots[0]!.path.root,
+      lastRootRevision: last,
+      names: names.slice(0, namedRootsMax).map((name) => name.slice(0, historyLimits.keyBytesMax)),
+      roots: names.length,
+      isTerminating: roots.some(
+        ({ isDeleted, nextRevision }) => !isDeleted && !Number.isFinite(nextRevision),
+      ),
+      isRoutine: families.every(({ cause }) => cause === 'routine'),
+    },
+  };
 }

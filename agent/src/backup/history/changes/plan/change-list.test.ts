@@ -64,3 +64,32 @@ it('the batches of data delete are one entry, even if they have more keys than c
     { keys: 120_000 },
   ]);
 });
+
+/** Returns the revision at which a quick search stops. Each revision has 32 MiB of other keys and takes 1 s. */
+function stopOf(deletedAt: readonly number[], leased = 0): number | undefined {
+  const samples = Array.from({ length: 101 }, (_, revision) => ({
+    atMs: revision * 1_000,
+    revision,
+    minIndex: 0,
+    maxIndex: 0,
+  }));
+  const collector = new ChangeList(50, samples);
+  for (let revision = 100; revision > 0; revision -= 1) {
+    const key = Buffer.from(`/ns/${revision}`);
+    if (deletedAt.includes(revision))
+      collector.add({ revision, operation: 'delete', key, value: key, hasLease: false }, leased);
+    collector.advance({ revision, records: 1, bytes: 32 * 1024 ** 2 });
+    if (collector.isFarBeyondDelete) return revision;
+  }
+  return undefined;
+}
+
+it('a quick search stops beyond a delete, but not within 5 s of it, where it could continue', () => {
+  expect(stopOf([100, 20])).toBe(94);
+  expect(stopOf([100, 95, 90, 20])).toBe(84);
+});
+
+it('a quick search continues until it finds a delete that can be undone', () => {
+  expect(stopOf([20])).toBe(14);
+  expect(stopOf([100], 1)).toBeUndefined();
+});

@@ -1,5 +1,5 @@
 /** Collects the newest changes up to a limit, and summarizes each mass delete in one row. */
-import { formatKey, type RevisionSample, type StoredChange } from '@etcd-agent/etcd';
+import { formatKey, type RevisionSample, type ScanProgress, type StoredChange } from '@etcd-agent/etcd';
 import { historyLimits, type KeyChange } from '@etcd-agent/protocol';
 import { type AttributedChangeRow, type ChangeAuthors, unattributedRow } from './authors.js';
 import { type ChangeRow, displayKey, mergeChangeRows, toChangeRow } from './change-row.js';
@@ -8,6 +8,10 @@ import { joinMassDeletes } from './mass-deletes.js';
 
 /** Each delete request stays in memory until its user is known. Older ones are left for the next page. */
 const deleteRequestsMax = 200_000;
+/** How far a quick search continues beyond a delete. Reading this much takes well under a second. */
+const bytesBeyondDeleteMax = 128 * 1024 ** 2;
+/** Each record takes as long as this many additional bytes. */
+const recordCostBytes = 1_024;
 
 /** Expiries have their own runs, because they would otherwise connect unrelated deletes. */
 type RunKind = 'leased' | 'permanent';
@@ -21,6 +25,8 @@ export class ChangeList {
   private rowCount = 0;
   private deleteRequests = 0;
   private newestOmitted: number | undefined;
+  /** How much was read since the last delete that can be undone. Undefined until there is one. */
+  private bytesBeyondDelete: number | undefined;
 
   constructor(
     private readonly limit: number,
@@ -45,6 +51,21 @@ export class ChangeList {
       if (deletedKeys.length < trackedKeysMax) deletedKeys.push(row.key);
     } else puts.push(row);
     return true;
+  }
+
+  /** Notes how far the scan has come among the keys that are not listed. Returns false if older changes are no longer needed. */
+  advance({ revision, records, bytes }: ScanProgress): boolean {
+    if (this.bytesBeyondDelete !== undefined) this.bytesBeyondDelete += bytes + records * recordCostBytes;
+    if (revision === this.transaction?.revision) return true;
+    this.finishTransaction();
+    for (const [kind, run] of this.openRuns) if (run.isFarFrom(revision)) this.closeRun(kind);
+    return this.newestOmitted === undefined || this.openRuns.has('permanent');
+  }
+
+  /** Whether the list has a delete that can be undone, and a quick search may stop without cutting it or another. */
+  get isFarBeyondDelete(): boolean {
+    if (this.transaction !== undefined || this.openRuns.has('permanent')) return false;
+    return (this.bytesBeyondDelete ?? 0) >= bytesBeyondDeleteMax;
   }
 
   /** Takes the place of `add` for a change that is listed elsewhere, so that no row's undo includes it. */
@@ -84,6 +105,7 @@ export class ChangeList {
     for (const [kind, run] of openRuns)
       if (this.deleteRequests >= deleteRequestsMax || !run.canExtendTo(transaction, kind === ownKind))
         this.closeRun(kind);
+    if (ownKind === 'permanent') this.bytesBeyondDelete = 0;
     if (ownKind !== undefined) {
       if (!openRuns.has(ownKind) && this.admits(revision)) openRuns.set(ownKind, new DeleteRun(this.samples));
       this.deleteRequests += 1;

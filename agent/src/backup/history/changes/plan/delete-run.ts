@@ -31,8 +31,12 @@ export class DeleteRun {
 
   constructor(private readonly samples: readonly RevisionSample[]) {}
 
+  isFarFrom(olderRevision: number): boolean {
+    return areRevisionsFarApart(this.samples, olderRevision, this.rows.at(-1)!.revision);
+  }
+
   canExtendTo({ revision, puts, deletedKeys }: Transaction, isMember: boolean): boolean {
-    if (areRevisionsFarApart(this.samples, revision, this.rows.at(-1)!.revision)) return false;
+    if (this.isFarFrom(revision)) return false;
     if (puts.some((put) => this.conflictsWith(put))) return false;
     if (!isMember || this.created.size === 0) return true;
     return deletedKeys.length < trackedKeysMax && !deletedKeys.some((key) => mayContain(this.created, key));

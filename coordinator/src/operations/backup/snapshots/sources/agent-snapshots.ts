@@ -1,6 +1,6 @@
 /** Lists the snapshots that the agents store. Needs neither etcd nor quorum. */
 
-import { clusterFromSnapshotName, type StoredSnapshot } from '@etcd-agent/protocol';
+import { clusterFromSnapshotName } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
@@ -19,9 +19,10 @@ import {
   agentMissedRestore,
   wasClusterRestored,
 } from '../../../../cluster/status/backups/scheduled-snapshots.js';
+import { listMarkedSnapshots, type MarkedSnapshot } from '../snapshot-defects.js';
 import { mergeSnapshotsNewestFirst } from './newest-first.js';
 
-export interface AgentSnapshot extends StoredSnapshot {
+export interface AgentSnapshot extends MarkedSnapshot {
   readonly link: NodeLink;
   /** Measured on the agent's clock, so clock skew does not affect it. */
   readonly ageMs: number;
@@ -52,7 +53,7 @@ export async function withAgentSnapshots<T>(
 }
 
 async function snapshotsOn(link: NodeLink): Promise<AgentSnapshot[]> {
-  const { snapshots } = await link.call('snapshot.list', {});
+  const { snapshots } = await listMarkedSnapshots(link);
   const nowMs = Date.now() + link.clock.offsetMs;
   return snapshots.map((snapshot) => ({ ...snapshot, link, ageMs: nowMs - Date.parse(snapshot.at) }));
 }
@@ -72,14 +73,16 @@ export async function newestSnapshotPredatesRestore(
   return view.snapshotAgeMs === null || agentMissedRestore(view, record);
 }
 
-/** Returns this cluster's verified scheduled snapshots, newest first. Throws Failure if there are none. */
+/** Returns this cluster's scheduled snapshots that are verified, wrong or damaged, newest first. Throws Failure if there are none. */
 export function requireScheduledSnapshots(
   { topology }: Cluster,
   { snapshots, unreachable, anyResponded }: AgentSnapshots,
 ): readonly AgentSnapshot[] {
   const scheduled = snapshots.filter(
-    ({ name, origin, verified }) =>
-      origin === 'scheduled' && verified !== null && clusterFromSnapshotName(name) === topology.name,
+    ({ name, origin, verified, defect }) =>
+      origin === 'scheduled' &&
+      (verified !== null || defect !== null) &&
+      clusterFromSnapshotName(name) === topology.name,
   );
   if (scheduled.length > 0) return scheduled;
   const where = unreachable.map(({ failure }) => failure.parts.what);

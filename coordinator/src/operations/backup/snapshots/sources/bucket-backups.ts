@@ -50,10 +50,18 @@ export async function listBackups(
   snapshots: readonly DescribedSnapshot[],
 ): Promise<BackupObject[]> {
   const backups = snapshots.flatMap(
-    ({ incarnationId, revision, takenAt, modifiedAt, name }): BackupObject[] => {
+    ({ incarnationId, revision, takenAt, modifiedAt, name, defective }): BackupObject[] => {
       if (incarnationId === undefined) return [];
       const uploadedMs = Date.parse(modifiedAt);
-      return [{ incarnationId, revision, atMs: Date.parse(takenAt), uploadedMs, snapshot: name }];
+      return [
+        {
+          incarnationId,
+          revision,
+          atMs: Date.parse(takenAt),
+          uploadedMs,
+          ...(!defective && { snapshot: name }),
+        },
+      ];
     },
   );
   const prefix = logPrefix(bucket.destination, cluster);

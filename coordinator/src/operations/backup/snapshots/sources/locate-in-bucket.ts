@@ -1,7 +1,7 @@
 /** Finds the snapshot that s3:NAME or s3:latest refers to, and checks its description before the download. */
 import type { RemoteSnapshot, SnapshotDescription } from '@etcd-agent/offsite';
 import { describeDestination, snapshotObjectKeys } from '@etcd-agent/offsite/formats';
-import { formatBytes } from '@etcd-agent/protocol';
+import { describeDefect, formatBytes } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator, rerunCommandWithArgument } from '../../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../../base/context.js';
@@ -18,6 +18,7 @@ import {
   predatesRestore,
   predatesRestoreText,
   selectRemoteSnapshot,
+  uploadDefect,
 } from './plan/remote-snapshot.js';
 import { bucketScheme, type SnapshotRequest } from './plan/snapshot-argument.js';
 import { backupReadFailure } from './read-failure.js';
@@ -78,6 +79,9 @@ export async function locateSnapshotInBucket(
       `has no ${snapshot.encryptedBytes === 0 ? 'data' : 'description'}`,
       'the upload is still running, or an upload or deletion was interrupted',
     );
+  const defect = snapshot.defective && uploadDefect;
+  if (defect !== undefined && snapshotName === 'latest')
+    throw new Failure({ exit: 'refused', what: `${name} ${describeDefect(defect)}`, ...otherSnapshot });
   const { decrypt, readSnapshotDescription } = await import('@etcd-agent/offsite');
   const description = await readSnapshotDescription(open(limits), identity.name, snapshot.name).catch(
     (error: unknown) => {
@@ -111,7 +115,7 @@ export async function locateSnapshotInBucket(
       ...refusalAdvice.latestPredatesRestore({ command: rerunCommandWithArgument(argument, name) }),
     });
   return {
-    ...{ name, bytes: sizeBytes, sha256 },
+    ...{ name, bytes: sizeBytes, sha256, defect },
     listing: { snapshots, destination, open },
     title: `Download and decrypt ${formatBytes(sizeBytes)}`,
     async *read(signal) {

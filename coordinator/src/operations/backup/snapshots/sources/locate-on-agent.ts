@@ -1,6 +1,7 @@
 /** Finds the snapshot on the agents that `latest`, NAME or NODE:NAME refers to. */
-import { formatBytes, type StoredSnapshot } from '@etcd-agent/protocol';
+import { describeDefect, Fault, formatBytes, type StoredSnapshot } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { rerunAdvice } from '../../../../base/advice/retry.js';
 import { coordinator, rerunCommandWithArgument } from '../../../../base/advice/suggested-commands.js';
 import type { Terminal } from '../../../../base/context.js';
 import { ageText } from '../../../../base/durations.js';
@@ -9,6 +10,7 @@ import { toNodeFailure } from '../../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../../cluster/link/dial-node.js';
 import { snapshotChunks } from '../../../../cluster/link/fetch-file.js';
 import type { Cluster } from '../../../../cluster/record/open-cluster.js';
+import { type Defect, findDefectOnHost } from '../snapshot-defects.js';
 import {
   type AgentSnapshot,
   type AgentSnapshots,
@@ -41,11 +43,14 @@ export async function locateSnapshotOnAgent(
     });
   const { link, ageMs } = snapshot;
   const stored = `${link.nodeAddress.name}:${snapshot.name}`;
+  const defect = snapshot.origin === 'scheduled' ? await findDefectOnHost(link, snapshot) : undefined;
   if (name === 'latest') {
     terminal.show(`latest is ${stored}, taken ${ageText(ageMs)} ago`);
     if (cluster.topology.snapshots?.s3 !== undefined)
       terminal.show('latest covers only the agents; the newest snapshot in the bucket is s3:latest');
     for (const why of unreachable) terminal.show(`warning: a newer snapshot may exist: ${why}`);
+    if (defect !== undefined) throw await defectiveLatestFailure(cluster, found, stored, defect);
+    warnIfReplacement(terminal, requireScheduledSnapshots(cluster, found));
     if (await newestSnapshotPredatesRestore(cluster, snapshot))
       throw new Failure({
         exit: 'refused',
@@ -53,23 +58,74 @@ export async function locateSnapshotOnAgent(
         ...refusalAdvice.latestPredatesRestore({ command: rerunCommandWithArgument('latest', stored) }),
       });
   }
-  return locatedAgentSnapshot(link, snapshot);
+  if (defect?.kind === 'altered')
+    throw new Failure({
+      exit: 'failed',
+      what: `${stored} ${describeDefect(defect)}`,
+      ...refusalAdvice.snapshotAltered(),
+    });
+  return { ...locatedAgentSnapshot(link, snapshot), defect };
 }
 
-export function locatedAgentSnapshot(
-  link: NodeLink,
-  { name, sha256, bytes }: StoredSnapshot,
-): LocatedSnapshot {
+/** A failed restore makes the agent take a snapshot at once, which may then postdate the operator's accident. */
+function warnIfReplacement(terminal: Terminal, [, replaced, ...older]: readonly AgentSnapshot[]): void {
+  if (!replaced?.defect) return;
+  const previous = older.find(({ defect }) => defect === null);
+  const alternative =
+    previous === undefined
+      ? ''
+      : `; for earlier data, use ${previous.link.nodeAddress.name}:${previous.name}`;
+  terminal.show(
+    `warning: latest replaces a wrong or damaged snapshot, and may already include the change that you want to undo${alternative}`,
+  );
+}
+
+async function defectiveLatestFailure(
+  cluster: Cluster,
+  found: AgentSnapshots,
+  name: string,
+  defect: Defect,
+): Promise<Failure> {
+  const previous = requireScheduledSnapshots(cluster, found)
+    .slice(1)
+    .find((each) => each.defect === null);
+  const next: string[] = [];
+  if (previous !== undefined) {
+    const command = rerunCommandWithArgument('latest', `${previous.link.nodeAddress.name}:${previous.name}`);
+    const age = (await newestSnapshotPredatesRestore(cluster, previous))
+      ? predatesRestoreText
+      : `is ${ageText(previous.ageMs)} old`;
+    next.push(`${command}   # uses the previous snapshot, which ${age}`);
+  }
+  next.push(`${coordinator()} snapshot list   # choose a snapshot by name`);
+  return new Failure({
+    // A checksum mismatch has the same exit code, whether or not it was known in advance.
+    exit: defect.kind === 'altered' ? 'failed' : 'refused',
+    what: `${name} ${describeDefect(defect)}`,
+    next: next.join('\n'),
+  });
+}
+
+export function locatedAgentSnapshot(link: NodeLink, snapshot: StoredSnapshot): LocatedSnapshot {
+  const { name, sha256, bytes } = snapshot;
   const stored = `${link.nodeAddress.name}:${name}`;
   return {
-    ...{ name: stored, bytes, sha256 },
+    name: stored,
+    bytes,
+    sha256,
+    host: { link, snapshot },
     title: `Download ${formatBytes(bytes)} from ${link.nodeAddress.name}`,
     async *read() {
       try {
         yield* snapshotChunks(link, sha256);
       } catch (error) {
-        const { parts } = toNodeFailure(link.nodeAddress, error);
-        throw new Failure({ ...parts, ...refusalAdvice.snapshotDamaged() }, { cause: error });
+        const failure = toNodeFailure(link.nodeAddress, error);
+        // A lost connection says nothing about the snapshot.
+        if (!(error instanceof Fault)) throw failure;
+        // An older agent deletes a replay when its connection is reset.
+        const advice =
+          snapshot.origin === 'scheduled' ? refusalAdvice.snapshotDamaged() : { next: rerunAdvice };
+        throw new Failure({ ...failure.parts, ...advice }, { cause: error });
       }
     },
     mismatch: () =>

@@ -1,4 +1,4 @@
-/** Resolves the snapshot argument of `snapshot verify`, `restore` and `data restore --from` to a readable file. */
+/** Resolves the snapshot argument of `snapshot verify`, `restore` and `data restore --from`. */
 
 import { resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -9,24 +9,17 @@ import type { CommandContext } from '../../../../base/context.js';
 import { Failure } from '../../../../base/failure.js';
 import { localDisk } from '../../../../base/local-disk.js';
 import type { Cluster } from '../../../../cluster/record/open-cluster.js';
+import { revokeVerification } from '../../../../store/state/saved-snapshots.js';
+import { DamagedSnapshotFailure } from '../snapshot-file.js';
 import { withAgentSnapshots } from './agent-snapshots.js';
 import { readDecryptionKeys } from './decryption-keys.js';
 import { locateSnapshotInBucket } from './locate-in-bucket.js';
 import { locateSnapshotOnAgent } from './locate-on-agent.js';
-import { type LocatedSnapshot, withPlaintextSnapshot } from './located-snapshot.js';
+import type { LocatedSnapshot } from './located-snapshot.js';
 import { parseSnapshotArgument, type SnapshotRequest } from './plan/snapshot-argument.js';
 import { backupReadFailure } from './read-failure.js';
-
-interface SnapshotArgument {
-  /** An argument that always selects this snapshot, unlike `latest` or a relative path. */
-  readonly name: string;
-  /** The checksum, if it is known without reading the snapshot. */
-  readonly sha256: string | undefined;
-  /** Set if the snapshot is in the bucket. */
-  readonly listing?: LocatedSnapshot['listing'];
-  /** Downloads and decrypts the snapshot if necessary. The path is valid only until `use` returns. */
-  withFile<T>(use: (path: string) => Promise<T>): Promise<T>;
-}
+import type { SnapshotSource } from './snapshot-source.js';
+import { locatedSource } from './snapshot-source.js';
 
 /**
  * Finds the snapshot and passes it to `use`. An existing file takes precedence. There is no fallback to an older
@@ -36,13 +29,12 @@ export async function withSnapshotArgument<T>(
   context: CommandContext,
   cluster: Cluster,
   request: SnapshotRequest,
-  use: (source: SnapshotArgument) => Promise<T>,
+  use: (source: SnapshotSource) => Promise<T>,
 ): Promise<T> {
   const { argument } = request;
   const useLocated = (located: LocatedSnapshot) => {
     pinRerunArgument(argument, located.name);
-    const { name, sha256, listing } = located;
-    return use({ name, sha256, listing, withFile: (read) => withPlaintextSnapshot(context, located, read) });
+    return use(locatedSource(context, located));
   };
   const nodes = cluster.nodeAddresses.map(({ name }) => name);
   const exists = (await localDisk.files.stat(argument)).kind !== 'missing';
@@ -56,7 +48,12 @@ export async function withSnapshotArgument<T>(
   const path = resolve(argument);
   const encrypted = await locateEncryptedFile(path, request.recoveryFile);
   if (encrypted !== undefined) return useLocated(encrypted);
-  return use({ name: path, sha256: undefined, withFile: (read) => read(path) });
+  try {
+    return await use({ name: path, sha256: undefined, withFile: (read) => read(path) });
+  } catch (error) {
+    if (error instanceof DamagedSnapshotFailure) await revokeVerification(cluster.state, path);
+    throw error;
+  }
 }
 
 const magic = 'age-encryption.org/';

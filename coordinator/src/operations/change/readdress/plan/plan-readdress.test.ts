@@ -21,6 +21,7 @@ function facts(nodes: readonly ObservedNode[], freeBytes = 2 ** 40): ReaddressFa
     moves: [0, 1].map((at) => ({ before: address(at, 0), after: address(at, 1) })),
     disks: recoveryInputs(nodes),
     installed: new Map(),
+    snapshotDirs: [],
     restore: {
       nodes: nodes.map((each) =>
         each.kind === 'silent'
@@ -68,6 +69,10 @@ it.each<[string, ReaddressFacts]>([
   ['has a quorum', facts([reachableNode(0, 3, { healthy: true }), stopped(1), stopped(2)])],
   ['too few voters', facts([reachableNode(0, 3, 'wiped'), stopped(1), unreachableNode(2)])],
   ['cannot be restarted', facts(intact, 1_000)],
+  [
+    'in each snapshot directory',
+    { ...facts(intact), snapshotDirs: [{ node: 'etcd2', directory: '/backup', freeBytes: 1_000 }] },
+  ],
   ['other settings', { ...facts(intact), changes: [{ path: 'etcd.snapshotCount', before: 1, after: 2 }] }],
   [
     'minor versions',

@@ -10,6 +10,7 @@
  * - The restore's own preconditions hold.
  */
 import { type EtcdVersion, minorOf, quorum } from '@etcd-agent/etcd';
+import { formatBytes } from '@etcd-agent/protocol';
 import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 import { refuseApparentQuorumLoss } from '../../../../cluster/members/plan/tls-failure.js';
@@ -17,7 +18,7 @@ import type { AddressMove } from '../../../../store/topology/changes/address-mov
 import { isAddressChange } from '../../../../store/topology/changes/change-rules.js';
 import { formatDifference, type TopologyDifference } from '../../../../store/topology/changes/differences.js';
 import type { RestoreFacts } from '../../../recovery/from-snapshot/plan/plan-restore.js';
-import { requireRestorable } from '../../../recovery/from-snapshot/plan/plan-restore.js';
+import { requireRestorable, restoreReserveBytes } from '../../../recovery/from-snapshot/plan/plan-restore.js';
 import type { RecoveryInputs } from '../../../recovery/lost-quorum/plan/inputs.js';
 import { planQuorumRecovery } from '../../../recovery/lost-quorum/plan/plan-recover.js';
 
@@ -26,6 +27,11 @@ export interface ReaddressFacts {
   readonly moves: readonly AddressMove[];
   readonly disks: RecoveryInputs;
   readonly restore: RestoreFacts;
+  readonly snapshotDirs: readonly {
+    readonly node: string;
+    readonly directory: string;
+    readonly freeBytes: number;
+  }[];
   readonly installed: ReadonlyMap<string, EtcdVersion>;
 }
 
@@ -41,7 +47,14 @@ export interface ReaddressPlan {
 /** Number of extra database copies that must fit on disk: one for the snapshot and one for its test restore. */
 const databaseCopies = 2;
 
-export function planReaddress({ changes, moves, disks, restore, installed }: ReaddressFacts): ReaddressPlan {
+export function planReaddress({
+  changes,
+  moves,
+  disks,
+  restore,
+  installed,
+  snapshotDirs,
+}: ReaddressFacts): ReaddressPlan {
   const others = changes
     .filter((change) => !isAddressChange(change) || change.path.endsWith('.walDir'))
     .map(formatDifference);
@@ -101,6 +114,16 @@ export function planReaddress({ changes, moves, disks, restore, installed }: Rea
     { ...restore, without, snapshot, leaveOut: undefined },
     'the cluster cannot be restarted at the new addresses',
   );
+  const neededBytes = snapshot.bytes + restoreReserveBytes;
+  const full = snapshotDirs.filter(({ freeBytes }) => freeBytes < neededBytes);
+  if (full.length > 0)
+    throw refusal(
+      `the address change needs ${formatBytes(neededBytes)} in each snapshot directory`,
+      full.map(
+        ({ node, directory, freeBytes }) => `${node} has ${formatBytes(freeBytes)} free in ${directory}`,
+      ),
+      { next: `free up disk space on these hosts; then: ${rerunCommand()}` },
+    );
   return {
     nodes,
     sources: found.intact.map(({ node }) => node).sort(),

@@ -1,5 +1,5 @@
 /**
- * Chooses the batch size for the next delete transaction and the pause before it. While etcd applies a transaction,
+ * Chooses the batch size for the next transaction and the pause before it. While etcd applies a transaction,
  * other writes are blocked on every member. The pause gives other clients time to write.
  */
 
@@ -16,7 +16,26 @@ export interface BatchPacing {
   readonly pauseMs: number;
 }
 
-/** Uses the previous transaction's batch size and round-trip time to compute the next batch size and delay. */
+/** The time that the network between the coordinator and a member adds to a request. */
+export interface NetworkDelay {
+  readonly roundTripMs: number;
+  /** Undefined until a request is large enough for the bandwidth to matter. */
+  readonly msPerByte: number | undefined;
+}
+
+export function networkMs({ roundTripMs, msPerByte = 0 }: NetworkDelay, bytes: number): number {
+  return roundTripMs + bytes * msPerByte;
+}
+
+/** Lowers an estimate that exceeds the time of a whole request, because it would hide load. */
+export function boundNetworkDelay(delay: NetworkDelay, bytes: number, tookMs: number): NetworkDelay {
+  if (networkMs(delay, bytes) <= tookMs) return delay;
+  const roundTripMs = Math.min(delay.roundTripMs, tookMs);
+  if (delay.msPerByte === undefined || bytes === 0) return { ...delay, roundTripMs };
+  return { roundTripMs, msPerByte: (tookMs - roundTripMs) / bytes };
+}
+
+/** @param tookMs the time of the previous transaction, excluding the network's delay */
 export function nextBatchPacing({ keys }: Pick<BatchPacing, 'keys'>, tookMs: number): BatchPacing {
   const next = tookMs > longMs ? keys / 2 : tookMs < longMs / 2 ? keys * 2 : keys;
   return {
@@ -27,7 +46,7 @@ export function nextBatchPacing({ keys }: Pick<BatchPacing, 'keys'>, tookMs: num
 }
 
 /**
- * Like {@link nextBatchPacing}, for transactions that write values. Their round trip is mostly encoding and replication, which
+ * Like {@link nextBatchPacing}, for transactions that write values. Their time is mostly encoding and replication, which
  * do not block other clients, so a shorter pause is enough unless etcd is slow.
  */
 export function nextWriteBatchPacing(previous: Pick<BatchPacing, 'keys'>, tookMs: number): BatchPacing {

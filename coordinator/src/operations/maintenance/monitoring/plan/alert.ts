@@ -1,4 +1,5 @@
 /** The definition of an alert, and the selectors from which its expression is built. */
+import type { Condition } from '@etcd-agent/protocol';
 import { scrapeJobNames } from './scrape-config.js';
 
 export interface AlertRule {
@@ -10,6 +11,15 @@ export interface AlertRule {
   /** A Prometheus template. The cluster name is added in front of it. */
   readonly summary: string;
   readonly expr: string;
+}
+
+/** The parts of a rule that the table of conditions defines. */
+export function alertOf({
+  alert,
+  severity,
+  alertDelay,
+}: Condition): Pick<AlertRule, 'name' | 'severity' | 'for'> {
+  return { name: alert, severity, for: alertDelay };
 }
 
 /** Returns a PromQL selector that is restricted to one cluster. `matchers` are further label matchers. */

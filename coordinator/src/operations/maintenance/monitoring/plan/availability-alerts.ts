@@ -2,7 +2,8 @@
  * Alerts on quorum, members and agents. A rolling change keeps the cluster degraded for as long as it runs, so no rule
  * alerts on the number of healthy members. Each member has its own timer instead.
  */
-import { type AlertRule, joinLines, type MetricSelectors } from './alert.js';
+import { conditions } from '@etcd-agent/protocol';
+import { type AlertRule, alertOf, joinLines, type MetricSelectors } from './alert.js';
 
 export function availabilityAlerts({ agent, agentUp, inCluster }: MetricSelectors): AlertRule[] {
   // An agent in a minority partition reports no quorum, so one agent that sees a quorum outweighs the others.
@@ -27,9 +28,7 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: MetricSelector
 
   return [
     {
-      name: 'EtcdNoQuorum',
-      severity: 'critical',
-      for: '30s',
+      ...alertOf(conditions.quorumLost),
       summary: 'the cluster has no quorum and cannot accept writes',
       // A cluster of one or two members loses its quorum during every restart.
       expr: joinLines(
@@ -49,9 +48,7 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: MetricSelector
       expr: `absent(${agent('cluster_health', inCluster)})`,
     },
     {
-      name: 'EtcdMemberDown',
-      severity: 'critical',
-      for: '5m',
+      ...alertOf(conditions.memberDown),
       summary: 'the member on {{ $labels.node }} is down, and no repair or planned change is in progress',
       expr: joinLines(
         downAndUnattended,
@@ -60,9 +57,7 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: MetricSelector
       ),
     },
     {
-      name: 'EtcdMemberNotRecovering',
-      severity: 'critical',
-      for: '30m',
+      ...alertOf(conditions.repairOverdue),
       summary:
         'the member on {{ $labels.node }} is still down after 30 minutes of a repair or planned change',
       // The window is longer than EtcdMemberDown's window and delay together, so intermittent attempts cannot evade both.
@@ -75,23 +70,17 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: MetricSelector
       ),
     },
     {
-      name: 'EtcdDatabaseFull',
-      severity: 'critical',
-      for: '5m',
+      ...alertOf(conditions.noSpace),
       summary: 'the NOSPACE alarm is active, and etcd rejects writes',
       expr: alarm('NOSPACE'),
     },
     {
-      name: 'EtcdDataCorrupt',
-      severity: 'critical',
-      for: '5m',
+      ...alertOf(conditions.disarmCorrupt),
       summary: 'the CORRUPT alarm is active, and etcd rejects requests',
       expr: alarm('CORRUPT'),
     },
     {
-      name: 'EtcdAgentDown',
-      severity: 'warning',
-      for: '10m',
+      ...alertOf(conditions.agentDown),
       summary: 'the agent on {{ $labels.node }} is down or does not report the health of its member',
       // An agent omits `member_healthy` if its healing loop is stuck.
       expr: joinLines(

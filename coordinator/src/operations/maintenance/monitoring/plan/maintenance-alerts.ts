@@ -1,22 +1,9 @@
 /** Alerts on conditions that lead to an outage or to data loss if they are ignored. */
-import { timers } from '@etcd-agent/protocol';
-import { type AlertRule, joinLines, latestSampleExpr, type MetricSelectors } from './alert.js';
-
-/** These waits have their own alerts. */
-const reportedElsewhere = 'quorumLost|hostSilent|noSpace|corruptAlarm|rolledBack|slowMember';
+import { conditions, timers } from '@etcd-agent/protocol';
+import { type AlertRule, alertOf, joinLines, latestSampleExpr, type MetricSelectors } from './alert.js';
 
 export function healingAlerts({ agent }: MetricSelectors): AlertRule[] {
   return [
-    {
-      name: 'EtcdRepairBlocked',
-      severity: 'warning',
-      for: '10m',
-      summary: 'the agent on {{ $labels.node }} needs an operator ({{ $labels.rule }})',
-      expr: joinLines(
-        `max by (etcd_cluster, node, rule) (${agent('repair_blocked', 'needs_person="true"', `rule!~"${reportedElsewhere}"`)}) == 1`,
-        `unless on (etcd_cluster, node) ${agent('healing_paused')} == 1`,
-      ),
-    },
     {
       name: 'EtcdRepeatedRepairs',
       severity: 'warning',
@@ -33,9 +20,7 @@ export function healingAlerts({ agent }: MetricSelectors): AlertRule[] {
       expr: `max by (etcd_cluster) (${latestSampleExpr(agent('healing_paused'))}) == 1`,
     },
     {
-      name: 'EtcdChangeRolledBack',
-      severity: 'warning',
-      for: '10m',
+      ...alertOf(conditions.rolledBack),
       summary: 'the agent on {{ $labels.node }} rolled back a configuration change',
       expr: `${latestSampleExpr(agent('rolled_back'))} == 1`,
     },
@@ -56,9 +41,7 @@ export function expiryAlerts({ agent }: MetricSelectors): AlertRule[] {
     `max by (etcd_cluster) (${agent('snapshot_overdue', `location="${location}"`)}) == 1`;
   return [
     {
-      name: 'EtcdCertificateExpiring',
-      severity: 'warning',
-      for: '15m',
+      ...alertOf(conditions.certificateExpiring),
       summary: 'the {{ $labels.certificate }} certificate expires in {{ $value | humanizeDuration }}',
       expr: `min by (etcd_cluster, certificate) (${expiry} - time() and ${urgent} < time())`,
     },
@@ -71,23 +54,17 @@ export function expiryAlerts({ agent }: MetricSelectors): AlertRule[] {
       expr: `min by (etcd_cluster, certificate) (${expiry} - time() < (${expiry} - ${urgent}) / 4)`,
     },
     {
-      name: 'EtcdSnapshotOverdue',
-      severity: 'warning',
-      for: '15m',
+      ...alertOf(conditions.snapshotsOverdue),
       summary: 'no scheduled snapshot has succeeded for two intervals',
       expr: overdue('local'),
     },
     {
-      name: 'EtcdUploadOverdue',
-      severity: 'warning',
-      for: '15m',
+      ...alertOf(conditions.uploadsFailing),
       summary: 'snapshot uploads have been failing for two intervals',
       expr: overdue('offsite'),
     },
     {
-      name: 'EtcdArchiveDegraded',
-      severity: 'warning',
-      for: '5m',
+      ...alertOf(conditions.archiveDegraded),
       summary: 'the log archive on {{ $labels.node }} is lagging or cannot be restored',
       expr: joinLines(
         `max by (etcd_cluster, node) (${agent('archive_lag_seconds')}) > ${timers.archiveLagMsMax / 1_000}`,
@@ -132,9 +109,7 @@ export function resourceAlerts({ agent, etcd, inCluster }: MetricSelectors): Ale
       expr: `max by (etcd_cluster) (abs(${agent('clock_offset_seconds')})) > 5`,
     },
     {
-      name: 'EtcdMemberSlow',
-      severity: 'warning',
-      for: '5m',
+      ...alertOf(conditions.slowMember),
       summary: `the member on {{ $labels.node }} is slow${cause}, with a latency of {{ $value | humanizeDuration }}`,
       expr: `max by (etcd_cluster, node) (${agent('member_slow_latency_seconds')})`,
     },

@@ -3,14 +3,15 @@ import { metricSelectorsFor } from './alert.js';
 import { availabilityAlerts } from './availability-alerts.js';
 import { expiryAlerts, healingAlerts, resourceAlerts } from './maintenance-alerts.js';
 import { scrapeInterval, scrapeJobNames } from './scrape-config.js';
+import { waitAlerts } from './wait-alerts.js';
 
 /** Where the coordinator's package installs docs/alerts.md. */
 const installedDocs = 'file:///usr/share/doc/etcd-coordinator/alerts.md';
 
 export function prometheusRuleFile(cluster: string, docsUrl = installedDocs) {
   const selectors = metricSelectorsFor(cluster);
-  const alerts = [availabilityAlerts, healingAlerts, expiryAlerts, resourceAlerts].flatMap((define) =>
-    define(selectors),
+  const alerts = [availabilityAlerts, waitAlerts, healingAlerts, expiryAlerts, resourceAlerts].flatMap(
+    (define) => define(selectors),
   );
   const rules = alerts.map((alert) => ({
     alert: alert.name,

@@ -121,10 +121,7 @@ describe('a restore', () => {
     expect(raised.warnings.join()).not.toMatch(/goes back|kube/);
     expect(restores(facts({ snapshot, bumpRevision: 0 }))).toMatchObject({
       goesBack: true,
-      warnings: [
-        expect.stringMatching(/goes back from 120 to 100 \(omit --bump-revision.*Kubernetes data/),
-        expect.stringContaining('stop kube-controller-manager'),
-      ],
+      warnings: [expect.stringMatching(/goes back from 120 to 100 \(omit --bump-revision.*Kubernetes data/)],
     });
     expect(restores(facts({ canBump: false }))).toMatchObject({
       bumpRevision: 0,

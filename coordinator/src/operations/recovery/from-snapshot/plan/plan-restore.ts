@@ -100,11 +100,7 @@ export interface RestorePlan {
 }
 
 /** Headroom for the data directory, its first WAL segment and other files on the same disk. */
-const reserveBytes = 128 * 1024 ** 2;
-
-/** A higher revision does not help: the collector caches absent owners, and each resource is relisted separately. */
-const garbageCollectorWarning =
-  'stop kube-controller-manager on every control plane node until the restore is complete; otherwise, its garbage collector can delete restored objects whose owners were deleted after the snapshot';
+export const restoreReserveBytes = 128 * 1024 ** 2;
 
 export function planRestore(
   facts: RestoreFacts,
@@ -140,7 +136,6 @@ export function planRestore(
     losses: lossesOf(facts),
     warnings: [
       ...(revisionDecreases ? [revisionDecreaseWarning(facts, revision, bumpRevision)] : []),
-      ...(facts.snapshot.isKubernetes ? [garbageCollectorWarning] : []),
       ...warningsOf(facts, nodes),
       ...overQuota.map(({ what, next }) => `${what}; after the restore, run: ${next}`),
     ],
@@ -195,9 +190,9 @@ function refusalsOf(node: RestoreNodeFacts, { snapshot, leaveOut }: RestoreFacts
       what: `${name}: ${node.dataDir} is on a different file system than before; check for an unmounted volume`,
       ...otherFileSystemAdvice(blockingNode),
     });
-  if (node.freeBytes < snapshot.bytes + reserveBytes)
+  if (node.freeBytes < snapshot.bytes + restoreReserveBytes)
     reasons.push({
-      what: `${name} has ${formatBytes(node.freeBytes)} free on the file system that contains ${node.dataDir}, but the restore needs ${formatBytes(snapshot.bytes + reserveBytes)} in addition to the existing data`,
+      what: `${name} has ${formatBytes(node.freeBytes)} free on the file system that contains ${node.dataDir}, but the restore needs ${formatBytes(snapshot.bytes + restoreReserveBytes)} in addition to the existing data`,
       next: `free up disk space on ${blockingNode.node}; a restore keeps the existing data on disk alongside the restored copy`,
     });
   return reasons;

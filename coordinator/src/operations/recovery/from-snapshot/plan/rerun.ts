@@ -1,6 +1,7 @@
 /** Compares a repeated command with the one that started a restore, whose data can no longer be changed. */
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
+import type { UnfinishedOperation } from '../../../../cluster/record/unfinished-restore.js';
 
 /** The choices that a restore stores in its audit record. Earlier releases stored only `alias`. */
 export interface OriginalRestoreOptions {
@@ -16,7 +17,7 @@ export interface OriginalRestoreOptions {
 export function requireSameExactFlag(
   started: OriginalRestoreOptions,
   exact: boolean,
-  canUndo: boolean,
+  { resume, canUndo }: Pick<UnfinishedOperation, 'resume' | 'canUndo'>,
 ): void {
   if ((started.exact ?? exact) === exact) return;
   throw new Failure({
@@ -24,7 +25,7 @@ export function requireSameExactFlag(
     what: `the interrupted operation was started ${started.exact ? 'with' : 'without'} --exact, and can only finish that way`,
     next: [
       ...(canUndo ? [`${coordinator()} restore undo   # rolls back, so that you can start again`] : []),
-      `${coordinator()} restore --resume   # ${started.exact ? 'stop Patroni first, because its previous leader key returns' : 'leaves Patroni paused'}`,
+      `${resume}   # ${started.exact ? 'stop Patroni first, because its previous leader key returns' : 'leaves Patroni paused'}`,
     ].join('\n'),
   });
 }

@@ -1,5 +1,5 @@
 /** Compares leased keys before and after a restore. Applications use them as locks, and a restore revives their leases. */
-import { agentKeyPrefix, formatKey, kubernetes } from '@etcd-agent/etcd';
+import { formatKey } from '@etcd-agent/etcd';
 
 /** Maps keys, as latin1 strings, to digests of their values. Values are never shown, because they may be secret. */
 export type ValueDigests = ReadonlyMap<string, string>;
@@ -27,11 +27,6 @@ export function compareLeasedKeys(current: ValueDigests, restored: ValueDigests)
 
 export function unknownLeasedKeyComparison(reason: string, known: ValueDigests): LeasedKeyComparison {
   return { kind: 'unknown', reason, keys: printable([...known.keys()]) };
-}
-
-/** Kubernetes events have leases only to expire, and would bury every lock. Our own locks are not reported. */
-export function canBeLockKey(key: string): boolean {
-  return !key.startsWith(agentKeyPrefix) && !kubernetes.isEventKey(key);
 }
 
 function printable(keys: string[]): string[] {

@@ -6,30 +6,125 @@ import { type PatroniCluster, patronictlCommand } from './patroni.js';
 export interface LockReport {
   readonly leasedKeys: LeasedKeyComparison;
   readonly patroni: readonly PatroniCluster[];
+  /** The printable `clusterdata` keys of Stolon clusters. */
+  readonly stolon: readonly string[];
 }
 
 export const noLockChanges: LockReport = {
   leasedKeys: { kind: 'compared', changed: [], recreated: [], deleted: [] },
   patroni: [],
+  stolon: [],
 };
 
 const shownKeysMax = 10;
 
-export function formatLockReport({ leasedKeys, patroni }: LockReport): string[] {
-  return [...leasedKeyLines(leasedKeys), ...patroni.flatMap(patroniLines)];
+export function formatLockReport({ leasedKeys, patroni, stolon }: LockReport): string[] {
+  return [...leasedKeyLines(leasedKeys), ...patroni.flatMap(patroniLines), ...stolon.flatMap(stolonLines)];
 }
 
 export function pausedPatroniPrefixes({ patroni }: LockReport): string[] {
   return patroni.filter(({ mode }) => mode === 'pause').map(({ prefix }) => prefix);
 }
 
-export function patroniResumeNotes(prefixes: readonly string[]): OutputNote[] {
-  return prefixes.flatMap((prefix) => [
-    `Patroni cluster ${prefix} is paused: it neither fails over nor elects a primary until you resume it`,
-    nextStep(
-      `${patronictlCommand('list', prefix)}   # on a database host; wait until the last primary is listed as running\n${patronictlCommand('resume', prefix)}`,
+/** Returns the prefixes of the Patroni clusters whose configuration is kept and needs no check. */
+export function keptPatroniConfigPrefixes({ patroni }: LockReport): string[] {
+  return patroni.filter(({ isConfigCurrent }) => isConfigCurrent).map(({ prefix }) => prefix);
+}
+
+/**
+ * Returns the steps that give each paused cluster the right leader before it is resumed. Patroni's own election ignores
+ * stopped servers and, by default, timelines. No step names a server, because every key that does may be outdated.
+ */
+export function patroniResumeNotes(
+  prefixes: readonly string[],
+  keptConfig: readonly string[] = [],
+): OutputNote[] {
+  if (prefixes.length === 0) return [];
+  const outdated = prefixes.filter((prefix) => !keptConfig.includes(prefix));
+  // An outdated `standby_cluster` takes effect as soon as there is a leader, and only a running server lists its slots.
+  const steps = [
+    ...settingsSteps(outdated),
+    ...leaderSteps(prefixes),
+    ...slotSteps(outdated),
+    {
+      text: 'Resume only when the list shows a leader on the highest timeline (TL); otherwise you can LOSE COMMITTED ROWS.',
+      commands: patronictlCommands('resume', prefixes),
+    },
+  ];
+  return [
+    ...prefixes.map(
+      (prefix) =>
+        `Patroni cluster ${prefix} is paused: it neither fails over nor starts PostgreSQL until you resume it`,
     ),
-  ]);
+    "Follow these steps as postgres on the database hosts. BIN_DIR and DATA_DIR are in Patroni's configuration file.",
+    ...steps.flatMap(({ text, commands }, index) => [`${index + 1}. ${text}`, ...commands.map(nextStep)]),
+  ];
+}
+
+interface ResumeStep {
+  readonly text: string;
+  readonly commands: readonly string[];
+}
+
+function settingsSteps(prefixes: readonly string[]): ResumeStep[] {
+  if (prefixes.length === 0) return [];
+  return [
+    {
+      text: "Patroni's configuration may be outdated. Repeat every missing change, especially to standby_cluster and synchronous_mode.",
+      commands: [
+        ...patronictlCommands('show-config', prefixes),
+        ...patronictlCommands(
+          'edit-config',
+          prefixes,
+          '--set SETTING=VALUE   # a promoted cluster needs standby_cluster=null, or it is rewound',
+        ),
+      ],
+    },
+  ];
+}
+
+function leaderSteps(prefixes: readonly string[]): ResumeStep[] {
+  return [
+    {
+      text: 'Wait until every database host is listed. Start Patroni on a missing host, which may have the newest rows.',
+      commands: patronictlCommands('list', prefixes),
+    },
+    {
+      text: 'If there is no leader, compare the timelines. Start only the stopped members that have the highest one.',
+      commands: [
+        'BIN_DIR/pg_controldata DATA_DIR | grep -i timeline   # on every host',
+        ...patronictlCommands('restart', prefixes, 'MEMBER --force'),
+      ],
+    },
+    {
+      text: 'If there is still no leader, choose the member with the highest LSN on that timeline.',
+      commands: [
+        "psql -Atc 'select case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end'   # on each, until it stops rising",
+        ...patronictlCommands('failover', prefixes, '--candidate MEMBER --force'),
+      ],
+    },
+  ];
+}
+
+function slotSteps(prefixes: readonly string[]): ResumeStep[] {
+  if (prefixes.length === 0) return [];
+  return [
+    {
+      text: "Add each replication slot that the configuration lacks, except the members' own. Patroni drops unknown slots.",
+      commands: [
+        "psql -Atc 'select slot_name, database, plugin from pg_replication_slots'   # on the leader",
+        ...patronictlCommands(
+          'edit-config',
+          prefixes,
+          "--set 'slots.SLOT={database: DATABASE, plugin: PLUGIN}'   # or {type: physical}",
+        ),
+      ],
+    },
+  ];
+}
+
+function patronictlCommands(command: string, prefixes: readonly string[], rest = ''): string[] {
+  return prefixes.map((prefix) => `${patronictlCommand(command, prefix)} ${rest}`.trimEnd());
 }
 
 function leasedKeyLines(keys: LeasedKeyComparison): string[] {
@@ -67,6 +162,7 @@ function patroniLines(cluster: PatroniCluster): string[] {
       return [
         title,
         `  will be restored paused${without}`,
+        ...configLines(cluster),
         '  no replica is promoted, and a running primary takes the leader key; --exact turns this off',
         ...(currentLeader === null
           ? []
@@ -84,4 +180,23 @@ function patroniLines(cluster: PatroniCluster): string[] {
         '  warning: its keys are restored exactly, which can promote a replica and LOSE COMMITTED ROWS',
       ];
   }
+}
+
+function configLines({ keptKeys, differingSettings }: PatroniCluster): string[] {
+  if (!keptKeys.includes('config'))
+    return [
+      '  warning: its current configuration is unknown, so the restored one applies; check it before you resume Patroni',
+      "  to compare them, first copy patroni.dynamic.json from the primary's data directory; Patroni will overwrite it",
+    ];
+  return [
+    `  PostgreSQL is not rolled back, so these keys keep their current values: ${keptKeys.join(', ')}`,
+    ...keyList('settings that differ in the restored data, and are not restored', differingSettings),
+  ];
+}
+
+function stolonLines(key: string): string[] {
+  return [
+    `warning: Stolon's ${key} names the primary; rolling it back can promote a standby and LOSE COMMITTED ROWS`,
+    "  stop Stolon's sentinels, keepers and proxies first, and start them only when that key names the last primary",
+  ];
 }

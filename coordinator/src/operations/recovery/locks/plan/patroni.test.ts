@@ -1,12 +1,25 @@
+import { patroniPrefix } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
-import { patronictlCommand, patroniPrefix, planPatroniRestore } from './patroni.js';
+import { patroniResumeNotes } from './lock-report.js';
+import { patronictlCommand, planPatroniRestore } from './patroni.js';
 
 const prefix = '/service/db/';
 const keys = (values: Record<string, string>) =>
   new Map(Object.entries(values).map(([name, value]) => [prefix + name, value]));
 
-function plan(restored: Record<string, string>, current = {}, exact = false) {
-  const facts = { prefixes: [prefix], restored: keys(restored), current: keys(current), exact };
+function plan(
+  restored: Record<string, string>,
+  current = {},
+  exact = false,
+  rolledBackBefore: string[] = [],
+) {
+  const facts = {
+    prefixes: [prefix],
+    restored: keys(restored),
+    current: keys(current),
+    exact,
+    rolledBackBefore,
+  };
   const { clusters, edits } = planPatroniRestore(facts);
   const text = edits.map((edit) =>
     `${edit.key}=${edit.kind === 'put' ? edit.value : ''}`.slice(prefix.length),
@@ -21,14 +34,68 @@ it('a Patroni cluster is restored paused, without the keys that name a primary o
     sync: '{}',
     failover: '{}',
     failsafe: '{}',
+    'members/pg1': '{}',
   };
-  expect(plan(restored, { leader: 'pg2', config: '{"b":1}' })).toMatchObject({
+  expect(plan(restored, { leader: 'pg2' })).toMatchObject({
     mode: 'pause',
     currentLeader: 'pg2',
     restoredLeader: 'pg1',
-    edits: ['leader=', 'sync=', 'failover=', 'failsafe=', 'config={"a":9007199254740993,"pause":true}'],
+    edits: [
+      'leader=',
+      'sync=',
+      'failover=',
+      'failsafe=',
+      'members/pg1=',
+      'config={"a":9007199254740993,"pause":true}',
+    ],
   });
   expect(plan(restored, {}, true)).toMatchObject({ mode: 'exact', edits: [] });
+});
+
+it('the keys that describe PostgreSQL keep their current values, and the differing settings are named', () => {
+  const restored = { config: '{"standby_cluster":{"host":"a"},"slots":{"a":{}},"ttl":30}' };
+  const config = '{"ttl":30,"slots":{"a":{},"b":{}},"pause":true}';
+  expect(plan(restored, { config, initialize: '2', status: '{"optime":9}', history: '[]' })).toMatchObject({
+    differingSettings: ['slots.b', 'standby_cluster'],
+    edits: [`config=${config}`, 'initialize=2', 'status={"optime":9}', 'history=[]'],
+  });
+});
+
+it('an unusable current configuration and the lock of a bootstrap are not kept', () => {
+  expect(plan({ config: '{"ttl":30}' }, { config: '{', initialize: '' })).toMatchObject({
+    keptKeys: [],
+    edits: ['config={"ttl":30,"pause":true}'],
+  });
+});
+
+it.each([
+  ['{"ttl":20,"pause":true}', false],
+  ['{"ttl":20}', true],
+])(
+  'after an earlier rollback, the configuration %s is kept, and counts as current: %s',
+  (config, isConfigCurrent) => {
+    expect(plan({ config: '{"ttl":30}' }, { config }, false, [prefix])).toMatchObject({
+      isConfigCurrent,
+      edits: ['config={"ttl":20,"pause":true}'],
+    });
+  },
+);
+
+it('the steps check a rolled-back configuration before choosing a leader, and its slots before resuming', () => {
+  const verbs = (kept: string[]) =>
+    patroniResumeNotes([prefix], kept)
+      .join('\n')
+      .match(/(?<=patronictl )\S+/g);
+  expect(verbs([prefix])).toEqual(['list', 'restart', 'failover', 'resume']);
+  expect(verbs([])).toEqual([
+    'show-config',
+    'edit-config',
+    'list',
+    'restart',
+    'failover',
+    'edit-config',
+    'resume',
+  ]);
 });
 
 it.each(['true', 'false', 'null'])('a configuration with "pause":%s ends up paused', (value) => {

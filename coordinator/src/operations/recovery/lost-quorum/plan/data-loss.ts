@@ -7,7 +7,7 @@
  * - A survivor has every write that was acknowledged before it last served a linearizable read.
  * - A survivor is missing at least the entries between its last kept index and the highest index seen on any member.
  */
-import type { ObservedNode } from './inputs.js';
+import type { ObservedNode, ReportedDisk } from './inputs.js';
 import { compareDecimalStrings, type SurvivingMember } from './survivors.js';
 
 export interface DataLossEstimate {
@@ -68,7 +68,7 @@ function missingFrom(
   let most: DataLossEstimate['missing'];
   for (const observed of nodes) {
     if (observed.kind !== 'reported') continue;
-    for (const { memberId, index } of observed.report.remembered) {
+    for (const { memberId, index } of [...observed.report.remembered, ...damagedLog(observed)]) {
       // Skip members that belong to another cluster or have been removed.
       if (!members.some(({ id }) => id === memberId)) continue;
       const entries = BigInt(index) - BigInt(keptIndex);
@@ -77,6 +77,13 @@ function missingFrom(
     }
   }
   return most;
+}
+
+/** The WAL next to a damaged database still shows what the cluster had committed. */
+function damagedLog({ report: { data }, damage }: ReportedDisk): { memberId: string; index: string }[] {
+  if (damage === undefined || damage.kind === 'none' || data.kind !== 'wal' || data.end.kind !== 'read')
+    return [];
+  return [{ memberId: data.memberId, index: data.end.commit }];
 }
 
 function positive(value: bigint): bigint {

@@ -1,9 +1,16 @@
 /** Input types for recovery planning: each node's disk report, or the reason it is unavailable. */
-import type { DiskReport } from '@etcd-agent/protocol';
+import type { DataDamage, DiskReport } from '@etcd-agent/protocol';
 import type { MemberConnectivity } from '../../../../cluster/members/plan/tls-failure.js';
 
+export interface ReportedDisk {
+  readonly report: DiskReport;
+  readonly agentLevel: number;
+  /** Older agents do not report this. */
+  readonly damage?: DataDamage | undefined;
+}
+
 export type ObservedNode = { readonly name: string } & (
-  | { readonly kind: 'reported'; readonly report: DiskReport; readonly agentLevel: number }
+  | ({ readonly kind: 'reported' } & ReportedDisk)
   /** The agent is unreachable. `etcdAnswers` is true if etcd on that node still responds. */
   | {
       readonly kind: 'silent';

@@ -355,7 +355,13 @@ describe('the recovery preview', () => {
         { givenUp: ['etcd3', 'etcd4'] },
       ),
     );
-    expect(recoveryPlanText('prod', plan)).toMatchInlineSnapshot(`
+    expect(
+      recoveryPlanText('prod', plan, {
+        plan,
+        preview: { unreadable: 'etcd0 has no disk space' },
+        warnings: [],
+      }),
+    ).toMatchInlineSnapshot(`
       "Cluster prod has no quorum, and too few of its 5 voters have data to form one.
 
       NODE   ETCD     REVISION  COMMITTED  LAST INDEX    LOG WRITTEN               COMPLETE UNTIL
@@ -368,20 +374,23 @@ describe('the recovery preview', () => {
       Recommended: etcd0, because it has the most up-to-date log (index 162 in term 2, compared with 158 in term 2 on etcd1).
 
       If you recover from etcd0:
+        - Incomplete. The result ends at raft entry 162.
         - All writes acknowledged before 2026-01-31T10:00:00.000Z (etcd0's clock) are kept. An unknown number of later writes may be lost.
         - At least 8 entries in the raft log will be lost: the agent on etcd0 saw member a000000000000004 at index 170, but etcd0 can be recovered only up to 162.
         - The whole raft log on etcd0 is kept, including 2 entries not marked as committed. Writes that timed out may therefore take effect.
         - etcd3, etcd4 cannot form a quorum, but clients connected only to those hosts may read stale data until the agents there are back online.
         - etcd is still running on etcd4: stop it first.
+        warning: the data cannot be reviewed yet (etcd0 has no disk space); a lock may change its holder, Patroni is restored paused unless you pass --exact, and kube-controller-manager must be stopped first
 
       Steps:
         1. replay the raft log of etcd0 up to index 162 on a copy of its data
         2. replay the raft log of etcd1 up to index 158 on a copy of its data
-        3. save a snapshot of etcd0, etcd1 to this host, one file per node; skip etcd1 if the log cannot be applied
-        4. test the snapshot of etcd0 on every participating node
+        3. save a snapshot of etcd0, etcd1; skip etcd1 if the log cannot be applied
+        4. copy the snapshot of etcd0 to every participating node, and test it
         5. move all data on etcd0, etcd1, etcd2 aside; nothing is deleted
         6. restore that snapshot on etcd0, etcd1, etcd2 with a new cluster ID
         7. start all members and compare their keys
+        8. once the cluster serves, download the saved snapshots to this host
       To recover from another node: --from etcd1
       etcd3, etcd4: will rejoin automatically once back online.
       Initial members: etcd0, etcd1, etcd2."
@@ -406,3 +415,20 @@ function asLearners(inputs: ReturnType<typeof reachableNode>): ReturnType<typeof
     report: { ...inputs.report, data: { ...data, database: { ...data.database, members } } },
   };
 }
+
+describe.each([
+  { kind: 'database', reason: 'the database is damaged: page 5 is empty', override: 'touch ignore-damage' },
+  { kind: 'startsFail', reason: "snapshot file doesn't exist" },
+] as const)('if two of three members report "$reason"', (damage) => {
+  it('the recovery uses the third, and counts the entries that only the others have', () => {
+    const damaged = [0, 1].map((at) => ({
+      ...reachableNode(at, 3, { etcd: 'stopped', committed: 105 }),
+      damage,
+    }));
+    const plan = recovery(recoveryInputs([...damaged, reachableNode(2, 3, {})]));
+    expect(plan.chosen).toMatchObject({ survivor: { node: 'etcd2' }, losses: { missing: { entries: '5' } } });
+    expect(
+      recoveryPlanText('prod', plan, { plan, preview: { unreadable: 'not read' }, warnings: [] }),
+    ).toContain(damage.reason);
+  });
+});

@@ -8,12 +8,12 @@
  * - The operator has passed every unreachable node to `--without`.
  * - At least one node has data.
  */
-import { quorum } from '@etcd-agent/etcd';
+import { quorum, type salvage } from '@etcd-agent/etcd';
 import type { DiskReport, ReportedMember } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { type DataLossEstimate, estimateDataLoss } from './data-loss.js';
-import type { RecoveryInputs } from './inputs.js';
+import type { RecoveryInputs, ReportedDisk } from './inputs.js';
 import {
   compareDecimalStrings,
   compareRecoverableLogs,
@@ -33,7 +33,12 @@ export interface RecoveryCandidate {
 export interface ObservedDisks {
   readonly candidates: readonly RecoveryCandidate[];
   /** Reachable nodes that have no usable data, and the reason in each case. */
-  readonly empty: readonly { readonly node: string; readonly why: string }[];
+  readonly empty: readonly {
+    readonly node: string;
+    readonly why: string;
+    /** For a damaged database, the shell command that makes the agent use it anyway. */
+    readonly override?: string;
+  }[];
   readonly silent: readonly {
     readonly node: string;
     readonly why: string;
@@ -43,6 +48,8 @@ export interface ObservedDisks {
     readonly isSlow?: true;
   }[];
   readonly voters: readonly ReportedMember[];
+  /** The data directories that may have this cluster's data, whether or not it is usable. */
+  readonly dataDirs: readonly { readonly node: string; readonly path: string }[];
 }
 
 export type QuorumRecoveryDecision =
@@ -63,12 +70,31 @@ export type QuorumRecoveryDecision =
       readonly chosen: RecoveryCandidate;
       readonly recommended: RecoveryCandidate;
       readonly reason: string;
-      /** The initial members of the new cluster. */
-      readonly takePart: readonly string[];
-      readonly givenUp: readonly string[];
-      /** Whether the nodes passed to `--without` could form a quorum on their own. */
-      readonly mayGoOn: boolean;
-    } & ObservedDisks);
+      /** The highest committed index that a survey of the hosts found. */
+      readonly surveyedIndex?: number;
+    } & Participants &
+      ObservedDisks)
+  /** Only `planRecoverySource` returns this. */
+  | ({
+      readonly kind: 'salvage';
+      readonly best: salvage.SalvagePlan;
+      /** To try if the replay rejects the best plan's base. */
+      readonly alternatives: readonly salvage.SalvagePlan[];
+      readonly grade: salvage.SalvageGrade;
+      /** The nodes that `--from` accepts, the recommended one first. */
+      readonly nodes: readonly string[];
+      /** Whether a survivor would have been used otherwise. */
+      readonly improvesOnSurvivor: boolean;
+    } & Participants &
+      ObservedDisks);
+
+interface Participants {
+  /** The initial members of the new cluster. */
+  readonly takePart: readonly string[];
+  readonly givenUp: readonly string[];
+  /** Whether the nodes passed to `--without` could form a quorum on their own. */
+  readonly mayGoOn: boolean;
+}
 
 interface QuarantinedData {
   readonly node: string;
@@ -77,6 +103,8 @@ interface QuarantinedData {
 }
 
 export type QuorumRecoveryPlan = Extract<QuorumRecoveryDecision, { kind: 'recover' }>;
+export type SalvageRecoveryPlan = Extract<QuorumRecoveryDecision, { kind: 'salvage' }>;
+export type RecoveryPlan = QuorumRecoveryPlan | SalvageRecoveryPlan;
 
 /**
  * Checks that the recovery plan that the operator confirmed is still valid. The set of nodes must be unchanged, and the
@@ -119,7 +147,7 @@ export function planQuorumRecovery(inputs: RecoveryInputs): QuorumRecoveryDecisi
     candidates: survivors.map((survivor) => ({ survivor, losses: estimateDataLoss(survivor, nodes) })),
     empty: nodes.flatMap((each) =>
       each.kind === 'reported' && !survivors.some(({ node }) => node === each.name)
-        ? [{ node: each.name, why: noUsableDataReason(each.report, inputs.cluster.clusterId) }]
+        ? [{ node: each.name, ...whyUnusable(each, inputs.cluster.clusterId) }]
         : [],
     ),
     silent: nodes.flatMap((each) =>
@@ -136,9 +164,11 @@ export function planQuorumRecovery(inputs: RecoveryInputs): QuorumRecoveryDecisi
         : [],
     ),
     voters,
+    dataDirs: dataDirsOf(inputs),
   };
   const intact = survivors.filter(
-    ({ memberId, behind }) => behind === undefined && voters.some(({ id }) => id === memberId),
+    ({ memberId, behind, startError }) =>
+      behind === undefined && startError === undefined && voters.some(({ id }) => id === memberId),
   );
   if (voters.length > 0 && intact.length >= quorum(voters.length))
     return { kind: 'start', intact: intact.map(startable), ...observation };
@@ -168,13 +198,31 @@ export function planQuorumRecovery(inputs: RecoveryInputs): QuorumRecoveryDecisi
     chosen,
     recommended,
     reason: recommendationReason(recommended.survivor, second?.survivor),
+    ...participantsOf(inputs, voters),
+    ...observation,
+  };
+}
+
+/** @param voters is empty if no member list is readable */
+export function participantsOf(
+  { nodes, givenUp }: RecoveryInputs,
+  voters: ObservedDisks['voters'],
+): Participants {
+  return {
     takePart: nodes
       .filter((each) => each.kind === 'reported' && !givenUp.includes(each.name))
       .map(({ name }) => name),
     givenUp,
-    mayGoOn: givenUp.length >= quorum(voters.length),
-    ...observation,
+    mayGoOn: givenUp.length >= quorum(voters.length || nodes.length),
   };
+}
+
+function whyUnusable(
+  { report, damage }: ReportedDisk,
+  clusterId: string,
+): { why: string; override?: string } {
+  if (damage?.kind === 'database') return { why: damage.reason, override: damage.override };
+  return { why: noUsableDataReason(report, clusterId) };
 }
 
 function servesReads({ etcd }: DiskReport): boolean {
@@ -184,6 +232,17 @@ function servesReads({ etcd }: DiskReport): boolean {
 /** Whether the agent has no member spec. This happens when a host is reinstalled while the cluster has no quorum. */
 function isUnconfigured({ spec }: DiskReport): boolean {
   return spec.kind === 'none';
+}
+
+function dataDirsOf({ nodes, cluster }: RecoveryInputs): ObservedDisks['dataDirs'] {
+  return nodes.flatMap((each) => {
+    if (each.kind !== 'reported') return [];
+    const { data, dataDir } = each.report;
+    const hasData = data.kind === 'wal' ? data.clusterId === cluster.clusterId : data.kind === 'unknown';
+    return dataDir !== null && (hasData || each.damage?.kind === 'database')
+      ? [{ node: each.name, path: dataDir }]
+      : [];
+  });
 }
 
 function movedAside({ nodes, cluster }: RecoveryInputs): QuarantinedData[] {

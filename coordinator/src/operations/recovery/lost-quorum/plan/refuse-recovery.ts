@@ -1,11 +1,19 @@
 /** Refuses a recovery if it is unnecessary, its options are invalid, or the confirmed plan is out of date. */
 
+import { compareRaftPositions, type RaftPosition } from '@etcd-agent/etcd';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
-import { coordinator } from '../../../../base/advice/suggested-commands.js';
+import { coordinator, rerunCommandWithOption } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
+import { type RestoreFacts, requireRestorable } from '../../from-snapshot/plan/plan-restore.js';
 import type { RecoveryInputs } from './inputs.js';
-import type { ObservedDisks, QuorumRecoveryDecision, QuorumRecoveryPlan } from './plan-recover.js';
-import { isRecoveryPlanStillValid, planQuorumRecovery } from './plan-recover.js';
+import type { ObservedDisks, QuorumRecoveryDecision, RecoveryPlan } from './plan-recover.js';
+import {
+  isRecoveryPlanStillValid,
+  participantsOf,
+  planQuorumRecovery,
+  type SalvageRecoveryPlan,
+} from './plan-recover.js';
+import { readableWalEnds } from './survivors.js';
 
 export type RecoveryReport = Extract<QuorumRecoveryDecision, ObservedDisks>;
 
@@ -28,7 +36,7 @@ export function requireRecoveryReport(cluster: string, plan: QuorumRecoveryDecis
       throw new Failure({
         exit: 'usage',
         what: `cannot recover from ${plan.from}: it has no usable data for this cluster`,
-        next: `${coordinator()} recover --from NODE   # one of ${plan.survivors.join(', ')}`,
+        next: `${rerunCommandWithOption('--from', 'NODE')}   # one of ${plan.survivors.join(', ')}`,
       });
     default:
       return plan;
@@ -37,12 +45,19 @@ export function requireRecoveryReport(cluster: string, plan: QuorumRecoveryDecis
 
 /** Recomputes the recovery plan. Throws Failure if quorum has returned or the confirmed plan is no longer valid. */
 export function requireRecoveryPlanUnchanged(
-  before: QuorumRecoveryPlan,
+  before: RecoveryPlan,
+  shown: RecoveryInputs,
   inputs: RecoveryInputs,
-): QuorumRecoveryPlan {
+): RecoveryPlan {
+  if (before.kind === 'salvage') return requireSalvageUnchanged(before, shown, inputs);
   const now = planQuorumRecovery({ ...inputs, from: before.chosen.survivor.node });
-  if (now.kind === 'recover' && isRecoveryPlanStillValid(before, now, inputs.from !== undefined)) return now;
-  throw new Failure({
+  if (now.kind === 'recover' && isRecoveryPlanStillValid(before, now, inputs.from !== undefined))
+    return { ...before, ...now };
+  throw changedFailure(now);
+}
+
+function changedFailure(now: QuorumRecoveryDecision): Failure {
+  return new Failure({
     exit: 'refused',
     what: 'the state of the nodes changed after the plan was confirmed; no data was moved',
     ...refusalAdvice.changedConcurrently(),
@@ -53,4 +68,35 @@ export function requireRecoveryPlanUnchanged(
           ? `the cluster has a quorum again: reads succeed on ${now.through.join(', ')}`
           : 'a different set of nodes is now reachable or has usable data',
   });
+}
+
+/**
+ * Validates a salvage without another survey. Throws Failure if quorum has returned, the nodes have changed, or a log now
+ * ends later than any did when the hosts were surveyed.
+ */
+function requireSalvageUnchanged(
+  plan: SalvageRecoveryPlan,
+  shown: RecoveryInputs,
+  inputs: RecoveryInputs,
+): SalvageRecoveryPlan {
+  const now = planQuorumRecovery({ ...inputs, from: undefined });
+  if (now.kind !== 'recover' && now.kind !== 'noData') throw changedFailure(now);
+  const hasSameNodes = participantsOf(inputs, now.voters).takePart.join() === plan.takePart.join();
+  const isKnown = (end: RaftPosition): boolean =>
+    logEnds(shown).some((each) => compareRaftPositions(each, end) >= 0);
+  if (hasSameNodes && logEnds(inputs).every(isKnown)) return plan;
+  throw changedFailure(now);
+}
+
+function logEnds(inputs: RecoveryInputs): RaftPosition[] {
+  return readableWalEnds(inputs).map(({ lastTerm, lastIndex }) => ({ term: lastTerm, index: lastIndex }));
+}
+
+/** Plans the restore that completes the recovery. Throws Failure if a precondition is not met. */
+export function planRecoveryRestore({ givenUp }: RecoveryPlan, facts: RestoreFacts) {
+  const plan = requireRestorable(
+    { ...facts, without: givenUp, leaveOut: '--without' },
+    'cannot start the recovery',
+  );
+  return { ...plan, revisions: facts.revisions };
 }

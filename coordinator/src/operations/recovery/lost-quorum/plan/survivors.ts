@@ -19,6 +19,8 @@ export interface SurvivingMember extends MemberData {
    * own etcd can apply entries, and it stops at the commit index.
    */
   readonly replayBlocker: 'olderAgent' | 'learner' | null;
+  /** The error with which etcd keeps rejecting this data. Such a member is the last choice. */
+  readonly startError?: string | undefined;
 }
 
 interface MemberData {
@@ -54,15 +56,18 @@ interface MemberData {
 /** Returns the survivors, most up to date first. */
 export function rankSurvivors({ cluster, nodes }: RecoveryInputs): SurvivingMember[] {
   const found = nodes.flatMap((node) => {
-    if (node.kind !== 'reported') return [];
+    if (node.kind !== 'reported' || node.damage?.kind === 'database') return [];
     const data = memberDataIn(node.report, cluster.clusterId, nodes);
-    return data === undefined ? [] : [asSurvivor(data, node.agentLevel)];
+    const startError = node.damage?.kind === 'startsFail' ? node.damage.reason : undefined;
+    return data === undefined ? [] : [{ ...asSurvivor(data, node.agentLevel), startError }];
   });
   const [furthest] = found.sort(mostUpToDateFirst);
   if (furthest === undefined) return [];
   // Ignore data from members that have since been removed from the cluster.
   const current = found.filter(({ memberId }) => furthest.members.some(({ id }) => id === memberId));
-  return current.sort((a, b) => compareRecoverableLogs(b, a, furthest.committed));
+  current.sort((a, b) => compareRecoverableLogs(b, a, furthest.committed));
+  const failing = current.filter(({ startError }) => startError !== undefined);
+  return [...current.filter((each) => !failing.includes(each)), ...failing];
 }
 
 function asSurvivor(data: MemberData, agentLevel: number): SurvivingMember {
@@ -98,6 +103,16 @@ export function logCatchUpMethod({
 }: SurvivingMember): 'none' | 'replay' | 'ownEtcd' {
   if (compareDecimalStrings(appliedIndexIn(report), keptIndex) >= 0) return 'none';
   return replayBlocker === null ? 'replay' : 'ownEtcd';
+}
+
+/** Includes the WALs of members that are not survivors. */
+export function readableWalEnds({ nodes, cluster }: RecoveryInputs): WalPosition[] {
+  return nodes.flatMap((node) => {
+    const data = node.kind === 'reported' ? node.report.data : undefined;
+    return data?.kind === 'wal' && data.clusterId === cluster.clusterId && data.end.kind === 'read'
+      ? [data.end]
+      : [];
+  });
 }
 
 /** Explains why a reachable node has no usable data. */
@@ -212,6 +227,8 @@ const readiness: readonly SurvivingMember['etcd'][] = ['runs', 'silent', 'stoppe
 /** Explains to the operator why `first` is recommended over `second`. */
 export function recommendationReason(first: SurvivingMember, second: SurvivingMember | undefined): string {
   if (second === undefined) return 'it is the only node that has data';
+  if (first.startError === undefined && second.startError !== undefined)
+    return 'it is the only node whose data etcd accepts';
   if (first.keptIndex !== first.committed && compareRaftPositions(logEnd(first), logEnd(second)) > 0)
     return `it has the most up-to-date log (index ${first.lastIndex} in term ${first.lastTerm}, compared with ${second.lastIndex} in term ${second.lastTerm} on ${second.node})`;
   if (compareDecimalStrings(first.committed, second.committed) > 0)

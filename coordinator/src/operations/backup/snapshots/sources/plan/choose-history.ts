@@ -12,7 +12,7 @@ export interface BackupObject {
   readonly atMs: number;
   /** By the bucket's clock. */
   readonly uploadedMs: number;
-  /** The snapshot's name. A segment has none. */
+  /** The snapshot's name. A segment, or a wrong or damaged snapshot, has none. */
   readonly snapshot?: string;
 }
 

@@ -4,7 +4,7 @@ import type { ClusterRecord } from '../../../../../store/state/records.js';
 
 export interface RemoteSnapshotSelection {
   readonly snapshot: RemoteSnapshot;
-  /** The next older complete snapshot, to suggest if this one is unusable. */
+  /** The next older good snapshot, to suggest if this one is unusable. */
   readonly previous: RemoteSnapshot | undefined;
   /** Newer uploads that `latest` skipped because they are running or were interrupted. */
   readonly skipped: readonly RemoteSnapshot[];
@@ -19,10 +19,17 @@ export function selectRemoteSnapshot(
   if (at === -1) return undefined;
   return {
     snapshot: listed[at]!,
-    previous: listed.slice(at + 1).find(({ complete }) => complete),
+    previous: listed.slice(at + 1).find(isUsableUpload),
     skipped: name === 'latest' ? listed.slice(0, at) : [],
   };
 }
+
+export function isUsableUpload({ complete, defective }: RemoteSnapshot): boolean {
+  return complete && defective === undefined;
+}
+
+/** The mark in the bucket does not say which kind of defect it is. A restore checks the database itself. */
+export const uploadDefect = { kind: 'wrong', reason: 'its host marked it after the upload' } as const;
 
 export interface ClusterIdentity {
   readonly name: string;

@@ -1,0 +1,124 @@
+/** Decides how long a replay and its result last. The disk budget deletes a result that nothing here has deleted. */
+
+import { createHash } from 'node:crypto';
+import { effectiveQuota } from '@etcd-agent/etcd';
+import type { AgentMethods, RpcParams, RpcResult } from '@etcd-agent/protocol';
+import { Fault } from '@etcd-agent/protocol';
+import type { AgentHost } from '../../host/agent-host.js';
+import type { Snapshots } from '../snapshots/snapshots.js';
+
+type Replayed = RpcResult<AgentMethods, 'history.replay'>;
+type KeepRequest = RpcParams<AgentMethods, 'history.replayAndKeep'>;
+export type ReplayRequest = Omit<KeepRequest, 'reuse' | 'requestId'>;
+/** Stores the result under {@link replayName}. */
+type Replay = (request: ReplayRequest, id: string, signal: AbortSignal) => Promise<Replayed>;
+type Start = (id: string, signal: AbortSignal) => Promise<Replayed>;
+
+interface RunningReplay {
+  readonly id: string;
+  readonly result: Promise<Replayed>;
+  readonly stop: AbortController;
+  /** Each is aborted when a caller disconnects. */
+  readonly callers: AbortSignal[];
+}
+
+const namePattern = /^(?:replayed|partial)-rev(\d+)-([0-9a-f]{16})\.snapshot\.db$/;
+
+export function replayName({ keys }: Pick<ReplayRequest, 'keys'>, revision: number, id: string): string {
+  return `${keys === undefined ? 'replayed' : 'partial'}-rev${revision}-${id}.snapshot.db`;
+}
+
+export class KeptReplays {
+  private running: RunningReplay | undefined;
+  /** The last caller that received each result. */
+  private readonly callers = new Map<string, AbortSignal>();
+
+  constructor(
+    private readonly host: Pick<AgentHost, 'chance' | 'log' | 'store' | 'installedEtcd'>,
+    private readonly snapshots: Pick<Snapshots, 'store' | 'isBeingRead'>,
+    private readonly replay: Replay,
+  ) {}
+
+  close(): void {
+    this.running?.stop.abort();
+  }
+
+  /** See `history.replayAndKeep`. */
+  async keep(request: KeepRequest, caller: AbortSignal): Promise<Replayed> {
+    return this.keepResult(await this.keyOf(request), caller, (id, signal) =>
+      this.replay(request, id, signal),
+    );
+  }
+
+  /** Calls `start`, unless the replay with this key is running or its result is stored. */
+  async keepResult(key: string, caller: AbortSignal, start: Start): Promise<Replayed> {
+    const id = createHash('sha256').update(key).digest('hex').slice(0, 16);
+    const replayed = (await this.find(id)) ?? (await this.joinOrStart(start, id, caller));
+    this.callers.set(replayed.snapshot.name, caller);
+    return replayed;
+  }
+
+  /** See `history.replay`. */
+  async untilDisconnected(request: ReplayRequest, caller: AbortSignal): Promise<Replayed> {
+    const replayed = await this.replay(request, this.host.chance.uuid().slice(0, 8), caller);
+    const store = await this.snapshots.store();
+    const remove = () =>
+      store
+        .remove(replayed.snapshot)
+        .catch((error: unknown) => this.host.log.warn({ err: error }, 'cannot remove the replayed snapshot'));
+    if (caller.aborted) await remove();
+    caller.addEventListener('abort', () => void remove());
+    return replayed;
+  }
+
+  /** Equal keys mean equal data. The quota matters because it decides whether the result is defragmented. */
+  private async keyOf({ sha256, uploaded, target, keys, reuse, requestId }: KeepRequest): Promise<string> {
+    const { store, installedEtcd } = this.host;
+    const spec = await store.spec();
+    const isRepeatable = reuse && (target !== 'end' || uploaded !== undefined);
+    const inputs = [sha256, uploaded, target, keys, await installedEtcd(), spec && effectiveQuota(spec.etcd)];
+    return isRepeatable ? JSON.stringify(inputs) : requestId;
+  }
+
+  private async find(id: string): Promise<Replayed | undefined> {
+    const store = await this.snapshots.store();
+    for (const snapshot of await store.list()) {
+      const match = namePattern.exec(snapshot.name);
+      if (match?.[2] === id && (await store.hasIntact(snapshot.sha256)))
+        return { snapshot, revision: Number(match[1]) };
+    }
+    return undefined;
+  }
+
+  private joinOrStart(start: Start, id: string, caller: AbortSignal): Promise<Replayed> {
+    const { running } = this;
+    if (running?.id === id && !running.stop.signal.aborted) {
+      running.callers.push(caller);
+      return running.result;
+    }
+    if (running !== undefined) {
+      // An operator who interrupts a mistyped command must not have to wait for its replay.
+      if (running.callers.every(({ aborted }) => aborted)) running.stop.abort();
+      throw new Fault('busy', 'this agent is replaying the log');
+    }
+    const stop = new AbortController();
+    const result = this.removeUnused()
+      .then(() => start(id, stop.signal))
+      .finally(() => {
+        this.running = undefined;
+      });
+    this.running = { id, result, stop, callers: [caller] };
+    return result;
+  }
+
+  /** Otherwise, a few dry runs could fill the disk. An unfinished restore needs its snapshot to resume. */
+  private async removeUnused(): Promise<void> {
+    for (const [name, { aborted }] of this.callers) if (aborted) this.callers.delete(name);
+    if ((await this.host.store.spec())?.hold !== undefined) return;
+    const store = await this.snapshots.store();
+    for (const snapshot of await store.list()) {
+      const isUsed = this.callers.has(snapshot.name) || this.snapshots.isBeingRead(snapshot.sha256);
+      if (namePattern.test(snapshot.name) && !isUsed) await store.remove(snapshot);
+    }
+  }
+}

@@ -1,0 +1,65 @@
+import { type StoredSnapshot, snapshotPolicySchema } from '@etcd-agent/protocol';
+import { expect, test } from 'vitest';
+import {
+  expiredDefectiveSnapshots,
+  expiredSnapshots,
+  inCreationOrder,
+  snapshotsAheadOf,
+} from './snapshot-order.js';
+
+const dayMs = 86_400_000;
+const taken = (...days: number[]) =>
+  days.map(
+    (day, at) =>
+      ({
+        name: `c-rev${at}.snapshot.db`,
+        at: new Date(day * dayMs).toISOString(),
+        origin: 'scheduled',
+        verified: {},
+      }) as StoredSnapshot,
+  );
+
+/** Returns the dates of the snapshots that the last one expires. */
+function expired(keep: number, ...days: number[]) {
+  const nowMs = days.at(-1)! * dayMs;
+  const ordered = inCreationOrder(taken(...days).toReversed(), () => false, nowMs);
+  const policy = snapshotPolicySchema.parse({ everyMs: dayMs, keep });
+  return expiredSnapshots(ordered, policy, nowMs).map(({ at }) => Date.parse(at) / dayMs);
+}
+
+test('a snapshot from the future does not displace newer ones', () => {
+  expect(expired(1, 365, 2)).toEqual([365]);
+  expect(expired(2, 1, 365, 3)).toEqual([1]);
+});
+
+test('maxAge expires old snapshots, but a clock that jumps a year ahead does not', () => {
+  expect(expired(8, 1, 9, 18, 27, 32)).toEqual([1]);
+  expect(expired(8, 1, 2, 3, 369)).toEqual([]);
+});
+
+test('snapshots with a higher revision than a new one count as older than it', () => {
+  const [restored, earlier] = taken(2, 1) as [StoredSnapshot, StoredSnapshot];
+  const discarded = snapshotsAheadOf([restored, earlier], restored);
+  expect(inCreationOrder([restored, earlier], (at) => discarded.includes(at), 3 * dayMs)).toEqual([
+    earlier,
+    restored,
+  ]);
+});
+
+test.each([
+  ['wrong good', []],
+  ['wrong good good', [0]],
+  ['good wrong wrong wrong wrong', [2, 3]],
+  ['altered altered altered', []],
+])('with keep: 2 and the snapshots "%s", the defective ones at %j expire', (text, expected) => {
+  const kinds = text.split(' ');
+  const marks = new Map<string, { wasVerified: boolean }>();
+  const ordered = taken(...kinds.keys()).map((snapshot, at) => {
+    if (kinds[at] === 'good') return snapshot;
+    marks.set(snapshot.name, { wasVerified: kinds[at] === 'altered' });
+    return { ...snapshot, verified: null };
+  });
+  const policy = snapshotPolicySchema.parse({ everyMs: dayMs, keep: 2 });
+  const found = expiredDefectiveSnapshots(ordered, marks, policy, kinds.length * dayMs);
+  expect(found.map((each) => ordered.indexOf(each))).toEqual(expected);
+});

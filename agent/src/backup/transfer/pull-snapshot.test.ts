@@ -1,0 +1,63 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { linuxFiles } from '@etcd-agent/platform';
+import { fileChunkBytesMax, LinkError } from '@etcd-agent/protocol';
+import { expect, onTestFinished, test } from 'vitest';
+import { beginUpload } from '../../host/file-upload.js';
+import { Snapshots } from '../snapshots/snapshots.js';
+import { pullSnapshot } from './pull-snapshot.js';
+
+const content = randomBytes(3 * fileChunkBytesMax);
+const file = { sha256: createHash('sha256').update(content).digest('hex'), bytes: content.length };
+const request = { ...file, from: { name: 'n1', address: '127.0.0.1', port: 1, certificateSha256: '' } };
+
+function setUp() {
+  const snapshotsDir = mkdtempSync(join(tmpdir(), 'pull-'));
+  onTestFinished(() => rmSync(snapshotsDir, { recursive: true }));
+  const clock = { now: () => new Date(), monotonicMs: () => 0 };
+  const snapshots = new Snapshots({
+    files: linuxFiles,
+    clock,
+    paths: { snapshotsDir },
+    store: { spec: async () => undefined },
+  } as never);
+  // The original also requires etcd's restore tool.
+  snapshots.prepareToReceive = ({ uploadDir }) =>
+    beginUpload(linuxFiles, uploadDir, file, { verb: 'restore', bytes: 0 });
+  return { snapshots, clock };
+}
+
+test('a copy from a peer that dies halfway resumes where it stopped', async () => {
+  const { snapshots } = setUp();
+  const served: number[] = [];
+  const peerUpTo = (limit: number) => async () =>
+    ({
+      async call(_method: string, { offset }: { offset: number }) {
+        if (offset >= limit) throw new LinkError('closed', 'reset');
+        served.push(offset / fileChunkBytesMax);
+        return { attachment: content.subarray(offset, offset + fileChunkBytesMax) };
+      },
+      close() {},
+    }) as never;
+  const received = 2 * fileChunkBytesMax;
+  expect(await pullSnapshot(snapshots, request, peerUpTo(received))).toEqual({
+    kind: 'interrupted',
+    received,
+    why: 'reset',
+  });
+  expect(await snapshots.locate(file.sha256)).toBeUndefined();
+  expect(await pullSnapshot(snapshots, request, peerUpTo(file.bytes))).toEqual({ kind: 'stored' });
+  expect(served).toEqual([0, 1, 2]);
+  expect(readFileSync((await snapshots.locate(file.sha256))!).equals(content)).toBe(true);
+});
+
+test('an upload postpones scheduled snapshots between its chunks, until it is abandoned', async () => {
+  const { snapshots, clock } = setUp();
+  await snapshots.beginUpload(file);
+  await snapshots.receivePiece({ sha256: file.sha256, offset: 0, attachment: content.subarray(0, 10) });
+  expect(snapshots.activity()).toBe('transferring a snapshot');
+  clock.monotonicMs = () => 60_000;
+  expect(snapshots.activity()).toBeUndefined();
+});

@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import { guardFlapping } from '../guards/guards.js';
+import { planHeal } from '../plan-heal.js';
+import { journal, observed, testMemberId } from '../testdata/observed-states.js';
+import { countVotes, groupByHash } from './count-votes.js';
+
+/** One letter per voter for its data: upper case if it is independent, lower case for a copy, and - if it is down. */
+function count(voters: string) {
+  const members = [...voters].map((letter, at) => ({
+    id: testMemberId(at),
+    letter,
+    hash: letter.toUpperCase(),
+  }));
+  const independent = members.filter(({ letter, hash }) => letter === hash).map(({ id }) => id);
+  return countVotes(
+    groupByHash(members.filter(({ hash }) => hash !== '-')),
+    voters.length,
+    new Set(independent),
+  );
+}
+
+test.each(['AAB', 'AAb', 'AAAAB', 'AAaaB', 'AAA-B'])('in %s, the last member is outvoted', (voters) => {
+  expect(count(voters)).toMatchObject({ kind: 'differ', others: [testMemberId(voters.length - 1)] });
+});
+
+test.each(['AaB', 'aaB', 'Aab', 'ABC', 'AB', 'AB-', 'AaaaB', 'AaaBB', 'AAABB', 'AAABC', 'AAa-B', 'AA--B'])(
+  'in %s, an operator must choose',
+  (voters) => expect(count(voters).kind).toBe('disputed'),
+);
+
+test('the members are equal only if all voters were compared', () => {
+  expect([count('aaa').kind, count('AA-').kind]).toEqual(['equal', 'unclear']);
+});
+
+test('a repair that an older agent began is abandoned if a copy cast the deciding vote', () => {
+  const state = observed({ hashes: count('AaB'), journal: journal({ rule: 'rejoinHashDiffers' }) });
+  expect(planHeal(state).decision?.step.kind).toBe('abandonRepair');
+});
+
+test('the repair that copied the wrong data does not delay the replacement that the operator chooses', () => {
+  const { wallMs } = observed();
+  const history = [{ rule: 'rejoinDataGone', startedMs: wallMs - 20_000, endedMs: wallMs - 10_000 }];
+  expect(guardFlapping(observed({ history })).ok).toBe(false);
+  expect(guardFlapping(observed({ history, hashes: count('BAa') })).ok).toBe(true);
+});

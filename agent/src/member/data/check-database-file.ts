@@ -1,0 +1,124 @@
+/** Runs `checkDatabase` on a member's database. A large file is read by a worker, which the systemd unit also runs. */
+
+import { readFile, stat } from 'node:fs/promises';
+import { checkDatabase, type DatabaseVerdict, type ReadAt } from '@etcd-agent/etcd';
+import {
+  damageOverrideFile,
+  databaseCheckKillSeconds,
+  databaseCheckPaths,
+  databaseCheckSeconds,
+  describeProgramResult,
+  type EtcdUnit,
+  linuxFiles,
+  readChunks,
+  withFileReader,
+} from '@etcd-agent/platform';
+import * as z from 'zod';
+import { enableOptimizer, runInWorker, serveJob } from '../../host/worker-process.js';
+import { databasePath } from './read-database.js';
+
+/** Up to this size, the check takes less time than starting a worker. */
+const inProcessBytesMax = 4 * 1024 ** 2;
+const readsPerProbe = 64;
+/** 2 MiB, which takes a rotating disk about five seconds. */
+const scatteredSectorsMax = 4_096;
+
+export const databaseVerdictSchema: z.ZodType<DatabaseVerdict> = z.union([
+  z.object({ kind: z.literal('sound'), warnings: z.array(z.string()) }),
+  z.object({ kind: z.enum(['damaged', 'unknown']), reason: z.string() }),
+]);
+
+/** Never rejects: any failure, including a read error, results in `unknown`. */
+export async function checkDatabaseFile(path: string): Promise<DatabaseVerdict> {
+  const status = await stat(path).catch(() => undefined);
+  if (status?.isFile() !== true) return scan(path);
+  if (status.size <= inProcessBytesMax) {
+    // The scan's reads are synchronous, so they must not wait for the disk.
+    await readChunks(path, () => {}).catch(() => {});
+    return scan(path);
+  }
+  return runInWorker(
+    'database',
+    { path },
+    {
+      resultSchema: databaseVerdictSchema,
+      timeoutMs: databaseCheckKillSeconds * 1_000,
+      signal: new AbortController().signal,
+      onNoResult: (exit) => ({ kind: 'unknown', reason: describeProgramResult('the check', exit) }),
+    },
+  );
+}
+
+export function runDatabaseWorker(): Promise<void> {
+  enableOptimizer();
+  return serveJob(({ path }: { path: string }) => scan(path));
+}
+
+/** The `process` service manager's equivalent of `recheck_database` in the systemd unit's script. */
+export async function databaseRestartBlocker({
+  dataDir,
+  diskVerifiedFile,
+}: EtcdUnit): Promise<string | undefined> {
+  if (await linuxFiles.exists(damageOverrideFile(dataDir)).catch(() => false)) return undefined;
+  const verdict = await checkDatabaseFile(databasePath(dataDir));
+  if (verdict.kind === 'damaged') return `the database is damaged: ${verdict.reason}`;
+  if (diskVerifiedFile !== undefined)
+    await linuxFiles
+      .writeAtomic(databaseCheckPaths(diskVerifiedFile).verdict, JSON.stringify(verdict), {
+        mode: 0o644,
+        volatile: true,
+      })
+      .catch(() => {});
+  return undefined;
+}
+
+async function scan(path: string): Promise<DatabaseVerdict> {
+  const untilMs = performance.now() + databaseCheckSeconds * 1_000;
+  try {
+    const status = await stat(path, { bigint: true });
+    if (!status.isFile()) return { kind: 'unknown', reason: `${path} is not a regular file` };
+    if (await isLocked(status)) return { kind: 'unknown', reason: `another process has ${path} open` };
+    return await withFileReader(path, (readAt) =>
+      checkDatabase(withReadAhead(path, readAt), { isLate: () => performance.now() > untilMs }),
+    );
+  } catch (error) {
+    return { kind: 'unknown', reason: (error as Error).message };
+  }
+}
+
+/**
+ * The tree's pages are scattered, so reading them from the disk is slow. If the file is not cached, one sequential pass
+ * fills the page cache, which etcd would otherwise do at its start.
+ */
+function withReadAhead(path: string, readAt: ReadAt): ReadAt {
+  const sectorsBefore = process.resourceUsage().fsRead;
+  let reads = 0;
+  let isCached = false;
+  return async (offset, length) => {
+    reads += 1;
+    if (
+      !isCached &&
+      reads % readsPerProbe === 0 &&
+      process.resourceUsage().fsRead - sectorsBefore > scatteredSectorsMax
+    ) {
+      isCached = true;
+      await readChunks(path, () => {});
+    }
+    return readAt(offset, length);
+  };
+}
+
+/** etcd and its tools hold an exclusive `flock` on a database that they may write to. */
+export async function isLocked({
+  dev,
+  ino,
+}: {
+  readonly dev: bigint;
+  readonly ino: bigint;
+}): Promise<boolean> {
+  const major = (dev >> 8n) & 0xfffn;
+  const minor = (dev & 0xffn) | ((dev >> 12n) & 0xfff00n);
+  const device = [major, minor].map((part) => part.toString(16).padStart(2, '0')).join(':');
+  const locks = await readFile('/proc/locks', 'latin1').catch(() => '');
+  return new RegExp(`WRITE +\\S+ +${device}:${ino} `).test(locks);
+}

@@ -1,0 +1,79 @@
+/** Finds an etcd on this machine that can open given data, together with its restore tool. */
+
+import { realpathSync } from 'node:fs';
+import { join } from 'node:path';
+import { loadOfflineCore, type RestoreTool } from '@etcd-agent/agent';
+import {
+  type EtcdVersion,
+  featuresOf,
+  isAtLeast,
+  isOlderMinor,
+  minorOf,
+  parseEtcdVersion,
+  skipsMinor,
+} from '@etcd-agent/etcd';
+import { describeProgramResult, linuxFiles, runProgram } from '@etcd-agent/platform';
+import { rerunCommandWithOption } from '../../base/advice/suggested-commands.js';
+import { findOnPath, findUnpackedBinary, isExecutable } from '../../base/advice/user-shell.js';
+import { Failure } from '../../base/failure.js';
+import { findEtcdBinary } from '../playground/etcd-binary.js';
+
+const versionMsMax = 30_000;
+
+/**
+ * Returns an etcd of the data's minor version. `--etcd` may also name the next one, as during an upgrade. Throws a Failure
+ * that names the release to get.
+ */
+export async function findLocalEtcd(
+  flag: string | undefined,
+  clusterVersion: string | undefined,
+): Promise<RestoreTool> {
+  const data = parseEtcdVersion(clusterVersion ?? '');
+  const fits = (version: EtcdVersion): boolean => {
+    if (data === undefined) return true;
+    if (flag === undefined) return minorOf(version) === minorOf(data);
+    return !isOlderMinor(version, data) && !skipsMinor(data, version);
+  };
+  const where: string[] = [];
+  for (const path of await candidates(flag)) {
+    const found = await inspectEtcd(path, fits);
+    if (typeof found !== 'string') return found;
+    where.push(found);
+  }
+  const release =
+    data === undefined ? 'the release that the cluster ran' : `the newest v${minorOf(data)} release`;
+  throw new Failure({
+    exit: 'usage',
+    what: `this data requires ${data === undefined ? 'etcd' : `etcd ${minorOf(data)}`} and its restore tool, which were not found`,
+    where,
+    next: `unpack ${release} from https://github.com/etcd-io/etcd/releases into DIR, then run:\n${rerunCommandWithOption('--etcd', 'DIR/etcd')}`,
+  });
+}
+
+async function candidates(flag: string | undefined): Promise<Iterable<string>> {
+  if (flag && isExecutable(join(flag, 'etcd'))) return [realpathSync(join(flag, 'etcd'))];
+  if (flag || process.env.ETCD_BIN) return [realpathSync(findEtcdBinary(flag))];
+  const { sharedBinariesDirectory, selinuxBinariesDirectory } = await loadOfflineCore();
+  const installed = [sharedBinariesDirectory, selinuxBinariesDirectory].map((each) =>
+    join(each, 'current', 'etcd'),
+  );
+  const found = [findOnPath('etcd'), findUnpackedBinary('etcd'), ...installed.filter(isExecutable)];
+  return new Set(found.filter((path) => path !== undefined).map((path) => realpathSync(path)));
+}
+
+/** Returns the reason if the binary is unsuitable. */
+async function inspectEtcd(
+  path: string,
+  fits: (version: EtcdVersion) => boolean,
+): Promise<RestoreTool | string> {
+  const { etcdEnvironment, restoreEnvironment, searchRestoreTool } = await loadOfflineCore();
+  const result = await runProgram(path, ['--version'], { timeoutMs: versionMsMax, env: etcdEnvironment });
+  if (result.kind !== 'exited' || result.code !== 0) return describeProgramResult(path, result);
+  const version = parseEtcdVersion(result.stdout);
+  if (version === undefined) return `${path} is not etcd`;
+  if (!isAtLeast(version, '3.3.0') || !fits(version)) return `${path} is etcd ${version.text}`;
+  const { tool } = await searchRestoreTool({ path, version }, linuxFiles, (each) =>
+    runProgram(each, ['version'], { timeoutMs: versionMsMax, env: restoreEnvironment }),
+  );
+  return tool ?? `${path} has no ${featuresOf(version).restorePrograms[0]} ${minorOf(version)} next to it`;
+}

@@ -1,0 +1,102 @@
+/** What the inputs of a salvage contain, and which of them belong to one cluster. */
+
+import { compareVersions, type EtcdVersion, parseEtcdVersion, type salvage } from '@etcd-agent/etcd';
+import { Failure } from '../../../../base/failure.js';
+
+/** The `name` of a source is its path, and its `owner` is the directory that the operator named. */
+export interface FoundWal extends salvage.SurveyedWal, salvage.SourceName {
+  /** The member that wrote it, if a header is readable. */
+  readonly memberId: string | undefined;
+}
+
+export interface FoundDatabase extends salvage.DatabaseSurvey, salvage.SourceName {
+  /** The file to read, which is a copy if the original has bad sectors. */
+  readonly file: string;
+  readonly bytes: number;
+  readonly unreadableBytes: number;
+  /** Empty if they are unreadable. */
+  readonly memberIds: readonly string[];
+  /** The last applied entry, even if the file is damaged, or 0. */
+  readonly appliedIndex: number;
+}
+
+export interface Findings {
+  readonly directories: readonly {
+    readonly path: string;
+    readonly snapIndex: number;
+    readonly isEmpty: boolean;
+  }[];
+  readonly wals: readonly FoundWal[];
+  readonly databases: readonly FoundDatabase[];
+  /** The file of `--base`. */
+  readonly snapshot: FoundDatabase | undefined;
+}
+
+/** Throws Failure if the directories are from different clusters. */
+export function sourcesOf(findings: Findings): salvage.SalvageSources {
+  refuseMixedClusters(findings);
+  const { directories, wals, databases } = findings;
+  const proven = databases.filter((each) => isOfCluster(each, findings));
+  const unproven = allDatabases(findings).filter((each) => !proven.includes(each));
+  const foreignOwners = unproven.filter(({ memberIds }) => memberIds.length > 0).map(({ owner }) => owner);
+  return {
+    logs: wals.map(({ survey, owner, name }) => ({ ...survey, owner, name })),
+    databases: proven,
+    bases: unproven.flatMap(({ base, owner, name, warnings }) =>
+      base === null ? [] : [{ ...base, owner, name, warnings, isOfHistory: false }],
+    ),
+    knownIndex: Math.max(
+      0,
+      ...proven.map(({ appliedIndex }) => appliedIndex),
+      ...directories.filter(({ path }) => !foreignOwners.includes(path)).map(({ snapIndex }) => snapIndex),
+    ),
+  };
+}
+
+export function allDatabases({ databases, snapshot }: Findings): readonly FoundDatabase[] {
+  return snapshot === undefined ? databases : [...databases, snapshot];
+}
+
+/** A database has no cluster ID, so it must be next to one of the WALs, or list the member that wrote one. */
+export function isOfCluster({ owner, memberIds }: FoundDatabase, { wals, databases }: Findings): boolean {
+  const readable = wals.filter(({ survey }) => survey.runs.length > 0);
+  // Without a log, `refuseMixedClusters` has compared the databases with each other.
+  if (readable.length === 0) return memberIds.length > 0 || databases.every((each) => each.owner === owner);
+  return readable.some((wal) => wal.owner === owner || memberIds.some((id) => id === wal.memberId));
+}
+
+/** Returns the newest cluster version in the inputs. A cluster has version 3.0 until its members agree on one. */
+export function dataVersion(findings: Findings): EtcdVersion | undefined {
+  return allDatabases(findings)
+    .flatMap(({ clusterVersion }) => parseEtcdVersion(clusterVersion ?? '') ?? [])
+    .filter(({ major, minor }) => major === 3 && minor > 0)
+    .sort(compareVersions)
+    .at(-1);
+}
+
+function refuseMixedClusters({ wals, databases }: Findings): void {
+  const identified = wals.filter(({ survey }) => survey.clusterIds.length > 0);
+  if (new Set(identified.flatMap(({ survey }) => survey.clusterIds)).size > 1)
+    throw mixedClusters(
+      identified.map(({ name, survey }) => `${name}: cluster ${survey.clusterIds.join(' and ')}`),
+    );
+  const listing = databases.filter(({ memberIds }) => memberIds.length > 0);
+  for (const database of listing.filter(({ owner }) => identified.every((wal) => wal.owner !== owner))) {
+    const others = listing.filter(({ owner }) => owner !== database.owner);
+    const stranger = others.find(({ memberIds }) => !memberIds.some((id) => database.memberIds.includes(id)));
+    if (stranger !== undefined)
+      throw mixedClusters(
+        [stranger, database].map(({ name, memberIds }) => `${name}: members ${memberIds.join(', ')}`),
+      );
+  }
+}
+
+function mixedClusters(where: readonly string[]): Failure {
+  return new Failure({
+    exit: 'refused',
+    what: 'the directories are from different clusters',
+    where,
+    cause: 'a directory belongs to another etcd, or is from before a restore',
+    next: 'pass only the directories of one cluster to --data-dir',
+  });
+}

@@ -1,0 +1,72 @@
+/** The errors with which a salvage stops after it has read its inputs. */
+
+import type { salvage } from '@etcd-agent/etcd';
+import { rerunCommandWithOption } from '../../../../base/advice/suggested-commands.js';
+import { Failure } from '../../../../base/failure.js';
+import type { SourceReport } from './source-report.js';
+
+export const otherBaseAdvice = 'pass another snapshot of this cluster to --base, or omit --base';
+
+export function forkedLogs(index: number, between: readonly salvage.SourceName[]): Failure {
+  return new Failure({
+    exit: 'refused',
+    what: `the logs are from different histories: they differ at raft entry ${index}`,
+    where: between.map(({ name }) => name),
+    cause: 'a member was restored or started with --force-new-cluster',
+    next: 'salvage each directory separately, and choose one of the results',
+  });
+}
+
+export function foreignBase(cause: string): Failure {
+  return new Failure({
+    exit: 'refused',
+    what: 'the snapshot of --base does not match the history of the data directories',
+    cause,
+    next: `${otherBaseAdvice}; a snapshot from before a restore cannot be used`,
+  });
+}
+
+export function baseBeyondResult(base: salvage.SalvageBase, lastIndex: number): Failure {
+  return new Failure({
+    exit: 'refused',
+    what: `${base.name} is at raft entry ${base.index}, but the data directories lead only to entry ${lastIndex}`,
+    cause: 'the snapshot is newer than the readable log, or is from another history',
+    next: `if it is newer, restore it as it is\notherwise, ${otherBaseAdvice}`,
+  });
+}
+
+export function targetTooEarly(until: number, oldest: number): Failure {
+  return new Failure({
+    exit: 'usage',
+    what: `cannot stop at revision ${until}: the oldest usable database or snapshot is at revision ${oldest}`,
+    next: `pass an older snapshot to --base, or run: ${rerunCommandWithOption('--until', String(oldest))}`,
+  });
+}
+
+export function targetTooLate(until: number, newest: number): Failure {
+  return new Failure({
+    exit: 'usage',
+    what: `cannot reach revision ${until}: the usable log ends at revision ${newest}`,
+    next: `omit --until, or run: ${rerunCommandWithOption('--until', String(newest))}`,
+  });
+}
+
+export function nothingUsable(
+  sources: readonly SourceReport[],
+  hasSnapshot: boolean,
+  canReplay: boolean,
+): Failure {
+  const snapshotAdvice = hasSnapshot
+    ? 'pass a newer snapshot to --base, or restore this one as it is, without the later writes'
+    : 'add a snapshot that was taken after the last restore, with --base FILE';
+  return new Failure({
+    exit: 'failed',
+    what: 'nothing can be salvaged: there is no usable database or snapshot that the log continues',
+    where: sources.map(({ path, contents, problems }) => `${path}: ${[contents, ...problems].join('; ')}`),
+    next: [
+      'add the directory of another member with --data-dir DIR',
+      `or ${snapshotAdvice}`,
+      ...(canReplay ? [] : ['or pass etcd 3.4 to --etcd, because etcd 3.3 cannot replay the log']),
+    ].join('\n'),
+  });
+}

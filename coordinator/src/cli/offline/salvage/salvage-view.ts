@@ -1,0 +1,130 @@
+/** Presents the result of a salvage: its sources, its grade, and how to restore it. */
+
+import type { RestoreTool } from '@etcd-agent/agent';
+import { featuresOf, isAtLeast, minorOf, salvage } from '@etcd-agent/etcd';
+import { formatBytes } from '@etcd-agent/protocol';
+import { nextStep } from '../../../base/advice/next-step.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
+import type { CommandView } from '../../../base/view.js';
+import { renderTable } from '../../output/table.js';
+import { dataVersion, type Findings } from './plan/findings.js';
+import { describeBase } from './plan/source-report.js';
+import type { Salvaged } from './try-plans.js';
+
+interface SavedSalvage extends Salvaged {
+  readonly file: string;
+  readonly findings: Findings;
+  readonly program: RestoreTool | undefined;
+  readonly authEnabled: boolean;
+  readonly alarms: readonly string[];
+}
+
+/** The amount that etcd's documentation recommends, so that no client has seen a later revision. */
+const revisionBump = 1_000_000_000;
+
+export function salvageView(saved: SavedSalvage): CommandView {
+  const grade = salvage.gradeSalvage(saved.plan, saved.result);
+  const isIncomplete = grade.grade === 'incomplete';
+  return {
+    document: documentOf(saved, grade),
+    table: textOf(saved, grade),
+    exit: isIncomplete ? 'degraded' : 'ok',
+    notes: [
+      ...warningsOf(saved, isIncomplete).map((warning) => `warning: ${warning}`),
+      ...(isIncomplete
+        ? [
+            "Another member's directory or a separate WAL directory (--data-dir), or a snapshot (--base), may have the missing data.",
+          ]
+        : []),
+      nextStep(`${restoreCommand(saved)}   # add each member's --name and --initial-* options`),
+      nextStep(
+        `${coordinator()} restore ${shellQuote(saved.file)}   # instead, if etcd-agent manages the cluster`,
+      ),
+    ],
+  };
+}
+
+function documentOf(saved: SavedSalvage, grade: salvage.SalvageGrade): CommandView['document'] {
+  const { plan, result } = saved;
+  const { base } = plan;
+  return {
+    kind: 'SalvagedSnapshot',
+    file: saved.file,
+    bytes: result.digest.bytes,
+    sha256: result.digest.sha256,
+    revision: String(result.revision),
+    lastIndex: result.isAtTarget ? null : String(plan.lastIndex),
+    uncommitted: result.isAtTarget ? null : plan.uncommitted,
+    ...grade,
+    lost: grade.lost.map(({ unit, first, last }) => ({
+      unit,
+      first: String(first),
+      last: last === null ? null : String(last),
+    })),
+    base: {
+      kind: base.kind,
+      path: base.kind === 'empty' ? null : base.name,
+      index: String(base.index),
+      revision: String(base.revision),
+    },
+    clusterId: saved.findings.wals.flatMap(({ survey }) => survey.clusterIds)[0] ?? null,
+    etcdVersion: saved.program?.etcd.version.text ?? null,
+    authEnabled: saved.authEnabled,
+    alarms: saved.alarms,
+    sources: saved.sources,
+  };
+}
+
+function textOf(
+  { file, plan, result, sources, program, authEnabled }: SavedSalvage,
+  grade: salvage.SalvageGrade,
+): string {
+  const rows = sources.map(({ path, kind, used, contents }) => [path, kind, used ? 'yes' : 'no', contents]);
+  const replayed =
+    program !== undefined && plan.lastIndex > plan.base.index
+      ? ` and the log from raft entry ${plan.base.index + 1}, with etcd ${program.etcd.version.text}`
+      : '';
+  const paragraphs = [
+    [renderTable(['SOURCE', 'KIND', 'USED', 'CONTENTS'], rows)],
+    sources.flatMap(({ path, problems }) => problems.map((problem) => `${path}: ${problem}`)),
+    [
+      `Saved ${file}: revision ${result.revision}, ${formatBytes(result.digest.bytes)}, authentication ${authEnabled ? 'enabled' : 'disabled'}.`,
+      `Built from ${describeBase(plan.base)}${replayed}.`,
+      grade.summary,
+      ...grade.caveats.map((caveat) => `  ${caveat}`),
+    ],
+  ];
+  return paragraphs
+    .filter((lines) => lines.length > 0)
+    .map((lines) => lines.join('\n'))
+    .join('\n\n');
+}
+
+function warningsOf({ alarms, findings, program }: SavedSalvage, isIncomplete: boolean): string[] {
+  const version = dataVersion(findings);
+  const warnings = alarms.map(
+    (alarm) =>
+      `the snapshot has an active ${alarm} alarm, which blocks writes; after a restore with etcd's tools, run: etcdctl alarm disarm`,
+  );
+  if (program !== undefined && version === undefined)
+    warnings.push(
+      `the data's etcd version is unknown; unless the cluster ran ${minorOf(program.version)}, repeat the salvage with --etcd PATH`,
+    );
+  if (program === undefined && isIncomplete) {
+    const remedy =
+      version !== undefined && minorOf(version) === '3.3' ? '; to apply it, pass etcd 3.4 to --etcd' : '';
+    warnings.push(`this etcd version cannot replay the log${remedy}`);
+  }
+  return warnings;
+}
+
+function restoreCommand({ file, findings, program }: SavedSalvage): string {
+  const restore = `snapshot restore ${shellQuote(file)} --data-dir restored.etcd`;
+  if (program === undefined) {
+    const version = dataVersion(findings);
+    return `${version !== undefined && isAtLeast(version, '3.5.0') ? 'etcdutl' : 'ETCDCTL_API=3 etcdctl'} ${restore}`;
+  }
+  const bumps = featuresOf(program.version).bumpRevision;
+  return `${shellQuote(program.path)} ${restore}${bumps ? ` --bump-revision ${revisionBump} --mark-compacted` : ''}`;
+}

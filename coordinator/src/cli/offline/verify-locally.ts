@@ -1,0 +1,92 @@
+/** Verifies a snapshot file with this machine's etcd. It needs no state directory or agent, and leaves no file. */
+
+import { randomUUID } from 'node:crypto';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { loadOfflineCore, type RestoreTool } from '@etcd-agent/agent';
+import { linuxFiles, systemClock } from '@etcd-agent/platform';
+import { Fault, type SnapshotContent } from '@etcd-agent/protocol';
+import { rerunCommand } from '../../base/advice/suggested-commands.js';
+import { Failure } from '../../base/failure.js';
+import type { Progress } from '../../base/progress.js';
+import { findDefectInFile, requireNoDefect } from '../../operations/backup/snapshots/snapshot-defects.js';
+import {
+  checkSnapshotFile,
+  DamagedSnapshotFailure,
+  type SnapshotFile,
+} from '../../operations/backup/snapshots/snapshot-file.js';
+import { statIfExists } from '../../operations/backup/snapshots/stat-if-exists.js';
+import { findLocalEtcd } from './local-etcd.js';
+import { refusePackedFile } from './packed-file.js';
+import { withScratchDirectory } from './scratch-directory.js';
+
+export type LocalVerification =
+  | { readonly kind: 'tested'; readonly file: SnapshotFile; readonly content: SnapshotContent }
+  | { readonly kind: 'noEtcd'; readonly file: SnapshotFile; readonly failure: Failure };
+
+/** The usual advice names commands that need a state directory. */
+const damagedAdvice =
+  "use another copy or a different snapshot, or salvage a member's data directory: docs/guides/etcd-does-not-start.md";
+
+/** Throws Failure if the file is damaged, or if `etcdFlag` names an unsuitable binary. */
+export async function verifyLocally(
+  path: string,
+  etcdFlag: string | undefined,
+  progress: Progress,
+): Promise<LocalVerification> {
+  if ((await statIfExists(path)) === undefined)
+    throw new Failure({ exit: 'usage', what: `no such file: ${path}` });
+  await refusePackedFile(path);
+  const file = await progress.phase('Check the file', () => checkFile(path));
+  let restoreTool: RestoreTool;
+  try {
+    restoreTool = await findLocalEtcd(etcdFlag, file.backend.clusterVersion);
+  } catch (error) {
+    if (etcdFlag !== undefined || !(error instanceof Failure)) throw error;
+    return { kind: 'noEtcd', file, failure: error };
+  }
+  const content = await progress.phase(`Test restore with etcd ${restoreTool.etcd.version.text}`, () =>
+    testRestore(file, restoreTool),
+  );
+  return { kind: 'tested', file, content };
+}
+
+async function checkFile(path: string): Promise<SnapshotFile> {
+  try {
+    const file = await checkSnapshotFile(path);
+    requireNoDefect(file.path, await findDefectInFile(file.path));
+    return file;
+  } catch (error) {
+    if (!(error instanceof DamagedSnapshotFailure)) throw error;
+    throw new Failure({ ...error.parts, next: damagedAdvice }, { cause: error });
+  }
+}
+
+async function testRestore({ path, seal }: SnapshotFile, restoreTool: RestoreTool): Promise<SnapshotContent> {
+  const { runTestRestore } = await loadOfflineCore();
+  const host = { files: linuxFiles, clock: systemClock, chance: { uuid: randomUUID, fraction: Math.random } };
+  try {
+    const { etcdVersion: _etcdVersion, ...content } = await withScratchDirectory(
+      tmpdir(),
+      ({ directory, launcher }) =>
+        runTestRestore(host, launcher, restoreTool, {
+          file: path,
+          checksum: seal,
+          directory: join(directory, 'restore'),
+        }),
+    );
+    return content;
+  } catch (error) {
+    if (!(error instanceof Fault)) throw error;
+    const isRejected = error.kind === 'refused';
+    throw new Failure(
+      {
+        exit: isRejected ? 'refused' : 'failed',
+        what: `the test restore of ${path} failed`,
+        cause: error.message,
+        next: isRejected ? damagedAdvice : `to test it on another disk: TMPDIR=DIR ${rerunCommand()}`,
+      },
+      { cause: error },
+    );
+  }
+}

@@ -1,0 +1,83 @@
+/** Finds out whether a snapshot is wrong or damaged. An unknown verdict or an older agent blocks nothing. */
+import { checkDatabase } from '@etcd-agent/etcd';
+import {
+  type AgentMethods,
+  describeDefect,
+  ignoreUnknownMethod,
+  type RpcResult,
+  rpcLimits,
+  type SnapshotDefect,
+  type StoredSnapshot,
+} from '@etcd-agent/protocol';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { runOnAgent } from '../../../cluster/agents/query-agents.js';
+import type { NodeLink } from '../../../cluster/link/dial-node.js';
+import { DamagedSnapshotFailure, readSnapshot } from './snapshot-file.js';
+
+export type Defect = Pick<SnapshotDefect, 'kind' | 'reason'>;
+export type MarkedSnapshot = StoredSnapshot & { readonly defect: SnapshotDefect | null };
+type MarkedList = Omit<RpcResult<AgentMethods, 'snapshot.list'>, 'snapshots'> & {
+  readonly snapshots: readonly MarkedSnapshot[];
+};
+
+/** Like `snapshot.list`, with each snapshot's defect. */
+export async function listMarkedSnapshots(link: NodeLink): Promise<MarkedList> {
+  const listed = await link.call('snapshot.list', {});
+  const mayHaveDefects = listed.snapshots.some(({ verified }) => verified === null);
+  const marks = mayHaveDefects ? await ignoreUnknownMethod(link.call('snapshot.defects', {})) : undefined;
+  const snapshots = listed.snapshots.map((each) => ({ ...each, defect: marks?.defects[each.name] ?? null }));
+  return { ...listed, snapshots };
+}
+
+export async function findDefectInFile(path: string): Promise<Defect | undefined> {
+  const verdict = await readSnapshot(path, checkDatabase);
+  return verdict.kind === 'damaged' ? verdict : undefined;
+}
+
+/** The agent records what it finds. */
+export async function findDefectOnHost(
+  link: NodeLink,
+  { sha256 }: StoredSnapshot,
+): Promise<Defect | undefined> {
+  const checked = await runOnAgent(link, () =>
+    ignoreUnknownMethod(link.call('snapshot.check', { sha256 }, rpcLimits.dataRequestMsMax)),
+  );
+  return checked?.defect ?? undefined;
+}
+
+/** Fails a verification if there is any defect. */
+export function requireNoDefect(name: string, defect: Defect | undefined): void {
+  if (defect === undefined) return;
+  const what = `${name} ${describeDefect(defect)}`;
+  throw new DamagedSnapshotFailure({ exit: 'failed', what, ...refusalAdvice.snapshotDamaged() });
+}
+
+/**
+ * Refuses to restore a damaged database.
+ * @param override a command that restores it anyway
+ */
+export function refuseDamagedDatabase(
+  { name, defect }: { readonly name: string; readonly defect: Defect | undefined },
+  override: string,
+  alternative: string = refusalAdvice.snapshotDamaged().next,
+): void {
+  if (defect?.kind !== 'damaged') return;
+  throw new DamagedSnapshotFailure({
+    exit: 'refused',
+    what: `${name} ${describeDefect(defect)}`,
+    cause: "the member's database was already damaged when it was copied, so keys may be missing or outdated",
+    next: `${alternative}\n${override}   # restores it anyway, if it is your only copy`,
+  });
+}
+
+/** Like `refuseDamagedDatabase`, for a snapshot that a host has just created from its member's data. */
+export async function refuseDamagedMember(
+  link: NodeLink,
+  snapshot: StoredSnapshot,
+  alternative?: string,
+): Promise<void> {
+  const name = `${link.nodeAddress.name}:${snapshot.name}`;
+  const defect = await findDefectOnHost(link, snapshot);
+  refuseDamagedDatabase({ name, defect }, `${coordinator()} restore ${name} --skip-hash-check`, alternative);
+}

@@ -1,0 +1,109 @@
+/** Gives the review one view of a snapshot, whether it is on a host or on the coordinator. */
+
+import type { AuthSettings, KeyEdit, SnapshotScan, SnapshotScanQuery } from '@etcd-agent/etcd';
+import { decodeLatin1, editSnapshot, readStoredAuth, scanSnapshot } from '@etcd-agent/etcd';
+import { rpcLimits } from '@etcd-agent/protocol';
+import type { PhaseReporter, Progress } from '../../../../base/progress.js';
+import { callWithProgress } from '../../../../cluster/agents/data-call.js';
+import { canKeepDataOnHost, type SnapshotCopy } from '../../../../cluster/agents/distribute.js';
+import { runOnAgent } from '../../../../cluster/agents/query-agents.js';
+import { withBusyRetry } from '../../../../cluster/link/wait-while-busy.js';
+import {
+  type Defect,
+  findDefectInFile,
+  findDefectOnHost,
+} from '../../../backup/snapshots/snapshot-defects.js';
+import type { SnapshotBackend, SnapshotFile } from '../../../backup/snapshots/snapshot-file.js';
+import { checkSnapshotFile, readSnapshot } from '../../../backup/snapshots/snapshot-file.js';
+import type { HostedSnapshot } from '../../../backup/snapshots/sources/located-snapshot.js';
+import type { SnapshotSource } from '../../../backup/snapshots/sources/snapshot-source.js';
+import { hostedReadFailure } from '../../../backup/snapshots/sources/snapshot-source.js';
+
+/** A snapshot whose hash has been verified. */
+export interface OpenSnapshot {
+  readonly name: string;
+  readonly copy: SnapshotCopy;
+  readonly seal: SnapshotFile['seal'];
+  readonly backend: SnapshotBackend;
+  readonly auth: AuthSettings;
+  readonly defect: Defect | undefined;
+  /** Whether an agent took it from its own member. */
+  readonly isScheduled: boolean;
+  scan(query: SnapshotScanQuery): Promise<SnapshotScan>;
+  /** Leaves the original unchanged. */
+  edit(edits: readonly KeyEdit[], report: PhaseReporter): Promise<SnapshotCopy>;
+}
+
+/** Downloads the snapshot from a host only if its agent cannot review it. */
+export async function withOpenSnapshot<T>(
+  progress: Progress,
+  { name, host, defect, withFile }: SnapshotSource,
+  use: (snapshot: OpenSnapshot) => Promise<T>,
+): Promise<T> {
+  if (host !== undefined && (await runOnAgent(host.link, canKeepDataOnHost)))
+    return use(
+      await progress.phase(`Read the snapshot on ${host.link.nodeAddress.name}`, (report) =>
+        openOnHost(name, host, report),
+      ),
+    );
+  return withFile(async (path) =>
+    use(await progress.phase('Read the snapshot', () => openSnapshotFile(path, name, defect))),
+  );
+}
+
+export async function openSnapshotFile(
+  file: string,
+  name = file,
+  knownDefect?: Defect,
+): Promise<OpenSnapshot> {
+  const { path, sha256, bytes, seal, backend } = await checkSnapshotFile(file);
+  return {
+    name,
+    copy: { kind: 'file', path, sha256, bytes },
+    seal,
+    backend,
+    auth: await readSnapshot(path, readStoredAuth),
+    defect: (await findDefectInFile(path)) ?? knownDefect,
+    isScheduled: false,
+    scan: (query) => readSnapshot(path, (readAt) => scanSnapshot(readAt, query)),
+    async edit(edits) {
+      const overlay = await readSnapshot(path, (readAt) => editSnapshot(readAt, edits));
+      return { kind: 'file', path, overlay, sha256: overlay.sha256, bytes: overlay.bytes };
+    },
+  };
+}
+
+async function openOnHost(
+  name: string,
+  { link, snapshot }: HostedSnapshot,
+  report: PhaseReporter,
+): Promise<OpenSnapshot> {
+  const { sha256, bytes, seal, origin } = snapshot;
+  const described = await callWithProgress(link, report, 'snapshot.describe', { sha256 }).catch(
+    (error: unknown) => {
+      throw hostedReadFailure(link, name, error);
+    },
+  );
+  return {
+    name,
+    copy: { kind: 'host', link, sha256, bytes },
+    seal,
+    ...described,
+    defect: await findDefectOnHost(link, snapshot),
+    isScheduled: origin === 'scheduled',
+    scan: (query) =>
+      runOnAgent(link, () =>
+        withBusyRetry(link).call('snapshot.scan', { sha256, query }, rpcLimits.dataRequestMsMax),
+      ),
+    async edit(keyEdits, report) {
+      const edits = keyEdits.map((edit) => ({
+        key: decodeLatin1(edit.key),
+        value: edit.kind === 'put' ? decodeLatin1(edit.value) : null,
+      }));
+      const edited = await runOnAgent(link, () =>
+        callWithProgress(link, report, 'snapshot.edit', { sha256, edits }),
+      );
+      return { kind: 'host', link, sha256: edited.sha256, bytes: edited.bytes };
+    },
+  };
+}

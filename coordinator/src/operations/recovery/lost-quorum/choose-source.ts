@@ -1,0 +1,118 @@
+/** Chooses and prepares the data of a recovery before the confirmation. If one source fails, it tries the other. */
+
+import { salvage } from '@etcd-agent/etcd';
+import { historyIdOf } from '@etcd-agent/protocol';
+import { Failure } from '../../../base/failure.js';
+import { type HostSurvey, surveyHosts } from '../../backup/salvage/survey-hosts.js';
+import type { RestoreFacts } from '../from-snapshot/plan/plan-restore.js';
+import type { RecoveryContext } from './observe.js';
+import type { RecoveryInputs } from './plan/inputs.js';
+import {
+  planQuorumRecovery,
+  type QuorumRecoveryDecision,
+  type QuorumRecoveryPlan,
+} from './plan/plan-recover.js';
+import {
+  logWarnings,
+  needsSurvey,
+  planRecoverySource,
+  type SalvageInputs,
+  withSurveyedIndex,
+} from './plan/plan-source.js';
+import { planRecoveryRestore, type RecoveryReport, requireRecoveryReport } from './plan/refuse-recovery.js';
+import { logCatchUpMethod } from './plan/survivors.js';
+import { type PreparedRecovery, prepareSalvage, prepareSurvivor } from './prepare-data.js';
+
+/** The chosen data, or the reason why it can be reviewed only after the confirmation. */
+export type RecoveryPreview = PreparedRecovery | { readonly unreadable: string; readonly hasFailed?: true };
+
+export interface RecoverySource {
+  readonly plan: RecoveryReport;
+  readonly preview: RecoveryPreview;
+  readonly survey?: HostSurvey | undefined;
+  /** Reasons why data on the hosts is not used. */
+  readonly warnings: readonly string[];
+}
+
+export async function chooseSource(
+  context: RecoveryContext,
+  disks: RecoveryInputs,
+  facts: RestoreFacts,
+): Promise<RecoverySource> {
+  const { cluster, connections, record } = context;
+  const links = connections.links.filter(({ nodeAddress }) =>
+    disks.nodes.some(({ name }) => name === nodeAddress.name),
+  );
+  const runSurvey = (): Promise<HostSurvey> => surveyHosts(context, links, historyIdOf(record));
+  const prepare = (decision: QuorumRecoveryDecision, survey: HostSurvey | undefined) =>
+    prepareSource(context, facts, requireRecoveryReport(cluster.topology.name, decision), survey);
+
+  const withoutSalvage = planQuorumRecovery(disks);
+  let survey = needsSurvey(disks, cluster.topology.snapshots?.continuous === true)
+    ? await runSurvey()
+    : undefined;
+  let decision = survey === undefined ? withoutSalvage : planRecoverySource(disks, salvageInputsOf(survey));
+  let fromSurvivor: RecoverySource | undefined;
+  if (decision.kind !== 'salvage') {
+    fromSurvivor = await prepare(decision, survey);
+    if (!('hasFailed' in fromSurvivor.preview) || disks.from !== undefined) return fromSurvivor;
+    survey ??= await runSurvey();
+    decision = planRecoverySource(disks, { ...salvageInputsOf(survey), hasSurvivorFailed: true });
+    if (decision.kind !== 'salvage') return fromSurvivor;
+  }
+  try {
+    return await prepare(decision, survey);
+  } catch (error) {
+    if (withoutSalvage.kind !== 'recover' || survey === undefined) throw error;
+    const warning = `the hosts may have more writes, but the salvage failed: ${reasonOf(error)}`;
+    fromSurvivor ??= await prepare(withSurveyedIndex(withoutSalvage, survey), survey);
+    return { ...fromSurvivor, warnings: [...fromSurvivor.warnings, warning] };
+  }
+}
+
+async function prepareSource(
+  context: RecoveryContext,
+  facts: RestoreFacts,
+  plan: RecoveryReport,
+  survey: HostSurvey | undefined,
+): Promise<RecoverySource> {
+  const found = { plan, survey, warnings: survey === undefined ? [] : surveyWarnings(survey) };
+  if (!('takePart' in plan)) return { ...found, preview: { unreadable: 'the recovery was refused' } };
+  planRecoveryRestore(plan, facts);
+  if (plan.kind === 'recover') return { ...found, preview: await previewSurvivor(context, plan) };
+  const { salvaged, ...preview } = await prepareSalvage(context, plan, survey);
+  const grade = salvage.gradeSalvage(salvaged.plan, salvaged.outcome);
+  // The operator confirms the plan that worked, so a repeated salvage must not use another.
+  return { ...found, plan: { ...plan, best: salvaged.plan, alternatives: [], grade }, preview };
+}
+
+/** A failure must not hide the plan, from which the operator can choose another survivor. */
+async function previewSurvivor(context: RecoveryContext, plan: QuorumRecoveryPlan): Promise<RecoveryPreview> {
+  const { survivor } = plan.chosen;
+  if (logCatchUpMethod(survivor) === 'ownEtcd')
+    return { unreadable: `etcd on ${survivor.node} must first apply its raft log` };
+  try {
+    return await prepareSurvivor(context, plan);
+  } catch (error) {
+    return { unreadable: reasonOf(error), hasFailed: true };
+  }
+}
+
+/** Rethrows an interruption or an unexpected error. */
+function reasonOf(error: unknown): string {
+  if (!(error instanceof Failure) || error.parts.exit === 'interrupted') throw error;
+  const { what, where = [], cause } = error.parts;
+  return [what, ...where, cause].filter(Boolean).join('; ');
+}
+
+function salvageInputsOf({ sources, hosts }: HostSurvey): SalvageInputs {
+  return { sources, canReplay: hosts.every(({ canReplay }) => canReplay) };
+}
+
+function surveyWarnings(survey: HostSurvey): string[] {
+  return [
+    ...survey.skipped.map(({ node, why }) => `the files on ${node} cannot be salvaged: ${why}`),
+    ...survey.hosts.flatMap(({ node, problems }) => problems.map((problem) => `${node}: ${problem}`)),
+    ...logWarnings(salvageInputsOf(survey)),
+  ];
+}

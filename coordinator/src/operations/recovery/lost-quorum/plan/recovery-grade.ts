@@ -1,0 +1,51 @@
+/** Grades the data of a recovery, from either source. */
+
+import { salvage } from '@etcd-agent/etcd';
+import type { RecoveryGrade } from '../../../../store/state/recovery-files.js';
+import { describeDataLoss } from './data-loss.js';
+import type { QuorumRecoveryPlan, RecoveryPlan } from './plan-recover.js';
+
+export function gradeRecovery(plan: RecoveryPlan): RecoveryGrade {
+  const { grade, summary, caveats, lost } = plan.kind === 'salvage' ? plan.grade : gradeSurvivor(plan);
+  return {
+    source: plan.kind === 'salvage' ? 'salvage' : 'survivor',
+    grade,
+    summary,
+    caveats: [...caveats],
+    lost: lost.map(({ unit, first, last }) => ({
+      unit,
+      first: String(first),
+      last: last === null ? null : String(last),
+    })),
+    // Scripts rely on exit code 0 whenever a member survives, even if it lacks the newest writes.
+    isDegraded: grade === 'incomplete' && plan.kind === 'salvage' && !plan.improvesOnSurvivor,
+  };
+}
+
+function gradeSurvivor({ chosen, surveyedIndex = 0 }: QuorumRecoveryPlan): salvage.SalvageGrade {
+  const { survivor, losses } = chosen;
+  const lastIndex = Number(survivor.keptIndex);
+  const knownIndex = Math.max(surveyedIndex, Number(losses.missing?.index ?? 0), Number(survivor.lastIndex));
+  const last = knownIndex > lastIndex ? knownIndex : null;
+  const hasLoss = last !== null || survivor.startError !== undefined;
+  const grade = salvage.gradeSalvage({
+    base: {
+      kind: 'database',
+      owner: survivor.node,
+      name: survivor.node,
+      index: lastIndex,
+      term: Number(survivor.lastTerm),
+      revision: Number(survivor.revision),
+      isOfHistory: true,
+      warnings: [],
+    },
+    pieces: [],
+    lastIndex,
+    uncommitted: 0,
+    lost: hasLoss ? [{ unit: 'entries', first: lastIndex + 1, last }] : [],
+    witnesses: [],
+  });
+  const isLossDescribed = losses.missing !== undefined || losses.unconfirmed !== '0';
+  const lost = isLossDescribed ? [] : grade.caveats.slice(0, grade.lost.length);
+  return { ...grade, caveats: [...describeDataLoss(chosen), ...lost] };
+}

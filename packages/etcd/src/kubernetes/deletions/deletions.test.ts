@@ -1,0 +1,146 @@
+import { expect, test } from 'vitest';
+import { HistoryFile } from '../../testing/history-file.js';
+import { encryptedObject, storedObject } from '../../testing/kubernetes-objects.js';
+import { LogFilter } from '../log-filter.js';
+import { objectName, rootsByImportance } from './group-deletions.js';
+
+/** A step without a value is a delete. Revisions count from 1. */
+type Step = [path: string, value?: Buffer];
+const pause = Array.from({ length: 5 }, (): Step => ['minions/busy', encryptedObject]);
+const json = (kind: string, metadata: object, more = {}) =>
+  Buffer.from(JSON.stringify({ apiVersion: 'v1', kind, metadata: { uid: kind, ...metadata }, ...more }));
+
+/** Lists the rows, oldest first. Each has the revision of the value that its undo restores for each key. */
+async function rowsOf(steps: Step[], prefix = '/registry/') {
+  const { readAt } = new HistoryFile(
+    steps.map(([path, value], at) => ({
+      key: `/registry/${path}`,
+      value,
+      isCreation: steps.slice(0, at).findLast(([other]) => other === path)?.[1] === undefined,
+    })),
+  );
+  const filter = new LogFilter(prefix, (older, newer) => newer - older > 4);
+  await filter.open(readAt);
+  await filter.readPast(readAt, 0);
+  return filter
+    .deletions(0, steps.length)
+    .reverse()
+    .map((deletion) => ({
+      roots: [...new Set(rootsByImportance(deletion).map(({ path, kind }) => objectName(path, kind)))].join(),
+      restores: Object.fromEntries(
+        filter
+          .deletedObjects(deletion)
+          .map(({ key, value }) => [key.slice('/registry/'.length), value?.revision]),
+      ),
+    }));
+}
+
+const web: Step[] = [
+  ['deployments/x/web', storedObject('Deployment/web')],
+  ['replicasets/x/web-1', storedObject('ReplicaSet/web-1', { owners: ['Deployment/web'] })],
+];
+const secret: Step = ['secrets/x/leaked', storedObject('Secret/leaked')];
+
+test('dependents follow their root across a pause, and a delete during the pause stays separate', async () => {
+  expect(
+    await rowsOf([
+      ...web,
+      secret,
+      ['deployments/x/web'],
+      ...pause,
+      ['secrets/x/leaked'],
+      ['replicasets/x/web-1'],
+    ]),
+  ).toEqual([
+    { roots: 'deployment/x/web', restores: { 'deployments/x/web': 1, 'replicasets/x/web-1': 2 } },
+    { roots: 'secret/x/leaked', restores: { 'secrets/x/leaked': 3 } },
+  ]);
+});
+
+test('routine deletions neither join nor extend an accident, and a Node has its own row', async () => {
+  const finished = json('Job', {}, { status: { conditions: [{ type: 'Complete', status: 'True' }] } });
+  const others: Step[] = [
+    web[1]!,
+    ['jobs/x/j', finished],
+    ['leases/x/l', storedObject('Lease/l')],
+    ['minions/n', storedObject('Node/n')],
+  ];
+  const steps: Step[] = [secret, ['roles/x/r', storedObject('Role/r')], ...others];
+  steps.push(['secrets/x/leaked'], ...others.map(([path]): Step => [path]), ['roles/x/r']);
+  expect((await rowsOf(steps)).map(({ restores }) => restores)).toEqual([
+    { 'secrets/x/leaked': 1 },
+    { 'minions/n': 6 },
+    { 'roles/x/r': 2 },
+  ]);
+  expect(await rowsOf(steps, '/registry/jobs/')).toEqual([{ roots: 'job/x/j', restores: { 'jobs/x/j': 4 } }]);
+});
+
+test('roots in quick succession are one row, without a routine deletion between them, and keep their last edits', async () => {
+  const role: Step = ['roles/x/r', storedObject('Role/r')];
+  expect(
+    await rowsOf([...web, secret, role, ['secrets/x/leaked'], ['replicasets/x/web-1'], role, ['roles/x/r']]),
+  ).toEqual([{ roots: 'secret/x/leaked,role/x/r', restores: { 'secrets/x/leaked': 3, 'roles/x/r': 7 } }]);
+});
+
+test('a ReplicaSet that is pruned after an undo is not part of the accident', async () => {
+  const next: Step = [
+    'replicasets/x/web-2',
+    storedObject('ReplicaSet/web-2', { owners: ['Deployment/web'] }),
+  ];
+  expect(await rowsOf([web[0]!, ['deployments/x/web'], web[0]!, next, [next[0]]])).toEqual([
+    { roots: 'deployment/x/web', restores: { 'deployments/x/web': 1 } },
+  ]);
+});
+
+test('an object that is still terminating has a row, with its value from before the mark', async () => {
+  const claim = (isMarked: boolean): Step => [
+    'persistentvolumeclaims/x/c',
+    storedObject('Claim/c', { isMarked }),
+  ];
+  expect(await rowsOf([claim(false), claim(true), claim(true)])).toEqual([
+    { roots: 'claim/x/c', restores: { 'persistentvolumeclaims/x/c': 1 } },
+  ]);
+});
+
+test("another application's keys under the prefix are not objects", async () => {
+  expect(await rowsOf([['a/b', Buffer.from('text')], ['a/b']])).toEqual([]);
+});
+
+test.each(['readable', 'encrypted'])(
+  'a %s Helm release returns as deployed, without its pruned version',
+  async (form) => {
+    const key = (version: number) => `secrets/x/sh.helm.release.v1.shop.v${version}`;
+    const record = (version: number, status: string): Step => [
+      key(version),
+      form === 'encrypted' ? encryptedObject : json('Secret', { labels: { owner: 'helm', status } }),
+    ];
+    const upgraded: Step[] = [
+      web[0]!,
+      record(1, 'superseded'),
+      record(2, 'deployed'),
+      [key(1)],
+      record(3, 'pending-upgrade'),
+      record(2, 'superseded'),
+      record(3, 'deployed'),
+    ];
+    expect(
+      await rowsOf([...upgraded, record(3, 'uninstalling'), ['deployments/x/web'], [key(2)], [key(3)]]),
+    ).toEqual([
+      {
+        roots: 'helm-release/x/shop,deployment/x/web',
+        restores: { 'deployments/x/web': 1, [key(2)]: 6, [key(3)]: 7 },
+      },
+    ]);
+    const hook = [record(3, 'uninstalling'), ...pause, record(3, 'uninstalling')];
+    const [hooked] = await rowsOf([
+      ...upgraded,
+      ...pause,
+      ...pause,
+      ...hook,
+      ['deployments/x/web'],
+      [key(3)],
+    ]);
+    expect(hooked!.restores[key(3)]).toBe(7);
+    expect((await rowsOf([...upgraded, ['deployments/x/web'], [key(3)]]))[0]!.restores[key(3)]).toBe(7);
+  },
+);

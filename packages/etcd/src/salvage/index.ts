@@ -1,0 +1,11 @@
+/** Recovers etcd's state from damaged data directories. docs/dev/salvage.md describes the method. */
+
+export { gradeSalvage, type SalvageGrade, type SalvageOutcome } from './grade.js';
+export { matchBase } from './match-base.js';
+export { planSalvage, type SalvageDecision, type SalvageRequest } from './plan-salvage.js';
+export { repairTree, type TreeRepair } from './repair/repair-tree.js';
+export type * from './sources.js';
+export { contradictingWitness } from './stored-records.js';
+export { previousTransaction, surveyDatabase } from './survey-database.js';
+export { type SurveyedWal, surveyWal } from './survey-wal.js';
+export { entryChecksum } from './wal-runs.js';

@@ -1,0 +1,157 @@
+/**
+ * Selects one version of the `key` bucket's tree. Versions are never merged: a free page can hold a key whose deletion has
+ * been compacted since.
+ */
+
+import type { Page } from '../../disk/bolt-page.js';
+import { isRevisionKey, revisionOf } from '../../integrity/record-check.js';
+import { ifDamaged } from '../survey-database.js';
+import type { BucketList } from './bucket-lists.js';
+import type { PageIndex } from './page-index.js';
+
+export interface Tree {
+  readonly root: number;
+  /** The transaction that refers to this root, if it is known. */
+  readonly list: BucketList | undefined;
+  /** False if the root may be only a subtree, so that earlier revisions are missing. */
+  readonly hasStart: boolean;
+}
+
+/** The position of a leaf in a tree. */
+export interface LeafSlot {
+  /** Undefined for a hole. */
+  readonly id: number | undefined;
+  /** The key that the leaf must begin with. */
+  readonly key: Uint8Array;
+  /** The key of the next slot. */
+  readonly limit: Uint8Array | undefined;
+  readonly depth: number;
+}
+
+interface MeasuredTree extends Omit<Tree, 'hasStart'> {
+  readonly first: number;
+  readonly last: number;
+  readonly height: number;
+  /** The number of revisions that its leaves span, in total and up to the compaction. */
+  readonly covered: number;
+  readonly coveredCompacted: number;
+}
+
+const candidatesMax = 12;
+const depthMax = 32;
+
+/** Prefers the tree that loses the fewest compacted revisions, because a replay cannot restore those. */
+export async function chooseTree(
+  pages: PageIndex,
+  lists: readonly BucketList[],
+  compacted: number,
+): Promise<Tree | undefined> {
+  const trees: MeasuredTree[] = [];
+  for (const [root, list] of await candidateRoots(pages, lists))
+    trees.push({ root, list, ...(await measure(pages, root, compacted)) });
+  // After a lost write, a list can refer to any page.
+  const isSubtree = ({ first, last, height }: MeasuredTree): boolean =>
+    trees.some(
+      (other) =>
+        other.first < first &&
+        other.height > height &&
+        (height === 0 || other.last >= Math.min(last, compacted)),
+    );
+  const starts = trees
+    .filter((tree) =>
+      tree.list === undefined
+        ? tree.first === pages.lowestRevision && tree.last >= compacted
+        : !isSubtree(tree),
+    )
+    .map(({ first }) => first);
+  const ranked = trees
+    .filter(({ covered }) => covered > 0)
+    .map((tree) => {
+      const hasStart = starts.includes(tree.first);
+      const before = hasStart ? tree.first - 1 : 0;
+      const coveredCompacted = tree.coveredCompacted + Math.min(before, compacted);
+      return { ...tree, hasStart, coveredCompacted, covered: tree.covered + before };
+    });
+  return ranked.sort((a, b) => b.coveredCompacted - a.coveredCompacted || b.covered - a.covered)[0];
+}
+
+/** Yields the leaves and holes in key order, and reads only branches. A replaced right edge is followed by a hole. */
+export async function* leafSlots(pages: PageIndex, root: number): AsyncGenerator<LeafSlot> {
+  const visited = new Set<number>();
+
+  async function* walk(slot: LeafSlot, mayReplace: boolean): AsyncGenerator<LeafSlot> {
+    const { id = 0, key, limit, depth } = slot;
+    const isMatch = pages.first[id] === revisionOf(key) && !visited.has(id) && depth < depthMax;
+    if (isMatch && pages.isLeaf[id] === 1) return yield slot;
+    if (isMatch) visited.add(id);
+    const page = isMatch ? await pages.file.page(id).catch(ifDamaged) : undefined;
+    const children = page && childrenOf(page, slot);
+    if (children !== undefined) {
+      for (const child of children) yield* walk(child, true);
+      return;
+    }
+    if (limit === undefined && mayReplace) {
+      const version = pages.startingAt(revisionOf(key)).find((each) => !visited.has(each));
+      if (version !== undefined) yield* walk({ ...slot, id: version }, false);
+    }
+    yield { ...slot, id: undefined };
+  }
+
+  const key = (await pages.file.page(root)).keyAt(0);
+  yield* walk({ id: root, key, limit: undefined, depth: 0 }, false);
+}
+
+function childrenOf(branch: Page, parent: LeafSlot): LeafSlot[] | undefined {
+  try {
+    const keys = Array.from({ length: branch.count }, (_, at) => branch.keyAt(at));
+    if (Buffer.compare(keys[0]!, parent.key) !== 0 || !keys.every(isRevisionKey)) return undefined;
+    const depth = parent.depth + 1;
+    // Another version of the branch can reach into the range of the next one.
+    const { limit } = parent;
+    const beyond = keys.findIndex((key) => limit !== undefined && Buffer.compare(key, limit) >= 0);
+    const isSorted = keys.every((key, at) => at === 0 || Buffer.compare(keys[at - 1]!, key) < 0);
+    if (beyond > 0 && isSorted) keys.length = beyond;
+    return keys.map((key, at) => ({ id: branch.child(at), key, limit: keys[at + 1] ?? limit, depth }));
+  } catch (error) {
+    return ifDamaged(error);
+  }
+}
+
+/** A root that no list refers to spans more revisions than other branches, or begins with the lowest. */
+async function candidateRoots(
+  pages: PageIndex,
+  lists: readonly BucketList[],
+): Promise<Map<number, BucketList | undefined>> {
+  const roots = new Map<number, BucketList | undefined>();
+  for (const list of lists.slice(0, candidatesMax)) {
+    const bucket = await list.file.bucket('key').catch(ifDamaged);
+    if (bucket?.kind === 'pages' && pages.first[bucket.root] && !roots.has(bucket.root))
+      roots.set(bucket.root, list);
+  }
+  const span = (id: number): number => pages.last[id]! - pages.first[id]!;
+  const widest = pages.branches.toSorted((a, b) => span(b) - span(a)).slice(0, candidatesMax);
+  for (const id of [...widest, ...pages.startingAt(pages.lowestRevision).slice(0, 1)])
+    if (!roots.has(id)) roots.set(id, undefined);
+  return roots;
+}
+
+async function measure(
+  pages: PageIndex,
+  root: number,
+  compacted: number,
+): Promise<Omit<MeasuredTree, 'root' | 'list'>> {
+  const tree = { first: pages.first[root]!, last: 0, height: 0, covered: 0, coveredCompacted: 0 };
+  let counted = 0;
+  for await (const { id, key, limit, depth } of leafSlots(pages, root)) {
+    const from = Math.max(revisionOf(key), counted);
+    tree.last = Math.max(tree.last, from);
+    if (id === undefined) continue;
+    const to = Math.max(from, limit === undefined ? pages.last[id]! + 1 : revisionOf(limit));
+    tree.last = Math.max(tree.last, to - 1);
+    tree.height = Math.max(tree.height, depth);
+    counted = to;
+    tree.covered += to - from;
+    tree.coveredCompacted += Math.max(0, Math.min(to, compacted + 1) - from);
+  }
+  return tree;
+}

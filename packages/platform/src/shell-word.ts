@@ -1,0 +1,4 @@
+/** Quotes a path for a shell, if necessary. */
+export function shellWord(word: string): string {
+  return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+}

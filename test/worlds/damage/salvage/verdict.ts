@@ -1,0 +1,70 @@
+/** Compares what a remedy claims and what its result serves with what the source served. */
+
+import { isDeepStrictEqual } from 'node:util';
+import type { ServedState, WatchedHistory } from './served-state.js';
+
+export const verdicts = {
+  exact: 'right, graded exact',
+  right: 'right, no damage found',
+  incomplete: 'incomplete, and says so',
+  short: 'short, without saying so',
+  wrong: 'wrong, no damage found',
+  wrongButExact: 'wrong, graded exact',
+  fails: 'fails',
+};
+
+export type Grade = 'exact' | 'noDamageFound' | 'incomplete';
+
+export interface Evaluation {
+  readonly verdict: keyof typeof verdicts;
+  /** The number of keys that the source had. */
+  readonly keys: number;
+  /** With their final value. */
+  readonly returned: number;
+  /** Returned with another revision, version or lease. */
+  readonly renumbered: number;
+  readonly missing: number;
+  /** Not final, but right for the revision at which the result ends. */
+  readonly earlier: number;
+  /** With any other value, or revived. */
+  readonly wrong: number;
+  readonly revived: number;
+}
+
+interface Source {
+  readonly served: ServedState;
+  readonly history: WatchedHistory;
+  /** Whether the remedy had an intact WAL, so that an earlier state is wrong. */
+  readonly hasWholeLog: boolean;
+}
+
+export function evaluate(result: ServedState | undefined, grade: Grade, source: Source): Evaluation {
+  const final = source.served.keys;
+  const counts = { keys: final.size, returned: 0, renumbered: 0, earlier: 0, wrong: 0, revived: 0 };
+  if (result === undefined) return { ...counts, verdict: 'fails', missing: final.size };
+  const atRevision = source.history.keysAt(result.revision);
+  for (const [key, record] of result.keys) {
+    if (final.has(key) && record.value === final.get(key)?.value) {
+      counts.returned += 1;
+      if (!isDeepStrictEqual(record, final.get(key))) counts.renumbered += 1;
+    } else if (isDeepStrictEqual(record, atRevision.get(key))) counts.earlier += 1;
+    else {
+      counts.wrong += 1;
+      if (!final.has(key)) counts.revived += 1;
+    }
+  }
+  const missing = [...final.keys()].filter((key) => !result.keys.has(key)).length;
+  return { ...counts, missing, verdict: verdictOf(result, grade, source) };
+}
+
+function verdictOf(
+  result: ServedState,
+  grade: Grade,
+  { served, history, hasWholeLog }: Source,
+): Evaluation['verdict'] {
+  if (grade === 'incomplete') return 'incomplete';
+  if (isDeepStrictEqual(result, served)) return grade === 'exact' ? 'exact' : 'right';
+  const isShort = !hasWholeLog && result.revision < served.revision;
+  if (isShort && isDeepStrictEqual(result.keys, history.keysAt(result.revision))) return 'short';
+  return grade === 'exact' ? 'wrongButExact' : 'wrong';
+}
