@@ -5,6 +5,7 @@
 import { readUnitLog, redactForSharing } from '@etcd-agent/platform';
 import {
   type AgentMethods,
+  currentAgentLevel,
   Fault,
   type MemberSpec,
   type RpcHandlers,
@@ -60,7 +61,7 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
     };
   },
 
-  'agent.level': async () => ({ level: 12 }),
+  'agent.level': async () => ({ level: currentAgentLevel }),
 
   async 'peer.whoami'(_params, { self, caller }) {
     return { node: self.node, sourceAddress: caller.channel.remoteAddress };

@@ -1,4 +1,5 @@
 export { isBackupOverdue, snapshotGracePeriods } from './backup-overdue.js';
+export { type Capability, capabilityLevels, currentAgentLevel, hasCapability } from './capabilities.js';
 export { type WaitCause, waitCauses } from './conditions/causes.js';
 export type { Condition, PlannedWork } from './conditions/condition.js';
 export {

@@ -1,8 +1,13 @@
 /** Gets a snapshot onto every node. Hosts copy it from each other; the coordinator sends it only if they cannot. */
 
 import { type BoltOverlay, withOverlay } from '@etcd-agent/etcd';
-import type { AgentMethods, RpcParams } from '@etcd-agent/protocol';
-import { formatBytes, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import {
+  type AgentMethods,
+  formatBytes,
+  hasCapability,
+  ignoreUnknownMethod,
+  type RpcParams,
+} from '@etcd-agent/protocol';
 import { showNotice } from '../../base/notices.js';
 import type { PhaseReporter } from '../../base/progress.js';
 import { throttleByPercent } from '../../base/progress.js';
@@ -27,7 +32,7 @@ const relayReadMsMax = 3 * 60_000;
 
 /** Whether the agent can review snapshots and transfer them between hosts. */
 export async function canKeepDataOnHost(link: NodeLink): Promise<boolean> {
-  return (await agentFeatureLevel(link)) >= 12;
+  return hasCapability(await agentFeatureLevel(link), 'hostTransfers');
 }
 
 /** Each node checks its disk space first, and the hash afterward. */

@@ -149,19 +149,7 @@ export async function withAgent<T>(
 }
 
 /**
- * Returns the agent's feature level:
- * - Level 1 supports bootstrap, self-healing, restore and `quota set`.
- * - Level 2 adds configuration changes, address changes, upgrades and tracking of pending restarts.
- * - Level 3 adds rehearsals (trial runs) and rollback.
- * - Level 4 adds DNS names as addresses, a separate WAL directory, cipher suites and SELinux labels.
- * - Level 5 adds the adoption of existing clusters, plaintext URLs and password login.
- * - Level 6 adds snapshot uploads and automatic maintenance.
- * - Level 7 adds metrics and the webhook.
- * - Level 8 adds `maintenance.emergencyRetention: auto` and the option `initial-election-tick-advance`.
- * - Level 9 adds `healing.slowThreshold` and `healing.moveSlowLeader`.
- * - Level 10 adds `snapshots.continuous` and the key history.
- * - Level 11 adds the boot without an agent, dependent units and the recovery of a lost spec.
- * - Level 12 adds the review of snapshots on the hosts, and transfers between them.
+ * Returns the agent's feature level, for `hasCapability`.
  *
  * Agents below level 3 all report version 0.1.0, so their level is inferred from the RPC methods they implement.
  */

@@ -1,6 +1,6 @@
 /** Uploads a file in chunks. The agent acknowledges each chunk after writing it. */
 
-import { fileChunkBytesMax, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { fileChunkBytesMax, hasCapability, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../base/advice/retry.js';
 import { Failure } from '../../base/failure.js';
 import { localDisk } from '../../base/local-disk.js';
@@ -13,7 +13,7 @@ const chunkMsMax = 60_000;
  * is modifying or deleting the file on the agent.
  */
 const stallsMax = 3;
-/** Hides the round trip. Agents queue the chunks of a snapshot from level 11. */
+/** Hides the round trip, if the agent queues chunks. */
 const chunksAheadMax = 3;
 
 /**
@@ -37,7 +37,8 @@ export async function sendFile(
       ? await link.call('install.begin', { sha256, bytes, ...more })
       : (binary ?? (await link.call('snapshot.begin', { sha256, bytes })));
   const isLarge = binary !== undefined && bytes - received > fileChunkBytesMax;
-  const ahead = isLarge && (await link.call('agent.level', {})).level >= 11 ? chunksAheadMax : 1;
+  const sendsAhead = isLarge && hasCapability((await link.call('agent.level', {})).level, 'queuedChunks');
+  const ahead = sendsAhead ? chunksAheadMax : 1;
   const send: SendChunk = (offset, chunk) =>
     binary === undefined
       ? link.call(`${what}.piece`, { sha256, offset, data: chunk.toString('base64') }, chunkMsMax)

@@ -29,6 +29,7 @@ import type { ResourceScope } from '../runner/change.js';
 import type { StoredCluster } from './inspect-hosts.js';
 import {
   applyPlanHasWork,
+  canRehearse,
   planNodeAdditions,
   withUpdatedAgents,
   withUpgradedEtcd,
@@ -38,9 +39,6 @@ import { previewUpgrade } from './preview-upgrade.js';
 import type { ConvergeRequest } from './request.js';
 
 export type ConvergePreview = Omit<ConvergeFacts, 'target' | 'desired' | 'lifecycle' | 'hosts'>;
-
-/** The level of agents that can rehearse every setting in the topology except parts of `snapshots`, and `webhook`. */
-const currentAgentLevel = 5;
 
 export async function previewRunningCluster(
   context: CommandContext,
@@ -111,13 +109,9 @@ export async function previewRunningCluster(
     });
 
   // An agent that is stopped or too old cannot test the change yet. Each stage rehearses again before it acts.
-  const neededLevel = Math.max(
-    currentAgentLevel,
-    target.snapshots?.s3 ? 6 : 0,
-    target.webhook ? 7 : 0,
-    target.snapshots?.continuous ? 10 : 0,
+  const mayRehearse = updated.every((node) =>
+    canRehearse(observed.live!.levels.get(node), target, observed.uploads),
   );
-  const mayRehearse = updated.every((node) => (observed.live!.levels.get(node) ?? 0) >= neededLevel);
   const arriving = nodeAddressesOf(target).filter(({ name }) => added.includes(name));
   if (mayRehearse && dnsNamesOf(arriving).length > 0)
     await checkNameResolution(context.stateDir, observed.connections.links, arriving);

@@ -3,7 +3,7 @@ import type { Bucket } from '@etcd-agent/offsite';
 import { isOffsiteError, stateBackupPrefix } from '@etcd-agent/offsite/formats';
 import type { S3DestinationCheck, S3Settings, UploadConfig } from '@etcd-agent/protocol';
 import { Failure } from '../../base/failure.js';
-import { requireAgentFeatureLevel } from '../../cluster/agents/plan/require-agents.js';
+import { requireCapability } from '../../cluster/agents/plan/require-agents.js';
 import { agentFeatureLevels, queryAgents } from '../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { claimBucketPrefix } from '../../cluster/secrets/claim-prefix.js';
@@ -26,10 +26,10 @@ export async function checkBackupDestination(
 ): Promise<string[]> {
   const connections = { links, failures: [] };
   const levels = await agentFeatureLevels(connections);
-  requireAgentFeatureLevel(levels, 6, 'snapshots.s3');
-  if (snapshots?.continuous) requireAgentFeatureLevel(levels, 10, 'snapshots.continuous');
+  requireCapability(levels, 'uploads', 'snapshots.s3');
+  if (snapshots?.continuous) requireCapability(levels, 'logArchive', 'snapshots.continuous');
   if (config.credentials.accessKeyId === undefined)
-    requireAgentFeatureLevel(levels, 11, 'credential_process');
+    requireCapability(levels, 'credentialProcess', 'credential_process');
   const request = { config, ...(snapshots?.continuous && { log: true as const }) };
   const backsUpState = (await readBackupKey(state)) !== undefined;
   const [{ responded, unreachable }, own] = await Promise.all([

@@ -2,16 +2,13 @@
  * Tests settings, addresses and binaries on the hosts before applying them to any member. The agents must be running,
  * but etcd can be down.
  */
-import { cipherSuitesOption, effectiveQuota, harmfulSettings, typicalValueBytes } from '@etcd-agent/etcd';
+import { effectiveQuota, harmfulSettings, typicalValueBytes } from '@etcd-agent/etcd';
 import { formatBytes, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { changeThenApplyAdvice, editTopologyAdvice } from '../../base/advice/refusals.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure, type Remedy } from '../../base/failure.js';
-import {
-  requireAgentFeatureLevel,
-  requireAgentPolicySupport,
-} from '../../cluster/agents/plan/require-agents.js';
+import { requireTopologySupport } from '../../cluster/agents/plan/require-agents.js';
 import { agentFeatureLevels } from '../../cluster/agents/query-agents.js';
 import { type AgentConnections, combineNodeFailures, runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
@@ -22,7 +19,6 @@ import { etcdSettingsOf } from '../../cluster/specs/plan/tuning.js';
 import { isHttp, isLoopback } from '../../store/topology/addresses.js';
 import { withOldAndNewAddresses } from '../../store/topology/changes/address-moves.js';
 import { type NodeAddress, nodeAddressesOf } from '../../store/topology/node-addresses.js';
-import { usesPlaintext } from '../../store/topology/plaintext.js';
 import type { Topology } from '../../store/topology/read.js';
 import { etcdTuningOf } from '../../store/topology/schema/etcd-settings.js';
 import { checkHostConnectivity, type HostConnectivityFindings } from './check-hosts.js';
@@ -78,23 +74,7 @@ export async function rehearseTopology(
   const links = peers.filter(({ nodeAddress }) => nodes?.includes(nodeAddress.name) ?? true);
   const names = links.map(({ nodeAddress }) => nodeAddress.name);
   if (names.length === 0) return [];
-  if (topology.etcd.options?.[cipherSuitesOption] !== undefined)
-    requireAgentFeatureLevel(
-      await agentFeatureLevels({ links, failures: [] }),
-      4,
-      'the cipher-suites option',
-    );
-  if (topology.etcd.options?.ETCD_INITIAL_ELECTION_TICK_ADVANCE !== undefined)
-    requireAgentFeatureLevel(
-      await agentFeatureLevels({ links, failures: [] }),
-      8,
-      'the initial-election-tick-advance option',
-    );
-  if (topology.etcd.clientCertificates !== undefined)
-    requireAgentFeatureLevel(await agentFeatureLevels({ links, failures: [] }), 5, 'etcd.clientCertificates');
-  if (nodeAddressesOf(topology).some(usesPlaintext))
-    requireAgentFeatureLevel(await agentFeatureLevels({ links: peers, failures: [] }), 5, 'etcd.plaintext');
-  requireAgentPolicySupport(await agentFeatureLevels({ links: peers, failures: [] }), topology);
+  requireTopologySupport(await agentFeatureLevels({ links: peers, failures: [] }), topology);
   const inherited = await refuseHarmfulSettings(stateDir, topology, names);
   return progress.phase(`Test the etcd settings on ${names.join(', ')}`, async () => {
     const lookups = await checkNameResolution(stateDir, peers);

@@ -7,7 +7,7 @@
 
 import { effectiveQuota, restartDuringAlarmRisk } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
-import { formatDuration } from '@etcd-agent/protocol';
+import { formatDuration, hasCapability } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
@@ -231,7 +231,8 @@ class Rollout {
     const level = await agentFeatureLevel(link).catch((error) =>
       Promise.reject(toNodeFailure(link.nodeAddress, error)),
     );
-    if (level >= 3) return restartMember({ ...options, repair: !member.healthy });
+    if (hasCapability(level, 'restartRollback'))
+      return restartMember({ ...options, repair: !member.healthy });
     // Older agents need special handling. They start a stopped member automatically, so for a configuration change,
     // request a restart only if the member is healthy. They also cannot roll back a failed switch to a different etcd
     // binary, so the coordinator does that for them.

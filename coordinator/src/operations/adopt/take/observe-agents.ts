@@ -1,8 +1,8 @@
 /** Asks the agents how far the adoption of their nodes has progressed. */
 
 import { observeUntil, systemClock } from '@etcd-agent/platform';
-import { ignoreUnknownMethod, rpcLimits as linkLimits } from '@etcd-agent/protocol';
-import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import { capabilityLevels, ignoreUnknownMethod, rpcLimits as linkLimits } from '@etcd-agent/protocol';
+import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
 import { type FailedAgent, queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import type { AdoptionStatuses } from './plan/adopted-nodes.js';
@@ -23,9 +23,10 @@ export async function observeAdoptionAgents(
     ),
   );
   const levels = responded.map(
-    ({ nodeAddress, value }) => [nodeAddress.name, value === undefined ? 4 : 5] as const,
+    ({ nodeAddress, value }) =>
+      [nodeAddress.name, value === undefined ? 0 : capabilityLevels.adoption] as const,
   );
-  requireAgentFeatureLevel(new Map(levels), 5, 'adoption');
+  requireCapability(new Map(levels), 'adoption', 'adoption');
   return {
     statuses: new Map(responded.map(({ nodeAddress, value }) => [nodeAddress.name, value!])),
     silent: unreachable,

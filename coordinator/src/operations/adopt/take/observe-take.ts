@@ -4,10 +4,7 @@ import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
-import {
-  requireAgentFeatureLevel,
-  requireAgentPolicySupport,
-} from '../../../cluster/agents/plan/require-agents.js';
+import { requireTopologySupport } from '../../../cluster/agents/plan/require-agents.js';
 import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
 import { connectToNodes, runOnAllAgents } from '../../../cluster/link/connect.js';
 import { SlowAgentFailure } from '../../../cluster/link/dial-error.js';
@@ -87,9 +84,7 @@ export async function observeTakeover(
           }),
     });
   refuseUnfinishedTakeover(statuses);
-  requireAgentPolicySupport(await agentFeatureLevels(connections), topology);
-  if (topology.webhook !== undefined)
-    requireAgentFeatureLevel(await agentFeatureLevels(connections), 7, 'the webhook section');
+  requireTopologySupport(await agentFeatureLevels(connections), topology);
   const taken = adoptedNodes(record, statuses);
   const [hosts, found] = await Promise.all([
     inspectHosts(nodeAddresses, connections),

@@ -1,9 +1,9 @@
 /** Resolves `--until` to a revision, using the agents' records. */
 import type { TimeResolution } from '@etcd-agent/etcd';
-import { formatDuration, historyIdOf } from '@etcd-agent/protocol';
+import { formatDuration, hasCapability, historyIdOf } from '@etcd-agent/protocol';
 import { parseLogPosition } from '../../../base/log-position.js';
 import type { PointInTime } from '../../../base/point-in-time.js';
-import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
 import {
   agentFeatureLevels,
   ignoreRemovedNodeFailures,
@@ -41,8 +41,10 @@ export function withHistoryAgents<T>(
       (await readClusterRecord(cluster.state)) ?? { unwanted: [] },
     );
     const levels = await agentFeatureLevels(all);
-    const links = all.links.filter(({ nodeAddress }) => (levels.get(nodeAddress.name) ?? 10) >= 10);
-    if (links.length === 0) requireAgentFeatureLevel(levels, 10, 'the key history');
+    const links = all.links.filter(({ nodeAddress }) =>
+      hasCapability(levels.get(nodeAddress.name) ?? Infinity, 'keyHistory'),
+    );
+    if (links.length === 0) requireCapability(levels, 'keyHistory', 'the key history');
     return act({ links: links.map(withBusyRetry), failures });
   });
 }

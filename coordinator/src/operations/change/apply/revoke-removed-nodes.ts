@@ -1,5 +1,6 @@
 /** Revokes a node's certificates when the node is removed from the topology. */
 
+import { hasCapability } from '@etcd-agent/protocol';
 import type { OutputNote } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { failedAgentNotes, withAgents } from '../../../cluster/agents/query-agents.js';
@@ -26,7 +27,10 @@ export async function unreportedCertificateWarnings(
 ): Promise<string[]> {
   const ledger = await readLedger(state);
   return dropped
-    .filter((node) => (levels.get(node) ?? Infinity) < 3 && !isNodeInLedger(ledger, node))
+    .filter(
+      (node) =>
+        !hasCapability(levels.get(node) ?? Infinity, 'certificateReports') && !isNodeInLedger(ledger, node),
+    )
     .map(
       (node) =>
         `warning: the agent's etcd certificate on ${node} cannot be revoked unless etcd-agent is upgraded there first`,

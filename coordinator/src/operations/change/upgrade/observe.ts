@@ -15,7 +15,7 @@ import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
-import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
 import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
 import { withAuthClient } from '../../../cluster/auth/auth-state.js';
 import { type AgentConnections, combineNodeFailures, runOnAllAgents } from '../../../cluster/link/connect.js';
@@ -69,7 +69,7 @@ export async function readUpgradeFacts(
   if (connections.failures.length > 0) throw combineNodeFailures(connections.failures);
   const levels = await agentFeatureLevels(connections);
   // Older agents do not support the requests below.
-  requireAgentFeatureLevel(levels, 2, 'an upgrade');
+  requireCapability(levels, 'upgrades', 'an upgrade');
   const target = await findTarget(context, maintenance, connections, known);
   const { state, members } = await readUpgradeMembers({ maintenance, connections, target });
   const needsAuth =

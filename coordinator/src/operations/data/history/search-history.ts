@@ -3,6 +3,7 @@ import { ignoreErrors } from '@etcd-agent/platform';
 import {
   type AgentMethods,
   Fault,
+  hasCapability,
   historyLimits,
   ignoreUnknownMethod,
   type KeyChange,
@@ -63,9 +64,6 @@ export interface KeyHistorySearchResult extends Omit<KeyChangeLog, 'changes'> {
   /** If the history is abandoned, a snapshot that selects it. */
   readonly snapshot: string | undefined;
 }
-
-/** The first agent level that groups Kubernetes deletions. */
-const deletionsLevel = 12;
 
 type Bound = { atMs: number } | { revision: number } | null;
 
@@ -175,7 +173,8 @@ async function queryAgent(
     limit,
     values,
   };
-  const groupsDeletions = deletion === undefined && (await agentFeatureLevel(link)) >= deletionsLevel;
+  const groupsDeletions =
+    deletion === undefined && hasCapability(await agentFeatureLevel(link), 'groupedDeletions');
   const log = await ignoreUnknownMethod(
     link.call(
       'history.changes',

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { keyMatches, PkiError, readCertificate } from '@etcd-agent/pki';
 import { linuxFiles } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
-import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
 import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
 import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
@@ -58,7 +58,7 @@ export function monitoringExportChange(
     duringAdoption: 'refused',
     observe: (scope) => observe(scope, stateDir, typed, options),
     plan: ({ levels, files, previous }) => {
-      requireAgentFeatureLevel(levels, 7, 'monitoring with Prometheus');
+      requireCapability(levels, 'metrics', 'monitoring with Prometheus');
       return planExportFiles(files, previous?.digests);
     },
     outline: (_plan, { monitor, name }) => ({

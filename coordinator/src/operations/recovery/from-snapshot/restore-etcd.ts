@@ -1,8 +1,9 @@
 /** Selects the etcd binary for a restore and records the previous binary for `restore undo`. */
 
 import { parseEtcdVersion } from '@etcd-agent/etcd';
+import { hasCapability } from '@etcd-agent/protocol';
 import type { Progress } from '../../../base/progress.js';
-import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
 import { agentFeatureLevels, queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -43,14 +44,14 @@ export async function observeRestoreEtcd(
   // Do the same if a host cannot run the archive's etcd.
   if ((await architectureRefusals(state.file('etcd', install.sha256), links)).length > 0) return choose();
   const levels = await agentFeatureLevels(connections);
-  // Keep the installed etcd if any agent is too old (feature level 1) to upgrade or downgrade etcd from a file.
-  if ([...levels.values()].includes(1)) return choose();
+  // Keep the installed etcd if any agent is too old to upgrade or downgrade etcd from a file.
+  if ([...levels.values()].some((level) => !hasCapability(level, 'upgrades'))) return choose();
   const version = await progress.phase('Upload etcd to the hosts', (report) =>
     stageEtcdOnNodes(state, links, install.sha256, report),
   );
   const etcd = choose({ program: install.sha256, version: parseEtcdVersion(version)! });
   if (etcd.change !== undefined)
-    requireAgentFeatureLevel(levels, 3, `a restore that downgrades to etcd ${version}`);
+    requireCapability(levels, 'downgradingRestores', `a restore that downgrades to etcd ${version}`);
   return etcd;
 }
 

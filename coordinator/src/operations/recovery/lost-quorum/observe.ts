@@ -1,6 +1,7 @@
 /** Collects the inputs for planning a recovery: each agent's disk report, and whether any member still serves reads. */
 
 import type { EtcdVersion } from '@etcd-agent/etcd';
+import { hasCapability } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import { withPeerTlsErrors } from '../../../cluster/agents/peer-tls.js';
 import { agentFeatureLevel, queryAgents } from '../../../cluster/agents/query-agents.js';
@@ -20,8 +21,6 @@ import type { ObservedNode, RecoveryInputs, ReportedDisk } from './plan/inputs.j
  * progress.
  */
 const responseMsMax = 3_000;
-/** The first agent level with `disk.damage`. */
-const damageLevel = 12;
 
 export interface RecoveryContext extends CommandContext {
   readonly cluster: Cluster;
@@ -88,6 +87,6 @@ export async function observeForRecovery(
 
 async function observeDisk(link: NodeLink): Promise<ReportedDisk> {
   const agentLevel = await agentFeatureLevel(link);
-  const damage = agentLevel >= damageLevel ? await link.call('disk.damage', {}) : undefined;
+  const damage = hasCapability(agentLevel, 'damageReports') ? await link.call('disk.damage', {}) : undefined;
   return { report: await link.call('disk.report', {}), agentLevel, damage };
 }

@@ -5,7 +5,7 @@ import type { PendingRestart } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
-import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
 import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
 import type { ClusterState, MemberState } from '../../../cluster/members/plan/member-states.js';
 import { isMinorVersionChange } from '../../../cluster/specs/plan/pending-restart.js';
@@ -77,7 +77,7 @@ export function checkRestartSafety(
     );
     if (missing !== undefined) throw missing.failure;
     if (state.members.length < 3)
-      requireAgentFeatureLevel(levels, 2, 'restarting a cluster with fewer than three members');
+      requireCapability(levels, 'smallClusterRestarts', 'restarting a cluster with fewer than three members');
   }
   refuse(
     nodes

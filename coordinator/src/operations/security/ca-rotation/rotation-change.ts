@@ -3,7 +3,7 @@ import { chainToRoot, isIssuedBy, readCertificate } from '@etcd-agent/pki';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { requireAgentFeatureLevel } from '../../../cluster/agents/plan/require-agents.js';
+import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
 import { withAgents } from '../../../cluster/agents/query-agents.js';
 import { type AgentConnections, combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -101,7 +101,7 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, readon
       maintenance: { cluster, nodeAddresses },
     } = observed;
     refuseAdoptedRotation(cluster.topology, rotatedAuthorities(plan.record));
-    requireAgentFeatureLevel(restarts.levels, 2, 'a CA rotation');
+    requireCapability(restarts.levels, 'caRotation', 'a CA rotation');
     // Check member health when starting a rotation, but not when resuming one. An interruption can leave a member
     // unhealthy until the remaining certificates are installed.
     if (stored === undefined && plan.stages.some((stage) => stageRestartsMembers(plan.record, stage)))

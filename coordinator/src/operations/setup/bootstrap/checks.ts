@@ -3,10 +3,7 @@ import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
-import {
-  requireAgentFeatureLevel,
-  requireLogReplaySupport,
-} from '../../../cluster/agents/plan/require-agents.js';
+import { requireCapability, requireLogReplaySupport } from '../../../cluster/agents/plan/require-agents.js';
 import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
 import { evaluatePreflight } from '../../../cluster/preflight/evaluate.js';
 import type { PreflightFinding } from '../../../cluster/preflight/findings.js';
@@ -53,9 +50,9 @@ export class BootstrapChecks {
   }: BootstrapObservation): Promise<string[]> {
     const settings = webhookSecret.settingsOf(topology);
     if (settings === undefined) return [];
-    requireAgentFeatureLevel(
+    requireCapability(
       await agentFeatureLevels({ links: links.all, failures: [] }),
-      7,
+      'webhook',
       'the webhook section',
     );
     try {
@@ -88,7 +85,7 @@ export class BootstrapChecks {
     );
     for (const { nodeAddress } of untested) this.uploaders.add(nodeAddress.name);
     // Older agents would reject their spec, so this is never just a warning.
-    requireAgentFeatureLevel(await agentFeatureLevels({ links: untested, failures: [] }), 6, 'snapshots.s3');
+    requireCapability(await agentFeatureLevels({ links: untested, failures: [] }), 'uploads', 'snapshots.s3');
     try {
       const config = await readUploadConfig(state, settings);
       if (untested.length === 0) return [];

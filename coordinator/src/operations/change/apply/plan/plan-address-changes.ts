@@ -7,7 +7,7 @@ import {
   rerunCommandWithoutDryRun,
 } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
+import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';
 import { findMemberEntry } from '../../../../cluster/members/plan/member-states.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
@@ -79,8 +79,8 @@ export function planAddressChanges(
       ].join('\n'),
     });
   }
-  if (movesWal) requireAgentFeatureLevel(levels, 4, 'walDir');
-  if (moving.length > 0) requireAgentFeatureLevel(levels, 2, 'changing addresses or ports');
+  if (movesWal) requireCapability(levels, 'walDir', 'walDir');
+  if (moving.length > 0) requireCapability(levels, 'addressChanges', 'changing addresses or ports');
   const learner = [...moving, ...rebuilt].find(
     ({ before }) => findMemberEntry(before, state.listed)?.role === 'learner',
   )?.before.name;

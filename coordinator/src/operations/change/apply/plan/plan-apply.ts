@@ -1,14 +1,14 @@
 /** Validates an edited topology and plans how to apply it. Throws Failure if any part of the change cannot be applied. */
 import { checkCompactionSettings, effectiveQuota, parseEtcdVersion } from '@etcd-agent/etcd';
-import { formatDuration } from '@etcd-agent/protocol';
+import { formatDuration, hasCapability } from '@etcd-agent/protocol';
 import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import { Failure } from '../../../../base/failure.js';
 import {
-  requireAgentFeatureLevel,
-  requireAgentPolicySupport,
+  requireCapability,
   requireLogReplaySupport,
+  requireTopologySupport,
 } from '../../../../cluster/agents/plan/require-agents.js';
 import { hasNoSpaceAlarm } from '../../../../cluster/members/plan/member-states.js';
 import { isSameEtcdTuning, nodeEtcdTuning } from '../../../../cluster/specs/plan/tuning.js';
@@ -61,8 +61,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const changes = diffTopologiesByNodeName(cluster.topology, target);
   refuseUnknownNames(request, facts, record);
   refuseDisallowedChanges(changes, record, { file, leaving: [...request.remove, ...(record.leaving ?? [])] });
-  requireAgentPolicySupport(live.levels, target);
-  if (target.webhook !== undefined) requireAgentFeatureLevel(live.levels, 7, 'the webhook section');
+  requireTopologySupport(live.levels, target);
   if (target.snapshots?.continuous && !cluster.topology.snapshots?.continuous)
     requireLogReplaySupport([parseEtcdVersion(record.etcdVersion)]);
   const inTarget = (node: string) => target.nodes.some(({ name }) => name === node);
@@ -124,7 +123,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
 
   const what = 'the members cannot be reconfigured now';
   if (differing.length > 0 && target.etcd.options !== undefined)
-    requireAgentFeatureLevel(live.levels, 2, 'etcd.options');
+    requireCapability(live.levels, 'etcdOptions', 'etcd.options');
   if (differing.length > 0 && !isRescue)
     refuseDisjointCipherSuites(cluster.topology, target, record, live.agents);
   refuseInsufficientQuota(
@@ -250,6 +249,7 @@ function unknownNode(option: string, node: string, known: readonly NodeAddress[]
  */
 function bypassedNodes({ state, agents, levels }: LiveClusterFacts, raisesQuota: boolean): string[] {
   // Older agents refuse such a restart.
-  if (!raisesQuota || !hasNoSpaceAlarm(state) || [...levels.values()].some((level) => level < 8)) return [];
+  const isSupported = [...levels.values()].every((level) => hasCapability(level, 'restartsDuringNoSpace'));
+  if (!raisesQuota || !hasNoSpaceAlarm(state) || !isSupported) return [];
   return state.members.filter(({ node, healthy }) => !healthy || !agents.has(node)).map(({ node }) => node);
 }

@@ -3,7 +3,7 @@
 import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
+import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import type { Topology } from '../../../../store/topology/read.js';
 import type { TopologyFile } from '../../../../store/topology/schema/schema.js';
 import type { RestartFacts } from '../../../rolling/plan/check-restarts.js';
@@ -47,7 +47,7 @@ export function planPkiHardening(
   // A node that keeps its certificate or its CAs could no longer talk to the others.
   const unreachable = live.unreachable.find(({ nodeAddress: { name } }) => nodes.includes(name));
   if (unreachable !== undefined) throw unreachable.failure;
-  requireAgentFeatureLevel(live.levels, 5, 'pki.adopted');
+  requireCapability(live.levels, 'adoption', 'pki.adopted');
   return {
     nodes,
     replacesCertificates: removed.includes('keepCertificates'),

@@ -2,7 +2,7 @@
 import type { PlaintextConnections } from '@etcd-agent/protocol';
 import { rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
+import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import { refuseSharedPort } from '../../../../cluster/agents/plan/versions.js';
 import { isHttp, isLoopback, isWildcard, urlHost, urlPort } from '../../../../store/topology/addresses.js';
 import { addressMovesOf, moveAffectsEtcd } from '../../../../store/topology/changes/address-moves.js';
@@ -76,7 +76,7 @@ export function checkPlaintextListeners(
   const unchanged = (node: NodeAddress) =>
     before.some((each) => each.name === node.name && !addressMovesOf([each], [node]).some(moveAffectsEtcd));
   const changed = targets.filter((node) => !unchanged(node));
-  if (changed.some(usesPlaintext)) requireAgentFeatureLevel(live.levels, 5, 'etcd.plaintext');
+  if (changed.some(usesPlaintext)) requireCapability(live.levels, 'plaintext', 'etcd.plaintext');
   refuseSharedPort(
     changed,
     live.state.members.flatMap(({ version }) => version ?? []),

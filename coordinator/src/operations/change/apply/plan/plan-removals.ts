@@ -3,7 +3,7 @@ import { quorum } from '@etcd-agent/etcd';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
+import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import { findMemberEntry } from '../../../../cluster/members/plan/member-states.js';
 import { refuseApparentQuorumLoss } from '../../../../cluster/members/plan/tls-failure.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
@@ -58,7 +58,7 @@ export function planRemovals(
         where: unhealthy,
         ...refusalAdvice.onlyWhenHealthy(),
       });
-    if (voters.length === 2) requireAgentFeatureLevel(levels, 3, 'shrinking to one member');
+    if (voters.length === 2) requireCapability(levels, 'shrinkingToOneMember', 'shrinking to one member');
     voters = others;
   }
   const remaining = healthy.filter(({ node }) => !now.some(({ name }) => name === node));

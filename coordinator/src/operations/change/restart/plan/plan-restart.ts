@@ -3,7 +3,7 @@ import { effectiveQuota } from '@etcd-agent/etcd';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
+import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import type { AgentConnections } from '../../../../cluster/link/connect.js';
 import type { MaintenanceContext } from '../../../../cluster/record/open-maintenance.js';
 import { isRestartPending } from '../../../../cluster/specs/plan/pending-restart.js';
@@ -61,7 +61,7 @@ export function planRestart(request: RestartRequest, observed: RestartObservatio
   };
   const nodes = request.pending ? named.filter(waits) : named;
   if (request.reboot) {
-    requireAgentFeatureLevel(levels, 2, 'a reboot');
+    requireCapability(levels, 'reboots', 'a reboot');
     const own = nodeAddresses
       .filter(({ name, address }) => nodes.includes(name) && ownAddresses.includes(address))
       .map(({ name }) => name);

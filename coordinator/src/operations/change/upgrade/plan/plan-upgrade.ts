@@ -14,7 +14,7 @@ import {
 import { formatDuration } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireAgentFeatureLevel } from '../../../../cluster/agents/plan/require-agents.js';
+import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import { refuseApparentQuorumLoss } from '../../../../cluster/members/plan/tls-failure.js';
 import { disruptionBlockers } from '../../../rolling/plan/next-member.js';
 import { refuseInsufficientQuota } from '../../../rolling/plan/quota-rules.js';
@@ -68,14 +68,14 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
   const hasQuorum = state.members.some(({ healthy }) => healthy);
   if (!hasQuorum) {
     refuseApparentQuorumLoss(state.members);
-    requireAgentFeatureLevel(agentLevels, 3, 'an upgrade without a quorum');
+    requireCapability(agentLevels, 'upgradesWithoutQuorum', 'an upgrade without a quorum');
   }
   const accepted = optionsForVersion(options, target.version);
   const renamed = Object.keys(options).filter((name) => !(name in accepted));
   if (renamed.length > 0)
-    requireAgentFeatureLevel(
+    requireCapability(
       agentLevels,
-      3,
+      'optionRenames',
       `renaming ${renamed.join(', ')} for etcd ${minorOf(target.version)}`,
     );
 

@@ -5,11 +5,8 @@
  * therefore be anywhere in its log, so a recovery keeps the whole log, and ranks the logs as a raft election does.
  */
 import { compareRaftPositions, isWalBehind, type WalPosition } from '@etcd-agent/etcd';
-import type { DiskReport, ReportedMember } from '@etcd-agent/protocol';
+import { type DiskReport, hasCapability, type ReportedMember } from '@etcd-agent/protocol';
 import type { ObservedNode, RecoveryInputs } from './inputs.js';
-
-/** The first agent level with `snapshot.ofWal`. */
-const replayLevel = 11;
 
 export interface SurvivingMember extends MemberData {
   /** The last log index that a recovery from this member keeps. */
@@ -75,7 +72,8 @@ function asSurvivor(data: MemberData, agentLevel: number): SurvivingMember {
   // A learner cannot elect itself, so a temporary etcd would never serve its data.
   if (members.some(({ id, role }) => id === memberId && role === 'learner'))
     return { ...data, keptIndex: committed, replayBlocker: 'learner' };
-  if (agentLevel < replayLevel) return { ...data, keptIndex: committed, replayBlocker: 'olderAgent' };
+  if (!hasCapability(agentLevel, 'walReplay'))
+    return { ...data, keptIndex: committed, replayBlocker: 'olderAgent' };
   return { ...data, keptIndex: maxDecimalString(lastIndex, committed), replayBlocker: null };
 }
 
