@@ -50,7 +50,7 @@ async function withBacklog() {
   );
   const advance = (round: Partial<UploadRound>) =>
     uploader.advance({ config, cluster: 'test', destination: endpoint, delayMs: 0, confirmed: [], ...round });
-  return { bucket, advance };
+  return { bucket, advance, logDir, config, endpoint };
 }
 
 test('after an outage, a successor uploads the backlog without a WAL, and reports that it has taken over', async () => {
@@ -76,4 +76,25 @@ test('an agent waits for its turn, and then skips the segments that a peer has u
     longTimeout,
   );
   expect(bucket.received).toEqual([20, 30]);
+});
+
+test('upload progress survives a restart, but does not apply to a new bucket', async () => {
+  const { advance, logDir, config, endpoint } = await withBacklog();
+  const ranges = [{ after: 0, last: 30 }];
+  await advance({ confirmed: ranges });
+  const restartWith = async (destination: string) => {
+    const store = await SegmentStore.open(linuxArchiveHost, logDir, history);
+    const uploader = await SegmentUploader.open(
+      linuxArchiveHost,
+      store,
+      { logDir, history, bases: [] },
+      destination,
+    );
+    return uploader.advance({ config, cluster: 'test', destination, delayMs: 3_600_000, confirmed: [] });
+  };
+  expect(await restartWith(endpoint)).toMatchObject({ upload: { ranges }, uploadLagMs: null });
+  expect(await restartWith('new')).toMatchObject({
+    upload: { destination: 'new', ranges: [] },
+    uploadLagMs: expect.any(Number),
+  });
 });

@@ -58,6 +58,13 @@ describe('missing etcd data on the local node', () => {
     expectWaiting(wipedState({ data: { ...wipedState().data, fileSystem: 'other' } }), /accept-disk/);
   });
 
+  it('requires an operator if the file system was never recorded', () => {
+    expectWaiting(
+      wipedState({ data: { ...wipedState().data, fileSystem: 'neverSeen' } }),
+      /no record of which file system/,
+    );
+  });
+
   it('makes the agent announce to its peers that it will rejoin, but the repair waits while the cluster is unreadable', () => {
     const state = wipedState({ cluster: { kind: 'unknown', why: 'no leader', responding: 2 } });
     expectWaiting(state, /no leader/);
@@ -239,6 +246,10 @@ describe('a hash mismatch without an alarm', () => {
   it('is repaired only by the agent of the divergent member', () => {
     expect(plannedStep(differing([2]))).toEqual({ kind: 'beginRepair', oldId: testMemberId(2) });
     expectWaiting(differing([1]), /corruptAlarm: the data on .*1 differ/);
+  });
+
+  it('is only reported if a second member differs too', () => {
+    expectWaiting(differing([2, 3]), /corruptAlarm: the data on .*2, .*3 differs/);
   });
 
   it('is only reported after an alarm during which etcd did not check permissions', () => {
