@@ -1,16 +1,32 @@
-// npm run sim -- [--seeds N] [--from S] [--jobs J] [--verbose]: runs N simulated clusters, from seed S on, each with the
-// faults that its seed gives, every twentieth seed twice. A seed that fails is printed with what happened and how to run it again. Exit
-// code 0 only when every seed passed. `--scenarios` runs the scenarios instead, `--scenario NAME [--version V]` those whose
-// names contain NAME. `--restores`: each seed restores the whole cluster, under faults;
-// `--changes`: each changes its settings, version, addresses or nodes; `--maintenance`: a write load fills each database.
-// `--slowness`: the leader's disk becomes slow. `--damage`: a value changes silently, and other members copy it.
-// `--pairs` runs each modelled pair of faults with N seeds (default 3), and `--pair NAME` those whose names contain NAME.
+// npm run sim: runs simulated clusters.
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Failure, runScript } from './setup/failure.mjs';
 import { root } from './setup/paths.mjs';
 import { prepare } from './setup/prepare.mjs';
+
+const usage = `Usage: npm run sim -- [options]
+
+Runs simulated clusters, each with the faults that its seed generates.
+Exits with 0 only if every run passes.
+
+  --seeds N        number of seeds (default: 1000, or 3 for each pair)
+  --from SEED      first seed (default: 1)
+  --jobs N         number of workers (default: up to 2)
+  --restores       restore each cluster from a snapshot
+  --changes        change settings, versions, addresses and membership
+  --maintenance    fill each database with a write load
+  --slowness       slow down the leader's disk
+  --damage         change a value silently, and let other members copy it
+  --plant NAME     disable a guard, which the invariants must detect
+  --scenarios      run the scenarios instead of seeds
+  --scenario NAME  run the scenarios whose names contain NAME
+  --version V      run the scenarios only with this etcd version
+  --pairs          run each modelled pair of faults
+  --pair NAME      run the pairs whose names contain NAME
+  --verbose        print the whole log of a failed run
+  -h, --help       print this help`;
 
 /** Of the log of a seed that failed, unless --verbose. */
 const logLinesMax = 60;
@@ -33,8 +49,13 @@ await runScript(async () => {
       pairs: { type: 'boolean', default: false },
       pair: { type: 'string' },
       verbose: { type: 'boolean', default: false },
+      help: { type: 'boolean', short: 'h', default: false },
     },
   });
+  if (values.help) {
+    console.log(usage);
+    return 0;
+  }
   const arePairs = values.pairs || values.pair !== undefined;
   values.seeds ??= arePairs ? '3' : '1000';
   const whole = (name) => {

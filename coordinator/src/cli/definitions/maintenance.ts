@@ -5,7 +5,6 @@ import { invalidSizeReason, parseSize } from '../../base/sizes.js';
 import { defineCommand, defineParentCommand, defineSubcommand, manualStagesHelpGroup } from './define.js';
 import {
   flagOption,
-  hiddenOption,
   listOption,
   parsedArgument,
   parsedOption,
@@ -250,8 +249,6 @@ export const maintenanceCommands = {
     summary: 'disarm an alarm once its cause is fixed, then test a write on every healthy member',
     options: {
       type: positionalArgument('[type]'),
-      // This command never prompts, but scripts pass --yes to every step of the NOSPACE procedure.
-      yes: hiddenOption(flagOption('-y, --yes', '')),
     },
     examples: ['alarm disarm', 'alarm disarm nospace'],
   }),

@@ -1,8 +1,11 @@
 import type { Command } from 'commander';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { setStateFlag } from '../../base/advice/suggested-commands.js';
+import { commandUsageError } from '../../testing/named-commands.js';
 import { splitFileAndNodeArgs } from '../commands/recovery/restore.js';
+import { definitions } from '../definitions/index.js';
 import { program } from './program.js';
+import { isCommandName } from './run-command.js';
 
 function everyCommand(command: Command): readonly Command[] {
   return [command, ...command.commands.flatMap(everyCommand)];
@@ -31,9 +34,19 @@ it.each(['restore', 'recover'])('%s --resume conflicts with --dry-run', async (n
   });
 });
 
-it('alarm disarm accepts --yes', () => {
-  const disarm = everyCommand(program).find((each) => each.name() === 'disarm')!;
-  expect(disarm.parseOptions(['--yes']).unknown).toEqual([]);
+it.each(['--yes', '-y'])('every changing command accepts %s', (flag) => {
+  // `quota` only displays, and leaves the option to `quota set`.
+  const names = Object.keys(definitions).filter((name) => isCommandName(name) && name !== 'quota');
+  expect(names).toEqual(expect.arrayContaining(['certs renew', 'member move-leader', 'alarm disarm']));
+  expect(names.flatMap((name) => commandUsageError(`coordinator ${name} ${flag}`) ?? [])).toEqual([]);
+});
+
+it('no parent command takes --yes away from a subcommand that prompts', () => {
+  const yesOf = ({ options }: Command) => options.find(({ long }) => long === '--yes');
+  const shadowed = everyCommand(program).filter(
+    (command) => yesOf(command)?.hidden === false && yesOf(command.parent!) !== undefined,
+  );
+  expect(shadowed.map((command) => command.name())).toEqual([]);
 });
 
 describe('restore --without', () => {

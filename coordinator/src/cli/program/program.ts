@@ -42,6 +42,12 @@ for (const [name, definition] of Object.entries(definitions)) {
   if (isCommandName(name)) declare(command, definitions[name]).action(() => runCommand(name, command));
 }
 
+// Scripts pass --yes to every step, so a command that never prompts ignores it. A parent is left out, because it would
+// consume the option of its subcommands.
+for (const command of program.commands.flatMap((each) => (each.commands.length > 0 ? each.commands : [each])))
+  if (![...command.options, ...command.parent!.options].some(({ long }) => long === '--yes'))
+    command.addOption(new Option('-y, --yes').hideHelp());
+
 program.helpInformation = () => {
   // Commander's built-in `help` command takes no options, but leaves them in `args`.
   if (!program.args.includes('--all')) return shortHelp();

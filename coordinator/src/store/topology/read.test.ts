@@ -3,6 +3,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { authFixedIn, parseEtcdVersion } from '@etcd-agent/etcd';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Failure } from '../../base/failure.js';
 import { formatFailure } from '../../cli/output/format-failure.js';
@@ -353,3 +354,8 @@ it.each(['expiry', 'caExpiry'])(
     expect(readTopology(file).topology.pki).toMatchObject({ [key]: '6m' });
   },
 );
+
+it("the template's example etcd has no known authorization vulnerability", () => {
+  const [, version = ''] = /etcd-v([\d.]+)-linux/.exec(topologyTemplate) ?? [];
+  expect(authFixedIn(parseEtcdVersion(version)!)).toBeUndefined();
+});

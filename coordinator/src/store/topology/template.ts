@@ -34,7 +34,7 @@ etcd:
   ${settingLines.join('\n  ')}
   # How to install etcd on hosts that do not have it. If omitted, etcd must already be installed.
   # install: { from: package }       # use apt, dnf or yum on each host
-  # install: { from: file, file: etcd-v3.5.30-linux-amd64.tar.gz, sha256: HEX }   # relative to this file; uploaded to each host
+  # install: { from: file, file: etcd-v3.6.18-linux-amd64.tar.gz, sha256: HEX }   # relative to this file; uploaded to each host
 
 # How agents automatically repair a failed member.
 healing:
