@@ -119,6 +119,19 @@ function defineTests(lab: Lab): void {
     );
   });
 
+  test("a credential program can write to its home directory in the agent's systemd sandbox", async () => {
+    const { accessKeyId, secretAccessKey } = s3.credentials.full;
+    const output = JSON.stringify({ Version: 1, AccessKeyId: accessKeyId, SecretAccessKey: secretAccessKey });
+    host.write('/etc/s3-login', `set -eu; touch "$HOME/cache"; echo '${output}'\n`);
+    await host.sh("echo 's3CredentialProcess: /bin/sh /etc/s3-login' >>/etc/etcd-agent/agent.yaml");
+    await host.must('systemctl', 'restart', 'etcd-agent');
+    await pollUntil('an upload that uses the program', waitMsMax, async () => {
+      const { code, stderr } = await lab.coordinator(['snapshot', 'upload']);
+      const { stdout } = await host.run('ls', '/run/etcd-agent/s3-home');
+      return code === 0 && stdout.includes('cache') ? { value: true } : { notYet: stderr };
+    });
+  });
+
   test('a rebuild at a new address resumes after the coordinator is killed', async () => {
     application = new ClientApplication(lab);
     const durableKeys = await simulateTotalLoss([host], bucket, application);

@@ -1,4 +1,6 @@
 /** Selects this host's S3 credentials. The program in agent.yaml takes precedence over keys from the coordinator. */
+import { access, constants } from 'node:fs/promises';
+import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import {
   CredentialProcess,
@@ -8,7 +10,7 @@ import {
   credentialRenewalSchema,
   OffsiteError,
 } from '@etcd-agent/offsite/formats';
-import { linuxFiles, runProgram } from '@etcd-agent/platform';
+import { linuxFiles, minimalEnvironment, runProgram } from '@etcd-agent/platform';
 import type { UploadConfig, UploadStatus } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { StateFile } from '../../host/state/state-file.js';
@@ -52,7 +54,9 @@ export async function renewCredentials(host: Host): Promise<UploadStatus['failur
 
 export async function removeCachedCredentials(host: Host): Promise<void> {
   const program = credentialCommandOf(host);
-  if (program !== undefined) await cacheOf(program).save(undefined);
+  if (program === undefined) return;
+  await cacheOf(program).save(undefined);
+  await linuxFiles.removeTree(privateHomeOf(program));
 }
 
 export async function readRenewalFailure(host: Host): Promise<UploadStatus['failure']> {
@@ -80,10 +84,31 @@ function openProcess(program: CredentialCommand, proxyAuth?: string): Credential
   return new CredentialProcess({
     command: program.command,
     proxyAuth,
-    run: runProgram,
+    run: async (binary, args, limits) =>
+      runProgram(binary, args, {
+        ...limits,
+        env: { ...minimalEnvironment, HOME: await writableHome(program) },
+      }),
     nowMs: Date.now,
     cache,
   });
+}
+
+/** Tools such as the AWS CLI keep a cache in `HOME`, but the agent's systemd sandbox hides the account's own. */
+async function writableHome(program: CredentialCommand): Promise<string> {
+  try {
+    await access(homedir(), constants.W_OK);
+    return homedir();
+  } catch {
+    const home = privateHomeOf(program);
+    // A program that writes nothing works without the directory.
+    await linuxFiles.makeDirectory(home, { mode: 0o700 }).catch(() => {});
+    return home;
+  }
+}
+
+function privateHomeOf({ cacheFile }: CredentialCommand): string {
+  return join(dirname(cacheFile), 's3-home');
 }
 
 function cacheOf({ cacheFile }: CredentialCommand): StateFile<CredentialRenewal> {

@@ -57,6 +57,18 @@ test('after a failed renewal, the credentials stay in use until they expire', as
   expect(world.cached?.failure).toBeUndefined();
 });
 
+test('processes that are denied share one renewal and its rate limit', async () => {
+  const { world, run, open } = setUp();
+  const worker = open();
+  const revoked = await worker.current();
+  world.exit = printing({ AccessKeyId: 'second' });
+  world.nowMs = minute;
+  expect(await open().replaceDenied(revoked)).toMatchObject({ accessKeyId: 'second' });
+  expect(await worker.replaceDenied(revoked)).toMatchObject({ accessKeyId: 'second' });
+  expect(await open().replaceDenied(await worker.current())).toBeUndefined();
+  expect(run).toHaveBeenCalledTimes(2);
+});
+
 test('a changed command or a clock that was set back causes a renewal', async () => {
   const { run, open, keyAt } = setUp();
   await keyAt(10);

@@ -9,6 +9,8 @@ const limits = { timeoutMs: 20_000, maxBytes: 64 * 1024 } as const;
 const renewalMsMax = 3_600_000;
 /** The delay after a failed renewal, while the previous credentials are valid. */
 const retryMs = 10_000;
+/** A denial usually means a missing permission, which no renewal fixes, so it runs the program at most this often. */
+const deniedRetryMs = 60_000;
 
 const outputSchema = z.object({
   Version: z.literal(1),
@@ -60,6 +62,7 @@ export class CredentialProcess {
   #renewal: CredentialRenewal | undefined;
   #pending: Promise<CredentialRenewal> | undefined;
   #isRejected = false;
+  #denied: Credentials | undefined;
 
   constructor(options: CredentialProcessOptions) {
     this.#options = options;
@@ -84,6 +87,13 @@ export class CredentialProcess {
     this.#isRejected = true;
   }
 
+  /** S3 reports a revoked session as `AccessDenied`. Returns other credentials, or undefined if there are none yet. */
+  async replaceDenied(denied: Credentials): Promise<Credentials | undefined> {
+    this.#denied = denied;
+    const keys = await this.current();
+    return isSameSession(keys, denied) ? undefined : keys;
+  }
+
   async #refresh(): Promise<CredentialRenewal> {
     const { cache, command } = this.#options;
     if (this.#renewal !== undefined && !this.#isDue(this.#renewal)) return this.#renewal;
@@ -94,6 +104,8 @@ export class CredentialProcess {
     if (this.#renewal !== undefined && !this.#isDue(this.#renewal)) return this.#renewal;
     this.#renewal = await this.#renew(this.#renewal);
     this.#isRejected = false;
+    // After a failed run, the denied credentials are still in use, and `retryMs` applies.
+    this.#denied = undefined;
     await cache?.save(this.#renewal).catch(() => {});
     return this.#renewal;
   }
@@ -115,6 +127,7 @@ export class CredentialProcess {
     const nowMs = this.#options.nowMs();
     if (this.#isRejected || !this.#isValid(issued) || nowMs < attemptedMs) return true;
     if (failure !== undefined) return nowMs - attemptedMs >= retryMs;
+    if (isSameSession(issued.keys, this.#denied) && nowMs - attemptedMs >= deniedRetryMs) return true;
     const lifetimeMs = (issued.expiresMs ?? Number.POSITIVE_INFINITY) - issued.atMs;
     return nowMs - issued.atMs >= Math.min(lifetimeMs / 2, renewalMsMax);
   }
@@ -122,6 +135,12 @@ export class CredentialProcess {
   #isValid(issued: Issued | undefined): issued is Issued {
     return issued !== undefined && (issued.expiresMs === null || this.#options.nowMs() < issued.expiresMs);
   }
+}
+
+function isSameSession(keys: Credentials, other: Credentials | undefined): boolean {
+  return (
+    other !== undefined && keys.accessKeyId === other.accessKeyId && keys.sessionToken === other.sessionToken
+  );
 }
 
 function exitProblem({ kind, code }: ProgramExit): string | undefined {

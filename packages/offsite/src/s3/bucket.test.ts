@@ -165,6 +165,40 @@ test('credentials are renewed within an upload, when they age and when the serve
   ]);
 });
 
+test('a revoked session is renewed once, and a lasting denial runs the program only once a minute', async () => {
+  let nowMs = 0;
+  let runs = 0;
+  let accepted = 'token1';
+  const run = async () => {
+    runs += 1;
+    const output = { Version: 1, AccessKeyId: 'id', SecretAccessKey: 'secret', SessionToken: `token${runs}` };
+    return { kind: 'exited', code: 0, stdout: JSON.stringify(output) } as const;
+  };
+  const respond: Handler = ({ headers }, response) =>
+    headers['x-amz-security-token'] === accepted
+      ? response.setHeader('etag', '"1"').end()
+      : response.writeHead(403).end(errorXml('AccessDenied'));
+  const source = new CredentialProcess({ command: 'program', run, nowMs: () => nowMs });
+  const { bucket, requests } = await serve(respond, { attempts: 1 }, source);
+  await bucket.put('key', body);
+
+  nowMs = 60_000;
+  accepted = 'token2';
+  await Promise.all([bucket.put('a', body), bucket.put('b', body)]);
+  expect(runs).toBe(2);
+
+  accepted = 'none';
+  requests.length = 0;
+  for (nowMs of [60_000, 119_999, 120_000, 179_999])
+    await expect(bucket.put('key', body)).rejects.toMatchObject({ kind: 'accessDenied' });
+  expect(requests.map(({ headers }) => headers['x-amz-security-token'])).toEqual([
+    'token2',
+    'token2',
+    'token3',
+    'token3',
+  ]);
+});
+
 test('a listing continues with a marker if the server sends no continuation token', async () => {
   const keys = Array.from({ length: 2_500 }, (_, at) => `log/${10_000 + at}`);
   const { bucket } = await serve(({ url }, response) => {

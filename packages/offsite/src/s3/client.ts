@@ -102,10 +102,16 @@ export class S3Client {
   async send(request: S3Request): Promise<SignedResponse> {
     const source = this.#credentials;
     if ('accessKeyId' in source) return this.#sendWith(source, request);
+    const keys = await source.current();
     try {
-      return await this.#sendWith(await source.current(), request);
+      return await this.#sendWith(keys, request);
     } catch (error) {
-      if (!isOffsiteError(error) || error.kind !== 'wrongCredentials') throw error;
+      if (!isOffsiteError(error)) throw error;
+      if (error.kind === 'accessDenied') {
+        const renewed = await source.replaceDenied(keys);
+        if (renewed !== undefined) return this.#sendWith(renewed, request);
+      }
+      if (error.kind !== 'wrongCredentials') throw error;
       source.invalidate();
       return this.#sendWith(await source.current(), request);
     }
