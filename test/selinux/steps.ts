@@ -92,7 +92,7 @@ export function guestSteps(
       // On Debian, fapolicyd has no package database, so restrict only the directory under test.
       const rules = `allow perm=any uid=0 : all\nallow perm=any all : trust=1\ndeny perm=execute all : dir=${binaries}/\nallow perm=any all : all`;
       await guest.must(
-        `cd /etc/fapolicyd && rm rules.d/* && echo '${rules}' >rules.d/50-test.rules && sed -i 's/^trust = .*/trust = file/' fapolicyd.conf && systemctl start fapolicyd`,
+        `cd /etc/fapolicyd && rm rules.d/* && echo '${rules}' >rules.d/90-test.rules && sed -i 's/^trust = .*/trust = file/' fapolicyd.conf && systemctl start fapolicyd`,
       );
       const asEtcd = `setpriv --reuid=etcd env ${etcd} --version`;
       await eventually(`! ${asEtcd}`);

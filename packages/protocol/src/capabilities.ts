@@ -48,6 +48,8 @@ export const capabilityLevels = {
 
   /** `disk.damage`. */
   damageReports: 12,
+  /** Reports whether fapolicyd allows the directory of uploaded binaries. */
+  fapolicydRules: 12,
   /** Lists a Kubernetes deletion as one change. */
   groupedDeletions: 12,
   /** Reviews snapshots on the host, and transfers them to other hosts. */

@@ -1,7 +1,7 @@
 /** Inspects the host's security components. A failure to inspect one component does not hide the others. */
 import { getFips } from 'node:crypto';
 import { realpath } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { type Files, systemdServices } from '@etcd-agent/platform';
 import type { HostSecurityFacts, HostSecurityQuery } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -9,6 +9,7 @@ import { readOptionalText } from '../../host/read-optional-text.js';
 import { etcdBinaryPath, etcdVersionsDirectory, packagedEtcdPath } from '../../member/binary/etcd-binary.js';
 import { listInstalledEtcd } from '../../member/install/install-file.js';
 import { selinuxFacts } from '../../member/selinux/selinux-facts.js';
+import { blockedByFapolicyd } from './fapolicyd-rules.js';
 import { firewalldFacts } from './firewalld-facts.js';
 
 /** `coordinator` is the address that the request came from. */
@@ -22,7 +23,7 @@ export async function securityFacts(
     facts.catch((error: Error) => void errors.push({ of, why: error.message }));
   const [selinux, fapolicyd, firewalld, fips] = await Promise.all([
     attempt('selinux', selinuxFacts(host, query)),
-    attempt('fapolicyd', fapolicydFacts(host)),
+    attempt('fapolicyd', fapolicydFacts(host, query)),
     attempt('firewalld', firewalldFacts(host.files, query, coordinator)),
     attempt('fips', fipsFacts(host.files)),
   ]);
@@ -46,7 +47,10 @@ const fapolicydDir = '/etc/fapolicyd';
  * Finds the etcd binaries that fapolicyd does not trust. It trusts packaged files and those listed in its trust files.
  * Returns undefined if fapolicyd is not running.
  */
-async function fapolicydFacts(host: AgentHost): Promise<HostSecurityFacts['fapolicyd']> {
+async function fapolicydFacts(
+  host: AgentHost,
+  { uploadsEtcd }: HostSecurityQuery,
+): Promise<HostSecurityFacts['fapolicyd']> {
   const { files, services } = host;
   if (services.kind !== 'systemd') return undefined;
   const config = await readOptionalText(files, join(fapolicydDir, 'fapolicyd.conf'));
@@ -60,13 +64,25 @@ async function fapolicydFacts(host: AgentHost): Promise<HostSecurityFacts['fapol
   const binaries = await Promise.all(
     [await etcdBinaryPath(host), ...installed].map((path) => realpath(path).catch(() => packagedEtcdPath)),
   );
-  const trusted = await trustEntries(files);
+  // fapolicyd prefers the single file of its older releases. It compiles rules.d when its service starts.
+  const rules =
+    (await readOptionalText(files, join(fapolicydDir, 'fapolicyd.rules'))) ??
+    (await readOptionalText(files, join(fapolicydDir, 'compiled.rules')));
   return {
     permissive: /^\s*permissive\s*=\s*1/m.test(config),
-    untrusted: [...new Set(binaries)].filter(
-      (path) => path !== packagedEtcdPath && !trusted.some((entry) => entry.startsWith(`${path} `)),
-    ),
+    ...blockedByFapolicyd({
+      rules: rules ?? '',
+      trusted: await trustEntries(files),
+      binaries: [...new Set(binaries)].filter((path) => path !== packagedEtcdPath),
+      directory: await resolveSymlinks(directory),
+      uploadsEtcd,
+    }),
   };
+}
+
+/** Rules match real paths. The directory may not exist before the first upload. */
+function resolveSymlinks(path: string): Promise<string> {
+  return realpath(path).catch(async () => join(await resolveSymlinks(dirname(path)), basename(path)));
 }
 
 /** Each entry is a line of the form `PATH SIZE SHA256`. */

@@ -180,7 +180,7 @@ async function versionOf({ host, files, etcds }: FileInstallOptions, directory: 
   throw new Fault(
     'failed',
     `the uploaded etcd cannot run on this host: ${facts.kind === 'broken' ? facts.why : 'file not found'}`,
-    wrongFile,
+    `${wrongFile}; if the host runs fapolicyd, allow ${etcds}/ in its rules instead`,
   );
 }
 

@@ -27,7 +27,7 @@ it('reports nothing for a host without SELinux, firewalld, fapolicyd or FIPS mod
 
 it('skips the security checks if the agent is too old to support them', async () => {
   const call = () => Promise.reject(new Fault('unknownMethod', 'preflight.security'));
-  expect(await queryHostSecurity({ nodeAddress: {}, call } as unknown as NodeLink, [])).toBeUndefined();
+  expect(await queryHostSecurity({ nodeAddress: {}, call } as unknown as NodeLink, [], true)).toBeUndefined();
 });
 
 it('fails for a mislabeled etcd only if SELinux is enforcing', () => {
@@ -98,3 +98,28 @@ it('warns about fapolicyd, FIPS mode and a component that cannot be inspected', 
     ['firewalld', 'warn', 'on a: firewall-cmd --list-all-zones'],
   ]);
 });
+
+it.each([
+  [11, 'ok', undefined],
+  [
+    12,
+    'warn',
+    "on a: echo 'allow perm=any all : dir=/etcds/' >/etc/fapolicyd/rules.d/70-etcd-agent.rules && systemctl restart fapolicyd",
+  ],
+])(
+  'before the first upload, fapolicyd on an agent at level %i has the result %s',
+  async (level, result, next) => {
+    const call = async (method: string, { uploadsEtcd }: { uploadsEtcd?: boolean }) =>
+      method === 'agent.level'
+        ? { level }
+        : {
+            fapolicyd: {
+              permissive: false,
+              untrusted: [],
+              ...(uploadsEtcd && { blockedDirectory: '/etcds' }),
+            },
+          };
+    const facts = await queryHostSecurity({ nodeAddress: {}, call } as unknown as NodeLink, [], true);
+    expect(evaluate(facts!)).toEqual([['fapolicyd', result, next]]);
+  },
+);

@@ -106,18 +106,25 @@ function labelProblem(
 /** Only warns, because the operator's own rules may allow an untrusted binary. */
 function fapolicyd(
   node: Node,
-  { permissive, untrusted }: NonNullable<HostSecurityFacts['fapolicyd']>,
+  { permissive, untrusted, blockedDirectory }: NonNullable<HostSecurityFacts['fapolicyd']>,
 ): PreflightFinding {
   const mode = permissive ? 'permissive' : 'enforcing';
-  return untrusted.length === 0
-    ? preflightFinding(node, 'fapolicyd', 'ok', `${mode}; no untrusted etcd is installed`)
-    : preflightFinding(
-        node,
-        'fapolicyd',
-        'warn',
-        `${mode}; etcd may be blocked because fapolicyd does not trust ${untrusted.join(', ')}`,
-        binaryUntrustedAdvice({ node: node.name, paths: untrusted }),
-      );
+  const blocked = [...untrusted];
+  const remedies =
+    untrusted.length === 0 ? [] : [binaryUntrustedAdvice({ node: node.name, paths: untrusted })];
+  if (blockedDirectory !== undefined) {
+    blocked.push(`the uploads in ${blockedDirectory}`);
+    remedies.push(directoryBlockedAdvice({ node: node.name, directory: blockedDirectory }));
+  }
+  if (blocked.length === 0)
+    return preflightFinding(node, 'fapolicyd', 'ok', `${mode}; no etcd binary is blocked`);
+  return preflightFinding(
+    node,
+    'fapolicyd',
+    'warn',
+    `${mode}; etcd may be blocked because fapolicyd does not trust ${blocked.join(', ')}`,
+    { next: remedies.map(({ next }) => next).join('\n') },
+  );
 }
 
 /** A closed port fails the check only if a probe confirms it, because a rule outside the zone may open the port. */
@@ -176,6 +183,13 @@ function labelRuleMissingAdvice({
   const pattern = selinuxFileContextPattern(path, isDirectory ? 'tree' : 'file');
   const relabel = exists ? ` && restorecon -R ${shellQuote(path)}` : '';
   return { next: `on ${node}: semanage fcontext -a -t ${shellQuote(type)} ${shellQuote(pattern)}${relabel}` };
+}
+
+function directoryBlockedAdvice({ node, directory }: { node: string; directory: string }): Remedy {
+  const rule = shellQuote(`allow perm=any all : dir=${directory}/`);
+  return {
+    next: `on ${node}: echo ${rule} >/etc/fapolicyd/rules.d/70-etcd-agent.rules && systemctl restart fapolicyd`,
+  };
 }
 
 function binaryUntrustedAdvice({ node, paths }: { node: string; paths: readonly string[] }): Remedy {

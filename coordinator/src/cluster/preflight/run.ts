@@ -4,11 +4,17 @@
  */
 import { randomBytes } from 'node:crypto';
 import { type KeyRequest, readCertificate } from '@etcd-agent/pki';
-import type { HostSecurityFacts, ProbeTarget } from '@etcd-agent/protocol';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
+import {
+  type HostSecurityFacts,
+  type HostSecurityQuery,
+  hasCapability,
+  ignoreUnknownMethod,
+  type ProbeTarget,
+} from '@etcd-agent/protocol';
 import { retainedCertificateAddresses } from '../../store/ca/ledger/retained-addresses.js';
 import { bindAddress } from '../../store/topology/addresses.js';
 import type { Topology } from '../../store/topology/read.js';
+import { agentFeatureLevel } from '../agents/query-agents.js';
 import { withProbeListeners } from '../link/connect.js';
 import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
@@ -22,7 +28,7 @@ export async function runPreflight(
   links: readonly NodeLink[],
   {
     snapshots: settings,
-    etcd: { options },
+    etcd: { options, install },
     pkiSettings,
   }: Pick<Topology, 'snapshots' | 'etcd' | 'pkiSettings'>,
 ): Promise<PreflightReport[]> {
@@ -60,7 +66,7 @@ export async function runPreflight(
     const lookups = await resolveNodeHostnames(links);
     const wal = await Promise.all(links.map((link) => named(link, () => checkWalDir(link))));
     const security = await Promise.all(
-      links.map((link) => named(link, () => queryHostSecurity(link, links))),
+      links.map((link) => named(link, () => queryHostSecurity(link, links, install?.from === 'file'))),
     );
     const reports = links.map((link, index) => ({
       nodeAddress: link.nodeAddress,
@@ -134,31 +140,31 @@ function targetsOf(link: NodeLink, links: readonly NodeLink[]): ProbeTarget[] {
 const queryMsMax = 150_000;
 
 /** Returns undefined if the agent is too old to answer. */
-export function queryHostSecurity(
+export async function queryHostSecurity(
   link: NodeLink,
   links: readonly NodeLink[],
+  uploadsEtcd: boolean,
 ): Promise<HostSecurityFacts | undefined> {
   const { address, peerAddress, agentPort, clientPort, peerPort, dataDir, walDir } = link.nodeAddress;
   const others = links.filter((other) => other !== link).map(({ nodeAddress }) => nodeAddress);
   const sources = others.map((other) => other.address);
-  return ignoreUnknownMethod(
-    link.call(
-      'preflight.security',
+  const query: HostSecurityQuery = {
+    dataDir,
+    ...(walDir === undefined ? {} : { walDir }),
+    listeners: [
+      { door: 'agent', host: address, port: agentPort, sources },
+      { door: 'client', host: address, port: clientPort, sources },
       {
-        dataDir,
-        ...(walDir === undefined ? {} : { walDir }),
-        listeners: [
-          { door: 'agent', host: address, port: agentPort, sources },
-          { door: 'client', host: address, port: clientPort, sources },
-          {
-            door: 'peer',
-            host: peerAddress,
-            port: peerPort,
-            sources: others.map((other) => other.peerAddress),
-          },
-        ],
+        door: 'peer',
+        host: peerAddress,
+        port: peerPort,
+        sources: others.map((other) => other.peerAddress),
       },
-      queryMsMax,
-    ),
-  );
+    ],
+  };
+  const facts = await ignoreUnknownMethod(link.call('preflight.security', query, queryMsMax));
+  // Few hosts run fapolicyd, so the others are spared the query for their level.
+  if (facts?.fapolicyd === undefined || !hasCapability(await agentFeatureLevel(link), 'fapolicydRules'))
+    return facts;
+  return link.call('preflight.security', { ...query, uploadsEtcd }, queryMsMax);
 }

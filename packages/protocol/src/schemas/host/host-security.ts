@@ -8,6 +8,8 @@ const listenerSchema = z.enum(['agent', 'client', 'peer']);
 export const hostSecurityQuerySchema = z.strictObject({
   dataDir: pathSchema,
   walDir: pathSchema.optional(),
+  /** Whether the topology installs etcd from a file. Either value requests `blockedDirectory`. Requires agent level 12. */
+  uploadsEtcd: z.boolean().optional(),
   /** The node's ports, each with the addresses of the other nodes that connect to it. */
   listeners: z
     .array(
@@ -58,8 +60,15 @@ export type FirewallPort = z.infer<typeof firewallPortSchema>;
 
 export const hostSecurityFactsSchema = z.strictObject({
   selinux: selinuxSchema.optional(),
-  /** `untrusted` lists the etcd binaries that are in neither a package nor a trust file. */
-  fapolicyd: z.strictObject({ permissive: z.boolean(), untrusted: z.array(z.string()) }).optional(),
+  fapolicyd: z
+    .strictObject({
+      permissive: z.boolean(),
+      /** The etcd binaries that no package, trust file or directory rule covers, except those in `blockedDirectory`. */
+      untrusted: z.array(z.string()),
+      /** The directory for uploaded binaries, if it is needed and no rule allows it. */
+      blockedDirectory: z.string().optional(),
+    })
+    .optional(),
   /** One entry for each port and each zone that its traffic passes through. */
   firewalld: z.strictObject({ ports: z.array(firewallPortSchema) }).optional(),
   /** Present if the kernel is in FIPS mode. `agent` is true if the agent's Node.js is too. */
