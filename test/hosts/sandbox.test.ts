@@ -28,16 +28,14 @@ if (needs('etcd 3.6.18'))
 function recordRuns(host: LabHost): void {
   writeFileSync(
     host.path('/etc/record-run'),
-    'echo $(id -un; cat /proc/self/oom_score_adj; nice; ionice; grep ^ExecStart= /run/systemd/system/$1) $1 >>/srv/runs\n',
+    'echo $(id -un; cat /proc/self/oom_score_adj; nice; ionice; grep ^ExecStart= /run/systemd/system/$1) $ETCD_NAME >>/srv/runs\n',
   );
-  for (const prefix of ['etcd-temporary-', 'etcd-rehearsal-']) {
-    const directory = host.path(`/etc/systemd/system/${prefix}.service.d`);
-    mkdirSync(directory, { recursive: true });
-    writeFileSync(
-      join(directory, 'record.conf'),
-      '[Service]\nReadWritePaths=/srv/runs\nExecStartPre=/bin/sh /etc/record-run %n\n',
-    );
-  }
+  const directory = host.path('/etc/systemd/system/etcd-temporary-.service.d');
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(
+    join(directory, 'record.conf'),
+    '[Service]\nReadWritePaths=/srv/runs\nExecStartPre=/bin/sh /etc/record-run %n\n',
+  );
 }
 
 function defineTests(lab: Lab): void {

@@ -75,12 +75,12 @@ function defineTests(lab: Lab): void {
     const etcd36 = '/usr/local/bin/etcd-3.6';
     const topology = join(runDir, 'cluster.yaml');
     const dryRun = () => lab.coordinator(['bootstrap', '--dry-run']);
-    const units = "systemctl list-units --all --plain --no-legend 'etcd-rehearsal-*'";
+    const units = "systemctl list-units --all --plain --no-legend 'etcd-temporary-*'";
     const leftovers = (host: LabHost) =>
       host.must(
         'sh',
         '-c',
-        `${units}; ls /run/etcd-agent /run/systemd/system /var/tmp | grep rehearsal; true`,
+        `${units}; ls /run/etcd-agent /run/systemd/system /var/lib/etcd-agent | grep -e rehearsal -e etcd-temporary; true`,
       );
 
     async function useBinary(host: LabHost, binary: string): Promise<void> {
@@ -123,6 +123,7 @@ function defineTests(lab: Lab): void {
       expect(await etcd2.must('stat', '-c', '%U', `/proc/${pid}`)).toBe('etcd');
       expect(await etcd2.must('cat', `/proc/${pid}/status`)).toMatch(/CapBnd:\s+0+\n/);
       expect(await etcd2.must('cat', `/proc/${pid}/limits`)).toMatch(/locked memory +32768 /);
+      expect(await etcd2.must('cat', `/proc/${pid}/mountinfo`)).not.toContain('systemd-private');
       await killMainProcess(etcd2, 'etcd-agent');
       await running;
       for (const host of lab.hosts) {

@@ -95,6 +95,8 @@ describe.runIf(isAvailable)('bootstrap', () => {
       if (victim === 'agent') await node.terminateAgent();
       else running.kill('SIGKILL');
       await running.ended;
+      await waitFor('the exit of etcd', () => !temporaryProcesses().includes('sleep 600'), 30_000);
+      if (victim === 'agent') await node.startAgent();
       await waitFor('the cleanup', () => leftovers().length === 0, 30_000);
     },
   );

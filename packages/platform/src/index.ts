@@ -114,7 +114,6 @@ export {
 export { diskVerifiedText, readDiskVerified, startCondition } from './services/start-condition.js';
 export { nextStartupConfig, readStartupConfig, recordStartupConfig } from './services/startup-config.js';
 export { contradictsStopMark, stopMarkPaths } from './services/stop-mark.js';
-export type { TemporaryEtcdProcess, TemporaryEtcdUnit } from './services/temporary-unit.js';
 export { WalChecksum } from './services/wal-checksum.js';
 export {
   dataDirMatchesMark,
@@ -126,8 +125,8 @@ export {
 export { shellWord } from './shell-word.js';
 export { openProcessServices } from './supervisor/services-process.js';
 export { findSupervisedProcess } from './supervisor/supervision-record.js';
-export { startTemporaryEtcdProcess } from './supervisor/temporary-etcd-process.js';
 export { type DependentUnit, type DependentUnits, dependentUnits } from './systemd/dependent-units.js';
+export { readInheritedSettings } from './systemd/inherited-settings.js';
 export { etcdUnitPaths } from './systemd/install-unit.js';
 export {
   type NotifySettings,
@@ -141,7 +140,6 @@ export {
   systemdServices,
 } from './systemd/services-systemd.js';
 export { rebootHost } from './systemd/systemctl.js';
-export { removeRuntimeUnit, startTemporaryEtcdUnit } from './systemd/temporary-etcd-unit.js';
 export {
   type TransientUnit,
   type TransientUnitResult,
@@ -153,7 +151,12 @@ export { reloadSystemd, type UnitSources, unitRelations, unitSources } from './s
 export { renderBaseUnit, renderDropIn, unitFileHeader } from './systemd/unit-file.js';
 export { readUnitLog, recentUnitLines } from './systemd/unit-journal.js';
 export { runTemporaryProgram, runWithStallTimeout } from './temporary/run-temporary.js';
-export type { LauncherConfig, ProcessPriority, SharedPaths } from './temporary/temporary-program.js';
+export type {
+  LauncherConfig,
+  ProcessPriority,
+  RunningProgram,
+  SharedPaths,
+} from './temporary/temporary-program.js';
 export { removeAbandonedUnits } from './temporary/temporary-unit.js';
 export { startChainTestServer } from './tls/chain-test-server.js';
 export {

@@ -24,7 +24,6 @@ import {
   type ProgramResult,
   runTemporaryProgram,
   StallWatchdog,
-  type WriteOptions,
 } from '@etcd-agent/platform';
 import { formatDuration } from '@etcd-agent/protocol';
 import { etcdEnvironment } from '../../member/binary/etcd-binary.js';
@@ -53,7 +52,6 @@ export async function createCredentials(
   files: Files,
   clock: Clock,
   directory: string,
-  access: WriteOptions = { mode: 0o600 },
   serverKey: KeyRequest = key,
 ): Promise<TemporaryCredentials> {
   const now = clock.now();
@@ -78,7 +76,7 @@ export async function createCredentials(
   });
   const credentials = { ca: authority.certificate, cert, key: own };
   for (const [name, text] of Object.entries(credentials))
-    await files.writeAtomic(join(directory, `${name}.pem`), text, { ...access, volatile: true });
+    await files.writeAtomic(join(directory, `${name}.pem`), text, { mode: 0o600, volatile: true });
   return credentials;
 }
 

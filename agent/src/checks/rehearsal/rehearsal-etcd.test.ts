@@ -11,7 +11,7 @@ async function rehearseTwice(freeMiB: number): Promise<{ kinds: string[]; concur
       {
         files: { freeBytes: async () => (freeMiB - running * 128) * 1024 ** 2 },
         services: { kind: 'process' },
-        paths: { runDir: '/run/etcd-agent' },
+        paths: { runDir: '/run/etcd-agent', stateDir: '/var/lib/etcd-agent' },
       },
       async () => {
         concurrent = Math.max(concurrent, ++running);

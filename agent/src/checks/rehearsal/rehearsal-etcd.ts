@@ -1,5 +1,4 @@
 /** Manages a throwaway etcd instance, which is used to test a change before it is applied to the real member. */
-import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   type EtcdVersion,
@@ -9,22 +8,23 @@ import {
   usableCipherSuites,
 } from '@etcd-agent/etcd';
 import {
+  describeProgramResult,
   freeLoopbackPorts,
-  removeRuntimeUnit,
-  startTemporaryEtcdProcess,
-  startTemporaryEtcdUnit,
-  type TemporaryEtcdProcess,
-  type TemporaryEtcdUnit,
+  minimalEnvironment,
+  type RunningProgram,
+  readInheritedSettings,
+  removeAbandonedUnits,
+  runTemporaryProgram,
 } from '@etcd-agent/platform';
 import type { RehearsalResult, RehearsedSettings } from '@etcd-agent/protocol';
 import { formatBytes } from '@etcd-agent/protocol';
 import { createCredentials, type TemporaryCredentials } from '../../backup/snapshots/temporary-etcd.js';
-import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
-import { etcdFilePermissions } from '../../member/config/etcd-access.js';
+import type { AgentHost } from '../../host/agent-host.js';
+import { createLauncher } from '../../host/launcher.js';
 import { rehearsalConf } from './plan/rehearsal-settings.js';
 
 const prefix = 'etcd-rehearsal-';
-const logBytesMax = 256 * 1024;
+const lifetimeMsMax = 120_000;
 /**
  * Free disk space needed to run a throwaway etcd instance. This covers two preallocated 64 MB WAL segments, plus
  * headroom in case the real member shares the disk.
@@ -45,11 +45,13 @@ interface Candidate {
   readonly trusted?: string;
 }
 
-export interface RehearsalEtcd extends Omit<TemporaryEtcdProcess, 'stop'> {
+export interface RehearsalEtcd {
+  /** Resolves with the reason for etcd's exit. Never rejects. */
+  readonly exited: Promise<string>;
   readonly clientPort: number;
   readonly credentials: TemporaryCredentials;
-  /** Returns the exit reason from etcd's log. */
-  exitMessage(): Promise<string | undefined>;
+  pid(): Promise<number | undefined>;
+  /** Returns the end of the log, while etcd is running. */
   log(): Promise<string>;
 }
 
@@ -98,15 +100,12 @@ export function rehearseIfSpaceAllows(
 interface ScratchHost {
   readonly files: Pick<AgentHost['files'], 'freeBytes'>;
   readonly services: Pick<AgentHost['services'], 'kind'>;
-  readonly paths: Pick<AgentHost['paths'], 'runDir'>;
+  readonly paths: Pick<AgentHost['paths'], 'runDir' | 'stateDir'>;
 }
 
-/**
- * Returns the directory in which the temporary etcd stores its data. Under systemd, this is the unit's private /var/tmp
- * rather than /run, which is a small tmpfs.
- */
+/** Returns the parent of the temporary etcd's directory. Under systemd, `runDir` is on a small tmpfs. */
 function scratchDirectory({ services, paths }: ScratchHost): string {
-  return services.kind === 'systemd' ? '/var/tmp' : paths.runDir;
+  return services.kind === 'systemd' ? paths.stateDir : paths.runDir;
 }
 
 /**
@@ -115,60 +114,45 @@ function scratchDirectory({ services, paths }: ScratchHost): string {
  */
 async function withRehearsalEtcd<T>(
   host: AgentHost,
-  { binary, version, settings, trusted }: Candidate,
+  candidate: Candidate,
   use: (etcd: RehearsalEtcd) => Promise<T>,
 ): Promise<T> {
   const { files } = host;
+  const { version, settings, trusted } = candidate;
   const name = `${prefix}${host.chance.uuid().slice(0, 8)}`;
-  const directory = join(host.paths.runDir, name);
-  const dataDir = join(scratchDirectory(host), name, 'data');
-  const file = (base: string) => join(directory, base);
-  const tls = { certFile: file('cert.pem'), keyFile: file('key.pem'), trustedCaFile: file('ca.pem') };
+  const directory = join(scratchDirectory(host), name);
   const [clientPort, peerPort] = (await freeLoopbackPorts(2)) as [number, number];
-  const conf =
-    rehearsalConf(settings, { name, dataDir, clientPort, peerPort, client: tls, peer: tls }, version) +
-    renderArchitectureConf(process.arch, version) +
-    goRuntimeConf;
-  const environment = Object.fromEntries(parseEnvFile(conf).values);
-  const unit = {
-    name,
-    binary,
-    directory,
-    environment,
-    environmentFile: file('etcd.conf'),
-    logFile: file('etcd.log'),
+  const environmentIn = (visible: string): Record<string, string> => {
+    const file = (base: string) => join(visible, base);
+    const tls = { certFile: file('cert.pem'), keyFile: file('key.pem'), trustedCaFile: file('ca.pem') };
+    const isolation = { name, dataDir: file('data'), clientPort, peerPort, client: tls, peer: tls };
+    const conf =
+      rehearsalConf(settings, isolation, version) +
+      renderArchitectureConf(process.arch, version) +
+      goRuntimeConf;
+    return { ...minimalEnvironment, ...Object.fromEntries(parseEnvFile(conf).values) };
   };
-  const access = await etcdFilePermissions(host);
-  let log: FileHandle | undefined;
-  let etcd: TemporaryEtcdProcess | undefined;
+  // Validate the settings here, because the launcher would report the error as a failed start.
+  environmentIn(directory);
+  let etcd: LaunchedEtcd | undefined;
   try {
-    await files.makeDirectory(directory, access.directory);
+    await files.makeDirectory(directory, { mode: 0o700 });
     // ECDSA keys are much faster to generate, but the cipher suites may permit only RSA.
     const key =
       usableCipherSuites(settings.options, 'ecdsa').length > 0
         ? undefined
         : ({ algo: 'rsa', size: 2048 } as const);
     // Each instance has its own CA, so that a rehearsal cannot reach a concurrent one that has taken its port.
-    const credentials = await createCredentials(files, host.clock, directory, access.secret, key);
+    const credentials = await createCredentials(files, host.clock, directory, key);
     if (trusted !== undefined)
-      await files.writeAtomic(tls.trustedCaFile, credentials.ca + trusted, {
-        ...access.secret,
+      await files.writeAtomic(join(directory, 'ca.pem'), credentials.ca + trusted, {
+        mode: 0o600,
         volatile: true,
       });
-    await files.writeAtomic(unit.environmentFile, conf, { ...access.secret, volatile: true });
-    // Keep the log file open so that it can still be read after etcd exits and the temporary directory is removed.
-    log = await open(unit.logFile, 'w+', 0o600);
-    etcd = await start(host, unit, dataDir, settings.dataDir);
-    return await use({
-      ...etcd,
-      clientPort,
-      credentials,
-      log: () => tailOf(log!),
-      exitMessage: async () => exitMessage(await tailOf(log!)),
-    });
+    etcd = await launch(host, candidate, directory, environmentIn);
+    return await use({ ...etcd, clientPort, credentials });
   } finally {
     await etcd?.stop();
-    await log?.close();
     await files.removeTree(directory);
   }
 }
@@ -177,33 +161,59 @@ async function withRehearsalEtcd<T>(
  * Removes the systemd units and files of any throwaway etcd instances that a previous agent process left behind. Must
  * finish before a new instance is started. Never rejects.
  */
-export async function removeInterruptedRehearsals({ files, paths, services, log }: AgentHost): Promise<void> {
+export async function removeInterruptedRehearsals(host: AgentHost): Promise<void> {
+  const { files, paths, services, log } = host;
+  const scratch = scratchDirectory(host);
   try {
-    for (const name of (await files.list(paths.runDir)).filter((each) => each.startsWith(prefix))) {
-      if (services.kind === 'systemd') await removeRuntimeUnit(name);
-      await files.removeTree(join(paths.runDir, name));
-    }
+    if (services.kind === 'systemd') await removeAbandonedUnits(paths.runDir);
+    for (const name of await files.list(scratch))
+      if (name.startsWith(prefix)) await files.removeTree(join(scratch, name));
   } catch (error) {
     log.warn({ err: error }, 'cannot clean up the temporary etcd left by an interrupted configuration test');
   }
 }
 
-async function start(
-  host: AgentHost,
-  unit: TemporaryEtcdUnit,
-  dataDir: string,
-  realDataDir: string,
-): Promise<TemporaryEtcdProcess> {
-  const account = await etcdAccount(host);
-  const runAs = account.kind === 'account' ? account : undefined;
-  if (host.services.kind === 'systemd')
-    return startTemporaryEtcdUnit(unit, { dataDir: realDataDir, ...(runAs && { user: runAs.name }) });
-  if (runAs !== undefined) await host.files.makeDirectory(dataDir, { mode: 0o700, owner: runAs.owner });
-  return startTemporaryEtcdProcess(unit, runAs?.owner);
+interface LaunchedEtcd extends Pick<RehearsalEtcd, 'exited' | 'pid' | 'log'> {
+  /** Kills etcd and waits for it to exit. */
+  stop(): Promise<void>;
 }
 
-async function tailOf(log: FileHandle): Promise<string> {
-  const position = Math.max(0, (await log.stat()).size - logBytesMax);
-  const { buffer, bytesRead } = await log.read({ buffer: Buffer.alloc(logBytesMax), position });
-  return buffer.toString('utf8', 0, bytesRead);
+async function launch(
+  host: AgentHost,
+  { binary, settings }: Candidate,
+  directory: string,
+  environmentIn: (directory: string) => Record<string, string>,
+): Promise<LaunchedEtcd> {
+  const stopping = new AbortController();
+  let running: RunningProgram | undefined;
+  const exited = runTemporaryProgram(await createLauncher(host), {
+    binary,
+    directory,
+    args: () => [],
+    environment: (visible) => environmentIn(visible.directory),
+    ...(host.services.kind === 'systemd' && {
+      sandbox: await readInheritedSettings({ dataDir: settings.dataDir }),
+    }),
+    timeoutMs: lifetimeMsMax,
+    signal: stopping.signal,
+    onLaunch: (launched) => {
+      running = launched;
+    },
+  }).then(
+    (result) => exitMessage(result.stdout + result.stderr) ?? describeProgramResult('etcd', result),
+    (error: Error) => error.message,
+  );
+  return {
+    exited,
+    pid: async () => running?.pid(),
+    async log() {
+      // The launcher removes the output when etcd exits, which `exited` reports.
+      const output = await running?.output().catch(() => undefined);
+      return output === undefined ? '' : output.stdout + output.stderr;
+    },
+    async stop() {
+      stopping.abort();
+      await exited;
+    },
+  };
 }

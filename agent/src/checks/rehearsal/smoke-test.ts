@@ -57,7 +57,7 @@ export async function runSmokeTest(
       sleep(serveMsMax).then(() => `did not ${current} within ${formatDuration(serveMsMax)}`),
       cancelled.then(() => 'was stopped because the coordinator disconnected'),
     ]);
-    return typeof outcome === 'object' ? `exited: ${(await etcd.exitMessage()) ?? outcome.exit}` : outcome;
+    return typeof outcome === 'object' ? `exited: ${outcome.exit}` : outcome;
   } finally {
     finished.abort();
     admin.close();

@@ -252,6 +252,6 @@ function account(name: string, value: string): string {
  * Quotes a command argument if it contains spaces. No escaping is needed, because `path()` has already rejected other
  * special characters.
  */
-export function quoteUnitArgument(word: string): string {
+function quoteUnitArgument(word: string): string {
   return word.includes(' ') ? `"${word}"` : word;
 }

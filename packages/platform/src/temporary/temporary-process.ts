@@ -3,15 +3,17 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type FileHandle, open, realpath } from 'node:fs/promises';
 import { killProcessGroup, type ProgramResult } from '../process/run-program.js';
-import { raiseOomScoreCommand } from '../services/temporary-unit.js';
 import {
+  environmentOf,
   type LauncherConfig,
   lowPriority,
+  oomScoreAdjust,
   outputBytesMax,
   type ProcessPriority,
   type TemporaryProgram,
 } from './temporary-program.js';
 
+const raiseOomScoreCommand = `{ echo ${oomScoreAdjust} >/proc/self/oom_score_adj; } 2>/dev/null`;
 const scripts: Readonly<Record<ProcessPriority, string>> = {
   normal: `${raiseOomScoreCommand}; exec "$@"`,
   low: `${raiseOomScoreCommand}; ionice -c 2 -n ${lowPriority.ioLevel} -p $$ 2>/dev/null; exec nice -n ${lowPriority.nice} "$@"`,
@@ -36,12 +38,13 @@ export async function runAsProcess(
     return `/proc/self/fd/${firstSharedDescriptor + handles.length - 1}`;
   };
   try {
-    const args = program.args({
+    const visible = {
       directory: await share(program.directory),
       input: await share(program.input),
-    });
+    };
+    const args = program.args(visible);
     const child = spawn('/bin/sh', ['-c', scripts[priority], 'sh', program.binary, ...args], {
-      env: { ...program.environment },
+      env: { ...environmentOf(program, visible) },
       cwd: '/',
       stdio: ['ignore', 'pipe', 'pipe', ...handles.map(({ fd }) => fd)],
       detached: true,
@@ -49,18 +52,23 @@ export async function runAsProcess(
     });
     await once(child, 'spawn');
     if (program.watch) program.watch.findPid = async () => child.pid;
-    return await supervise(child, signal);
+    return await supervise(child, program, signal);
   } finally {
     await Promise.all(handles.map((handle) => handle.close()));
   }
 }
 
-async function supervise(child: ChildProcess, signal: AbortSignal): Promise<ProgramResult> {
+async function supervise(
+  child: ChildProcess,
+  { onLaunch }: TemporaryProgram,
+  signal: AbortSignal,
+): Promise<ProgramResult> {
   const output = { stdout: '', stderr: '' };
   for (const name of ['stdout', 'stderr'] as const)
     child[name]!.setEncoding('utf8').on('data', (text: string) => {
       output[name] = (output[name] + text).slice(-outputBytesMax);
     });
+  onLaunch?.({ pid: async () => child.pid, output: async () => ({ ...output }) });
   const abort = (): void => {
     killProcessGroup(child.pid);
     // A grandchild that left the process group could keep the pipes open indefinitely.

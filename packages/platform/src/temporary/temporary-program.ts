@@ -29,17 +29,37 @@ export interface SharedPaths {
   readonly input: string;
 }
 
+type Environment = Readonly<Record<string, string>>;
+
+/** Valid until the run has finished. */
+export interface RunningProgram {
+  pid(): Promise<number | undefined>;
+  /** Returns the end of the output so far. */
+  output(): Promise<{ readonly stdout: string; readonly stderr: string }>;
+}
+
 export interface TemporaryProgram extends Partial<SharedPaths> {
   readonly binary: string;
   /** Builds the arguments from the shared paths as the program sees them. */
   readonly args: (visible: SharedPaths) => readonly string[];
-  readonly environment: Readonly<Record<string, string>>;
+  readonly environment: Environment | ((visible: SharedPaths) => Environment);
+  /** Under systemd, these `[Service]` lines replace the default sandbox. */
+  readonly sandbox?: readonly string[];
+  /** Called when the start has been requested. The program may not be running yet. */
+  readonly onLaunch?: (running: RunningProgram) => void;
   readonly timeoutMs: number;
   /** Under systemd, the program is recognized by a `--data-dir` in the shared directory. */
   readonly watch?: StallWatchdog;
   /** Kills the program when aborted. */
   readonly signal?: AbortSignal;
 }
+
+export function environmentOf({ environment }: TemporaryProgram, visible: SharedPaths): Environment {
+  return typeof environment === 'function' ? environment(visible) : environment;
+}
+
+/** The kernel's maximum, which makes a process the OOM killer's first choice. */
+export const oomScoreAdjust = 1000;
 
 /** About a tenth of the normal share. The idle classes are avoided, because a busy host would never finish a backup. */
 export const lowPriority = { nice: 10, ioLevel: 7, weight: 10 } as const;

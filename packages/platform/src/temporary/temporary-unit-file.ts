@@ -1,18 +1,29 @@
 /** Renders the unit of a temporary program, and parses the exit status that the unit records. */
 import { join } from 'node:path';
 import type { ProgramResult } from '../process/run-program.js';
-import { proxyVariables } from '../services/excluded-variables.js';
-import { oomScoreAdjust } from '../services/temporary-unit.js';
-import { runtimeUnitPath } from '../systemd/temporary-etcd-unit.js';
+import { conflictingVariables, proxyVariables } from '../services/excluded-variables.js';
 import { escapeUnitPath } from '../systemd/unit-file.js';
 import { baseSandboxSettings } from '../systemd/unit-sandbox.js';
-import { type LauncherConfig, lowPriority, type TemporaryProgram } from './temporary-program.js';
+import {
+  environmentOf,
+  type LauncherConfig,
+  lowPriority,
+  oomScoreAdjust,
+  type TemporaryProgram,
+} from './temporary-program.js';
 
 /** The caller enforces the timeout. systemd does so this much later, in case the caller is gone. */
 const graceSeconds = 30;
 /** systemd reserves the exit codes from here on for failures to set up the process. */
 const firstSetupCode = 200;
 const execFailedCode = 203;
+
+/** PrivateTmp= is omitted, because it cannot be set up on a full root file system. */
+const defaultSandbox: readonly string[] = [
+  ...baseSandboxSettings,
+  'ProtectSystem=strict',
+  'ProtectHome=read-only',
+];
 
 /** `Nice=` and the I/O level apply if the cgroup controllers are unavailable, and the weights apply otherwise. */
 const lowPrioritySettings: readonly string[] = [
@@ -40,16 +51,24 @@ export function temporaryUnitPaths(runDir: string, name: string): TemporaryUnitP
   };
 }
 
+export function runtimeUnitPath(name: string): string {
+  return join('/run/systemd/system', `${name}.service`);
+}
+
 /** @param managerVariables the names of the environment variables that systemd passes to every service */
 export function renderTemporaryUnit(
   name: string,
   { runDir, user, priority }: LauncherConfig,
-  { binary, args, environment, timeoutMs, directory, input }: TemporaryProgram,
+  program: TemporaryProgram,
   managerVariables: readonly string[],
 ): string {
+  const { binary, args, timeoutMs, directory, input, sandbox = defaultSandbox } = program;
   const paths = temporaryUnitPaths(runDir, name);
-  const foreign = managerVariables.filter(
-    (each) => /^ETCD\w+$/.test(each) && environment[each] === undefined,
+  const environment = environmentOf(program, paths);
+  // Inherited variables may refer to the real member's paths and addresses.
+  const inherited = [...sandbox, ...managerVariables].join(' ').match(/\bETCD\w+/g) ?? [];
+  const foreign = new Set(
+    [...conflictingVariables, ...inherited].filter((each) => environment[each] === undefined),
   );
   const recordExit = 'echo "$EXIT_CODE $EXIT_STATUS" >"$1"; rm -f "$2"';
   return [
@@ -58,11 +77,8 @@ export function renderTemporaryUnit(
     'CollectMode=inactive-or-failed',
     '[Service]',
     'Type=oneshot',
-    ...(user === undefined ? [] : [`User=${user.name}`]),
-    ...baseSandboxSettings,
-    // PrivateTmp= is omitted, because it cannot be set up on a full root file system.
-    'ProtectSystem=strict',
-    'ProtectHome=read-only',
+    ...sandbox,
+    ...(user === undefined ? [] : [`User=${user.name}`, 'Group=']),
     ...(directory === undefined ? [] : [`BindPaths=${quote(directory)}:${quote(paths.directory)}`]),
     ...(input === undefined ? [] : [`BindReadOnlyPaths=${quote(input)}:${quote(paths.input)}`]),
     `OOMScoreAdjust=${oomScoreAdjust}`,

@@ -1,20 +1,20 @@
 /**
- * Runs a temporary program in its own systemd unit, because the agent's sandbox cannot switch users. Like a rehearsal,
- * it uses a unit file under /run, in which older systemd versions ignore the settings that they lack.
+ * Runs a temporary program in its own systemd unit, because the agent's sandbox cannot switch users. It uses a unit
+ * file under /run, in which older systemd versions ignore the settings that they lack; systemd-run would reject them.
  */
 
 import { randomBytes } from 'node:crypto';
-import { chmod, mkdir, realpath, rm, stat, truncate, writeFile } from 'node:fs/promises';
+import { mkdir, realpath, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { linuxFiles as files } from '../files/linux-files.js';
 import { processesWithArgument } from '../process/processes.js';
 import { describeProgramResult, type ProgramResult } from '../process/run-program.js';
-import { callSystemctl, reloadTimeoutMs } from '../systemd/systemctl.js';
-import { removeRuntimeUnit, runtimeUnitPath } from '../systemd/temporary-etcd-unit.js';
+import { callSystemctl, reloadTimeoutMs, Systemctl } from '../systemd/systemctl.js';
 import { type LauncherConfig, outputBytesMax, type TemporaryProgram } from './temporary-program.js';
 import {
   parseExitStatus,
   renderTemporaryUnit,
+  runtimeUnitPath,
   type TemporaryUnitPaths,
   temporaryUnitPaths,
 } from './temporary-unit-file.js';
@@ -46,10 +46,11 @@ export async function runAsUnit(
       (await processesWithArgument(`--data-dir=${paths.directory}`))[0]?.pid;
   try {
     await createFiles(paths);
+    program.onLaunch?.({ pid: () => mainPid(name), output: () => readOutput(paths) });
     const job = await supervise(name, paths, startUnit(name, text, program.timeoutMs), signal);
     // If systemctl was killed or its job was canceled, the program may still be running.
     if (job.kind !== 'exited' || job.code !== 0) await removeRuntimeUnit(name);
-    const output = { stdout: await tailOf(paths.stdout), stderr: await tailOf(paths.stderr) };
+    const output = await readOutput(paths);
     const result = parseExitStatus(await files.readText(paths.status), output);
     const message = `${name}.service recorded no exit status (${describeProgramResult('systemctl start', job)})`;
     return result ?? { kind: 'notStarted', code: 'UNKNOWN', message, ...output };
@@ -61,6 +62,7 @@ export async function runAsUnit(
 
 /** Stops the units of callers that no longer exist, such as a killed worker, and removes their files. */
 export async function removeAbandonedUnits(runDir: string): Promise<void> {
+  if (!(await files.exists(runDir))) return;
   for (const name of await files.list(runDir)) {
     if (!name.startsWith(prefix)) continue;
     const caller = Number.parseInt(name.slice(prefix.length), 10);
@@ -68,6 +70,18 @@ export async function removeAbandonedUnits(runDir: string): Promise<void> {
     await removeRuntimeUnit(name);
     await files.removeTree(temporaryUnitPaths(runDir, name).root);
   }
+}
+
+/** Stops the unit and removes its unit file. Safe to call more than once. */
+async function removeRuntimeUnit(name: string): Promise<void> {
+  await callSystemctl(['stop', '--no-ask-password', `${name}.service`], reloadTimeoutMs);
+  await files.remove(runtimeUnitPath(name));
+}
+
+async function mainPid(name: string): Promise<number | undefined> {
+  const shown = await new Systemctl(`${name}.service`, callSystemctl).show(['MainPID']);
+  if (typeof shown === 'string') return undefined;
+  return Number(shown.get('MainPID')) || undefined;
 }
 
 async function createFiles({
@@ -78,8 +92,9 @@ async function createFiles({
   stderr,
   status,
 }: TemporaryUnitPaths): Promise<void> {
-  await mkdir(directory, { recursive: true });
-  await chmod(root, 0o755);
+  // This also creates a missing `runDir` that every user can enter, whatever the umask.
+  await files.makeDirectory(root, { mode: 0o755 });
+  await mkdir(directory);
   for (const path of [input, stdout, stderr, status]) await writeFile(path, '', { mode: 0o600 });
 }
 
@@ -115,6 +130,10 @@ async function supervise(
 
 async function limitOutput(path: string): Promise<void> {
   if ((await stat(path)).blocks > outputBlocksMax) await truncate(path);
+}
+
+async function readOutput(paths: TemporaryUnitPaths): Promise<Pick<ProgramResult, 'stdout' | 'stderr'>> {
+  return { stdout: await tailOf(paths.stdout), stderr: await tailOf(paths.stderr) };
 }
 
 async function tailOf(path: string): Promise<string> {

@@ -1,0 +1,75 @@
+import { readdirSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { linuxFiles } from '../files/linux-files.js';
+import { inheritedSettings } from '../systemd/inherited-settings.js';
+import { callSystemctl } from '../systemd/systemctl.js';
+import { renderSandbox } from '../systemd/unit-sandbox.js';
+import { temporaryDirectory } from '../testing/scratch.js';
+import { runTemporaryProgram } from './run-temporary.js';
+import type { LauncherConfig, TemporaryProgram } from './temporary-program.js';
+import { renderTemporaryUnit } from './temporary-unit-file.js';
+
+vi.mock('../systemd/systemctl.js');
+
+const launcher: LauncherConfig = { serviceManager: 'systemd', runDir: '/run/a', priority: 'normal' };
+
+function etcdLike(realTexts: readonly string[]): TemporaryProgram {
+  return {
+    binary: '/usr/bin/etcd',
+    args: () => [],
+    environment: ({ directory }) => ({ ETCD_NAME: 'r', ETCD_DATA_DIR: directory }),
+    sandbox: inheritedSettings(realTexts),
+    timeoutMs: 600_000,
+  };
+}
+
+test('the unit of a temporary etcd inherits the limits and sandbox of etcd.service, but not its hooks, directories or environment', () => {
+  const real = [
+    '[Unit]',
+    'OnFailure=live.service',
+    '[Service]',
+    'LimitMEMLOCK=1G',
+    'SystemCallFilter=~@mount \\',
+    '@swap',
+    'RuntimeDirectory=live',
+    'ExecStopPost=/bin/rm /run/live',
+    'EnvironmentFile=/etc/live.conf',
+    'Environment=ETCD_NAME=a ETCD_WAL_DIR=/wal',
+  ];
+  const text = renderTemporaryUnit('r', launcher, etcdLike([real.join('\n')]), [
+    'PATH',
+    'ETCD_LISTEN_METRICS_URLS',
+  ]);
+  expect(text).toContain('Environment="ETCD_DATA_DIR=/run/a/r/directory"');
+  expect(text).toContain('LimitMEMLOCK=1G\nSystemCallFilter=~@mount  @swap\n');
+  expect(text).toMatch(/^UnsetEnvironment=.* ETCD_PROXY ETCD_WAL_DIR ETCD_LISTEN_METRICS_URLS$/m);
+  expect(text).not.toContain('live');
+});
+
+test('a temporary etcd needs no space on the root file system, and sees /tmp only if etcd.service does', () => {
+  const lastTmpSetting = (dropIn: string) => {
+    const program = etcdLike([renderSandbox({ dataDir: '/data' }), dropIn]);
+    const text = renderTemporaryUnit('r', launcher, program, []);
+    expect(text).not.toContain('PrivateTmp');
+    return text.match(/^TemporaryFileSystem=.*/gm)?.at(-1);
+  };
+  expect(lastTmpSetting('')).toBe('TemporaryFileSystem=/tmp:mode=1777 /var/tmp:mode=1777');
+  expect(lastTmpSetting('PrivateTmp = no')).toBe('TemporaryFileSystem=');
+});
+
+test('a unit file that systemd has overlooked is written and started again', async () => {
+  const runDir = temporaryDirectory();
+  const write = vi.spyOn(linuxFiles, 'writeAtomic').mockImplementation(vi.fn());
+  onTestFinished(() => write.mockRestore());
+  vi.mocked(callSystemctl).mockImplementation(async (args) => {
+    const isFound = write.mock.calls.length > 1;
+    if (isFound) writeFileSync(join(runDir, basename(args.at(-1)!, '.service'), 'status'), 'exited 7\n');
+    return { kind: 'exited', code: isFound ? 0 : 5, stdout: '', stderr: '' };
+  });
+  expect(await runTemporaryProgram({ ...launcher, runDir }, etcdLike([]))).toMatchObject({
+    kind: 'exited',
+    code: 7,
+  });
+  expect(readdirSync(runDir)).toEqual([]);
+});
