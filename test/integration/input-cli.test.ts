@@ -13,6 +13,7 @@ import {
   programPaths,
   runProgram,
   skewedClockEnv,
+  skipWithoutFaketime,
   type TestCluster,
   testCluster,
 } from '../support/index.js';
@@ -363,7 +364,8 @@ describe('the CA files in the state directory', () => {
     );
   });
 
-  it('an expired CA is reported with exit code 7', async () => {
+  it('an expired CA is reported with exit code 7', async ({ skip }) => {
+    skipWithoutFaketime(skip);
     const env = skewedClockEnv('+8000d');
     expectCa(
       await cluster.coordinator(['token', 'etcd0'], { env }),

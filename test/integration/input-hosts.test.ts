@@ -13,6 +13,7 @@ import {
   mountSmallDisk,
   type ProgramOutcome,
   skewedClockEnv,
+  skipWithoutFaketime,
   type TestCluster,
   type TestNode,
   testCluster,
@@ -165,7 +166,10 @@ describe('a host', () => {
     expect(readFileSync(join(node.dataDir, 'important.txt'), 'utf8')).toBe('years of work');
   });
 
-  it('whose clock is two years behind is reported as a clock error, before and after enrolment', async () => {
+  it('whose clock is two years behind is reported as a clock error, before and after enrolment', async ({
+    skip,
+  }) => {
+    skipWithoutFaketime(skip);
     const behind = {
       node: 'etcd1',
       check: 'agent',
@@ -182,7 +186,8 @@ describe('a host', () => {
     expect(await failures(7)).toEqual([expect.objectContaining(behind)]);
   });
 
-  it('whose clock is ten seconds ahead fails check and bootstrap', async () => {
+  it('whose clock is ten seconds ahead fails check and bootstrap', async ({ skip }) => {
+    skipWithoutFaketime(skip);
     await agentWith({}, skewedClockEnv('+10s'));
     const [finding, ...more] = await failures();
     expect(more).toEqual([]);

@@ -7,7 +7,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { type EtcdVersion, etcdBinaries } from '../support/etcd-binaries.js';
-import { skewedClockEnv } from '../support/faketime.js';
+import { skewedClockEnv, skipWithoutFaketime } from '../support/faketime.js';
 import { programPaths } from '../support/programs.js';
 import { rotatingSample } from '../support/rotation.js';
 import { rcloneBinary } from '../support/s3-server.js';
@@ -59,7 +59,8 @@ echo "restored: $("$ETCDCTL" get key/ --prefix --print-value-only | tr '\\n' ' '
 
 test.runIf(isRoot)(
   'a CA rotation begun by an earlier release (storage format 2) resumes, and a revoked client stays rejected',
-  () => {
+  ({ skip }) => {
+    skipWithoutFaketime(skip);
     const stdout = runFixture(
       2,
       '3.5.30',
@@ -131,7 +132,8 @@ test.runIf(isRoot)(
 
 test.runIf(isRoot)(
   "a CA rotation begun by an earlier release (storage format 4) can be aborted after importing that release's state export",
-  () => {
+  ({ skip }) => {
+    skipWithoutFaketime(skip);
     const stdout = runFixture(
       4,
       '3.5.30',

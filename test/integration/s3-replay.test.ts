@@ -8,6 +8,7 @@ import {
   requestedEtcdVersionOr,
   rotatingEtcdVersion,
   skewedClockEnv,
+  skipWithoutFaketime,
   type TestCluster,
 } from '../support/index.js';
 import { rotatingVariant } from '../support/rotation.js';
@@ -136,7 +137,10 @@ describe.runIf(needs('s3'))('the advice of a restore', () => {
     expect(await valuesWithPrefix(cluster, '/key')).toEqual(['omitted']);
   });
 
-  test("if the uploader's clock is behind, the plan says that a time may resolve late, and names a safe revision", async () => {
+  test("if the uploader's clock is behind, the plan says that a time may resolve late, and names a safe revision", async ({
+    skip,
+  }) => {
+    skipWithoutFaketime(skip);
     const node = cluster.nodes[0]!;
     await node.terminateAgent();
     await node.startAgent(skewedClockEnv('-15'));

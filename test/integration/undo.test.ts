@@ -5,6 +5,7 @@ import {
   expectExit,
   rotatingEtcdVersion,
   skewedClockEnv,
+  skipWithoutFaketime,
   sleep,
   type TestCluster,
   testCluster,
@@ -139,7 +140,8 @@ test('after a restore, the previous history is listed, and its undo and its next
   expect(previous.stdout).toMatch(/abandoned +delete/);
 });
 
-test('an agent with a wrong clock resolves no time', async () => {
+test('an agent with a wrong clock resolves no time', async ({ skip }) => {
+  skipWithoutFaketime(skip);
   await waitForRecoveryWindows(cluster);
   await cluster.nodes[0]!.terminateAgent();
   await cluster.nodes[0]!.startAgent(skewedClockEnv('+10m'));

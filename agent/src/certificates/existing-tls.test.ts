@@ -16,9 +16,10 @@ const openssl = (line: string) => execFileSync('openssl', line.split(' '), { cwd
 
 function leaf(name: string, keyCommand: string): void {
   openssl(keyCommand);
-  const extensions = '-addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1';
+  writeFileSync(join(dir, 'leaf.ext'), 'basicConstraints=CA:FALSE\nsubjectAltName=IP:127.0.0.1\n');
+  openssl(`req -new -key ${name}.key -subj /CN=${name} -out leaf.csr`);
   openssl(
-    `req -x509 -key ${name}.key -subj /CN=${name} -CA ca.crt -CAkey ca.key ${extensions} -out ${name}.crt`,
+    `x509 -req -in leaf.csr -CA ca.crt -CAkey ca.key -CAcreateserial -extfile leaf.ext -out ${name}.crt`,
   );
 }
 
@@ -26,7 +27,8 @@ beforeAll(() => {
   openssl('ecparam -genkey -name prime256v1 -out ca.key');
   openssl('req -x509 -key ca.key -subj /CN=ca -out ca.crt');
   leaf('sec1', 'ecparam -genkey -name secp521r1 -out sec1.key');
-  leaf('pkcs1', 'genrsa -traditional -out pkcs1.key 2048');
+  const genrsa = String(openssl('version')).startsWith('OpenSSL 1.') ? 'genrsa' : 'genrsa -traditional';
+  leaf('pkcs1', `${genrsa} -out pkcs1.key 2048`);
   leaf('ed25519', 'genpkey -algorithm ed25519 -out ed25519.key');
   leaf('weak', 'genrsa -out weak.key 1024');
   writeFileSync(join(dir, 'both.pem'), (read('sec1.key') + read('sec1.crt')).replaceAll('\n', '\r\n'));

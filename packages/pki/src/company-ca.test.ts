@@ -7,7 +7,7 @@ import { authorityProblems } from './read/authority-problems.js';
 import { chainToRoot, verifyChain } from './read/verify-chain.js';
 import { type CaOptions, companyChain, ecKeyOptions } from './testdata/company-ca.js';
 import { sampleAuthority, sampleLeaf } from './testdata/samples.js';
-import { openssl, useScratchDirectory, writeScratchFile } from './testdata/tools.js';
+import { createOrSkip, openssl, useScratchDirectory, writeScratchFile } from './testdata/tools.js';
 
 useScratchDirectory();
 
@@ -42,7 +42,7 @@ function expectVerified(chain: string, root: string, ...flags: string[]): void {
   });
 }
 
-test.each<Case>([
+test.for<Case>([
   ['"Issuing" is signed with SHA-1', { issuing: { flags: '-sha1' } }],
   ['"Issuing" is signed with MD5', { root: { key: 'RSA' }, issuing: { flags: '-md5' } }],
   ['"Issuing" is signed with RSA-PSS parameters', pss('max')],
@@ -63,8 +63,9 @@ test.each<Case>([
   ['no subject key identifier', issuingWith({ subjectKeyIdentifier: 'none' })],
   ['no authority key identifier', issuingWith({ authorityKeyIdentifier: 'none' })],
   ['a directory name', issuingWith({ nameConstraints: 'critical,permitted;dirName:directory' })],
-])('a CA chain problem is fatal: %s', (text, options) => {
-  expect(authorityProblems(companyChain(options).chain, new Date())).toMatchObject(only(text, true));
+])('a CA chain problem is fatal: %s', ([text, options], { skip }) => {
+  const { chain } = createOrSkip(skip, () => companyChain(options));
+  expect(authorityProblems(chain, new Date())).toMatchObject(only(text, true));
 });
 
 test.each<Case>([
@@ -89,7 +90,7 @@ test('reports a CA outside its validity period, a missing root and a root that c
   expect(() => chainToRoot(chain)).toThrow('lacks keyCertSign');
 });
 
-test.each<Case>([
+test.for<Case>([
   ['P-521', { root: { key: ecKeyOptions('P-521') }, issuing: { key: ecKeyOptions('P-521') } }],
   ['Ed25519', { root: { key: 'ED25519' }, issuing: { key: 'ED25519' } }],
   ['RSA-PSS', pss('digest')],
@@ -108,8 +109,8 @@ test.each<Case>([
   ],
 ])(
   'signs certificates, CRLs and cross-certificates that openssl verifies strictly: %s',
-  async (_, options) => {
-    const { root, issuing, chain } = companyChain(options);
+  async ([, options], { skip }) => {
+    const { root, issuing, chain } = createOrSkip(skip, () => companyChain(options));
     const now = new Date();
     expect(authorityProblems(chain, now)).toEqual([]);
     const clusterCa = await sampleAuthority({ at: now });

@@ -4,9 +4,10 @@
  */
 import { expect, test } from 'vitest';
 import { certificateFieldsOf, compareWithCfssl, fixture } from './testdata/compare-with-cfssl.js';
-import { openssl, useScratchDirectory, writeScratchFile } from './testdata/tools.js';
+import { openssl, useCfssl, useScratchDirectory, writeScratchFile } from './testdata/tools.js';
 
 useScratchDirectory();
+useCfssl();
 
 test('the three cfssl files of a manual etcd setup produce the same CA and certificate fields as with cfssl', async () => {
   const { made } = await compareWithCfssl({

@@ -23,9 +23,11 @@ import {
 import {
   cfssl,
   cfsslText,
+  createOrSkip,
   gencert,
   openssl,
   readScratchFile,
+  useCfssl,
   useScratchDirectory,
   writeScratchFile,
 } from './testdata/tools.js';
@@ -33,6 +35,8 @@ import {
 useScratchDirectory();
 
 describe('interoperability with cfssl', () => {
+  useCfssl();
+
   test.each<{ what: string; ca: object; csr: object; config: object; profile?: string }>([
     {
       what: 'ECDSA P-384 over P-256, several names, a CA with expiry and pathlen',
@@ -68,15 +72,13 @@ describe('interoperability with cfssl', () => {
       profile: 'p',
     },
     {
-      what: 'every usage that cfssl 1.2 knows for a leaf',
+      what: 'every usage that cfssl knows for a leaf',
       ca: { CN: 'ca' },
       csr: { CN: 'x' },
       config: {
         signing: {
           default: {
-            usages: knownKeyUsages.filter(
-              (word) => !['content commitment', 'cert sign', 'crl sign', 's/mime'].includes(word),
-            ),
+            usages: knownKeyUsages.filter((word) => !['cert sign', 'crl sign', 's/mime'].includes(word)),
             expiry: '1h',
           },
         },
@@ -95,13 +97,14 @@ describe('interoperability with cfssl', () => {
     const words = [
       'signing',
       'digital signature',
-      'content committment',
+      // Each cfssl version knows one spelling, and ignores the other.
+      'content committment,content commitment',
       'key encipherment',
       'data encipherment',
     ] as const;
     const files = { caCsr: '{"CN":"ca"}', csr: '{"CN":"x"}' };
     for (const usage of [...words, 'key agreement', 'encipher only', 'decipher only', 's/mime'] as const) {
-      const config = JSON.stringify({ signing: { default: { usages: [usage], expiry: '1h' } } });
+      const config = JSON.stringify({ signing: { default: { usages: usage.split(','), expiry: '1h' } } });
       const fromCfssl = gencert({ ...files, config });
       const fromPki = await gencertWithPki({ ...files, config });
       const usagesOf = (pem: string) =>
@@ -288,7 +291,7 @@ describe('interoperability with openssl', () => {
     });
   });
 
-  test.each([
+  test.for<[string, string, string]>([
     ['RSA 1024', 'RSA 1024', 'rsa:1024'],
     ['P-521', 'EC secp521r1', 'ec -pkeyopt ec_paramgen_curve:P-521'],
     ['Ed25519', 'ED25519', 'ed25519'],
@@ -300,8 +303,10 @@ describe('interoperability with openssl', () => {
       'unsupported key encoding',
       'ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:explicit',
     ],
-  ])('a request from openssl with %s is rejected', async (_what, why, options) => {
-    openssl(...words(`req -new -newkey ${options} -nodes -keyout k.pem -out r.pem -subj /CN=x`));
+  ])('a request from openssl with %s is rejected', async ([, why, options], { skip }) => {
+    createOrSkip(skip, () =>
+      openssl(...words(`req -new -newkey ${options} -nodes -keyout k.pem -out r.pem -subj /CN=x`)),
+    );
     await expect(readCertificateRequest(readScratchFile('r.pem'))).rejects.toThrow(why);
   });
 

@@ -2,7 +2,7 @@
  * Faults that slow down one node of a loopback cluster without stopping it. Each returns a function that undoes it.
  * A fault also ends when its etcd process exits, so a test that fails leaves nothing behind.
  */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -113,6 +113,8 @@ export function skipUnlessPermitted(fault: 'slowDisk' | 'starve', skip: (why: st
 }
 
 function whyNoTracing(): string | undefined {
+  const { command, env } = straceCommand();
+  if (spawnSync(command, ['-V'], { env }).status !== 0) return 'a slow disk needs strace';
   const scope = '/proc/sys/kernel/yama/ptrace_scope';
   const isRestricted = existsSync(scope) && readFileSync(scope, 'utf8').trim() !== '0';
   return isRestricted && process.getuid?.() !== 0 ? `a slow disk needs root, or 0 in ${scope}` : undefined;

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
 import { toPkcs8 } from '../fields/key.js';
 import { companyChain } from '../testdata/company-ca.js';
-import { openssl, useScratchDirectory, writeScratchFile } from '../testdata/tools.js';
+import { isOpenssl1, openssl, useScratchDirectory, writeScratchFile } from '../testdata/tools.js';
 import { decodeCertificateFile, decodeKeyFile } from './file-formats.js';
 
 useScratchDirectory();
@@ -58,8 +58,9 @@ test('reads certificates in DER, base64, PKCS#7 and with trust settings', () => 
 test('converts DER and traditional keys to PKCS#8', () => {
   expect(key(output('ec -in ca.key -outform DER'))).toBe(company.issuing.key);
   expect(key(output('pkcs8 -topk8 -nocrypt -in ca.key -outform DER'))).toBe(company.issuing.key);
-  expect(key(output('rsa -traditional -in root.key -outform DER'))).toBe(company.root.key);
-  expect(toPkcs8(output('rsa -traditional -in root.key').toString())).toBe(company.root.key);
+  const pkcs1 = isOpenssl1() ? 'rsa' : 'rsa -traditional';
+  expect(key(output(`${pkcs1} -in root.key -outform DER`))).toBe(company.root.key);
+  expect(toPkcs8(output(`${pkcs1} -in root.key`).toString())).toBe(company.root.key);
 });
 
 const pkcs12 = 'pkcs12 -export -in ca.pem -inkey ca.key -passout pass:secret';

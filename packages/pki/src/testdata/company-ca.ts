@@ -1,6 +1,6 @@
 /** Test helper that creates typical corporate CAs with openssl. */
 import type { Authority } from '../issue/authority.js';
-import { openssl, writeScratchFile } from './tools.js';
+import { isOpenssl1, openssl, writeScratchFile } from './tools.js';
 
 export interface CaOptions {
   /** Arguments for `openssl genpkey -algorithm`. */
@@ -32,7 +32,7 @@ function companyCa(name: string, options: CaOptions = {}, issuer?: Authority): A
     subjectKeyIdentifier: 'hash',
     authorityKeyIdentifier: 'keyid',
     ...options.extensions,
-  }).flatMap(([extension, value]) => (value === '' ? [] : [`${extension}=${value}\n`]));
+  }).flatMap(([extension, value]) => (isOmitted(value) ? [] : [`${extension}=${value}\n`]));
   const keyFile = writeScratchFile('company.key', key);
   const request = openssl('req', '-new', '-key', keyFile, '-subj', `/DC=example/CN=${name}`);
   const certificate = openssl(
@@ -41,6 +41,7 @@ function companyCa(name: string, options: CaOptions = {}, issuer?: Authority): A
     ...(issuer === undefined
       ? ['-signkey', keyFile]
       : [
+          '-CAcreateserial',
           '-CA',
           writeScratchFile('issuer.pem', issuer.certificate),
           '-CAkey',
@@ -49,4 +50,9 @@ function companyCa(name: string, options: CaOptions = {}, issuer?: Authority): A
     ...(flags?.split(' ') ?? []),
   );
   return { certificate, key };
+}
+
+/** OpenSSL 1 adds no key identifiers by default, and does not accept `none`. */
+function isOmitted(value: string): boolean {
+  return value === '' || (value === 'none' && isOpenssl1());
 }

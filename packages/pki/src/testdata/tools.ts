@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll } from 'vitest';
+import { afterAll, beforeAll, beforeEach } from 'vitest';
 
 const repositoryRoot = fileURLToPath(new URL('../../../../', import.meta.url));
 const cfsslPath = resolve(repositoryRoot, process.env.ETCD_AGENT_TEST_CFSSL ?? '.cache/cfssl/usr/bin/cfssl');
@@ -36,15 +36,33 @@ export function openssl(...args: string[]): string {
   return execFileSync('openssl', args, { cwd: dir, encoding: 'utf8', stdio: 'pipe' });
 }
 
+/** EL 8 and Ubuntu 20.04 have OpenSSL 1.1.1. */
+export function isOpenssl1(): boolean {
+  return openssl('version').startsWith('OpenSSL 1.');
+}
+
+/** Creates a fixture, or skips the test if openssl refuses to. For example, EL 9 disables SHA-1 signatures. */
+export function createOrSkip<T>(skip: (why: string) => never, create: () => T): T {
+  try {
+    return create();
+  } catch (error) {
+    return skip(`this system's openssl cannot create a fixture: ${String(error).replaceAll('\n', ' ')}`);
+  }
+}
+
+/** Skips the tests of the enclosing suite unless cfssl is installed. */
+export function useCfssl(): void {
+  beforeEach(({ skip }) => {
+    if (!existsSync(cfsslPath)) skip('the setup did not install cfssl');
+  });
+}
+
 /** Runs cfssl in the scratch directory and parses its JSON output. */
 export function cfssl(...args: string[]): Record<string, unknown> {
   return JSON.parse(cfsslText(...args));
 }
 
 export function cfsslText(...args: string[]): string {
-  if (!existsSync(cfsslPath)) {
-    throw new Error(`cfssl not found at ${cfsslPath}; install it with: node scripts/setup.mjs --test`);
-  }
   return execFileSync(cfsslPath, args, { cwd: dir, encoding: 'utf8', stdio: 'pipe' });
 }
 

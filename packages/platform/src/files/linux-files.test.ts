@@ -16,13 +16,14 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { removeTranspiledSources, runChildProgram } from '../testing/child-program.js';
+import { needsRoot } from '../testing/prerequisites.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { FileError } from './file-error.js';
 import { linuxFiles as files } from './linux-files.js';
 
 afterAll(removeTranspiledSources);
 
-const isRoot = process.getuid?.() === 0;
+const isRoot = needsRoot();
 
 test('a written file has the given content and mode, regardless of the umask', async () => {
   const path = join(temporaryDirectory(), 'etcd.conf');

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { needsRoot } from '../testing/prerequisites.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { chownAndSyncTree } from './fsync.js';
 import { linuxFiles as files } from './linux-files.js';
@@ -40,7 +41,7 @@ function listing(path: string): string {
   return execFileSync('find', [path, '-printf', '%p %U %G %m %s\n'], { encoding: 'utf8' });
 }
 
-describe.runIf(process.platform === 'linux' && process.getuid?.() === 0)('as root', () => {
+describe.runIf(process.platform === 'linux' && needsRoot())('as root', () => {
   beforeEach(() => setSymlinkGuard({ etcdUid: async () => etcd.uid, trustedDirectories: [] }));
   afterEach(() => setSymlinkGuard(undefined));
 

@@ -2,12 +2,13 @@
 import { chmodSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { needsRoot } from '../testing/prerequisites.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { firstForbiddenDirectory } from './forbidden-directory.js';
 
 const nobody = { name: 'nobody', owner: { uid: 65_534, gid: 65_534 }, by: 'process' } as const;
 
-test.runIf(process.getuid?.() === 0)(
+test.runIf(needsRoot())(
   'reports the first directory in a path that the given account cannot enter',
   async () => {
     const top = temporaryDirectory();

@@ -7,13 +7,14 @@ import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { currentBootId, processIdentity, processStat } from '../process/processes.js';
 import type { EtcdUnit, ServiceManager, ServiceState } from '../services/service-manager.js';
 import { removeTranspiledSources, runChildProgram } from '../testing/child-program.js';
+import { needsRoot } from '../testing/prerequisites.js';
 import { eventually, temporaryDirectory } from '../testing/scratch.js';
 import { restartDelayMs } from './restart-delay.js';
 import { openProcessServices } from './services-process.js';
 
 afterAll(removeTranspiledSources);
 
-const isRoot = process.getuid?.() === 0;
+const isRoot = needsRoot();
 
 /**
  * Records its PID, then acts according to ETCD_BEHAVIOUR. `polite` records SIGTERM immediately. `stubborn` spawns

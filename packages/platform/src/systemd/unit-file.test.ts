@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { runProgram } from '../process/run-program.js';
 import type { EtcdUnit } from '../services/service-manager.js';
+import { needsSystemdAnalyze } from '../testing/prerequisites.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { renderBaseUnit, renderDropIn, renderUnitScript, unitFileHeader } from './unit-file.js';
 
@@ -121,27 +122,22 @@ test('any path is either rejected or written intact on a single line', () => {
   );
 });
 
-const analyze = await runProgram('systemd-analyze', ['--version'], { timeoutMs: 60_000 });
-
-test.runIf(analyze.kind === 'exited')(
-  'systemd-analyze verify accepts the unit with its drop-in',
-  async () => {
-    const directory = temporaryDirectory();
-    const real = { ...unit, binary: '/bin/true', dataDir: '/data/100%/with space', user: 'daemon' };
-    const verify = (name: string) =>
-      runProgram('systemd-analyze', ['verify', '--man=no', join(directory, name)], { timeoutMs: 120_000 });
-    writeFileSync(join(directory, 'etcd.service'), renderBaseUnit(real));
-    mkdirSync(join(directory, 'etcd.service.d'));
-    writeFileSync(join(directory, 'etcd.service.d', 'zz-etcd-agent.conf'), renderDropIn(real));
-    const good = await verify('etcd.service');
-    expect(good).toMatchObject({
-      kind: 'exited',
-      code: 0,
-      stderr: expect.not.stringContaining('etcd.service'),
-    });
-    // Negative control: the same check must detect an error in the drop-in.
-    const broken = renderDropIn(real).replace('TimeoutStartSec=0', 'TimeoutStartSec=soon');
-    writeFileSync(join(directory, 'etcd.service.d', 'zz-etcd-agent.conf'), broken);
-    expect((await verify('etcd.service')).stderr).toContain('TimeoutStartSec');
-  },
-);
+test.runIf(needsSystemdAnalyze())('systemd-analyze verify accepts the unit with its drop-in', async () => {
+  const directory = temporaryDirectory();
+  const real = { ...unit, binary: '/bin/true', dataDir: '/data/100%/with space', user: 'daemon' };
+  const verify = (name: string) =>
+    runProgram('systemd-analyze', ['verify', '--man=no', join(directory, name)], { timeoutMs: 120_000 });
+  writeFileSync(join(directory, 'etcd.service'), renderBaseUnit(real));
+  mkdirSync(join(directory, 'etcd.service.d'));
+  writeFileSync(join(directory, 'etcd.service.d', 'zz-etcd-agent.conf'), renderDropIn(real));
+  const good = await verify('etcd.service');
+  expect(good).toMatchObject({
+    kind: 'exited',
+    code: 0,
+    stderr: expect.not.stringContaining('etcd.service'),
+  });
+  // Negative control: the same check must detect an error in the drop-in.
+  const broken = renderDropIn(real).replace('TimeoutStartSec=0', 'TimeoutStartSec=soon');
+  writeFileSync(join(directory, 'etcd.service.d', 'zz-etcd-agent.conf'), broken);
+  expect((await verify('etcd.service')).stderr).toContain('TimeoutStartSec');
+});

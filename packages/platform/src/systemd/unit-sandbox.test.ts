@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runProgram } from '../process/run-program.js';
+import { needsSystemdAnalyze } from '../testing/prerequisites.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { renderBaseUnit, renderDropIn } from './unit-file.js';
 import { renderSandbox, sandboxFileName } from './unit-sandbox.js';
@@ -27,9 +28,7 @@ test('every line is a setting with a plain value, or a comment', () => {
   for (const line of lines.slice(0, -1)) expect(line).toMatch(/^(# .*|\[Service\]|[A-Za-z]+=[ -~]*)$/);
 });
 
-const analyze = await runProgram('systemd-analyze', ['--version'], { timeoutMs: 60_000 });
-
-test.runIf(analyze.kind === 'exited')('systemd-analyze verify accepts every sandbox setting', async () => {
+test.runIf(needsSystemdAnalyze())('systemd-analyze verify accepts every sandbox setting', async () => {
   const directory = temporaryDirectory();
   const unit = { binary: '/bin/true', environmentFile: '/x', firstStartPermitFile: '/y', dataDir };
   const write = (name: string, text: string) => writeFileSync(join(directory, name), text);

@@ -5,6 +5,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { processesWithArgument } from '../process/processes.js';
 import { minimalEnvironment } from '../process/run-program.js';
 import { removeTranspiledSources, runChildProgram } from '../testing/child-program.js';
+import { needsRoot } from '../testing/prerequisites.js';
 import { eventually, temporaryDirectory } from '../testing/scratch.js';
 import { runTemporaryProgram } from './run-temporary.js';
 import type { LauncherConfig, SharedPaths, TemporaryProgram } from './temporary-program.js';
@@ -65,7 +66,7 @@ test('a program does not outlive a caller that is killed', async () => {
   await expect.poll(() => processesWithArgument(marker), { timeout: 20_000 }).toEqual([]);
 });
 
-describe.skipIf(process.getuid?.() !== 0)('as another user', () => {
+describe.runIf(needsRoot())('as another user', () => {
   const owner = { uid: 65_534, gid: 65_534 };
   const unprivileged: LauncherConfig = { ...launcher, user: { name: 'nobody', owner } };
 

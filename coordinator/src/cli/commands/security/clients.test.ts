@@ -46,7 +46,9 @@ async function init(pki = ''): Promise<void> {
 }
 
 /** The script `sign` issues certificates for 30 days. */
-async function initWithCorporateCa(signing: string): Promise<void> {
+async function initWithCorporateCa(signing: string, skip: (why: string) => never): Promise<void> {
+  if (String(execFileSync('openssl', ['version'])).startsWith('OpenSSL 1.'))
+    skip('the test signer needs OpenSSL 3');
   const { certificate, key } = await newCa();
   writeFileSync(path('ca.pem'), certificate);
   writeFileSync(path('key.pem'), key);
@@ -119,16 +121,18 @@ it.each([
   },
 );
 
-it('warns if an external signer ignores --expiry, and writes no files if the signer fails', async () => {
-  await initWithCorporateCa(`signer: [${path('sign')}]`);
+it('warns if an external signer ignores --expiry, and writes no files if the signer fails', async ({
+  skip,
+}) => {
+  await initWithCorporateCa(`signer: [${path('sign')}]`, skip);
   expect(await issue({ expiry: '100h' })).toContain('valid for 720h instead of --expiry 100h');
   writeFileSync(path('sign'), '#!/bin/sh\nexit 1\n');
   await expect(issue({ name: 'other', out: path('other') })).rejects.toThrow('nothing was changed');
   expect(existsSync(path('other'))).toBe(false);
 });
 
-it('writes no files for a certificate that OpenSSL rejects', async () => {
-  await initWithCorporateCa(`signer: [${path('sign')}]`);
+it('writes no files for a certificate that OpenSSL rejects', async ({ skip }) => {
+  await initWithCorporateCa(`signer: [${path('sign')}]`, skip);
   writeFileSync(path('extensions'), 'extendedKeyUsage = clientAuth\nnsCertType = server\n');
   await expect(issue()).rejects.toThrow('failed a pre-installation test; nothing was changed');
   expect([existsSync(path('app')), await readIssuedCertificates(state)]).toEqual([false, []]);
@@ -146,8 +150,8 @@ it('issuing is refused until the new CA of a rotation is the signing CA', async 
   });
 });
 
-it('fetching an offline-signed certificate twice does not record it as replaced', async () => {
-  await initWithCorporateCa(`requests: ${path('requests')}`);
+it('fetching an offline-signed certificate twice does not record it as replaced', async ({ skip }) => {
+  await initWithCorporateCa(`requests: ${path('requests')}`, skip);
   await expect(issue()).rejects.toMatchObject({ parts: { exit: 'refused' } });
   const input = readFileSync(path('requests/client-app.csr'));
   writeFileSync(path('requests/client-app.pem'), execFileSync(path('sign'), { input }));
