@@ -23,7 +23,7 @@ export const outDefault = join(root, 'packaging', 'out');
 
 /**
  * Makes what is not there yet. Nothing but the packages of this release is left in `out`.
- * @param {{ release: import('./contents.mjs').Release, out?: string, level?: number, wanted?: typeof packages, architectures?: string[], signingKey?: string, standIn?: string }} options
+ * @param {{ release: import('./contents.mjs').Release, out?: string, level?: number, wanted?: typeof packages, architectures?: string[], kinds?: ('deb' | 'rpm')[], signingKey?: string, standIn?: string }} options
  *   `signingKey`: the fingerprint of the GPG key that signs the .rpm files
  *   `standIn`: a program to put in the place of Node's, for tests
  * @returns {Promise<string[]>} paths
@@ -35,6 +35,7 @@ export async function buildPackages({
   level = levelDefault,
   wanted = packages,
   architectures = ['amd64'],
+  kinds = Object.keys(formats),
   signingKey,
   standIn,
 }) {
@@ -44,7 +45,7 @@ export async function buildPackages({
       const own = { ...release, architecture };
       for (const product of wanted) {
         const parts = await partsOf(product, architecture, standIn);
-        for (const kind of Object.keys(formats)) {
+        for (const kind of kinds) {
           const { make, nameOf } = formats[kind];
           const entries = contentsOf(product, kind, own, parts);
           const key = kind === 'rpm' ? signingKey : undefined;

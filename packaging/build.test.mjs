@@ -19,6 +19,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { cache, root } from '../scripts/setup/paths.mjs';
+import { findProgram } from '../scripts/setup/system.mjs';
 import { rotatingVariant } from '../test/support/rotation.ts';
 import { expectServedPage } from '../test/support/served-page.ts';
 import { buildPackages } from './build.mjs';
@@ -44,7 +45,9 @@ function build(checkout, out, { umask, env }) {
   const program = `
     process.umask(${umask});
     const { buildPackages } = await import('./packaging/build.mjs');
-    await buildPackages({ release: { version: '1.2.3', seconds: 1_700_000_000 }, out: ${JSON.stringify(out)}, standIn: '/bin/true' });`;
+    const { availableFormats } = await import('./packaging/tools.mjs');
+    const kinds = await availableFormats();
+    await buildPackages({ kinds, release: { version: '1.2.3', seconds: 1_700_000_000 }, out: ${JSON.stringify(out)}, standIn: '/bin/true' });`;
   execFileSync(process.execPath, ['--input-type=module', '-e', program], {
     cwd: checkout,
     env: { ...process.env, ...env },
@@ -74,6 +77,21 @@ describe('built packages', () => {
       const [here, there] = ['here', 'there'].map((folder) => readFileSync(join(work, folder, name)));
       expect(here.equals(there), name).toBe(true);
     }
+  });
+
+  test('include the same .rpm on a machine without apt and dpkg', ({ skip }) => {
+    skip(unable !== undefined, String(unable));
+    const bin = join(work, 'bin');
+    mkdirSync(bin);
+    for (const name of new Set(['/bin', '/usr/bin'].flatMap((folder) => readdirSync(folder)))) {
+      const program = findProgram(name);
+      if (program && !/^(apt|dpkg|which)/.test(name)) symlinkSync(program, join(bin, name));
+    }
+    const out = join(work, 'rpm-only');
+    const built = build(root, out, { umask: 0o022, env: { PATH: bin } });
+    expect(built).toEqual(['etcd-agent-1.2.3-1.x86_64.rpm', 'etcd-coordinator-1.2.3-1.x86_64.rpm']);
+    for (const name of built)
+      expect(readFileSync(join(out, name)).equals(readFileSync(join(work, 'here', name))), name).toBe(true);
   });
 
   test('for the coordinator contain the web page and the Preact license', async ({ skip }) => {

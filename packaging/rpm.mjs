@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 import { capture, run } from '../scripts/setup/child.mjs';
 import { Failure } from '../scripts/setup/failure.mjs';
 import { warn } from '../scripts/setup/progress.mjs';
+import { findProgram } from '../scripts/setup/system.mjs';
 import { maintainer } from './contents.mjs';
 import { rpmArchitectures } from './packages.mjs';
 import { scriptsOf } from './scripts.mjs';
@@ -81,7 +82,7 @@ export async function findSigningKey(name) {
 /** Signs an .rpm in place. gpg-agent asks for the passphrase if the key has one. */
 export async function signRpm(file, fingerprint) {
   // rpm's default is /usr/bin/gpg2, which Debian does not install.
-  const gpg = (await capture('which', ['gpg'])).stdout.trim();
+  const gpg = findProgram('gpg');
   const macros = [`__gpg ${gpg}`, `_gpg_name ${fingerprint}`, '_gpg_digest_algo sha256'];
   await run('rpmsign', ['--addsign', ...macros.flatMap((macro) => ['--define', macro]), file], {
     log: `rpmsign-${basename(file)}`,

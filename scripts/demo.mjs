@@ -1,12 +1,14 @@
 // npm run demo: sets up what is missing, then shows the product at work on this machine.
 import { join } from 'node:path';
+import { bundle } from './setup/bundle.mjs';
 import { runInTerminal } from './setup/child.mjs';
 import { runScript } from './setup/failure.mjs';
 import { root } from './setup/paths.mjs';
-import { prepareDemo } from './setup/prepare.mjs';
+import { prepare } from './setup/prepare.mjs';
 
 await runScript(async () => {
-  const etcd = await prepareDemo();
+  // The demo needs neither a type check nor dist/.
+  const { etcd } = await prepare({ compile: bundle });
   return runDemo(etcd);
 });
 

@@ -12,7 +12,7 @@ import { packNpm } from '../packaging/npm.mjs';
 import { packages, rpmArchitectures } from '../packaging/packages.mjs';
 import { findSigningKey } from '../packaging/rpm.mjs';
 import { sourceDate } from '../packaging/source-date.mjs';
-import { packers, requireTools } from '../packaging/tools.mjs';
+import { availableFormats, requireTools } from '../packaging/tools.mjs';
 import { build } from './setup/build.mjs';
 import { installDependencies } from './setup/dependencies.mjs';
 import { Failure, runScript } from './setup/failure.mjs';
@@ -27,16 +27,17 @@ await runScript(async () => {
   await withLock(cache, async () => {
     rmSync(scratch, { recursive: true, force: true });
     const signs = options.sign !== undefined;
+    const kinds = await availableFormats();
     await requireTools({
-      ...packers,
-      ...(options.lint && linters),
-      ...(signs && { gpg: 'gnupg', rpmsign: 'rpm' }),
+      ...(options.lint && kinds.includes('deb') && { lintian: linters.lintian }),
+      ...(options.lint && kinds.includes('rpm') && { rpmlint: linters.rpmlint }),
+      ...(signs && { gpg: 'gnupg', rpmbuild: 'rpm', rpmsign: 'rpm' }),
     });
     const signingKey = signs ? await findSigningKey(options.sign) : undefined;
     await installDependencies();
     await build();
     const release = { version: options.version, seconds: await sourceDate() };
-    const files = await buildPackages({ ...options, release, signingKey });
+    const files = await buildPackages({ ...options, release, kinds, signingKey });
     if (options.wanted.length === packages.length) files.push(await packNpm(options.out));
     for (const file of files) {
       const mebibytes = (statSync(file).size / 1024 ** 2).toFixed(1);
@@ -45,7 +46,7 @@ await runScript(async () => {
     }
   });
   for (const line of found) console.log(line);
-  if (options.lint && found.length === 0) console.log('rpmlint and lintian find nothing that is not waived');
+  if (options.lint && found.length === 0) console.log('the linters find nothing that is not waived');
   return found.length === 0 ? 0 : 1;
 });
 

@@ -2,16 +2,16 @@
 import { cachedEtcds } from './setup/etcd.mjs';
 import { runScript } from './setup/failure.mjs';
 import { prepare } from './setup/prepare.mjs';
+import { optionalTools } from './setup/test-tools.mjs';
 
 await runScript(async () => {
   const forTests = process.argv.includes('--test');
   const { etcd, missing } = await prepare({ forTests });
   console.log(`ready: etcd ${etcd}`);
-  if (forTests)
-    console.log(
-      `for tests: etcd ${cachedEtcds()
-        .map(({ version }) => version)
-        .join(', ')}; cfssl; libfaketime; strace; openssl`,
-    );
+  if (forTests) {
+    const etcds = cachedEtcds().map(({ version }) => `etcd ${version}`);
+    const tools = optionalTools.filter(({ isPresent }) => isPresent()).map(({ name }) => name);
+    console.log(`for tests: ${[...etcds, ...tools, 'openssl'].join(', ')}`);
+  }
   return missing.length > 0 ? 1 : 0;
 });

@@ -6,20 +6,17 @@ import { runScript } from './setup/failure.mjs';
 import { prepare } from './setup/prepare.mjs';
 import { conclude, coreRuns, runVitest } from './setup/vitest.mjs';
 
-/** Debian packages, so nothing is compiled: the etcd of Debian 12, and a maintained release. */
-const etcds = ['bookworm', 'forky'];
-
 await runScript(async () => {
   const startedMs = performance.now();
   const chosen = process.argv.slice(2);
+  const { coreEtcd } = await prepare({ forTests: true, etcds: [] });
   if (chosen.length === 0)
     console.log(
-      'Running the linters, unit tests, simulated clusters and a real cluster: about 6 minutes on two cores.',
+      `Running the linters, unit tests, simulated clusters and a real cluster of etcd ${coreEtcd.version}: about 6 minutes on two cores.`,
     );
-  const { etcd, missing } = await prepare({ forTests: true, etcds });
-  const env = { ...process.env, ETCD_BIN: etcd, ETCD_AGENT_TEST_SUITES: etcds.join() };
+  const env = { ...process.env, ETCD_BIN: coreEtcd.etcd, ETCD_AGENT_TEST_BINARIES: JSON.stringify(coreEtcd) };
   if (chosen.length > 0)
-    return conclude(['chosen'], [await runVitest('chosen', chosen, env)], { missing, isFiltered: true });
+    return conclude(['chosen'], [await runVitest('chosen', chosen, env)], { isFiltered: true });
   const core = { ...env, ETCD_AGENT_TEST_CORE: '1', ETCD_AGENT_TEST_RUNTIME: await runtimeOrOwn() };
   const run = (project, options) => runVitest(project, ['--project', project], core, options);
   // The integration tests have timeouts, so the others use only the CPU time that they leave.
@@ -29,5 +26,5 @@ await runScript(async () => {
     run('unit', { beside: true }),
     run('simulated', { beside: true }),
   ]);
-  return conclude(coreRuns, codes, { missing, failedChecks, startedMs });
+  return conclude(coreRuns, codes, { failedChecks, startedMs });
 });

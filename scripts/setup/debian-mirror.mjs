@@ -3,12 +3,27 @@
 // has been run once, and on a fresh machine it has not.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { findProgram } from './system.mjs';
 
 /**
  * An archive as apt knows it: `uri` of the mirror, `suite` (bookworm), `components` (main), `keyrings` (paths of the key
  * files named by Signed-By; empty when none is).
  * @typedef {{ uri: string, suite: string, components: string[], keyrings: string[] }} Archive
  */
+
+/**
+ * `debianUri` is a mirror with Debian's suites. The mirrors of Ubuntu and other derivatives do not have them.
+ * @typedef {{ own: Archive, debianUri: string | undefined }} AptSources
+ */
+
+/** @returns {AptSources | undefined} undefined if this machine cannot download and unpack packages */
+export function aptSources({ etcApt = '/etc/apt', osRelease = '/etc/os-release' } = {}) {
+  if (!['apt-get', 'apt-config', 'dpkg'].every(findProgram)) return undefined;
+  const own = ownArchive({ etcApt, osRelease });
+  if (own === undefined) return undefined;
+  const isDebian = existsSync(osRelease) && /^ID="?debian"?$/m.test(readFileSync(osRelease, 'utf8'));
+  return { own, debianUri: process.env.ETCD_AGENT_DEBIAN_MIRROR ?? (isDebian ? own.uri : undefined) };
+}
 
 /**
  * The archive of the distribution itself: the entry for the machine's own codename, else the first whose suite is not an

@@ -1,22 +1,22 @@
 // The etcd binaries under `.cache/etcd/<version>/`, and the list of them, `.cache/etcd/index.json`:
 //   [{ "suite": "bookworm", "version": "3.4.23", "etcd": "/abs/path/etcd", "etcdctl": "/abs/path/etcdctl" }]
-// What was built from etcd's own modules has an "etcdutl" too.
+// Upstream's 3.5 and later also have an "etcdutl". An official release is listed under the suite whose package it replaces.
 import {
-  accessSync,
-  constants,
   existsSync,
   mkdirSync,
   readFileSync,
   readlinkSync,
+  realpathSync,
   renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { capture } from './child.mjs';
 import { Failure } from './failure.mjs';
 import { cache } from './paths.mjs';
+import { findProgram, isExecutable } from './system.mjs';
 
 /**
  * The Debian suites whose etcds the tests run, with the version each had when the tests were written. A stable suite
@@ -27,12 +27,15 @@ export const testedSuites = { bullseye: '3.3.25', bookworm: '3.4.23', trixie: '3
 /** The suite with the newest etcd, whose release series upstream still maintains. */
 export const maintainedSuite = 'forky';
 
+export const etcdPrograms = ['etcd', 'etcdctl', 'etcdutl'];
+
 const home = join(cache, 'etcd');
 const indexFile = join(home, 'index.json');
 /** Exists if the etcd of `maintainedSuite` was unavailable, so that later runs do not repeat the download. */
 const fallbackFile = join(home, 'fallback');
 
-/** @typedef {{ suite: string, version: string, etcd: string, etcdctl: string, etcdutl?: string }} CachedEtcd */
+/** @typedef {{ version: string, etcd: string, etcdctl?: string, etcdutl?: string }} Etcd */
+/** @typedef {Etcd & { suite: string, etcdctl: string }} CachedEtcd */
 
 /** What is in the cache and still there. @returns {CachedEtcd[]} */
 export function cachedEtcds() {
@@ -55,14 +58,16 @@ export function markFallback() {
 
 /**
  * The etcd that this machine already has: `ETCD_BIN`, else `etcd` on PATH.
- * @returns {Promise<string | undefined>} its absolute path, undefined when there is none that can be used
+ * @returns {Promise<Etcd | undefined>} with absolute paths; undefined when there is none that can be used
  * @throws {Failure} when ETCD_BIN is set and is not a usable etcd
  */
 export async function installedEtcd() {
   const named = process.env.ETCD_BIN;
   if (named) {
-    const version = await etcdVersion(named);
-    if (isUsable(version)) return named;
+    // npm runs scripts in the checkout's root, and passes the user's directory in INIT_CWD.
+    const path = named.includes('/') ? resolve(process.env.INIT_CWD ?? '.', named) : findProgram(named);
+    const version = path && (await etcdVersion(path));
+    if (isUsable(version)) return withClients(path, version);
     throw new Failure({
       what: version
         ? `etcd ${version} is not supported (use 3.3 or later, except 3.5.0 to 3.5.2)`
@@ -71,11 +76,16 @@ export async function installedEtcd() {
       next: 'set ETCD_BIN to the path of a supported etcd binary, or unset it to download one',
     });
   }
-  const onPath = (process.env.PATH ?? '')
-    .split(':')
-    .map((folder) => join(folder || '.', 'etcd'))
-    .find(isExecutable);
-  return onPath && isUsable(await etcdVersion(onPath)) ? onPath : undefined;
+  const onPath = findProgram('etcd');
+  const version = onPath && (await etcdVersion(onPath));
+  return isUsable(version) ? withClients(onPath, version) : undefined;
+}
+
+/** Looks only in etcd's directory, because clients elsewhere may be of another version. @returns {Etcd} */
+function withClients(etcd, version) {
+  const find = (name) =>
+    [realpathSync(etcd), etcd].map((path) => join(dirname(path), name)).find(isExecutable);
+  return { version, etcd, etcdctl: find('etcdctl'), etcdutl: find('etcdutl') };
 }
 
 /**
@@ -102,17 +112,18 @@ export async function installEtcd(suite, whole) {
   const version = await etcdVersion(join(whole, 'etcd'));
   if (!version) {
     throw new Failure({
-      what: `the etcd binary from ${suite} does not run on this machine`,
+      what: 'the downloaded etcd binary does not run on this machine',
       where: 'etcd --version',
       cause: 'it may need a newer glibc',
       next: 'set ETCD_BIN to the path of an etcd binary that runs on this machine',
     });
   }
+  if (!isUsable(version)) throw new Failure({ what: `etcd ${version} from ${suite} is not supported` });
   const folder = join(home, version);
   mkdirSync(home, { recursive: true });
   rmSync(folder, { recursive: true, force: true });
   renameSync(whole, folder);
-  const names = ['etcd', 'etcdctl', 'etcdutl'].filter((name) => existsSync(join(folder, name)));
+  const names = etcdPrograms.filter((name) => existsSync(join(folder, name)));
   const entry = { suite, version, ...Object.fromEntries(names.map((name) => [name, join(folder, name)])) };
   writeIndex([...cachedEtcds().filter((other) => other.suite !== suite), entry]);
   return entry;
@@ -156,13 +167,4 @@ function isUsable(version) {
   const [major, minor, patch] = version.split('.').map(Number);
   if (major !== 3) return major > 3;
   return minor >= 3 && !(minor === 5 && patch <= 2);
-}
-
-function isExecutable(file) {
-  try {
-    accessSync(file, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -1,28 +1,35 @@
 // Tools only the tests need: the real cfssl to compare with, a clock that is wrong, strace and openssl.
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { capture, run } from './child.mjs';
+import { run } from './child.mjs';
 import { isCI } from './ci.mjs';
 import { Failure } from './failure.mjs';
 import { cache } from './paths.mjs';
 import { step } from './progress.mjs';
+import { findProgram } from './system.mjs';
 
 const cfsslHome = join(cache, 'cfssl');
 const faketimeHome = join(cache, 'faketime');
 const straceHome = join(cache, 'strace');
 
+export const optionalTools = [
+  { name: 'cfssl', isPresent: hasCfssl, add: addCfssl },
+  { name: 'libfaketime', isPresent: hasFaketime, add: addFaketime },
+  { name: 'strace', isPresent: hasStrace, add: addStrace },
+];
+
 /** True when `.cache/cfssl/usr/bin/cfssl` and `cfssljson` are there. */
-export function hasCfssl() {
+function hasCfssl() {
   return ['cfssl', 'cfssljson'].every((name) => existsSync(join(cfsslHome, 'usr', 'bin', name)));
 }
 
 /** Unpacks cfssl into `.cache/cfssl`. @param {{ unpack(suite: string, packages: string[]): Promise<string> }} packages */
-export async function addCfssl(packages, suite) {
+async function addCfssl(packages, suite) {
   moveInto(cfsslHome, await packages.unpack(suite, ['golang-cfssl']));
 }
 
 /** True when libfaketime is there: tests start an agent under it, to see what a wrong clock does. */
-export function hasFaketime() {
+function hasFaketime() {
   const libraries = join(faketimeHome, 'usr', 'lib');
   return (
     existsSync(libraries) &&
@@ -33,17 +40,17 @@ export function hasFaketime() {
 }
 
 /** Unpacks libfaketime into `.cache/faketime`. */
-export async function addFaketime(packages, suite) {
+async function addFaketime(packages, suite) {
   moveInto(faketimeHome, await packages.unpack(suite, ['libfaketime']));
 }
 
 /** True if strace is unpacked. Tests use it to slow down a disk. */
-export function hasStrace() {
+function hasStrace() {
   return existsSync(join(straceHome, 'usr', 'bin', 'strace'));
 }
 
 /** Unpacks strace, and the libraries that it needs and this machine lacks, into `.cache/strace`. */
-export async function addStrace(packages, suite) {
+async function addStrace(packages, suite) {
   const needed = new Set(['strace', ...(await packages.missing(suite, ['strace']))]);
   moveInto(straceHome, await packages.unpack(suite, [...needed]));
 }
@@ -55,7 +62,7 @@ export async function addStrace(packages, suite) {
  */
 export async function addSystemdInCI() {
   if (!isCI() || process.getuid() !== 0) return;
-  if (await capture('systemd-analyze', ['--version']).catch(() => undefined)) return;
+  if (findProgram('systemd-analyze') || !findProgram('apt-get')) return;
   const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
   const options = { log: 'apt-systemd', what: 'cannot install systemd-analyze', env };
   await step('installing systemd-analyze', async () => {
@@ -71,12 +78,7 @@ function moveInto(home, files) {
 }
 
 /** @throws {Failure} if the program is not installed */
-export async function checkProgram(name, versionArgument) {
-  const result = await capture(name, [versionArgument]).catch(() => undefined);
-  if (result?.code === 0) return;
-  throw new Failure({
-    what: `the tests need ${name}, which is not installed`,
-    where: `${name} ${versionArgument}`,
-    next: `sudo apt-get install ${name} (or the equivalent for your package manager)`,
-  });
+export function checkProgram(name) {
+  if (findProgram(name)) return;
+  throw new Failure({ what: `the tests need ${name}: install it with your package manager` });
 }

@@ -48,7 +48,7 @@ async function killDuringRestore(args: readonly string[]): Promise<void> {
 const normalized = (kvs: unknown): unknown =>
   JSON.parse(JSON.stringify(kvs), (_, value: unknown) => (typeof value === 'number' ? String(value) : value));
 
-describe.runIf(needs('etcd 3.2'))('migration from etcd 3.2', () => {
+describe.runIf(needs('etcd 3.2', 'cfssl'))('migration from etcd 3.2', () => {
   beforeAll(async () => {
     source = await LegacyCluster.start(3, rotatingVariant([2048, 2048, 4096]));
     const etcdCa = `{ cert: ${source.dir}/etcd-root-ca.pem, key: ${source.dir}/etcd-root-ca-key.pem }`;

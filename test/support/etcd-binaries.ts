@@ -5,8 +5,6 @@ import { repoRoot } from './programs.js';
 import { rotatingVariant } from './rotation.js';
 
 export interface EtcdBinaries {
-  /** The suite that the setup script installed this version from. */
-  readonly suite: string;
   readonly version: string;
   /** Absolute paths of the server and its matching etcdctl. */
   readonly etcd: string;
@@ -18,10 +16,15 @@ export interface EtcdBinaries {
 const knownVersions = ['3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.5.37', '3.6.18', '3.7.5'] as const;
 export type EtcdVersion = (typeof knownVersions)[number];
 
+/** The only etcd of `npm test`. If it is the user's own, it can have any supported version, and may lack etcdctl. */
+const coreEtcd = JSON.parse(process.env.ETCD_AGENT_TEST_BINARIES ?? 'null') as EtcdBinaries | null;
+
+/** Tests in `npm test` that run etcdctl must declare `needs('etcdctl')`. */
+export const hasEtcdctl = coreEtcd === null || Object.hasOwn(coreEtcd, 'etcdctl');
+
 /**
- * The installed versions among those that every release is tested with, oldest first. A test run lists missing versions
- * in its summary. `npm test` uses only ETCD_AGENT_TEST_SUITES, even if more are installed, so it is the same on every
- * machine.
+ * The version of `npm test`, or else the installed versions among those that every release is tested with, oldest first.
+ * A test run lists missing versions in its summary.
  */
 export const etcdVersions: readonly EtcdVersion[] = presentVersions();
 
@@ -55,6 +58,7 @@ export const defaultEtcdVersion = rotatingEtcdVersion(etcdVersions.at(-1)!);
 
 /** If `version` is not installed, throws an error that names the install command. */
 export function etcdBinaries(version: EtcdVersion): EtcdBinaries {
+  if (coreEtcd?.version === version) return coreEtcd;
   const found = readIndex().find((each) => each.version === version);
   if (found === undefined)
     throw new Error(`etcd ${version} is missing from .cache/etcd: run node scripts/setup.mjs --test`);
@@ -70,8 +74,8 @@ function parseVersion(text: string): EtcdVersion {
 
 /** Returns all versions if none is installed, so that a test that starts etcd fails with the install command. */
 function presentVersions(): readonly EtcdVersion[] {
-  const suites = process.env.ETCD_AGENT_TEST_SUITES?.split(',');
-  const index = readIndex().filter(({ suite }) => suites?.includes(suite) ?? true);
+  if (coreEtcd !== null) return [coreEtcd.version as EtcdVersion];
+  const index = readIndex();
   const present = knownVersions.filter((version) => index.some((each) => each.version === version));
   return present.length > 0 ? present : knownVersions;
 }

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ansiblePlaybook, installAnsible } from '../support/ansible.js';
 import { installCondaProgram } from '../support/conda-program.js';
-import { type EtcdVersion, etcdVersions } from '../support/etcd-binaries.js';
+import { type EtcdVersion, etcdVersions, hasEtcdctl } from '../support/etcd-binaries.js';
 import { repoRoot } from '../support/programs.js';
 import { hasRelease } from '../support/releases.js';
 import { chromiumBinary } from '../worlds/browser/chromium.js';
@@ -17,7 +17,7 @@ import {
   kubectl,
   kubernetesVersion,
 } from '../worlds/kubernetes/binary.js';
-import { legacyEtcd, legacyVersion } from '../worlds/legacy/binary.js';
+import { cfssl, legacyEtcd, legacyVersion } from '../worlds/legacy/binary.js';
 import { prometheusBinary } from '../worlds/prometheus/binaries.js';
 import { s3ToolBinary } from '../worlds/s3/binaries.js';
 import { busybox, elReleases, installElLibraries } from '../worlds/userland/parts.js';
@@ -65,7 +65,13 @@ export const installableTools = {
 } satisfies Record<string, Installable>;
 
 export type InstallableTool = keyof typeof installableTools;
-export type TestPrerequisite = InstallableTool | 'root' | `etcd ${EtcdVersion}` | `release ${string}`;
+export type TestPrerequisite =
+  | InstallableTool
+  | 'root'
+  | 'cfssl'
+  | 'etcdctl'
+  | `etcd ${EtcdVersion}`
+  | `release ${string}`;
 
 export function isInstallable(name: string): name is InstallableTool {
   return Object.hasOwn(installableTools, name);
@@ -79,6 +85,8 @@ export function isInstalled(tool: InstallableTool): boolean {
 export function ensurePrerequisite(tool: TestPrerequisite): string | undefined {
   if (isInstallable(tool)) return install(tool);
   if (tool === 'root') return process.getuid?.() === 0 ? undefined : 'the tests do not run as root';
+  if (tool === 'cfssl') return existsSync(cfssl) ? undefined : 'the setup did not install cfssl';
+  if (tool === 'etcdctl') return hasEtcdctl ? undefined : "etcdctl is missing from etcd's directory";
   const [kind, version] = tool.split(' ') as [string, string];
   if (kind === 'release') return hasRelease(version) ? undefined : `the Git history lacks commit ${version}`;
   return etcdVersions.includes(version as EtcdVersion) ? undefined : `the setup did not install ${tool}`;

@@ -1,18 +1,16 @@
 /** An etcd 3.2 cluster in the style of CentOS 7 runbooks: one shared cfssl certificate and a plaintext localhost port. */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import {
   createWorkspace,
   freePorts,
   type RunningProgram,
-  repoRoot,
   startProgram,
   waitFor,
 } from '../../support/index.js';
-import { legacyEtcd } from './binary.js';
+import { cfssl, legacyEtcd } from './binary.js';
 
-const cfssl = resolve(repoRoot, process.env.ETCD_AGENT_TEST_CFSSL ?? '.cache/cfssl/usr/bin/cfssl');
 const lifetimeMsMax = 1_800_000;
 
 export const base64 = (bytes: string | Uint8Array) => Buffer.from(bytes).toString('base64');

@@ -20,9 +20,11 @@ import {
   testCluster,
   waitFor,
 } from '../../support/index.js';
+import { needs } from '../../tools/needs.js';
 import { withEtcdAdmin } from './etcd-access.js';
 
 export function defineBootstrapTests(version: EtcdVersion): void {
+  const hasEtcdctl = needs('etcdctl');
   let cluster: TestCluster;
   let bootstrapped: ProgramOutcome;
 
@@ -38,7 +40,7 @@ export function defineBootstrapTests(version: EtcdVersion): void {
     expect(bootstrapped.stdout.match(/is healthy: successfully committed proposal/g)).toHaveLength(3);
   });
 
-  test('etcdctl member list shows the members and IDs in the cluster record', async () => {
+  test.runIf(hasEtcdctl)('etcdctl member list shows the members and IDs in the cluster record', async () => {
     const outcome = await cluster.etcdctl(['member', 'list']);
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
     const listed = outcome.stdout
@@ -55,31 +57,37 @@ export function defineBootstrapTests(version: EtcdVersion): void {
     expect(cluster.record()!.completedAt).toBeDefined();
   });
 
-  test('evaluating the output of env in a shell lets etcdctl write and read without warnings', async () => {
-    const { etcdctl } = etcdBinaries(version);
-    const coordinator = [process.execPath, programPaths.coordinator, '--state', cluster.stateDir].join(' ');
-    const words = `eval "$(${coordinator} env)"; etcdctl put greeting hello; etcdctl get greeting --print-value-only`;
-    // Simulate an ETCDCTL_API setting left over from an old etcd.
-    const env = { PATH: `${dirname(etcdctl)}:${process.env.PATH}`, ETCDCTL_API: '2', ...etcdctlTimeouts };
-    const outcome = await runProgram('/bin/sh', ['-ec', words], { env });
-    expect(outcome, describeOutcome(outcome)).toMatchObject({ code: 0, stdout: 'OK\nhello\n', stderr: '' });
-  });
+  test.runIf(hasEtcdctl)(
+    'evaluating the output of env in a shell lets etcdctl write and read without warnings',
+    async () => {
+      const { etcdctl } = etcdBinaries(version);
+      const coordinator = [process.execPath, programPaths.coordinator, '--state', cluster.stateDir].join(' ');
+      const words = `eval "$(${coordinator} env)"; etcdctl put greeting hello; etcdctl get greeting --print-value-only`;
+      // Simulate an ETCDCTL_API setting left over from an old etcd.
+      const env = { PATH: `${dirname(etcdctl)}:${process.env.PATH}`, ETCDCTL_API: '2', ...etcdctlTimeouts };
+      const outcome = await runProgram('/bin/sh', ['-ec', words], { env });
+      expect(outcome, describeOutcome(outcome)).toMatchObject({ code: 0, stdout: 'OK\nhello\n', stderr: '' });
+    },
+  );
 
-  test('health prints the same lines as etcdctl endpoint health, apart from durations', async () => {
-    const [ours, theirs] = await Promise.all([
-      cluster.must(['health']),
-      cluster.etcdctl(['endpoint', 'health']),
-    ]);
-    const lines = (text: string) =>
-      text
-        .split('\n')
-        .filter((line) => line.includes('healthy'))
-        .map((line) => line.replace(/took = [\d.]+(µs|ms|s)$/, 'took = TIME'))
-        .sort();
-    expect(lines(ours.stdout)).toHaveLength(3);
-    // etcdctl prints them on stdout or on stderr, depending on its version.
-    expect(lines(ours.stdout)).toEqual(lines(theirs.stdout + theirs.stderr));
-  });
+  test.runIf(hasEtcdctl)(
+    'health prints the same lines as etcdctl endpoint health, apart from durations',
+    async () => {
+      const [ours, theirs] = await Promise.all([
+        cluster.must(['health']),
+        cluster.etcdctl(['endpoint', 'health']),
+      ]);
+      const lines = (text: string) =>
+        text
+          .split('\n')
+          .filter((line) => line.includes('healthy'))
+          .map((line) => line.replace(/took = [\d.]+(µs|ms|s)$/, 'took = TIME'))
+          .sort();
+      expect(lines(ours.stdout)).toHaveLength(3);
+      // etcdctl prints them on stdout or on stderr, depending on its version.
+      expect(lines(ours.stdout)).toEqual(lines(theirs.stdout + theirs.stderr));
+    },
+  );
 
   test('after bootstrap, every node has initial-cluster-state existing, one etcd process and no permission left to start without data', () => {
     for (const node of cluster.nodes) {
