@@ -128,6 +128,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/model.test.ts': 40,
   'test/integration/monitoring-export.test.ts': 40,
   'test/integration/move-leader.test.ts': 80,
+  'test/integration/network-faults.test.ts': 150,
   'test/integration/move.test.ts': 90,
   'test/integration/node-versions.test.ts': 30,
   'test/integration/nospace-auth.test.ts': 70,

@@ -35,6 +35,7 @@ import { ActivityReport } from './reconciler/watchdog/activity-report.js';
 import type { LoopHeartbeat } from './reconciler/watchdog/stalled-loops.js';
 import { MetricsEndpoint } from './report/metrics/endpoint.js';
 import { PlannedChanges } from './report/metrics/planned-changes.js';
+import { watchOutages } from './report/outages/outage-watch.js';
 import type { ManagedFiles } from './report/rewrites/managed-files.js';
 import { FileRewriteWatcher } from './report/rewrites/rewrite-watch.js';
 import { watchStateFiles } from './report/state-files/state-file-watch.js';
@@ -143,6 +144,11 @@ export async function startAgent(
   const rewrites = new FileRewriteWatcher(host, host.managed, reconciler.healer.events, reconciler.mutex);
   rewrites.start();
   const plannedChanges = new PlannedChanges(clock);
+  // Commands announce a change only in a monitored cluster, but always postpone maintenance.
+  reconciler.healer.onAssessment = watchOutages(
+    reconciler.healer,
+    () => plannedChanges.isActive() || reconciler.healer.maintenance.blockedBy !== undefined,
+  );
   const notifier = new WebhookNotifier(host, {
     events: reconciler.healer.events,
     deliver: deliverWebhook,

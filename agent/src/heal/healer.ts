@@ -51,6 +51,7 @@ export class Healer {
   readonly offline: OfflineDefrag;
   readonly conditions: ActiveConditions;
   ownState: LocalMemberState | undefined;
+  onAssessment: (assessment: HealAssessment) => void = () => {};
   private readonly observer: Observer;
   private readonly stepRunner: StepRunner;
   private readonly stateRecorder: StateRecorder;
@@ -299,6 +300,7 @@ export class Healer {
     this.last = assessment;
     this.ownState = assessment && nextLocalMemberState(this.ownState, assessment, this.nowMs);
     if (assessment === undefined) return idleMs;
+    this.onAssessment(assessment);
     this.stepRunner.trackPrecedence(assessment.observed, stopClaimOf(peerView(assessment.spec.node, this)));
     // If the lightweight check found a problem, confirm it with a full check before reporting it or taking action.
     if (assessment.observation.light && !isQuiet(assessment)) return 0;

@@ -7,6 +7,7 @@ export {
   degradesCluster,
   isWaitRule,
   needsOperator,
+  nodesWithRepeatedOutages,
   type ProblemType,
   problemTypes,
   type WaitName,

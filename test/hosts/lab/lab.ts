@@ -82,7 +82,7 @@ export async function openLab(
   const lock = await waitForLock(currentSlot.lockFile, 'hosts tests');
   let lab: Lab | undefined;
   try {
-    await withBuildLock('tools', installTools);
+    await installLabTools();
     lab = new Lab(lock, equip, release);
     await removeLeftovers(currentSlot).catch((cause: Error) => {
       const next = `next: check which processes use ${runDir}, ip netns list and /proc/mounts`;
@@ -240,6 +240,11 @@ function missingPrerequisite(): string | undefined {
   if (!/^ID=debian$/m.test(release) || !/^VERSION_ID="?12"?$/m.test(release))
     return 'it needs Debian 12: the hosts are built from its packages, including etcd 3.4';
   return undefined;
+}
+
+export function installLabTools(): Promise<void> {
+  mkdirSync(cacheDir, { recursive: true });
+  return withBuildLock('tools', installTools);
 }
 
 async function installTools(): Promise<void> {

@@ -202,6 +202,21 @@ export const warningScenarios: readonly AlertScenario[] = [
     silent: ['EtcdMemberDown'],
   },
   {
+    name: 'a host is down every other minute',
+    minutes: 14,
+    at(minute, cluster) {
+      if (minute % 2 === 0) cluster.hostDown('n2');
+      cluster.set('peer_repeated_outages{peer="n2"}', Number(minute >= 7), 'n0', 'n1');
+    },
+    fires: ['EtcdRepeatedOutages n2'],
+  },
+  {
+    name: 'a link flaps briefly and recovers',
+    minutes: 10,
+    at: (minute, cluster) => cluster.set('peer_repeated_outages{peer="n2"}', Number(minute < 3), 'n0', 'n1'),
+    silent: ['EtcdRepeatedOutages'],
+  },
+  {
     name: 'one new node is added to the targets after 30 minutes, and another never is',
     minutes: 64,
     at(minute, cluster) {

@@ -199,7 +199,7 @@ export class MaintenanceState {
     return this.isOffline || this.nowMs < (this.inheritedUntilMs ?? 0) ? 'defragment' : this.running;
   }
 
-  private get blockedBy(): string | undefined {
+  get blockedBy(): string | undefined {
     for (const [id, { untilMs }] of this.blocks) if (untilMs <= this.nowMs) this.blocks.delete(id);
     return [...this.blocks.values()][0]?.what;
   }

@@ -360,6 +360,7 @@ describe('the healing plan for any generated cluster state', () => {
       'moveSlowLeader',
       'readsTimeOut',
       'slowQuorum',
+      'linkDown',
     ];
     const names = [...waitRules, ...waitCauses].filter(
       (name) => ![...notPlanned, ...Object.keys(raisedConditions), ...maintenance, ...slow].includes(name),

@@ -5,9 +5,16 @@
 
 import type { AdviceEntry } from './advice-entry.js';
 import { suggestedApplyCommand, suggestedStageCommand } from './apply-commands.js';
+import { checkMtuAdvice, checkPortsAdvice } from './healing/network-advice.js';
 import { coordinator } from './suggested-commands.js';
 
-export type ClusterSituation = 'notBootstrapped' | 'specLost' | 'agentSilent' | 'tlsFailure' | 'isolated';
+export type ClusterSituation =
+  | 'notBootstrapped'
+  | 'specLost'
+  | 'agentSilent'
+  | 'tlsFailure'
+  | 'isolated'
+  | 'raftBlocked';
 
 export const situationAdvice: Readonly<Record<ClusterSituation, AdviceEntry>> = {
   notBootstrapped: {
@@ -27,6 +34,11 @@ export const situationAdvice: Readonly<Record<ClusterSituation, AdviceEntry>> = 
     next: ({ node }) => [
       `on ${node}: check the network and firewall to the other nodes; the member catches up once it is connected`,
     ],
+  },
+  raftBlocked: {
+    cause:
+      'etcd responds but does not follow the other members; a firewall or the MTU may be blocking its peer traffic',
+    next: () => [checkPortsAdvice(), checkMtuAdvice()],
   },
   agentSilent: {
     cause: 'the host is down or unreachable, or its agent is not running',

@@ -1,6 +1,7 @@
 /** Advice for a slow member, by the cause that its agent reports. */
 import type { SlowCause, WaitCause, WaitRule } from '@etcd-agent/protocol';
 import type { AdviceContext, AdviceEntry } from './advice-entry.js';
+import { checkPortsAdvice } from './healing/network-advice.js';
 import { coordinator } from './suggested-commands.js';
 
 export const slowMemberSituations = {
@@ -34,8 +35,10 @@ export const slowMemberAdvice: Readonly<Record<(typeof slowMemberSituations)[Slo
     ],
   },
   slowNetwork: {
-    cause: 'the network between the member and its peers is congested, lossy or too distant',
+    cause:
+      'the network between the member and its peers is congested, lossy or too distant, or its peer port is blocked',
     next: ({ node }) => [
+      checkPortsAdvice(),
       `check round trips and retransmissions on ${node}: ss -tinp | grep -A1 '"etcd"'`,
       `check for dropped packets on ${node}: ip -s link`,
       guide('network'),

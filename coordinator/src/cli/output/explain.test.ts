@@ -1,6 +1,9 @@
 /** Tests the output of `explain`: node state, next step, blockers and advice. */
+import { DialError } from '@etcd-agent/platform';
 import { type DecisionEvidence, type HealStatus, type Reachability, slowCauses } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
+import { diagnoseTimeout } from '../../cluster/agents/diagnose-timeout.js';
+import { toNodeFailure } from '../../cluster/link/dial-error.js';
 import { nodeAddresses } from '../../testing/bootstrap-scenarios.js';
 import { fakeConnections } from '../../testing/fake-agents.js';
 import { healStatusOf, latencyOf, peerView } from '../../testing/healing.js';
@@ -265,4 +268,29 @@ it('a failed safety check is shown as an uppercase NO', () => {
   expect(safetyCheckTable([{ guard: 'quorum', ok: false, reason: 'r' }])).toBe(
     'GUARD   OK  REASON\nquorum  NO  r',
   );
+});
+
+describe('a network fault', () => {
+  it.each([
+    ['stalled', 'up', 'the network probably drops large packets'],
+    ['stalled', 'silent', 'etcd-agent is hung, or the MTU differs'],
+    ['timeout', 'up', 'the network between this host and n2 is failing'],
+    ['timeout', 'silent', 'the host is down'],
+  ] as const)('at the stage %s, with an agent that is %s for its peers: %s', (stage, agent, cause) => {
+    const nodeAddress = nodeAddresses(3)[2]!;
+    const views = others({ agent });
+    const failure = toNodeFailure(nodeAddress, new DialError(stage, 'timed out'));
+    const timeout = diagnoseTimeout({ nodeAddress, failure }, views);
+    const shown = text({ views, own: { kind: 'silent', why: '', timeout } });
+    expect(shown).toContain(cause);
+    expect(shown.includes('member remove')).toBe(cause === 'the host is down');
+  });
+
+  it('is suggested if nothing else explains why only this member serves no reads', () => {
+    const sights = [reachabilityOf({ node: 'n0', etcd: 'healthy' })];
+    const view = peerView('n2', { etcd: 'unhealthy', sights });
+    expect(text({}, { view })).toContain('blocking its peer traffic');
+    expect(text({}, { view: { ...view, etcdForMs: 5_000 } })).not.toContain('peer traffic');
+    expect(text({ latency: latencyOf('disk') }, { view })).not.toContain('peer traffic');
+  });
 });

@@ -12,6 +12,7 @@ import { shellQuote } from '../../base/advice/shell-quote.js';
 import { slowMemberSituations } from '../../base/advice/slow-member.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { ageText } from '../../base/durations.js';
+import type { FailureDetails } from '../../base/failure.js';
 import { adviceForNode, withoutHungMemberWait } from '../../cluster/agents/node-advice.js';
 import type { UnfinishedOperation } from '../../cluster/record/unfinished-restore.js';
 import { postponedHealingText, repairProgressText } from '../../cluster/status/healing-text.js';
@@ -33,11 +34,18 @@ export interface ExplainInputs {
   /** The status from the node's own agent, or the reason it is unavailable. */
   readonly own:
     | { readonly kind: 'answers'; readonly status: HealStatus }
-    | { readonly kind: 'silent'; readonly why: string };
+    | {
+        readonly kind: 'silent';
+        readonly why: string;
+        /** Set if the connection timed out although the host is running. */
+        readonly timeout?: FailureDetails | undefined;
+      };
   /** Undefined if the node's agent is unreachable or too old to report it. */
   readonly latency?: MemberLatency | undefined;
   /** The state of the cluster as seen by each of the other reachable agents. */
   readonly views: readonly PeerView[];
+  /** The other agents' `repeatedOutages` waits about this node. */
+  readonly outages?: readonly WaitReason[];
   /** Set if any agent reports `dataDisputed`. */
   readonly dispute?: WaitReason | undefined;
   readonly differingKeys?: DifferingKeys | undefined;
@@ -56,7 +64,10 @@ export function explainSections(
   const { own, now } = inputs;
   const advice = known(inputs);
   const others = reachabilityOf(inputs);
-  const problems = reachabilityProblems([inputs.node], others);
+  const problems = [
+    ...reachabilityProblems([inputs.node], others),
+    ...(inputs.outages ?? []).map(({ reason }) => reason),
+  ];
   return [
     {
       head: 'Seen by its own agent',
@@ -171,16 +182,25 @@ function describeNext(inputs: ExplainInputs, now: Date, isWell: boolean): string
 function known(inputs: ExplainInputs): readonly Advice[] {
   const { node, dataDir, own, latency, isRemoved, operation, tlsRemedy } = inputs;
   if (isRemoved) return [adviceForSituation('wanted', { node })];
-  if (own.kind === 'silent') return [adviceForSituation('agentSilent', { node })];
+  const outages = inputs.outages?.length ? [adviceForSituation('repeatedOutages', { node })] : [];
+  if (own.kind === 'silent') return outages.length > 0 ? outages : [silentAgentAdvice(node, own.timeout)];
   const status = { ...own.status, waiting: blockers(inputs) };
   return [
+    ...outages,
     ...adviceForNode(
       { node, dataDir, operation },
       latency?.slow ? withoutHungMemberWait(status) : status,
       tlsRemedy,
-    ),
+    ).filter(({ situation }) => situation !== 'raftBlocked' || !latency?.slow),
     ...(latency?.slow ? [adviceForSituation(slowMemberSituations[latency.slow.cause], { node })] : []),
   ];
+}
+
+/** The advice for a lost host, which is to remove its member, is wrong for one that is running. */
+function silentAgentAdvice(node: string, timeout: FailureDetails | undefined): Advice {
+  const advice = adviceForSituation('agentSilent', { node });
+  if (timeout?.cause === undefined || timeout.next === undefined) return advice;
+  return { ...advice, cause: timeout.cause, steps: timeout.next.split('\n').map((text) => ({ text })) };
 }
 
 /** Returns the suggested commands. Corrective actions come first, followed by the command for watching progress. */

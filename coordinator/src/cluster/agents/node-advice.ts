@@ -29,12 +29,24 @@ export function adviceForNode(
       ? [adviceForSituation(isSpecLost ? 'specLost' : 'notBootstrapped', about)]
       : []),
     ...waiting.flatMap((wait) => adviceForBlockedHealing(wait, about) ?? []),
+    ...(isRaftBlocked(status) ? [adviceForSituation('raftBlocked', about)] : []),
   ].map((advice) =>
     tlsRemedy !== undefined && tlsSymptoms.includes(advice.situation)
       ? { ...adviceForSituation('tlsFailure', about), steps: tlsRemedy.map((text) => ({ text })) }
       : advice,
   );
   return found.filter(({ cause }, at) => found.findIndex((each) => each.cause === cause) === at);
+}
+
+/** Long enough for the agent to have found a slow disk or CPU instead. */
+const unexplainedMsMin = 60_000;
+
+/** The agents do not use the peer ports, so a fault that affects only those leaves them with nothing to report. */
+function isRaftBlocked({ view, waiting, repair }: HealStatus): boolean {
+  const isUnexplained = view.etcd === 'unhealthy' && waiting.length === 0 && repair === null;
+  return (
+    isUnexplained && view.etcdForMs >= unexplainedMsMin && view.sights.some(({ etcd }) => etcd === 'healthy')
+  );
 }
 
 /** For advice on a slow member: its requests can time out, but it is not hung. */

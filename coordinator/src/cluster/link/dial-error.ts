@@ -3,6 +3,7 @@
 import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError } from '@etcd-agent/protocol';
 import { suggestedStageCommand } from '../../base/advice/apply-commands.js';
+import { checkMtuAdvice } from '../../base/advice/healing/network-advice.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { rerunAdvice, rerunToResumeAdvice } from '../../base/advice/retry.js';
 import { addStateFlag, coordinator } from '../../base/advice/suggested-commands.js';
@@ -105,8 +106,9 @@ function dialDetails(nodeAddress: NodeAddress, error: DialError): FailureDetails
     case 'stalled':
       return {
         exit: 'unreachable',
-        what: `the agent on ${nodeAddress.name} is slow or hung: its port is open, but ${error.message}`,
-        ...refusalAdvice.agentSlow({ node: nodeAddress.name }),
+        what: `the agent on ${nodeAddress.name} is slow or hung, or large packets are dropped: its port is open, but ${error.message}`,
+        cause: 'the host is up, but it is overloaded, etcd-agent is hung, or the MTU differs along the path',
+        next: `${refusalAdvice.agentSlow({ node: nodeAddress.name }).next}\n${checkMtuAdvice(nodeAddress.address)}`,
       };
     case 'tls':
       return tlsDetails(nodeAddress, error);

@@ -1,5 +1,6 @@
 /** Pure functions that evaluate the preflight checks for addresses, ports and connectivity between nodes. */
-import type { PreflightFacts } from '@etcd-agent/protocol';
+import { type PreflightFacts, type ProbeTarget, rpcLimits } from '@etcd-agent/protocol';
+import { checkLinkAdvice, checkMtuAdvice } from '../../base/advice/healing/network-advice.js';
 import { changeThenApplyAdvice, refusalAdvice } from '../../base/advice/refusals.js';
 import type { Remedy } from '../../base/failure.js';
 import {
@@ -105,11 +106,20 @@ export function checkPlaintextPorts({ nodeAddress, facts: { etcd } }: PreflightR
       ];
 }
 
-export function checkReachability({ nodeAddress, probes }: PreflightReport): PreflightFinding[] {
+export function checkReachability(
+  report: PreflightReport,
+  all: readonly PreflightReport[],
+): PreflightFinding[] {
+  const { nodeAddress, probes } = report;
   return (['agent', 'client', 'peer'] as const).map((listener) => {
-    const failed = probes.flatMap(({ target, outcome }) =>
+    const failed = probes.flatMap(({ target, outcome, ms }) =>
       target.door === listener && outcome.kind === 'failed'
-        ? [`${target.node} (${target.endpoint.host} port ${target.endpoint.port}): ${outcome.why}`]
+        ? [
+            {
+              text: `${target.node} (${target.endpoint.host} port ${target.endpoint.port}): ${outcome.why}`,
+              next: failedProbeAdvice(nodeAddress.name, target, ms, all),
+            },
+          ]
         : [],
     );
     const count = probes.filter(({ target }) => target.door === listener).length;
@@ -120,10 +130,32 @@ export function checkReachability({ nodeAddress, probes }: PreflightReport): Pre
           'ok',
           count === 0 ? 'no other nodes' : `reaches ${count} node${count === 1 ? '' : 's'}`,
         )
-      : preflightFinding(nodeAddress, `reach-${listener}`, 'fail', `cannot reach ${failed.join('; ')}`, {
-          next: 'open the port in the firewalls between the hosts',
-        });
+      : preflightFinding(
+          nodeAddress,
+          `reach-${listener}`,
+          'fail',
+          `cannot reach ${failed.map(({ text }) => text).join('; ')}`,
+          {
+            next: [...new Set(failed.map(({ next }) => next))].join('\n'),
+          },
+        );
   });
+}
+
+function failedProbeAdvice(
+  from: string,
+  { node, door, endpoint }: ProbeTarget,
+  tookMs: number,
+  all: readonly PreflightReport[],
+): string {
+  // A probe waits for the full handshake timeout only if the port has accepted the connection.
+  if (door === 'agent' && tookMs >= rpcLimits.handshakeMsMax) return checkMtuAdvice(endpoint.host);
+  const isOpen = all
+    .flatMap(({ probes }) => probes)
+    .some(({ target, outcome }) => target.node === node && target.door === door && outcome.kind !== 'failed');
+  return isOpen
+    ? `another node reaches that port; ${checkLinkAdvice(from, node)}`
+    : 'open the port in the firewalls between the hosts';
 }
 
 // Checks that the node's certificate lists the source address of its peer connections. If the address is missing, etcd

@@ -334,9 +334,26 @@ describe('preflight', () => {
         check: 'reach-peer',
         result: 'fail',
         message: 'cannot reach n2 (10.0.0.12 port 2380): no answer in 3000 ms',
-        next: 'open the port in the firewalls between the hosts',
+        next: 'another node reaches that port; check the routes and firewalls between n1 and n2, in both directions',
       },
     ]);
+  });
+
+  it.each([
+    [3_000, 'open the port in the firewalls'],
+    [13_000, 'check the MTU'],
+  ])('if all probes time out after %d ms, advises: %s', (ms, next) => {
+    const reports = good().map((report) => ({
+      ...report,
+      probes: report.probes.map((probe) => ({
+        ...probe,
+        ms,
+        outcome: { kind: 'failed', why: 'timed out' } as const,
+      })),
+    }));
+    expect(
+      evaluatePreflight(reports, undefined).find(({ check }) => check === 'reach-agent')?.next,
+    ).toContain(next);
   });
 
   it("fails if a node's source address is not covered by its certificate", () => {

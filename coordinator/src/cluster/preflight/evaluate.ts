@@ -72,7 +72,7 @@ export function evaluatePreflight(
     // Skip the snapshot check if bootstrap has yet to install etcd. The check needs the restore tool that ships with
     // etcd.
     ...(stays.includes(report) ? checkSnapshotSupport(report) : []),
-    ...checkReachability(report),
+    ...checkReachability(report, reports),
     checkSourceAddress(report),
   ]);
 }

@@ -83,3 +83,9 @@ test('an older agent reports no durations, so only its conditions without a dela
   expect(verdictOf(reporting({ waiting: [{ rule: 'dnsFailure', reason: '' }] }))).toBe('ok');
   expect(verdictOf(reporting({ waiting: [{ rule: 'lowDiskSpace', reason: '' }] }))).toBe('degraded');
 });
+
+test('repeated outages are attributed to the affected node, not to the agent that reports them', () => {
+  const waiting = [{ rule: 'repeatedOutages', reason: '', evidence: { nodes: 'n2' } }];
+  const { findings } = clusterStatus(reporting({ waiting }));
+  expect(findings.flatMap(({ headline = [] }) => headline)).toEqual(['action needed on n2']);
+});

@@ -6,6 +6,7 @@ import { distinctNotes, NextStep } from '../../base/advice/next-step.js';
 import { readAdoptedPki } from '../../store/ca/adopted.js';
 import type { CertificateRow } from '../../store/ca/ledger/certificate-row.js';
 import type { ClusterRecord } from '../../store/state/records.js';
+import { diagnoseTimeout } from '../agents/diagnose-timeout.js';
 import { connectToAgents } from '../agents/query-agents.js';
 import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
@@ -72,24 +73,29 @@ export async function viewAgents(cluster: Cluster, record: ClusterRecord | undef
     }),
   );
   const reports = nodeAddresses.flatMap(({ name }) => responses.find((each) => each?.node === name) ?? []);
+  const views = reports.flatMap(({ view }) => view ?? []);
+  const diagnosed = failed.map((each) => ({
+    node: each.nodeAddress.name,
+    ...(diagnoseTimeout(each, views) ?? each.failure.parts),
+  }));
   const rows = nodeAddresses.map(({ name, address, agentPort }): AgentStatusRow => {
     const observation = reports.find(({ node }) => node === name)?.observation;
-    const failure = failed.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
+    const failure = diagnosed.find(({ node }) => node === name);
     return {
       name,
       address: `${address.includes(':') ? `[${address}]` : address}:${agentPort}`,
       connected: observation !== undefined,
       version: links.find(({ hello }) => hello.node === name)?.hello.version ?? null,
-      state: observation === undefined ? failure!.parts.what : describeService(observation),
+      state: observation === undefined ? failure!.what : describeService(observation),
       pendingRestart: observation?.pendingRestart ?? null,
     };
   });
   const hashed = reports.flatMap(({ node, observation }) =>
     observation.certificates.map((each) => markAdoptedCertificate({ node, ...each }, adopted)),
   );
-  const steps = failed
-    .filter(({ nodeAddress }) => !record?.unwanted.includes(nodeAddress.name))
-    .flatMap(({ failure }) => failure.parts.next ?? []);
+  const steps = diagnosed
+    .filter(({ node }) => !record?.unwanted.includes(node))
+    .flatMap(({ next }) => next ?? []);
   return {
     rows,
     reports,

@@ -43,6 +43,9 @@ export const causeNeedsOperator = {
   otherWork: false,
   noRetention: true,
 
+  // A host is unreachable for this agent, but not for another.
+  linkDown: true,
+
   // Causes of a slow member.
   slowDisk: true,
   slowCpu: true,

@@ -50,3 +50,10 @@ export function degradesCluster(wait: Wait, durations: Readonly<Record<string, n
 export function webhookPolicy(type: ProblemType): Pick<Condition, 'mutedBy' | 'webhookDelayMsMax'> {
   return entries.find(({ webhook }) => webhook === type) ?? blocked;
 }
+
+/** Returns the nodes that the `repeatedOutages` waits are about. They are not the reporting node. */
+export function nodesWithRepeatedOutages(waits: readonly WaitReason[]): string[] {
+  return waits.flatMap(({ rule, evidence }) =>
+    rule === 'repeatedOutages' && typeof evidence?.nodes === 'string' ? evidence.nodes.split(',') : [],
+  );
+}

@@ -78,6 +78,8 @@ export const raisedConditions = {
   stateFileDamaged: fileDamaged,
   rolledBack: { ...blocked, webhook: 'rolledBack', alert: 'EtcdChangeRolledBack' },
   dependentUnits: blocked,
+  // Concerns other nodes. Outages during planned work are not counted, so nothing mutes it.
+  repeatedOutages: { ...certain, webhook: 'repeatedOutages', alert: 'EtcdRepeatedOutages', alertDelay: '5m' },
   backupDamaged,
   // Lasts for an hour, so that the alert fires. It degrades the cluster only if the damage keeps recurring.
   backupReplaced: { ...backupDamaged, statusDelayMs: 3 * 3_600_000 },

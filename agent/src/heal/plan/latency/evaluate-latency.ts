@@ -49,6 +49,8 @@ const recoveryFactor = 0.7;
 const starved = { coresMin: 0.8, waitPerUseMin: 4 };
 /** If nothing else explains a delay, this much CPU pressure on the host does. */
 const cpuPressureMin = 80;
+/** A lack of CPU time delays status requests too. A read that is this much slower is waiting for raft messages. */
+const readPerResponseMin = 10;
 /** Each of these is well above what a large Kubernetes cluster causes. */
 const heavy = { bytesPerSecond: 10 * 1024 ** 2, writesPerSecond: 1_000, pendingProposals: 100 };
 
@@ -72,7 +74,9 @@ export function evaluateLatency(
     value(name) >= limitMs && (cause === 'disk' || (cause === 'network' && isLinkSlower));
   const { name, subject, cause, excess } = (evaluated.find(explains) ??
     evaluated.find(({ excess }) => excess))!;
-  const found = explain(cause, value);
+  const awaitsPeers =
+    name === 'ownReadMs' && value('responseMs') < Math.min(slowMs, value(name) / readPerResponseMin);
+  const found = explain(cause, value, awaitsPeers);
   const latencyMs = Math.round(excess?.value ?? value(name));
   return {
     symptom: name,
@@ -87,6 +91,7 @@ export function evaluateLatency(
 function explain(
   apparent: SlowCause,
   value: (name: LatencyFigureName) => number,
+  awaitsPeers: boolean,
 ): { readonly cause: SlowCause; readonly evidence: string } {
   const because = (cause: SlowCause, evidence: string) => ({ cause, evidence: `; ${evidence}` });
   const whole = (name: LatencyFigureName) => Math.round(value(name));
@@ -97,10 +102,11 @@ function explain(
   if (apparent !== 'disk' && whole('sentBytesPerSecond') >= heavy.bytesPerSecond)
     return because('load', `clients read ${formatBytes(whole('sentBytesPerSecond'))}/s`);
   const isBusy = value('writesPerSecond') >= heavy.writesPerSecond;
-  if (wait >= starved.coresMin && wait >= used * starved.waitPerUseMin && !isBusy)
+  if (wait >= starved.coresMin && wait >= used * starved.waitPerUseMin && !isBusy && !awaitsPeers)
     return because('cpu', `etcd waits for a CPU, and gets ${Math.round(used * 100)}% of a core`);
   if (apparent === 'unknown' && (isBusy || value('pendingProposals') >= heavy.pendingProposals))
     return because('load', `${whole('writesPerSecond')} writes/s, ${whole('pendingProposals')} pending`);
+  if (awaitsPeers) return because('network', 'etcd responds promptly, but waits for messages from its peers');
   if (apparent === 'unknown' && value('cpuPressure') >= cpuPressureMin)
     return because('cpu', `tasks on the host wait for a CPU ${whole('cpuPressure')}% of the time`);
   return { cause: apparent, evidence: '' };

@@ -82,3 +82,22 @@ describe('a cluster whose reads time out', () => {
     expect(names(wipedState({ cluster: unknown }))).toEqual(['quorum']);
   });
 });
+
+it.each([
+  ['up', 60_000, 60_000, 'linkDown'],
+  ['silent', 60_000, 60_000, undefined],
+  ['up', 1_000, 60_000, undefined],
+  ['up', 60_000, 1_000, undefined],
+] as const)(
+  'a host that is %s for a peer for %d ms, and unreachable for %d ms, has the cause %s',
+  (agent, agentForMs, forMs, cause) => {
+    const witness = peer(0, {
+      sights: [{ node: 'etcd1', agent, agentForMs, etcd: 'unknown', etcdForMs: 0 }],
+    });
+    const state = observed({
+      cluster: cluster([0, 1, 2], [0, 2]),
+      peers: [witness, { node: 'etcd1', kind: 'silent', forMs, why: '' }],
+    });
+    expect(planHeal(state).waiting.map((wait) => [wait.rule, wait.cause])).toEqual([['hostSilent', cause]]);
+  },
+);

@@ -6,7 +6,7 @@
 import { quorum } from '@etcd-agent/etcd';
 import { formatDuration } from '@etcd-agent/protocol';
 import { guardQuorumWithout } from '../guards/guards.js';
-import type { ObservedState } from '../observed-state.js';
+import type { ObservedState, PeerFacts } from '../observed-state.js';
 import { type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
 import { isAnyDefragmenting } from './maintenance-scope.js';
 
@@ -130,6 +130,12 @@ export function hostUnreachableRule({ peers, cluster }: ObservedState): HealOutc
   const names = unreachable.map((peer) =>
     peer.kind === 'silent' ? `${peer.node} (${formatDuration(peer.forMs)})` : peer.node,
   );
+  if (unreachable.every((peer) => isReachedByOthers(peer, peers)))
+    return reportOutcome(
+      'hostSilent/linkDown',
+      `the agent and etcd are both unreachable on ${names.join(', ')} from this host, but not from another`,
+      { nodes: unreachable.map(({ node }) => node).join(',') },
+    );
   const voters = cluster.members.filter(({ role }) => role === 'voter').length;
   return reportOutcome(
     'hostSilent',
@@ -139,4 +145,18 @@ export function hostUnreachableRule({ peers, cluster }: ObservedState): HealOutc
       quorum: quorum(voters),
     },
   );
+}
+
+/** Agents poll at different times, so they disagree briefly whenever a host goes down or returns. */
+const disagreementMsMin = 15_000;
+
+/** Whether another agent reaches a peer that this agent cannot, so that the fault is in the network. */
+export function isReachedByOthers(peer: PeerFacts, peers: readonly PeerFacts[]): boolean {
+  if (peer.kind === 'up' || peer.forMs < disagreementMsMin) return false;
+  return peers
+    .flatMap((other) => (other.kind === 'up' ? other.view.sights : []))
+    .some(
+      ({ node, agent, agentForMs }) =>
+        node === peer.node && agent === 'up' && agentForMs >= disagreementMsMin,
+    );
 }

@@ -1,7 +1,7 @@
 /** Metrics about the cluster as this agent sees it, and about the local member. */
 import { countVoters, effectiveQuota, evaluateHealth } from '@etcd-agent/etcd';
 import { classifyExpiry } from '@etcd-agent/pki';
-import { degradesCluster, isArchiveDegraded } from '@etcd-agent/protocol';
+import { degradesCluster, isArchiveDegraded, nodesWithRepeatedOutages } from '@etcd-agent/protocol';
 import { overdueBackups } from './backup-metrics.js';
 import {
   currentAssessment,
@@ -66,6 +66,10 @@ export function clusterMetrics(facts: MetricInputs): MetricTable {
     peer_member_healthy: [
       "Whether the other node's member serves linearizable reads to this agent.",
       peers.map(({ node }) => [{ peer: node }, serves(current!, node)]),
+    ],
+    peer_repeated_outages: [
+      'Whether the other node keeps losing its connection.',
+      peers.map(({ node }) => [{ peer: node }, nodesWithRepeatedOutages(facts.localWaits).includes(node)]),
     ],
     alarm_active: [
       'Whether the etcd alarm is active.',

@@ -272,7 +272,9 @@ test.each(Object.entries(conditions))(
   (name, condition) => {
     const situation = situations[name as ConditionName];
     const state = situation?.observed ?? observed();
-    const waiting = isWaitRule(name) ? [{ rule: name, reason: 'the reason' }] : [];
+    const waiting = isWaitRule(name)
+      ? [{ rule: name, reason: 'the reason', evidence: { nodes: 'etcd3' } }]
+      : [];
     const types = (change: Partial<ProblemInputs>) =>
       present(state, { ...situation, waiting, ...change }).map((key) => key.split(' ')[0]);
     const expected = condition.needsOperator ? [condition.webhook] : [];

@@ -8,6 +8,7 @@ import {
   isArchiveUnrestorable,
   isWaitRule,
   needsOperator,
+  nodesWithRepeatedOutages,
   type ProblemType,
   problemTypes,
   type WaitReason,
@@ -18,7 +19,7 @@ import {
   assessSnapshots,
   type LocalSnapshotFacts,
 } from '../../../backup/snapshots/plan/overdue-backups.js';
-import { quorumLostRule } from '../../../heal/plan/maintenance/cluster-rules.js';
+import { isReachedByOthers, quorumLostRule } from '../../../heal/plan/maintenance/cluster-rules.js';
 import type { ObservedState } from '../../../heal/plan/observed-state.js';
 
 export interface ClusterProblem {
@@ -57,6 +58,7 @@ const slowVerdictMsMax = 90_000;
 const checks: Readonly<Record<ProblemType, (facts: ProblemInputs) => Check>> = {
   quorumLost: lostQuorum,
   nodeUnreachable: ({ observed }) => unreachableNodes(observed),
+  repeatedOutages,
   repairBlocked: (facts) => unlessOutage(facts, blockedRepair(facts)),
   slowMember: (facts) => unlessOutage(facts, slowMember(facts.observed)),
   alarmActive: ({ observed }) => activeAlarms(observed),
@@ -159,6 +161,11 @@ function unreachableNodes({ cluster, peers, localNode }: ObservedState): Check {
       const problem = (summary: string, detail: string) => [
         { node, summary, detail, next: 'coordinator status' },
       ];
+      if (isReachedByOthers(peer, peers))
+        return problem(
+          `${node} is unreachable from ${localNode.node}`,
+          'another agent reaches it, so check the network between the two hosts',
+        );
       if (peer.kind === 'silent')
         return problem(
           `${node} is unreachable`,
@@ -173,6 +180,17 @@ function unreachableNodes({ cluster, peers, localNode }: ObservedState): Check {
         'its agent responds, but has no usable configuration',
       );
     });
+}
+
+function repeatedOutages({ waiting }: ProblemInputs): Check {
+  return waiting.flatMap((wait) =>
+    nodesWithRepeatedOutages([wait]).map((node) => ({
+      node,
+      summary: `${node} has repeated outages`,
+      detail: wait.reason,
+      next: `coordinator explain ${node}`,
+    })),
+  );
 }
 
 function blockedRepair({ observed, waiting, repairMs }: ProblemInputs): Check {

@@ -6,10 +6,12 @@ import type { WaitCause } from '@etcd-agent/protocol';
 import type { AdviceEntry } from '../advice-entry.js';
 import { slowMemberAdvice } from '../slow-member.js';
 import { maintenanceCauseAdvice } from './maintenance-causes.js';
+import { linkDownAdvice } from './network-advice.js';
 import { repairCauseAdvice } from './repair-causes.js';
 import { startCauseAdvice } from './start-causes.js';
 
 export const adviceByWaitCause: Readonly<Record<WaitCause, AdviceEntry>> = {
+  linkDown: linkDownAdvice,
   slowDisk: slowMemberAdvice.slowDisk,
   slowCpu: slowMemberAdvice.slowCpu,
   slowNetwork: slowMemberAdvice.slowNetwork,

@@ -27,6 +27,7 @@ import { salvageCopiesSteps, salvagedFile } from '../salvage-copies.js';
 import { slowMemberAdvice } from '../slow-member.js';
 import { coordinator } from '../suggested-commands.js';
 import { disputeAdvice } from './dispute-advice.js';
+import { repeatedOutagesAdvice } from './network-advice.js';
 
 const moveDataDirAside = (context: AdviceContext) =>
   `on ${context.node}: mv ${quotedDataDir(context)} ${quotedDataDir(context)}.old`;
@@ -231,6 +232,7 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
       raiseQuota(context),
     ],
   },
+  repeatedOutages: repeatedOutagesAdvice,
   hostSilent: {
     cause: 'another host is down or unreachable',
     next: () => [seeStatus('to identify the host and see next steps')],

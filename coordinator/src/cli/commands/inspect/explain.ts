@@ -1,8 +1,9 @@
 /** `coordinator explain NODE`: shows a node's state, the agent's next step, any blockers and suggested actions. */
-import type { WaitReason } from '@etcd-agent/protocol';
+import { nodesWithRepeatedOutages, type WaitReason } from '@etcd-agent/protocol';
 import { disputeSides } from '../../../base/advice/healing/dispute-advice.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
+import { diagnoseTimeout } from '../../../cluster/agents/diagnose-timeout.js';
 import { queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
 import { OutdatedCaFailure } from '../../../cluster/link/missed-rotation.js';
 import { memberEndpoints } from '../../../cluster/members/member-clients.js';
@@ -46,6 +47,8 @@ export async function explainHandler(
     .find(({ rule }) => rule === 'dataDisputed');
   if (dispute !== undefined) terminal.show('comparing the keys of the members that differ');
   const differingKeys = dispute && (await compareSides(cluster, dispute));
+  const failed = unreachable.find((each) => each.nodeAddress === nodeAddress);
+  const timeout = failed && diagnoseTimeout(failed, views);
   const inputs: ExplainInputs = {
     node,
     dataDir: nodeAddress.dataDir,
@@ -54,13 +57,15 @@ export async function explainHandler(
       status === undefined
         ? {
             kind: 'silent',
-            why:
-              unreachable.find((each) => each.nodeAddress === nodeAddress)?.failure.parts.what ??
-              "the node's agent was not queried",
+            why: (timeout ?? failed?.failure.parts)?.what ?? "the node's agent was not queried",
+            timeout,
           }
         : { kind: 'answers', status },
     latency,
     views,
+    outages: peers
+      .flatMap(({ waiting }) => waiting)
+      .filter((wait) => nodesWithRepeatedOutages([wait]).includes(node)),
     dispute,
     differingKeys,
     isRemoved: record?.unwanted.includes(node) === true,
@@ -88,7 +93,9 @@ export async function explainHandler(
     exit: noAgentResponded ? 'unreachable' : unreachable.length > 0 ? 'degraded' : 'ok',
     notes: unreachable
       .filter((each) => each.nodeAddress !== nodeAddress)
-      .map((each) => `${each.nodeAddress.name}: ${each.failure.parts.what}`),
+      .map(
+        (each) => `${each.nodeAddress.name}: ${(diagnoseTimeout(each, views) ?? each.failure.parts).what}`,
+      ),
   };
 }
 

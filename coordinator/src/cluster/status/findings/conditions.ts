@@ -1,6 +1,6 @@
 /** Applies the table of conditions to the agents' reports. `checkBlockedRepairs` adds the advice. */
 
-import { conditionOf, conditions, degradesCluster } from '@etcd-agent/protocol';
+import { conditionOf, conditions, degradesCluster, nodesWithRepeatedOutages } from '@etcd-agent/protocol';
 import type { ClusterSummary } from '../cluster-summary.js';
 import type { Finding } from './finding.js';
 
@@ -39,7 +39,12 @@ export function checkConditions(summary: ClusterSummary): Finding {
 function degradingWaits({ healing, reports }: ClusterSummary) {
   return healing.flatMap(({ node, waiting }) => {
     const durations = reports.find((report) => report.node === node)?.waitDurations;
-    return waiting.filter((wait) => degradesCluster(wait, durations)).map((wait) => ({ node, wait }));
+    return waiting
+      .filter((wait) => degradesCluster(wait, durations))
+      .flatMap((wait) => {
+        const others = nodesWithRepeatedOutages([wait]);
+        return (others.length > 0 ? others : [node]).map((affected) => ({ node: affected, wait }));
+      });
   });
 }
 

@@ -35,7 +35,7 @@ export function checkBlockedRepairs(summary: ClusterSummary): Finding {
   return {
     lines: advice
       // Other findings describe these, with their figures.
-      .filter(({ situation }) => situation !== 'notPaused' && situation !== 'lowDiskSpace')
+      .filter(({ situation }) => !['notPaused', 'lowDiskSpace', 'repeatedOutages'].includes(situation))
       .map(({ nodes, cause }) => `${nodes.join(', ')}: ${cause}`),
     json: {
       accessDenied: summary.healing

@@ -92,6 +92,11 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: MetricSelector
       ),
     },
     {
+      ...alertOf(conditions.repeatedOutages),
+      summary: '{{ $labels.node }} has repeated outages',
+      expr: `max by (etcd_cluster, node) (${aboutPeers('peer_repeated_outages')}) == 1`,
+    },
+    {
       name: 'EtcdPeerUnreachable',
       severity: 'warning',
       for: '10m',

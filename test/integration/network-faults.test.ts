@@ -1,0 +1,70 @@
+/** The diagnosis of packets that nftables drops between real agents and members. */
+import { afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { installLabTools } from '../hosts/lab/lab.js';
+import { describeOutcome } from '../support/programs.js';
+import { waitFor } from '../support/wait.js';
+import { needs } from '../tools/needs.js';
+import { eventLines } from '../worlds/loopback/agent-record.js';
+import { BridgedCluster } from '../worlds/loopback/bridged-cluster.js';
+
+const patiently = { timeout: 120_000, interval: 2_000 };
+
+describe.runIf(needs('root'))('dropped packets', { timeout: 600_000 }, () => {
+  let world: BridgedCluster;
+  const address = (name: string) => world.node(name).address;
+  const output = async (...args: string[]) => describeOutcome(await world.coordinator(...args));
+  const eventually = (...args: string[]) => expect.poll(() => output(...args), patiently);
+
+  beforeAll(async () => {
+    await installLabTools();
+    world = await BridgedCluster.start('outagesQuietMsMin=3600000');
+    return () => world.close();
+  }, 600_000);
+
+  afterEach(() => world.drop());
+
+  /** Waits until every agent reports etcd2 as healthy. */
+  async function waitForConnection(): Promise<void> {
+    await eventually('explain', 'etcd2').toMatch(/etcd0 +ok\n +etcd1 +ok\n +etcd2 +ok/);
+  }
+
+  test('a stalled handshake suggests the MTU, and not the removal of the member', async () => {
+    await waitForConnection();
+    // The size of a handshake depends on the Node.js version, but always exceeds this length.
+    await world.drop(`ip saddr ${address('etcd2')} ip length > 600`);
+    const explained = await output('explain', 'etcd2');
+    expect(explained).toContain(`-M do -s 1472 ${address('etcd2')}`);
+    expect(explained).not.toContain('member remove');
+  });
+
+  test('a link that fails in one direction is not taken for a lost host or a closed port', async () => {
+    await waitForConnection();
+    await world.drop(`ip saddr ${address('etcd0')} ip daddr ${address('etcd2')}`);
+    await eventually('status').toContain('the network between two hosts is failing');
+    await eventually('check').toContain('another node reaches that port');
+  });
+
+  test('a blocked peer port is named by check', async () => {
+    await waitForConnection();
+    await world.drop(`ip daddr ${address('etcd2')} tcp dport ${world.node('etcd2').ports.peer}`);
+    await eventually('check').toContain('reach-peer: open the port');
+  });
+
+  test('a flapping link is reported between its outages, and does not block a rolling restart', async () => {
+    const outages = () =>
+      eventLines(world.node('etcd0')).filter((line) => /outage.* etcd2 has lost/.test(line)).length;
+    // An outage counts only if the agent saw the member in service before it, so a round may add none.
+    while (outages() < 4) {
+      await waitForConnection();
+      const before = outages();
+      await world.drop(`ip saddr ${address('etcd2')}`, `ip daddr ${address('etcd2')}`);
+      await waitFor('an outage event', () => outages() > before, 20_000, 250).catch(() => {});
+      await world.drop();
+    }
+    await eventually('status').toMatch(
+      /^exited with 3.*3 of 3 voters healthy.*etcd2: etcd0 observed \d+ outages of etcd2/s,
+    );
+    await eventually('explain', 'etcd2').toContain('its link is flapping');
+    await eventually('restart', '--yes').toMatch(/^exited with 0/);
+  });
+});
