@@ -15,6 +15,7 @@ const healthy = observed();
 class Observer {
   history = noOutages;
   isPlanned = false;
+  own = healthy.own;
   memberId = testMemberId(1);
   private nowMs = 0;
   private startedMs = 0;
@@ -35,7 +36,7 @@ class Observer {
       const subject = isHostSilent || state === 'agentDown' ? unreachablePeer(1) : reached;
       const peers = [state === 'observerCutOff' ? unreachablePeer(0) : peer(0), subject];
       this.history = countOutages(this.history, subject, {
-        observed: { ...healthy, peers },
+        observed: { ...healthy, peers, own: this.own },
         responding,
         isPlanned,
         nowMs,
@@ -93,6 +94,12 @@ test('reboots are reported only if they continue for 20 minutes', () => {
 test('outages during planned work do not count', () => {
   const observer = new Observer();
   observer.isPlanned = true;
+  expect(observer.flap('linkDown', 5)).toBe(false);
+});
+
+test('an agent whose own member does not serve blames no peer', () => {
+  const observer = new Observer();
+  observer.own = { kind: 'silent', why: '' };
   expect(observer.flap('linkDown', 5)).toBe(false);
 });
 

@@ -17,7 +17,7 @@ export interface OutageHistory {
 }
 
 export interface OutagePoll {
-  readonly observed: Pick<ObservedState, 'cluster' | 'peers' | 'localNode'>;
+  readonly observed: Pick<ObservedState, 'cluster' | 'peers' | 'localNode' | 'own'>;
   /** The nodes whose etcd responded to a status request. */
   readonly responding: readonly { readonly node: string; readonly hasLeader: boolean }[];
   /** Whether healing is paused or a coordinator command is changing the cluster. */
@@ -51,7 +51,7 @@ export function countOutages(before: OutageHistory, peer: PeerFacts, poll: Outag
       : { ...before, outagesMs, leaderlessSinceMs };
   if (isPlanned || isInMinority(observed)) return { ...history, isInService: false };
   if (isSilent(peer, poll) || nowMs - (leaderlessSinceMs ?? nowMs) >= leaderlessMsMin)
-    return history.isInService
+    return history.isInService && canAttribute(observed)
       ? { ...history, isInService: false, outagesMs: [...history.outagesMs, nowMs] }
       : history;
   if (peer.kind !== 'up') return history;
@@ -80,6 +80,11 @@ function isInMinority({ peers, localNode }: OutagePoll['observed']): boolean {
   const others = peers.filter(({ node }) => !localNode.removed.includes(node));
   const reached = others.filter(({ kind }) => kind === 'up');
   return others.length > 1 && reached.length + 1 < quorum(others.length + 1);
+}
+
+/** If this host's own link returns during a poll, only the peers that were queried first appear to be down. */
+function canAttribute({ own, peers }: OutagePoll['observed']): boolean {
+  return peers.length === 1 || ('healthy' in own && own.healthy);
 }
 
 function formsPattern(outagesMs: readonly number[], upMs: number, nowMs: number): boolean {
