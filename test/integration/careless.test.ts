@@ -2,7 +2,7 @@
 
 import { afterAll, expect, test } from 'vitest';
 import { requestedEtcdVersionOr, rotatingEtcdVersion } from '../support/index.js';
-import { rotatingSample, rotatingVariant } from '../support/rotation.js';
+import { rotatingSample } from '../support/rotation.js';
 import { CaHierarchyRunner } from '../worlds/careless/certificates/run-hierarchies.js';
 import { runSeed, versionOfSeed } from '../worlds/careless/run-seed.js';
 
@@ -24,8 +24,8 @@ test.each(seeds)(
 const runner = new CaHierarchyRunner();
 afterAll(() => runner.close());
 
-// An ordinary hierarchy, and either a serverAuth-only root or a SHA-1 signature.
-test.each([rotatingVariant([3, 12, 15]), rotatingVariant([34, 85])])(
+// Seeds 34 and 85 generate a serverAuth-only root and a SHA-1 signature. The other hierarchies are ordinary.
+test.each(rotatingSample([34, 85, 15, 3, 12, 15], 6))(
   'a randomly generated CA hierarchy (seed %i) either works for all clients or is refused',
   async (seed) => {
     const { failure } = await runner.run(seed, rotatingEtcdVersion(versionOfSeed(2)));

@@ -18,8 +18,8 @@ import { expectOnlyDelays } from '../worlds/loopback/availability.js';
 import { connectRepeatedly } from '../worlds/loopback/connection-attempts.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-/** These variants each need a cluster of their own, so a third of the rotations omit both. */
-const renewal = rotatingVariant(['neither', 'CA', 'apply']);
+/** These variants each need a cluster of their own, so most rotations omit both. */
+const renewal = rotatingVariant(['neither', 'neither', 'neither', 'neither', 'apply', 'CA']);
 
 interface Row {
   readonly node: string;

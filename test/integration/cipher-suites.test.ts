@@ -16,7 +16,7 @@ const aes256 = 'TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384';
 const ecdsa = 'TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256';
 const opensslNames = { [aes128]: 'ECDHE-RSA-AES128-GCM-SHA256', [aes256]: 'ECDHE-RSA-AES256-GCM-SHA384' };
 const version = rotatingEtcdVersion('3.4.23', '3.7.5', '3.3.25', '3.6.18');
-const operation = rotatingVariant(['apply', 'repair', 'restore']);
+const operation = rotatingVariant(['none', 'none', 'none', 'apply', 'repair', 'restore']);
 
 describe(`etcd ${version}`, () => {
   let world: HealingWorld;

@@ -15,6 +15,7 @@ import {
   waitFor,
 } from '../support/index.js';
 import { runsCase } from '../support/rotating-cases.js';
+import { testSampler } from '../support/test-sampler.js';
 import {
   type ClientTlsFiles,
   issueClientCertificate,
@@ -23,6 +24,8 @@ import {
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
+
+const sampledTest = testSampler(3);
 
 let world: HealingWorld;
 
@@ -98,7 +101,7 @@ if (runsCase('watchAfterRevocation')) {
   });
 }
 
-test('a corrupt CRL is repaired, and the members accept clients again', async () => {
+sampledTest('a corrupt CRL is repaired, and the members accept clients again', async () => {
   const [node] = world.nodes as [TestNode];
   const app = await client('app');
   writeFileSync(join(node.confDir, 'etcd.crl'), 'damaged');
@@ -134,7 +137,7 @@ test('auth enable requires a user for every client, and a wiped member rejoins w
   expect(await reads(app, 'others/x')).toEqual(all('ok'));
 });
 
-test('renewing a client certificate keeps its key and original options', async () => {
+sampledTest('renewing a client certificate keeps its key and original options', async () => {
   const { cluster } = world;
   const out = join(cluster.dir, 'db');
   await cluster.must(['certs', 'client', 'db', '--for', 'patroni', '--expiry', '2400h', '--out', out]);
@@ -149,26 +152,29 @@ test('renewing a client certificate keeps its key and original options', async (
   expect(notAfter.getTime() - notBefore.getTime()).toBe(2_400 * 3_600_000);
 });
 
-test('an invalid name, CSR or expiry, or a foreign output directory, is refused and nothing is written', async () => {
-  const { cluster } = world;
-  const file = join(cluster.dir, 'strange');
-  writeFileSync(file, 'x'.repeat(100_000));
-  const attempt = (...args: string[]) => cluster.coordinator(['certs', 'client', ...args]);
-  for (const [args, why] of [
-    [['../app'], 'is not a valid name'],
-    [['strange', '--csr', file], 'the limit is 16384'],
-    [['strange', '--csr', `${file}.none`], 'ENOENT'],
-    [['strange', '--expiry', '3 days'], 'bad expiry'],
-  ] as const) {
-    const outcome = await attempt(...args, '--out', join(cluster.dir, 'nothing'));
-    expect(outcome.code, describeOutcome(outcome)).toBe(2);
-    expect(outcome.stderr).toContain(why);
-  }
-  const foreign = join(cluster.dir, 'foreign');
-  mkdirSync(foreign);
-  writeFileSync(join(foreign, 'client-key.pem'), 'precious');
-  expect((await attempt('strange', '--out', foreign)).code).toBe(6);
-  expect(readFileSync(join(foreign, 'client-key.pem'), 'utf8')).toBe('precious');
-  expect((await cluster.must(['certs', 'list'])).stdout).not.toContain('strange');
-  expect((await cluster.coordinator(['certs', 'revoke', 'strange', '--yes'])).code).toBe(2);
-});
+sampledTest(
+  'an invalid name, CSR or expiry, or a foreign output directory, is refused and nothing is written',
+  async () => {
+    const { cluster } = world;
+    const file = join(cluster.dir, 'strange');
+    writeFileSync(file, 'x'.repeat(100_000));
+    const attempt = (...args: string[]) => cluster.coordinator(['certs', 'client', ...args]);
+    for (const [args, why] of [
+      [['../app'], 'is not a valid name'],
+      [['strange', '--csr', file], 'the limit is 16384'],
+      [['strange', '--csr', `${file}.none`], 'ENOENT'],
+      [['strange', '--expiry', '3 days'], 'bad expiry'],
+    ] as const) {
+      const outcome = await attempt(...args, '--out', join(cluster.dir, 'nothing'));
+      expect(outcome.code, describeOutcome(outcome)).toBe(2);
+      expect(outcome.stderr).toContain(why);
+    }
+    const foreign = join(cluster.dir, 'foreign');
+    mkdirSync(foreign);
+    writeFileSync(join(foreign, 'client-key.pem'), 'precious');
+    expect((await attempt('strange', '--out', foreign)).code).toBe(6);
+    expect(readFileSync(join(foreign, 'client-key.pem'), 'utf8')).toBe('precious');
+    expect((await cluster.must(['certs', 'list'])).stdout).not.toContain('strange');
+    expect((await cluster.coordinator(['certs', 'revoke', 'strange', '--yes'])).code).toBe(2);
+  },
+);

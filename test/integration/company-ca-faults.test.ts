@@ -13,32 +13,33 @@ function signerOf(root: Ca) {
   return { cert: join(root.dir, 'cert.pem'), signer: [createSigner(root, 'serverAuth,clientAuth')] };
 }
 
-test("bootstrap stops on a certificate that only Go's TLS rejects, and a running cluster refuses unusable company CAs", async () => {
-  const { cluster, operator, company, expectRefused } = await setUpOperator();
-  const { root } = await company(1);
-  const etcdCa = signerOf(root);
-  // OpenSSL does not parse this extension during a handshake.
-  appendFileSync(join(root.dir, 'leaf'), 'authorityInfoAccess = DER:05:00\n');
-  expect(await operator.bootstrap(1, { etcdCa })).toBe('bootstrap');
-  expectExit(await cluster.bootstrap(), 6, 'x509: invalid authority info access', 'apply -f');
+if (rotatingVariant([false, false, true]))
+  test("bootstrap stops on a certificate that only Go's TLS rejects, and a running cluster refuses unusable company CAs", async () => {
+    const { cluster, operator, company, expectRefused } = await setUpOperator();
+    const { root } = await company(1);
+    const etcdCa = signerOf(root);
+    // OpenSSL does not parse this extension during a handshake.
+    appendFileSync(join(root.dir, 'leaf'), 'authorityInfoAccess = DER:05:00\n');
+    expect(await operator.bootstrap(1, { etcdCa })).toBe('bootstrap');
+    expectExit(await cluster.bootstrap(), 6, 'x509: invalid authority info access', 'apply -f');
 
-  const first = await company(2, 'exact pathlen');
-  expectExit(await operator.site.run(operator.nameCas({ etcdCa: first.setting })), 0);
-  expectExit(await cluster.bootstrap(), 0);
-  await operator.inspector.settle();
-  await operator.issue('app');
+    const first = await company(2, 'exact pathlen');
+    expectExit(await operator.site.run(operator.nameCas({ etcdCa: first.setting })), 0);
+    expectExit(await cluster.bootstrap(), 0);
+    await operator.inspector.settle();
+    await operator.issue('app');
 
-  expectExit(await operator.site.run(operator.nameCas({})), 0);
-  await expectRefused(rotateCaArgs(), /path length constraint of 1/);
-  const [trait, reason] = rotatingVariant([
-    ['serverAuth only', /clientAuth/],
-    ['SHA-1', /SHA-?1/i],
-  ] as const);
-  const { setting } = await company(1, trait, 0, first.root);
-  const apply = operator.nameCas({ etcdCa: setting });
-  await expectRefused((await operator.attempt(apply)) ? ['certs', 'renew', '--due'] : apply, reason);
-  await operator.issue('app');
-});
+    expectExit(await operator.site.run(operator.nameCas({})), 0);
+    await expectRefused(rotateCaArgs(), /path length constraint of 1/);
+    const [trait, reason] = rotatingVariant([
+      ['serverAuth only', /clientAuth/],
+      ['SHA-1', /SHA-?1/i],
+    ] as const);
+    const { setting } = await company(1, trait, 0, first.root);
+    const apply = operator.nameCas({ etcdCa: setting });
+    await expectRefused((await operator.attempt(apply)) ? ['certs', 'renew', '--due'] : apply, reason);
+    await operator.issue('app');
+  });
 
 test('a killed CA rotation can be aborted', async () => {
   const { site, cluster, operator, company, expectRefused } = await setUpOperator();

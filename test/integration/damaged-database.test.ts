@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { rotatingEtcdVersion } from '../support/etcd-binaries.js';
 import { describeOutcome } from '../support/programs.js';
+import { rotatingVariant } from '../support/rotation.js';
 import type { TestNode } from '../support/test-node.js';
 import { testSampler } from '../support/test-sampler.js';
 import { waitFor } from '../support/wait.js';
@@ -55,11 +56,11 @@ async function bootWith(node: TestNode, fault: keyof typeof pageFaults): Promise
   return damaged;
 }
 
-test.each([
-  ['a stale top page after a crash', 0, crashWith, 'staleTop'],
-  ['the bucket list in a leaf after a boot', 1, bootWith, 'bucketListInLeaf'],
-] as const)('etcd never opens a database with %s, and the member is replaced', async (_, at, fail, fault) => {
-  const node = world.nodes[at]!;
+async function expectReplacedUnopened(
+  node: TestNode,
+  fail: typeof crashWith,
+  fault: keyof typeof pageFaults,
+): Promise<void> {
   const oldId = await world.memberId(node);
   let damaged: Buffer = Buffer.of();
   const { events } = await world.round(
@@ -72,7 +73,14 @@ test.each([
   expect(events[node.name]!.join('\n')).toContain('the database is damaged');
   expect(databaseIn(world.quarantinesOfLastRepair(node)[0]!).equals(damaged)).toBe(true);
   expect(await keysOn(node)).toBe(keyCount);
-});
+}
+
+test('etcd never opens a database with a stale top page after a crash, and the member is replaced', () =>
+  expectReplacedUnopened(world.nodes[0]!, crashWith, 'staleTop'));
+
+if (rotatingVariant([false, true, false]))
+  test('etcd never opens a database with the bucket list in a leaf after a boot, and the member is replaced', () =>
+    expectReplacedUnopened(world.nodes[1]!, bootWith, 'bucketListInLeaf'));
 
 test('if two of three databases are damaged, status advises recover, which uses the third', async () => {
   const { cluster, nodes } = world;

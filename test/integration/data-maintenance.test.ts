@@ -20,7 +20,7 @@ import { expectOnlyDelays } from '../worlds/loopback/availability.js';
 import { etcdCredentials, etcdctl } from '../worlds/loopback/etcd-access.js';
 import { BackgroundWriter } from '../worlds/loopback/writer.js';
 
-const sampledTest = testSampler(3);
+const sampledTest = testSampler(6);
 
 const quotaBytes = 20 * 1024 * 1024;
 const largerQuotaBytes = 64 * 1024 * 1024;

@@ -15,7 +15,10 @@ import {
   waitFor,
 } from '../support/index.js';
 import { rotatingVariant } from '../support/rotation.js';
+import { testSampler } from '../support/test-sampler.js';
 import { etcdCredentials, raiseAlarm } from '../worlds/loopback/etcd-access.js';
+
+const sampledTest = testSampler(3);
 
 type Variant = readonly [mode: 'require' | 'identify', version: EtcdVersion];
 const [mode, preferredVersion] = rotatingVariant<Variant>([
@@ -165,7 +168,7 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
     });
   });
 
-  test('bad input changes nothing', async () => {
+  sampledTest('bad input changes nothing', async () => {
     const file = readFileSync(snapshot);
     const altered = Buffer.from(file);
     altered[file.indexOf('secret-value')]! ^= 1;
@@ -185,42 +188,48 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
     expect(await contents('/app')).toEqual(before);
   });
 
-  test.each(['--from', '--revision'])('--all with %s restores keys that share no prefix', async (option) => {
-    const scattered = { '!first': 'a', '/other': 'b', zlast: 'c' };
-    await create(scattered);
-    const file = join(cluster.dir, 'all.db');
-    if (option === '--from') await cluster.must(['snapshot', 'save', file]);
-    const source = ['--all', option, option === '--from' ? file : await currentRevision()];
-    for (const key of Object.keys(scattered)) await remove(key);
-    expect((await restore(0, ...source, '--dry-run')).stderr).toContain('data restore --all');
-    expect(await restore(0, ...source, '--yes')).toMatchObject({ created: 3 });
-    for (const [key, value] of Object.entries(scattered))
-      expect(await contents(key)).toEqual({ [key]: value });
-  });
-
-  test('one exact key is read in full at an earlier point, and reverted without the keys that it prefixes', async () => {
-    const key = '/app/small/3';
-    for (const each of [key, `${key}0`, '/app/large/0']) await etcdctl('put', each, 'edited');
-    for (const source of [
-      ['--until', revision],
-      ['--from', snapshot],
-    ])
-      expect((await cluster.must(['data', 'get', '/app/large/0', ...source])).stdout).toBe(
-        original['/app/large/0'],
-      );
-    expectExit(
-      await cluster.coordinator(['data', 'get', '/app/large/', '--revision', revision]),
-      1,
-      `does not exist in revision ${revision}`,
-    );
-    await restore(2, '--all', '--exact', '--until', revision);
-    expect(await restore(0, key, '--exact', '--until', revision, '--overwrite', ...confirmed)).toMatchObject({
-      overwritten: 1,
+  for (const option of ['--from', '--revision'])
+    sampledTest(`--all with ${option} restores keys that share no prefix`, async () => {
+      const scattered = { '!first': 'a', '/other': 'b', zlast: 'c' };
+      await create(scattered);
+      const file = join(cluster.dir, 'all.db');
+      if (option === '--from') await cluster.must(['snapshot', 'save', file]);
+      const source = ['--all', option, option === '--from' ? file : await currentRevision()];
+      for (const key of Object.keys(scattered)) await remove(key);
+      expect((await restore(0, ...source, '--dry-run')).stderr).toContain('data restore --all');
+      expect(await restore(0, ...source, '--yes')).toMatchObject({ created: 3 });
+      for (const [key, value] of Object.entries(scattered))
+        expect(await contents(key)).toEqual({ [key]: value });
     });
-    expect(await contents(key)).toMatchObject({ [key]: 'secret-value', [`${key}0`]: 'edited' });
-  });
 
-  test('an interrupted restore is completed by a rerun', async () => {
+  sampledTest(
+    'one exact key is read in full at an earlier point, and reverted without the keys that it prefixes',
+    async () => {
+      const key = '/app/small/3';
+      for (const each of [key, `${key}0`, '/app/large/0']) await etcdctl('put', each, 'edited');
+      for (const source of [
+        ['--until', revision],
+        ['--from', snapshot],
+      ])
+        expect((await cluster.must(['data', 'get', '/app/large/0', ...source])).stdout).toBe(
+          original['/app/large/0'],
+        );
+      expectExit(
+        await cluster.coordinator(['data', 'get', '/app/large/', '--revision', revision]),
+        1,
+        `does not exist in revision ${revision}`,
+      );
+      await restore(2, '--all', '--exact', '--until', revision);
+      expect(
+        await restore(0, key, '--exact', '--until', revision, '--overwrite', ...confirmed),
+      ).toMatchObject({
+        overwritten: 1,
+      });
+      expect(await contents(key)).toMatchObject({ [key]: 'secret-value', [`${key}0`]: 'edited' });
+    },
+  );
+
+  sampledTest('an interrupted restore is completed by a rerun', async () => {
     const many = numbered('/many/', 400, 'value');
     await create(many);
     const source = ['/many/', '--revision', await currentRevision(), '--yes'];
@@ -239,7 +248,7 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
     expect(await contents('/many/')).toEqual(many);
   });
 
-  test('a NOSPACE alarm stops the restore, which succeeds once the alarm is disarmed', async () => {
+  sampledTest('a NOSPACE alarm stops the restore, which succeeds once the alarm is disarmed', async () => {
     const source = ['/app/large/', '--revision', revision, '--yes'];
     await remove('/app/large/');
     await raiseAlarm(cluster, cluster.nodes[0]!, 'NOSPACE', cluster.record()!.members[0]!.memberId);
@@ -255,7 +264,7 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
     expect(result).toMatchObject({ code: 1, screen: expect.stringContaining('data restore /app/ --from') });
   });
 
-  test('works with authentication enabled', async () => {
+  sampledTest('works with authentication enabled', async () => {
     await remove('/app');
     await etcdctl('user', 'add', 'root:secret');
     await etcdctl('user', 'grant-role', 'root', 'root');

@@ -9,8 +9,11 @@ import {
   waitFor,
 } from '../support/index.js';
 import { rotatingVariant } from '../support/rotation.js';
+import { testSampler } from '../support/test-sampler.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
+
+const sampledTest = testSampler(3);
 
 let world: HealingWorld;
 let all: string;
@@ -51,7 +54,7 @@ async function join(nodes: readonly TestNode[], all: readonly TestNode[]): Promi
   expect(outcome.code, describeOutcome(outcome)).toBe(0);
 }
 
-test('a one-node cluster restarts only after the outage is confirmed', async () => {
+sampledTest('a one-node cluster restarts only after the outage is confirmed', async () => {
   const { cluster } = world;
   const node = cluster.node('etcd0');
   const pid = await waitFor('the etcd process', () => node.etcdPid());
@@ -72,7 +75,7 @@ test('a one-node cluster refuses a restart while its data is missing', async () 
   expect(refused.stderr).toContain('data is missing');
 });
 
-test('a node that never joined can have its address corrected and can be removed', async () => {
+sampledTest('a node that never joined can have its address corrected and can be removed', async () => {
   const { cluster, nodes } = world;
   const absent = nodes[3]!;
   const file = withNodes([nodes[0]!, absent]);

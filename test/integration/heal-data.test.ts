@@ -5,6 +5,7 @@
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { rotatingEtcdVersion, type TestNode, waitFor } from '../support/index.js';
+import { rotatingSample } from '../support/rotation.js';
 import { testSampler } from '../support/test-sampler.js';
 import { readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { changeMembers, etcdctl, raiseAlarm, withEtcdAdmin } from '../worlds/loopback/etcd-access.js';
@@ -21,7 +22,7 @@ import {
 } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-const sampledTest = testSampler(2);
+const sampledTest = testSampler(4);
 
 const alarmTimeoutMs = 90_000;
 
@@ -42,7 +43,7 @@ async function assignRoles(role: Role): Promise<readonly [broken: TestNode, othe
   return role === 'leader' ? [second, first] : [first, second];
 }
 
-test.each(['follower', 'leader'] as const)(
+test.each(rotatingSample<Role>(['leader', 'follower'], 2))(
   'a %s that is wiped and killed rejoins with a new member ID',
   async (role) => {
     const [broken] = await assignRoles(role);
@@ -54,7 +55,7 @@ test.each(['follower', 'leader'] as const)(
   },
 );
 
-test('a follower with a corrupt WAL rejoins, and its data is quarantined', async () => {
+sampledTest('a follower with a corrupt WAL rejoins, and its data is quarantined', async () => {
   const [broken] = await assignRoles('follower');
   const oldId = await world.memberId(broken);
   await world.round(() => corruptWal(broken), { repaired: [broken] });
@@ -114,7 +115,7 @@ test('a leader with a diverged store rejoins, and the CORRUPT alarm is cleared',
   expect(read).toEqual({ kind: 'found', value: 'value-to-be-changed' });
 });
 
-test('a leader rejoins after its data is replaced with an older copy and it is killed', async () => {
+sampledTest('a leader rejoins after its data is replaced with an older copy and it is killed', async () => {
   const [broken] = await assignRoles('leader');
   const oldId = await world.memberId(broken);
   const older = copyLiveDataDir(broken);

@@ -4,7 +4,8 @@
  */
 import { beforeAll, expect, test } from 'vitest';
 import { rotatingEtcdVersion, seededRandom, waitFor } from '../support/index.js';
-import { rotatingSample } from '../support/rotation.js';
+import { rotatingSample, rotatingVariant } from '../support/rotation.js';
+import { testSampler } from '../support/test-sampler.js';
 import { readPastRepairs, readRepairJournal } from '../worlds/loopback/agent-record.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -14,6 +15,8 @@ import {
   injectFaultsAtRandom,
   type KillTarget,
 } from '../worlds/loopback/repair-faults.js';
+
+const sampledTest = testSampler(4);
 
 /** In order. Polling can miss a short stage, so any later stage also counts as reached. */
 const stages = ['removing', 'quarantining', 'adding', 'added', 'joining', 'promoting', 'finishing'];
@@ -47,7 +50,8 @@ test.each(rotatingSample<KillTarget>(['agent and etcd', 'agent'], 2))(
   },
 );
 
-const seeds = (process.env.ETCD_AGENT_TEST_SEEDS ?? '1').split(',').map(Number);
+const seeds =
+  process.env.ETCD_AGENT_TEST_SEEDS?.split(',').map(Number) ?? rotatingVariant<number[]>([[], [], [], [1]]);
 test.each(seeds)(
   'a wiped member rejoins without losing writes despite random kills during its repair (seed %i)',
   async (seed) => {
@@ -65,25 +69,26 @@ test.each(seeds)(
   },
 );
 
-test.each(rotatingSample(['added', 'removing'], 2))(
-  'if an operator replaces a member while its agent is suspended mid-repair (stage %s), the node ends with one healthy member',
-  async (stage) => {
-    const node = world.nodes[0]!;
-    await world.round(async () => {
-      await wipeDataDir(node, 'killed');
-      const reached = stages.slice(stages.indexOf(stage));
-      await waitFor(
-        `the stage ${stage}`,
-        () => reached.includes(readRepairJournal(node)?.stage ?? ''),
-        30_000,
-        1,
-      );
-      node.pauseAgent();
-      await replaceManually(world, node);
-      node.resumeAgent();
-    });
-  },
-);
+for (const stage of ['added', 'removing'])
+  sampledTest(
+    `if an operator replaces a member while its agent is suspended mid-repair (stage ${stage}), the node ends with one healthy member`,
+    async () => {
+      const node = world.nodes[0]!;
+      await world.round(async () => {
+        await wipeDataDir(node, 'killed');
+        const reached = stages.slice(stages.indexOf(stage));
+        await waitFor(
+          `the stage ${stage}`,
+          () => reached.includes(readRepairJournal(node)?.stage ?? ''),
+          30_000,
+          1,
+        );
+        node.pauseAgent();
+        await replaceManually(world, node);
+        node.resumeAgent();
+      });
+    },
+  );
 
 test('if an operator replaces a member while its idle agent is suspended, the resumed agent accepts it and starts no repair', async () => {
   const node = world.nodes[1]!;

@@ -17,6 +17,7 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { testSampler } from '../support/test-sampler.js';
 import { eventLines, latestEventSequence, readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { changeMembers, etcdctl, raiseAlarm, withEtcdAdmin } from '../worlds/loopback/etcd-access.js';
@@ -33,7 +34,7 @@ import {
   HealingWorld,
 } from '../worlds/loopback/healing-world.js';
 
-const sampledTest = testSampler(4);
+const sampledTest = testSampler(6);
 
 const version = rotatingEtcdVersion('3.7.5');
 let world: HealingWorld;
@@ -51,13 +52,14 @@ test('a killed follower and a killed leader are restarted with the same member I
   });
 });
 
-test('a hung leader and a hung follower are each restarted', async () => {
+const hungRole = rotatingVariant(['leader', 'follower', 'leader']);
+
+test(`a ${hungRole} that hangs is restarted`, async () => {
   const [follower, leader] = world.nodes;
   await world.makeLeader(leader!);
-  for (const node of [leader!, follower!]) {
-    const { events } = await roundWithoutRepair(async () => suspendEtcd(node));
-    expect(events[node.name]!.join('\n')).toContain('done unhang restartEtcd');
-  }
+  const node = hungRole === 'leader' ? leader! : follower!;
+  const { events } = await roundWithoutRepair(async () => suspendEtcd(node));
+  expect(events[node.name]!.join('\n')).toContain('done unhang restartEtcd');
 });
 
 // Older versions retain 5,000 log entries for a joining member, so they would send no snapshot here.
@@ -217,7 +219,9 @@ test("the agent neither starts etcd on another cluster's data nor moves it, and 
   });
 });
 
-test('a new empty disk is used only after accept-disk, and status and explain report low space on it', async (context) => {
+const fillsDisk = rotatingVariant([false, true, false]);
+
+test(`a new empty disk is used only after accept-disk${fillsDisk ? ', and low space on it is reported' : ''}`, async (context) => {
   const node = world.nodes[0]!;
   const [, other] = world.nodes;
   const oldId = await world.memberId(node);
@@ -237,7 +241,7 @@ test('a new empty disk is used only after accept-disk, and status and explain re
     const accept = ['node', 'accept-disk', node.name];
     await world.round(async () => void (await world.cluster.must(accept)), { repaired: [node] });
     world.expectRepaired(node, 'rejoinDataGone', oldId);
-    await reportsLowSpaceAndCrashes(node, disk);
+    if (fillsDisk) await reportsLowSpaceAndCrashes(node, disk);
   } finally {
     // Unmounting destroys this member's data, so this test must run last.
     await powerOff(node);

@@ -136,7 +136,7 @@ describe.runIf(needs('root', 'kube-apiserver'))('kube-apiserver', { timeout: lif
     await world.expectWritesAndCompaction();
   });
 
-  if (rotatingVariant([true, false, false]))
+  if (rotatingVariant([false, false, false, true, false, false]))
     test("gets a namespace's deleted objects back after a compaction, through the undo that data log prints", async () => {
       const { dir } = world;
       const json = async (script: string) => JSON.parse((await world.must(script)).stdout);

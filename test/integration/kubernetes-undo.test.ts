@@ -1,6 +1,8 @@
 /** Undoes deletions under a real API server and the controller manager that carried them out. The tests run in order. */
 import { beforeAll, describe, expect, test } from 'vitest';
 import { expectExit, type RunningProgram, sleep } from '../support/index.js';
+import { rotatingSample } from '../support/rotation.js';
+import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 import { waitMs } from '../worlds/history/archived-cluster.js';
 import {
@@ -11,6 +13,8 @@ import {
 } from '../worlds/kubernetes/applications.js';
 import { ControlPlane } from '../worlds/kubernetes/control-plane.js';
 import { crdManifest, manifest, password, serviceManifest } from '../worlds/kubernetes/manifests.js';
+
+const sampledTest = testSampler(6);
 
 /** `data log` joins deletions that are up to 5 s apart, and samples the time. */
 const separationMs = 8_000;
@@ -131,7 +135,7 @@ describe.runIf(hasTools)('Kubernetes', () => {
     for (const team of teams) await expectRestored(team);
   });
 
-  test.each([
+  const owners = [
     { what: 'a Deployment', root: 'deployment.apps/blog/web', dependents: 'rs,pods' },
     {
       what: 'a StatefulSet that owns its claim',
@@ -139,16 +143,18 @@ describe.runIf(hasTools)('Kubernetes', () => {
       dependents: 'pvc,pods,controllerrevisions',
     },
     { what: 'a Service', root: 'service/edge/gateway', dependents: 'endpointslices' },
-  ])('one undo restores $what with its dependents', async ({ root, dependents }) => {
-    const [kind, namespace, name] = root.split('/') as [string, string, string];
-    await remember(namespace);
-    const revision = await deleteSeparately(`kubectl delete ${kind} ${name} -n ${namespace}
+  ];
+  for (const { what, root, dependents } of owners)
+    sampledTest(`one undo restores ${what} with its dependents`, async () => {
+      const [kind, namespace, name] = root.split('/') as [string, string, string];
+      await remember(namespace);
+      const revision = await deleteSeparately(`kubectl delete ${kind} ${name} -n ${namespace}
       ${untilGone(`-n ${namespace} ${dependents}`)}`);
-    await pasteUndo(revision, new RegExp(`^${root} \\(\\d+ objects\\)`));
-    await expectRestored(namespace);
-  });
+      await pasteUndo(revision, new RegExp(`^${root} \\(\\d+ objects\\)`));
+      await expectRestored(namespace);
+    });
 
-  test('one undo reverts a prune', async () => {
+  sampledTest('one undo reverts a prune', async () => {
     await remember('gitops');
     const revision =
       await deleteSeparately(`kubectl apply --validate=false -n gitops -f truncated.yaml --prune -l source=git
@@ -157,7 +163,7 @@ describe.runIf(hasTools)('Kubernetes', () => {
     await expectRestored('gitops');
   });
 
-  test.each(helmDrivers)(
+  test.each(rotatingSample(helmDrivers, 2))(
     'helm upgrade works after the undo of helm uninstall, with records in a %s',
     async (driver) => {
       const namespace = `helm-${driver}`;
@@ -213,7 +219,7 @@ describe.runIf(hasTools)('Kubernetes', () => {
     expect(printed).not.toContain('volume retained');
   });
 
-  test('--crd alone finds the latest deletion in the archive, and restores the CRD too', async () => {
+  sampledTest('--crd alone finds the latest deletion in the archive, and restores the CRD too', async () => {
     await plane.must('kubectl create -n bank cm obsolete');
     await deleteSeparately(`kubectl delete -n bank crd/databases.example.com cm/obsolete
       ${untilGone('-n bank secret/ledger cm/ledger')}`);
@@ -224,33 +230,38 @@ describe.runIf(hasTools)('Kubernetes', () => {
     await expectRestored('bank');
   });
 
-  test('a prefix restore fails until an object that was marked before a compaction is restored as advised', async () => {
-    await plane.create([
-      manifest('ConfigMap', 'name: pair-guarded, finalizers: [example.com/cleanup]'),
-      manifest('ConfigMap', 'name: pair-plain'),
-    ]);
-    const prefix = '/registry/configmaps/default/pair-';
-    // The advice names a whole second, which must be after the creation.
-    await plane.eventually(
-      `coordinator data restore ${prefix}guarded --until @$(($(date +%s) - 2)) --dry-run`,
-    );
-    await plane.must('kubectl delete cm pair-guarded --wait=false');
-    await compact();
-    const first = (await plane.revision()) + 1;
-    await plane.must(`kubectl delete cm pair-plain
+  sampledTest(
+    'a prefix restore fails until an object that was marked before a compaction is restored as advised',
+    async () => {
+      await plane.create([
+        manifest('ConfigMap', 'name: pair-guarded, finalizers: [example.com/cleanup]'),
+        manifest('ConfigMap', 'name: pair-plain'),
+      ]);
+      const prefix = '/registry/configmaps/default/pair-';
+      // The advice names a whole second, which must be after the creation.
+      await plane.eventually(
+        `coordinator data restore ${prefix}guarded --until @$(($(date +%s) - 2)) --dry-run`,
+      );
+      await plane.must('kubectl delete cm pair-guarded --wait=false');
+      await compact();
+      const first = (await plane.revision()) + 1;
+      await plane.must(`kubectl delete cm pair-plain
       kubectl patch cm pair-guarded -p '{"metadata":{"finalizers":null}}'`);
-    const last = await plane.revision();
-    const undo = `coordinator data restore ${prefix} --deleted ${first}-${last} --yes`;
-    const partial = await plane.run(undo);
-    expectExit(partial, 1);
-    expect(partial.stdout).toMatch(/1 key restored.*; 1 skipped/);
-    const rerun = await plane.run(`${undo} -o json`);
-    expectExit(rerun, 1);
-    expect(JSON.parse(rerun.stdout)).toMatchObject({ outcome: 'incomplete', compactedObjects: 1 });
-    await plane.must(`${/^ +(.*) --dry-run$/m.exec(rerun.stderr)![1]} --yes`);
-    expect(await output(undo)).toContain('nothing to restore');
-    expect(await output('kubectl get cm pair-guarded pair-plain -o yaml')).not.toContain('deletionTimestamp');
-  });
+      const last = await plane.revision();
+      const undo = `coordinator data restore ${prefix} --deleted ${first}-${last} --yes`;
+      const partial = await plane.run(undo);
+      expectExit(partial, 1);
+      expect(partial.stdout).toMatch(/1 key restored.*; 1 skipped/);
+      const rerun = await plane.run(`${undo} -o json`);
+      expectExit(rerun, 1);
+      expect(JSON.parse(rerun.stdout)).toMatchObject({ outcome: 'incomplete', compactedObjects: 1 });
+      await plane.must(`${/^ +(.*) --dry-run$/m.exec(rerun.stderr)![1]} --yes`);
+      expect(await output(undo)).toContain('nothing to restore');
+      expect(await output('kubectl get cm pair-guarded pair-plain -o yaml')).not.toContain(
+        'deletionTimestamp',
+      );
+    },
+  );
 
   test('later, the UIDs still match, the claims are Bound, and intended deletions stand', async () => {
     routineWork.kill('SIGKILL');

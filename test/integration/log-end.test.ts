@@ -2,11 +2,13 @@
 import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { expectExit, rotatingEtcdVersion, type TestCluster, waitFor } from '../support/index.js';
+import { expectExit, rotatingEtcdVersion, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import { rotatingVariant } from '../support/rotation.js';
 import type { TestNode } from '../support/test-node.js';
 import { needs } from '../tools/needs.js';
 import {
   archiveSegmentPaths,
+  bootstrapWithArchiving,
   currentRecoveryTime,
   putKey,
   valuesWithPrefix,
@@ -18,6 +20,7 @@ import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js
 import { truncateDb } from '../worlds/loopback/faults.js';
 
 const version = rotatingEtcdVersion('3.6.18', '3.4.23', '3.7.5', '3.5.37');
+const hasBucket = rotatingVariant([false, false, true]);
 
 let world: BucketWorld;
 let cluster: TestCluster;
@@ -40,24 +43,29 @@ function damageSegment(node: TestNode, revision: number): void {
   writeFileSync(path, bytes.with(50, bytes[50]! ^ 1));
 }
 
-describe.runIf(needs('s3'))(`etcd ${version}`, () => {
+describe.runIf(!hasBucket || needs('s3'))(`etcd ${version}`, () => {
   beforeAll(async () => {
-    world = await bucketWorld({ version });
-    cluster = world.cluster;
-    await world.bootstrap({ continuous: true });
+    if (hasBucket) {
+      world = await bucketWorld({ version });
+      cluster = world.cluster;
+      await world.bootstrap({ continuous: true });
+    } else {
+      cluster = await testCluster({ version });
+      await bootstrapWithArchiving(cluster);
+    }
     await waitForTestReplays(cluster);
-    await world.waitForBase();
+    if (hasBucket) await world.waitForBase();
     for (const name of 'abc') {
       archived.push(await putKey(cluster, `/app/${name}`, name));
       await waitForRecoveryWindows(cluster, archived.at(-1));
     }
     archivedAt = await currentRecoveryTime(cluster);
-    await world.waitForUpload(archived[2]!);
+    if (hasBucket) await world.waitForUpload(archived[2]!);
     for (const node of cluster.nodes) await node.terminateAgent();
     for (const name of 'def') lastRevision = await putKey(cluster, `/app/${name}`, name);
     await Promise.all(cluster.nodes.map(truncateDb));
     await cluster.startAgents();
-    return () => world.close();
+    return () => (hasBucket ? world : cluster).close();
   });
 
   test('status reports a lag for writes that are only in the WALs', async () => {
@@ -65,21 +73,25 @@ describe.runIf(needs('s3'))(`etcd ${version}`, () => {
     await waitFor('a lag', async () => (await lagMs()) > 0, waitMs, 1_000);
   });
 
-  test('the end of the log on the hosts and in the bucket includes them, and they are not uploaded', async () => {
-    for (const source of ['latest', 's3:latest']) {
+  test('the end of the log on the hosts includes them', async () => {
+    const point = await pointOf('snapshot', 'verify', 'latest', '--until', 'end');
+    expect(point).toMatchObject({ revision: String(lastRevision) });
+  });
+
+  if (hasBucket)
+    test('the end of the log in the bucket includes them, and they are not uploaded', async () => {
       const point = await pointOf(
         'snapshot',
         'verify',
-        source,
+        's3:latest',
         '--until',
         'end',
         '--recovery-file',
         world.recoveryFile,
       );
       expect(point).toMatchObject({ revision: String(lastRevision) });
-    }
-    expect((await world.segments()).at(-1)?.revision).toBe(archived[2]);
-  });
+      expect((await world.segments()).at(-1)?.revision).toBe(archived[2]);
+    });
 
   test('without any WAL, archives with different damaged segments are combined', async () => {
     for (const [at, node] of cluster.nodes.entries()) {

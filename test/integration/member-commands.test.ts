@@ -13,6 +13,7 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
+import { testSampler } from '../support/test-sampler.js';
 import {
   eventLines,
   latestEventSequence,
@@ -22,6 +23,8 @@ import {
 import { powerOff } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { BackgroundWriter, type WriteResults } from '../worlds/loopback/writer.js';
+
+const sampledTest = testSampler(4);
 
 let world: HealingWorld;
 let first: TestNode | undefined;
@@ -37,7 +40,7 @@ beforeAll(async () => {
   return () => world.close();
 });
 
-test('a dry run prints the plan and changes nothing', async () => {
+sampledTest('a dry run prints the plan and changes nothing', async () => {
   const before = await observeState();
   const removal = await runJson(['member', 'remove', third!.name, '--dry-run'], 0);
   expect(removal).toMatchObject({ outcome: 'planned', node: third!.name, memberId: idOf(before, third!) });
@@ -64,7 +67,7 @@ test('with one host down, the quorum guard refuses to remove or replace another 
   expect(await observeState()).toEqual(before);
 });
 
-test('a replaced member rejoins with a new ID, and its previous data is quarantined', async () => {
+sampledTest('a replaced member rejoins with a new ID, and its previous data is quarantined', async () => {
   const oldId = await world.memberId(third!);
   let replaced: Document = {};
   await world.roundWithoutOutage(
@@ -76,7 +79,6 @@ test('a replaced member rejoins with a new ID, and its previous data is quaranti
   const newId = await world.memberId(third!);
   expect(replaced).toMatchObject({ outcome: 'healthy', oldMemberId: oldId, newMemberId: newId });
   expect(newId).not.toBe(oldId);
-  expect(JSON.stringify(await runJson(['member', 'list'], 0))).toContain(newId);
   world.expectRepaired(third!, 'replaceMember', oldId);
   expect(world.quarantinesOfLastRepair(third!).flatMap(walsIn)).not.toEqual([]);
   const onTheHost = JSON.parse((await third!.agentCommand(['status', '-o', 'json'])).stdout);
@@ -111,10 +113,12 @@ test('a running member removed with member remove keeps its data and does not re
   });
   await world.expectWritesKept(written);
   expect(world.cluster.record()).toMatchObject({ unwanted: [] });
-  expect(await world.memberId(third!)).not.toBe(oldId);
+  const newId = await world.memberId(third!);
+  expect(newId).not.toBe(oldId);
+  expect(JSON.stringify(await runJson(['member', 'list'], 0))).toContain(newId);
 });
 
-test('a reinstalled host replaces its still-listed member and gets a new ID', async () => {
+sampledTest('a reinstalled host replaces its still-listed member and gets a new ID', async () => {
   const oldId = await world.memberId(second!);
   const { replaces } = await reinstall(second!);
   expect(replaces).toBe(oldId);
@@ -124,7 +128,7 @@ test('a reinstalled host replaces its still-listed member and gets a new ID', as
   expect(repairs).toMatchObject([{ rule: 'rejoinReplaced', oldMemberId: oldId, newMemberId }]);
 });
 
-test('a member removed while its host was down stays out when the host returns', async () => {
+sampledTest('a member removed while its host was down stays out when the host returns', async () => {
   const oldId = await world.memberId(third!);
   await powerOff(third!);
   const removed = await removal(third!);

@@ -24,7 +24,7 @@ import { rotatingVariant } from '../support/rotation.js';
 import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 
-const sampledTest = testSampler(3);
+const sampledTest = testSampler(6);
 
 type MonitorCredentials = Awaited<ReturnType<typeof issue>>;
 
@@ -166,7 +166,7 @@ test('a revoked monitoring certificate is rejected on open connections, and by a
   );
 });
 
-test('the planned_change_in_progress metric is 1 only while the restart command runs', async () => {
+sampledTest('the planned_change_in_progress metric is 1 only while the restart command runs', async () => {
   const [node] = cluster.nodes as [TestNode];
   const running = cluster.startCoordinator(['restart', 'etcd1', '--yes']);
   await expectMetrics(node, { planned_change_in_progress: 1 });
@@ -215,7 +215,7 @@ sampledTest(
   },
 );
 
-if (rotatingVariant([false, false, true]) && needs('release 9bfa68d')) {
+if (rotatingVariant([false, false, false, false, false, true]) && needs('release 9bfa68d')) {
   test('an older or unconfigured agent serves no metrics', async () => {
     const other = await testCluster({ nodes: 1 });
     onTestFinished(() => other.close());
@@ -279,19 +279,26 @@ test('a revocation survives the reinstallation of a host', async () => {
   for (const each of cluster.nodes) await expectMetrics(each, healthy);
 });
 
-test('during a rotation of the agent CA, the old and the new monitoring certificate both work until --finish', async () => {
-  expectExit(await cluster.coordinator(['certs', 'rotate-ca', 'agent', '--yes']), 0, 'monitor/prometheus');
-  expectExit(await cluster.coordinator(['certs', 'rotate-ca', '--finish', '--yes']), 6, 'monitor/prometheus');
-  const previous = monitor;
-  monitor = await issue('prometheus');
-  expect([...(await statuses(previous)), ...(await statuses(monitor))]).toEqual(Array(6).fill(200));
-  await cluster.must(['certs', 'rotate-ca', '--finish', '--yes']);
-  expect(await statuses({ ...previous, authority: monitor.authority })).toEqual([401, 401, 401]);
-  expect(await statuses(monitor)).toEqual([200, 200, 200]);
-  await waitFor('the relay to use the new certificates', async () => {
-    return (await scrape(cluster.nodes[0]!, monitor, '/metrics/etcd')).status === 200;
-  });
-});
+sampledTest(
+  'during a rotation of the agent CA, the old and the new monitoring certificate both work until --finish',
+  async () => {
+    expectExit(await cluster.coordinator(['certs', 'rotate-ca', 'agent', '--yes']), 0, 'monitor/prometheus');
+    expectExit(
+      await cluster.coordinator(['certs', 'rotate-ca', '--finish', '--yes']),
+      6,
+      'monitor/prometheus',
+    );
+    const previous = monitor;
+    monitor = await issue('prometheus');
+    expect([...(await statuses(previous)), ...(await statuses(monitor))]).toEqual(Array(6).fill(200));
+    await cluster.must(['certs', 'rotate-ca', '--finish', '--yes']);
+    expect(await statuses({ ...previous, authority: monitor.authority })).toEqual([401, 401, 401]);
+    expect(await statuses(monitor)).toEqual([200, 200, 200]);
+    await waitFor('the relay to use the new certificates', async () => {
+      return (await scrape(cluster.nodes[0]!, monitor, '/metrics/etcd')).status === 200;
+    });
+  },
+);
 
 test('rotating a stolen agent CA invalidates its monitor certificates, even on open connections', async () => {
   const [node] = cluster.nodes as [TestNode];

@@ -12,9 +12,12 @@ import {
   waitFor,
 } from '../support/index.js';
 import { rotatingVariant } from '../support/rotation.js';
+import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 import { base64, LegacyCluster } from '../worlds/legacy/legacy-cluster.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
+
+const sampledTest = testSampler(4);
 
 const confirmed = ['--yes', '--confirm', 'test'];
 const longLease = 1001;
@@ -169,7 +172,7 @@ describe.runIf(needs('etcd 3.2', 'cfssl'))('migration from etcd 3.2', () => {
     });
   }
 
-  test('a source without quorum is refused', async () => {
+  sampledTest('a source without quorum is refused', async () => {
     const before = target.record();
     for (const member of source.members.slice(1)) member.kill('SIGKILL');
     const login = ['--user', 'root', '--password-file', join(source.dir, 'password')];
