@@ -93,3 +93,19 @@ test('after a crash loop, a requested start skips the backoff, but an automatic 
   const requested = observed({ ...stoppedState({ ...service, isStartWaiting: true }), disk: checked });
   expect(plannedStep(requested)).toEqual({ kind: 'startEtcd' });
 });
+
+test.each([
+  ['is unhealthy', { healthy: false }, {}],
+  ['is a learner', { isLearner: true }, {}],
+  ['runs as another member', { memberId: testMemberId(9) }, {}],
+  ["has another member's WAL", {}, { memberId: testMemberId(9) }],
+  ["has another cluster's WAL", {}, { clusterId: otherCluster.clusterId }],
+])('even if no rule objects, the permit is not granted to an etcd that %s', (_, own, wal) => {
+  const healthy = observed();
+  const state = {
+    ...healthy,
+    own: { ...healthy.own, ...own },
+    data: { ...healthy.data, wal: { ...healthy.data.wal, ...wal } },
+  } as ObservedState;
+  expect(planBootPermit(state, planHeal(healthy))).toBe('keep');
+});

@@ -355,3 +355,45 @@ test('a restored node port has a warning', async () => {
   const { of } = await planAll({ 'services/specs/shop/a': storedObject('Service/a', { spec }) });
   expect(of('a').warning).toMatch(/new address; its node port can be assigned again/);
 });
+
+test.each([
+  ['is a volume', 'persistentvolumes/a', {}],
+  ['was terminating', 'roles/shop/a', { isMarked: true }],
+  ['has no namespace', 'roles/gone/a', {}],
+  ['has lost its owner', 'roles/shop/a', { owners: ['Db/gone'] }],
+])('deleting a new object is not advised if the previous one %s', async (_, path, parts) => {
+  const live = { ...namespace, [path]: storedObject('Thing/a/2') };
+  expect((await planAll({ [path]: storedObject('Thing/a', parts) }, live)).replaceable).toEqual([]);
+});
+
+test.each<[string, string, State]>([
+  [
+    'is encrypted',
+    'restore',
+    { 'networkpolicies/shop/p': encryptedObject, 'secrets/shop/p': encryptedObject },
+  ],
+  ['only shares its name with an encrypted object', 'skip', { 'secrets/shop/p': encryptedObject }],
+  [
+    'is terminating',
+    'skip',
+    { 'networkpolicies/shop/p': storedObject('NetworkPolicy/p', { isMarked: true }) },
+  ],
+])("if an object's remaining owner %s, the action is %s", async (_, action, live) => {
+  const source = { 'roles/shop/r': storedObject('Role/r', { owners: ['NetworkPolicy/p', 'Db/gone'] }) };
+  expect((await planAll(source, { ...namespace, ...live })).of('r').action).toBe(action);
+});
+
+test('a cluster-scoped custom resource and an encrypted one return', async () => {
+  expect((await planAll({ 'a.io/dbs/db': storedObject('Db/db') }, crdOf('v1', 'Cluster'))).order).toBe('db');
+  expect(
+    (await planAll({ 'a.io/dbs/shop/db': encryptedObject }, { ...namespace, ...crdOf('v1') })).order,
+  ).toBe('db');
+});
+
+test('a terminating Service does not conflict with its own address', async () => {
+  const spec = { clusterIPs: ['fd00::1'], selector: { a: 'b' } };
+  const service = (isMarked: boolean): State => ({
+    'services/specs/shop/a': storedObject('Service/a', { spec, isMarked }),
+  });
+  expect((await planAll(service(false), { ...namespace, ...service(true) })).order).toBe('a');
+});

@@ -130,3 +130,92 @@ test('a database with signs of missing records is the last choice, and is incomp
     ['a', 'incomplete'],
   ]);
 });
+
+test.each([
+  ['is not recorded as part of this history', snapshot(200, { term: 5, isOfHistory: false })],
+  ['contradicts the last commit of one log', snapshot(99, { term: 5 })],
+])('a snapshot that %s does not discard the uncommitted end', (_, foreign) => {
+  const logs = [wal('a', [run(50, 100)]), wal('b', [run(50, 70)])];
+  expect(decide({ logs, bases: [snapshot(60), foreign] }).plans).toMatchObject([
+    { base: { index: 60 }, lastIndex: 100 },
+  ]);
+});
+
+test('an unrecorded snapshot inside the log is offered with the entries that can verify it', () => {
+  const pieces = [{ after: 50, last: 100 }];
+  expect(
+    decide({ logs: [wal('a', [run(50, 100)])], bases: [snapshot(100, { isOfHistory: false })] }),
+  ).toMatchObject({ best: { pieces }, tail: pieces });
+});
+
+test('a log from the bootstrap needs no base, and is preferred to a database', () => {
+  const { best } = decide({
+    logs: [wal('a', [run(0, 100)], { startsEmpty: true })],
+    databases: [database('b', 90)],
+  });
+  expect([best.base.kind, best.lastIndex, gradeSalvage(best).grade]).toEqual(['empty', 100, 'exact']);
+});
+
+test('an uncommitted end counts if a later log contains it, even through another log', () => {
+  const spanning = (after: number, term: number) =>
+    run(after, after + 20, {
+      committed: after,
+      terms: [
+        { index: after + 5, term },
+        { index: after + 20, term: term + 1 },
+      ],
+    });
+  const logs = [
+    wal('a', [run(50, 70, { committed: 60 })]),
+    wal('b', [spanning(65, 2)]),
+    wal('c', [spanning(80, 3)]),
+  ];
+  expect(decide({ logs, bases: [snapshot(60)] }).best).toMatchObject({ lastIndex: 100, uncommitted: 40 });
+});
+
+test('entries that an archive confirms count as committed', () => {
+  const tail = wal('b', [run(80, 110, { committed: 99, checksums: [{ index: 105, crc: 7 }] })]);
+  const sources = { logs: [tail, archive(103, 105, 7)], bases: [snapshot(90)] };
+  expect(decide(sources, { entries: 'committed' }).best.lastIndex).toBe(105);
+});
+
+test('the end of the log is known only if an intact WAL reaches beyond every damaged one', () => {
+  const lostWith = (...logs: object[]) => decide({ logs, bases: [snapshot(60)] }).best.lost;
+  const intact = wal('a', [run(50, 100)]);
+  const damaged = (...runs: object[]) => wal('b', runs, { hasDamagedEnd: true });
+  const unknownEnd = [{ unit: 'entries', first: 101, last: null }];
+  expect(lostWith(intact, damaged(run(50, 99)), damaged())).toEqual([]);
+  expect(lostWith(intact, damaged(run(50, 100)))).toEqual(unknownEnd);
+  expect(lostWith(archive(50, 100, 7))).toEqual(unknownEnd);
+});
+
+test('every readable database is a witness, except for itself', () => {
+  const databases = [
+    database('a', 90),
+    database('b', 80),
+    { ...database('c', 70), base: null, newest: null },
+  ];
+  const { plans } = decide({ logs: [wal('a', [run(50, 100)])], bases: [snapshot(60)], databases });
+  expect(plans.map(({ witnesses }) => witnesses.map(({ owner }) => owner).join())).toEqual(['a,b', 'b', 'a']);
+});
+
+test('a result at a requested revision is incomplete if that revision or an earlier one is lost', () => {
+  const plan = {
+    ...decide({ bases: [snapshot(60)] }).best,
+    lost: [{ unit: 'revisions', first: 50, last: 55 } as const],
+  };
+  expect([49, 50].map((revision) => gradeSalvage(plan, { revision, isAtTarget: true }).grade)).toEqual([
+    'exact',
+    'incomplete',
+  ]);
+});
+
+test('a later term that was never committed does not discard the end that continues the archive', () => {
+  const terms = [
+    { index: 99, term: 2 },
+    { index: 100, term: 3 },
+  ];
+  const tail = wal('b', [run(80, 110, { committed: 99, checksums: [{ index: 105, crc: 7 }] })]);
+  const logs = [wal('a', [run(80, 100, { terms })]), tail, archive(10, 105, 7)];
+  expect(decide({ logs, bases: [snapshot(20)] }).best.lastIndex).toBe(110);
+});

@@ -24,6 +24,7 @@ test.each([
   ['an unwritten end', 'eses00', false],
   ['a last write whose sectors arrived out of order', 'es0eeees', false],
   ['unsynced hard states before the last write', 'es0sssees', false],
+  ['a sync after two damaged parts', 'es0ee0sse', true],
   ['a write that follows a sync after the damage', 'es0sese', true],
 ])('a WAL with %s (%s) has a hole: %s', async (_, layout, expected) => {
   const file = walOf(layout);

@@ -47,6 +47,7 @@ test('snapshots with a higher revision than a new one count as older than it', (
 });
 
 test.each([
+  ['good good wrong', []],
   ['wrong good', []],
   ['wrong good good', [0]],
   ['good wrong wrong wrong wrong', [2, 3]],
@@ -62,4 +63,19 @@ test.each([
   const policy = snapshotPolicySchema.parse({ everyMs: dayMs, keep: 2 });
   const found = expiredDefectiveSnapshots(ordered, marks, policy, kinds.length * dayMs);
   expect(found.map((each) => ordered.indexOf(each))).toEqual(expected);
+});
+
+test('a new snapshot discards neither itself nor an earlier one', () => {
+  const snapshots = taken(1, 2);
+  expect(snapshotsAheadOf(snapshots, snapshots[1]!)).toEqual([]);
+});
+
+test('snapshots from before a restore are ordered by date, and received ones come last', () => {
+  const [later, earlier, oldest] = taken(3, 2, 1) as [StoredSnapshot, StoredSnapshot, StoredSnapshot];
+  const received = { ...oldest, origin: 'received' } as const;
+  expect(inCreationOrder([received, later, earlier], () => true, 4 * dayMs)).toEqual([
+    earlier,
+    later,
+    received,
+  ]);
 });

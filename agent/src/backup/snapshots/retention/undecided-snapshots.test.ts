@@ -12,7 +12,7 @@ test.each([
 ])('an undecided snapshot is wrong only if its side lost: %s', async (_, rule, members, expected) => {
   const stateDir = mkdtempSync(join(tmpdir(), 'undecided-'));
   onTestFinished(() => rmSync(stateDir, { recursive: true }));
-  const history: object[] = [];
+  const history: object[] = [{ rule: 'replaceMember', oldMemberId: 'earlier' }];
   const host = { files: linuxFiles, paths: { stateDir }, heal: { read: async () => ({ history }) } } as never;
   const marked: string[] = [];
   const settle = (ids: string[]) => settleUndecided(host, ids, async ({ name }) => void marked.push(name));
@@ -20,7 +20,13 @@ test.each([
     name: 'a.snapshot.db',
     reason: 'differs',
     memberId: 'own',
-    against: ['other'],
+    against: ['other', 'gone'],
+  });
+  await recordUndecided(host, {
+    name: 'won.snapshot.db',
+    reason: 'differs',
+    memberId: 'own',
+    against: ['gone'],
   });
   await settle(['own', 'other']);
   history.push({ rule, oldMemberId: 'own' });

@@ -73,3 +73,7 @@ test('a cluster that is down keeps its history, except for the space that etcd n
   expect([1, 0].map((free) => removed(free, { isClusterDown: true }))).toEqual(['', 'quarantine']);
   expect(removed(0, { isClusterDown: true }, stored.slice(0, 2))).toBe('');
 });
+
+test('no history is deleted if expired files free enough space', () => {
+  expect(removed(15, {}, [...stored, item('old', 'expired', 2)])).toBe('old');
+});

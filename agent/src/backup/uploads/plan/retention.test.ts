@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { logToPrune, type RemoteSnapshot, remoteSnapshotsToPrune } from './retention.js';
+import { abandonedUploadMs, logToPrune, type RemoteSnapshot, remoteSnapshotsToPrune } from './retention.js';
 
 const snapshot = (name: string, revision: number, more: Partial<RemoteSnapshot> = {}): RemoteSnapshot => ({
   name,
@@ -69,4 +69,24 @@ test('a wrong snapshot displaces no good one from the bucket, and is deleted in 
   const listed = [snapshot('a', 1), snapshot('wrong', 2, { defective: true }), snapshot('b', 3)];
   expect(remoteSnapshotsToPrune(listed, 'b', 2)).toEqual([]);
   expect(remoteSnapshotsToPrune(listed, 'b', 1)).toEqual(['a', 'wrong']);
+});
+
+test('a bucket with fewer snapshots than `keep` loses none', () => {
+  expect(remoteSnapshotsToPrune([snapshot('a', 1), snapshot('b', 2)], 'b', 3)).toEqual([]);
+});
+
+test('an incomplete upload displaces no other incomplete one', () => {
+  const listed = [1, 2].map((at) => snapshot(`r${at}`, at, { history: undefined, logIndex: at }));
+  expect(remoteSnapshotsToPrune(listed, 'r2', 1)).toEqual([]);
+  expect(logToPrune(listed, 'r2', ['r1'])).toBeUndefined();
+});
+
+test("two agents that upload the same revision at once do not delete each other's snapshots", () => {
+  const listed = [snapshot('a', 5), snapshot('b', 5)];
+  for (const order of [listed, listed.toReversed()])
+    expect(['a', 'b'].flatMap((uploaded) => remoteSnapshotsToPrune(order, uploaded, 1))).toEqual(['a']);
+});
+
+test("another host's upload is not aborted on its first day", () => {
+  expect(abandonedUploadMs).toBeGreaterThan(86_400_000);
 });

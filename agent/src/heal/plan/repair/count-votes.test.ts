@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { guardFlapping } from '../guards/guards.js';
 import { planHeal } from '../plan-heal.js';
-import { journal, observed, testMemberId } from '../testdata/observed-states.js';
+import { cluster, journal, observed, testMemberId } from '../testdata/observed-states.js';
 import { countVotes, groupByHash } from './count-votes.js';
+import { dataDisputedRule } from './divergence-rules.js';
 
 /** One letter per voter for its data: upper case if it is independent, lower case for a copy, and - if it is down. */
 function count(voters: string) {
@@ -42,4 +43,20 @@ test('the repair that copied the wrong data does not delay the replacement that 
   const history = [{ rule: 'rejoinDataGone', startedMs: wallMs - 20_000, endedMs: wallMs - 10_000 }];
   expect(guardFlapping(observed({ history })).ok).toBe(false);
   expect(guardFlapping(observed({ history, hashes: count('BAa') })).ok).toBe(true);
+});
+
+test('the first member can be outvoted too', () => {
+  expect(count('BAA')).toMatchObject({ kind: 'differ', others: [testMemberId(0)] });
+});
+
+test('a dispute names its sides and copies, and offers a replacement only if every choice keeps a quorum', () => {
+  const outcomeWith = (healthy: number[]) =>
+    dataDisputedRule(observed({ hashes: count('BAa'), cluster: cluster([0, 1, 2], healthy) }));
+  expect(outcomeWith([0, 1, 2])).toMatchObject({
+    waiting: {
+      reason: expect.stringContaining('the data on etcd2 may be a copy'),
+      evidence: { side1: 'etcd1 etcd2', side2: 'etcd0', canReplace: true, notCompared: '', unreachable: '' },
+    },
+  });
+  expect(outcomeWith([0, 1])).toMatchObject({ waiting: { evidence: { canReplace: false } } });
 });

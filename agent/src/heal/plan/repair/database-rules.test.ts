@@ -3,6 +3,7 @@ import { planBootPermit, planStartVerdict } from '../boot-permit.js';
 import type { DatabaseFacts, LogComparison, ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
 import { journal, observed, stoppedState } from '../testdata/observed-states.js';
+import { databaseStartBlocker } from './database-rules.js';
 
 const reason = 'the database is damaged: page 5 is empty';
 const damaged = { kind: 'damaged', reason, override: 'touch /data/member/ignore-damage' } as const;
@@ -67,4 +68,8 @@ test('without a quorum, a member with a conflicting log prints an override', () 
   expect(waiting).toMatchObject([
     { rule: 'writesLost', reason: expect.stringContaining(comparison.override) },
   ]);
+});
+
+test('a damaged database blocks a start, whatever the other rules decide', () => {
+  expect(databaseStartBlocker('rejoinCorrupt', stateWith(damaged))).toMatchObject({ blocks: true });
 });

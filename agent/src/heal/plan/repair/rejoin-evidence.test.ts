@@ -12,7 +12,8 @@ import {
   unreachablePeer,
   wipedState,
 } from '../testdata/observed-states.js';
-import { expectWaiting, localNode, plannedStep } from '../testdata/plan-assertions.js';
+import { dataDirFacts, expectWaiting, localNode, plannedStep } from '../testdata/plan-assertions.js';
+import { rejoinRules } from './rejoin-evidence.js';
 
 describe('missing etcd data on the local node', () => {
   it("triggers a repair of the node's member", () => {
@@ -288,5 +289,128 @@ describe('a reinstalled host', () => {
   it('replaces its previous member once that member has been inactive for long enough', () => {
     expectWaiting(fresh(3_000), /two hosts with the same name/);
     expect(plannedStep(fresh(11_000))).toEqual({ kind: 'beginRepair', oldId: testMemberId(2) });
+  });
+});
+
+describe('each rejoin rule, before the safety checks', () => {
+  type Change = Partial<ObservedState>;
+  const { clusterId } = observed().localNode;
+  const previousId = 'f000000000000000' as ObservedState['localNode']['clusterId'];
+  const walOf = (id: number, owner = clusterId, startedForOther = false): Change => ({
+    data: dataDirFacts({
+      wal: { kind: 'present', clusterId: owner, memberId: testMemberId(id) },
+      startedForOther,
+    }),
+  });
+  const outage: Change = { cluster: { kind: 'unknown', why: 'no leader', responding: 0 } };
+  const twin: Change = {
+    cluster: cluster([0, 1], [0, 1], { members: [member(0), member(1), member(2, { id: testMemberId(9) })] }),
+  };
+  const running: Change = { service: observed().service, own: observed().own };
+
+  /** Returns the number of the member to replace, the kind of another step, or undefined. */
+  function resultOf(rule: keyof typeof rejoinRules, change: Change): number | string | undefined {
+    const finding = rejoinRules[rule](observed({ ...stoppedState(), ...change }));
+    if (finding.kind === 'step') return finding.step.kind;
+    return finding.kind === 'evidence' ? Number(finding.oldId) : undefined;
+  }
+
+  function expectReplacedUnless(
+    rule: keyof typeof rejoinRules,
+    evidence: Change,
+    doubts: Record<string, Change>,
+  ): void {
+    expect(resultOf(rule, evidence)).toBe(2);
+    for (const [doubt, change] of Object.entries(doubts))
+      expect(resultOf(rule, { ...evidence, ...change }), doubt).toBeUndefined();
+  }
+
+  it('replaces data from before a restore only if the node can rejoin', () => {
+    const restored = localNode({ previousIds: [previousId] });
+    const removed = { localNode: { ...restored, removedBy: 'generation 9' } };
+    expectReplacedUnless(
+      'rejoinFormer',
+      { ...walOf(7, previousId), localNode: restored },
+      { running, removed, outage, twin },
+    );
+  });
+
+  it('replaces a member that joined this cluster by mistake', () => {
+    expectReplacedUnless('rejoinMisled', walOf(2, clusterId, true), { foreign: walOf(2, previousId, true) });
+  });
+
+  it("replaces a reinstalled host's member only if the host has never had data", () => {
+    const data = { ...wipedState().data, startedHere: false };
+    const reinstalled = {
+      data,
+      localNode: localNode({ replaces: testMemberId(2) }),
+      durations: { [`inactive:${testMemberId(2)}`]: 60_000 },
+    };
+    expectReplacedUnless('rejoinReplaced', reinstalled, {
+      outage,
+      notRequested: { localNode: localNode({}) },
+      started: { data: { ...data, startedHere: true } },
+      hasWal: { data: { ...data, wal: observed().data.wal } },
+      hasFiles: { data: { ...data, content: true } },
+      unreadable: { data: { ...data, kind: 'unknown' } },
+    });
+  });
+
+  it("replaces another member with this node's peer URL only once it is inactive", () => {
+    expectReplacedUnless('rejoinDataGone', wipedState(), { twin, bothRunning: { ...twin, ...running } });
+    const durations = { dataGone: 5_000, [`inactive:${testMemberId(9)}`]: observed().policy.replaceMs };
+    expect(resultOf('rejoinDataGone', wipedState({ ...twin, durations }))).toBe(9);
+  });
+
+  it('keeps corrupt data if etcd runs again, or if the WAL has not been checked', () => {
+    expectReplacedUnless(
+      'rejoinCorrupt',
+      { exits: { corruptInARow: 3, code: '', text: '' } },
+      { running, twin },
+    );
+    expect(
+      resultOf('rejoinCorrupt', { database: { kind: 'damaged', reason: '', override: '' } }),
+    ).toBeUndefined();
+  });
+
+  it("replaces a previous member's data only if every member list confirms its successor", () => {
+    expectReplacedUnless('rejoinRolledBack', walOf(7), {
+      outage,
+      foreign: walOf(7, previousId),
+      stillListed: { cluster: cluster([0, 1, 2, 7], [0, 1]) },
+      noSuccessor: { cluster: cluster([0, 1], [0, 1]) },
+    });
+  });
+
+  it('replaces a rolled-back member only if the others have a quorum, and keeps it from forming one', () => {
+    const disk = {
+      kind: 'checked',
+      position: undefined,
+      remembered: undefined,
+      why: '',
+      behind: true,
+      forMs: 0,
+    } as const;
+    expectReplacedUnless(
+      'rejoinRolledBack',
+      { disk },
+      { outage, needed: { cluster: cluster([0, 1, 2], [0, 2]) } },
+    );
+    const service = { ...observed().service, hasServed: false };
+    expect(resultOf('rejoinRolledBack', { ...outage, disk, service, own: { kind: 'silent', why: '' } })).toBe(
+      'stopEtcd',
+    );
+  });
+
+  it('keeps outvoted data if the mismatch is new, or if the revisions have diverged', () => {
+    const hashes = { kind: 'differ', others: [testMemberId(2)], agreeing: 2 } as const;
+    expectReplacedUnless(
+      'rejoinHashDiffers',
+      { hashes, durations: { hashDiffers: 6_000 } },
+      {
+        recent: { durations: { hashDiffers: 1 } },
+        diverged: { divergence: { skipsPermissions: false, isUnverified: false, revisions: '7 and 8' } },
+      },
+    );
   });
 });

@@ -7,6 +7,7 @@ const renewTime = '2026-01-01T00:00:00Z';
 test.each([
   ['/registry/pods/', '/registry/masterleases/a', 0, ['/registry/pods/']],
   ['/', '/registry/masterleases/a', 0, ['/registry/']],
+  ['/a/b', '/a/b/masterleases/a', 0, ['/a/b/']],
   ['/app/', '/registry/masterleases/a', 0, []],
   ['/openshift.io', '/kubernetes.io/masterleases/a', 0, ['/openshift.io/']],
   ['/a/b/pods', '/a/b/leases/kube-system/apiserver-a', 10, ['/a/b/pods']],

@@ -144,3 +144,89 @@ test.each(['readable', 'encrypted'])(
     expect((await rowsOf([...upgraded, ['deployments/x/web'], [key(3)]]))[0]!.restores[key(3)]).toBe(7);
   },
 );
+
+/** Lists the revisions that the undo of each row restores. */
+async function restoredBy(...steps: Step[]): Promise<string[]> {
+  return (await rowsOf(steps)).map(({ restores }) => Object.values(restores).sort().join());
+}
+const deleted = ([path]: Step): Step => [path];
+
+test("a Namespace's contents follow it across a pause, with their values from before the first delete", async () => {
+  const namespace: Step = ['namespaces/x', storedObject('Namespace/x')];
+  const mark: Step = ['namespaces/x', storedObject('Namespace/x', { isMarked: true })];
+  const role: Step = ['roles/x/r', storedObject('Role/r')];
+  const recreated: Step = [secret[0], storedObject('Secret/leaked/2')];
+  const accident = [
+    role,
+    deleted(role),
+    mark,
+    ...pause,
+    deleted(secret),
+    recreated,
+    deleted(secret),
+    deleted(namespace),
+  ];
+  expect(await restoredBy(namespace, secret, ...accident, namespace, secret, deleted(secret))).toEqual([
+    '1,2,3',
+    '16',
+  ]);
+});
+
+test("a Service's Endpoints follow it, unless the Service has returned", async () => {
+  const service: Step = ['services/specs/x/s', storedObject('Service/s')];
+  const endpoints: Step = ['services/endpoints/x/s', storedObject('Endpoints/s')];
+  const start = [service, endpoints, deleted(service), ...pause];
+  expect(await restoredBy(...start, deleted(endpoints))).toEqual(['1,2']);
+  expect((await restoredBy(...start, service, deleted(endpoints)))[0]).toBe('1');
+});
+
+test('a dependent follows its last owner, even if it was created late or the owner was created again', async () => {
+  const [owner, dependent] = web as [Step, Step];
+  expect(await restoredBy(owner, deleted(owner), dependent, deleted(dependent))).toEqual(['1,3']);
+  expect(await restoredBy(...web, deleted(owner), owner, deleted(dependent))).toEqual(['1,2']);
+  const shared: Step = [
+    dependent[0],
+    storedObject('ReplicaSet/web-1', { owners: ['Deployment/web', 'Secret/leaked'] }),
+  ];
+  const start = [owner, secret, shared, deleted(owner), ...pause];
+  expect(await restoredBy(...start, deleted(secret), deleted(shared))).toEqual(['1', '2,3']);
+  expect(await restoredBy(...start, deleted(shared))).toEqual(['1']);
+});
+
+test('only an encrypted object joins a cascade that is still running', async () => {
+  const during = (other: Step) =>
+    restoredBy(...web, other, deleted(web[0]!), ...pause, deleted(web[1]!), deleted(other));
+  expect(await during([secret[0], encryptedObject])).toEqual(['1,2,3']);
+  expect(await during(secret)).toEqual(['1,2', '3']);
+});
+
+test('a ReplicaSet without an owner is not a routine deletion', async () => {
+  const bare: Step = ['replicasets/x/bare', storedObject('ReplicaSet/bare')];
+  expect(await restoredBy(bare, deleted(bare))).toEqual(['1']);
+});
+
+test("a deleted Namespace's Pod returns if it has no owner", async () => {
+  const pod: Step = ['pods/x/bare', storedObject('Pod/bare')];
+  const namespace = (isMarked: boolean): Step => ['namespaces/x', storedObject('Namespace/x', { isMarked })];
+  expect(
+    await restoredBy(namespace(false), pod, secret, deleted(secret), namespace(true), deleted(pod)),
+  ).toEqual(['1,2,3']);
+});
+
+const helmRecord = (name: string): Step => [`secrets/x/sh.helm.release.v1.${name}`, encryptedObject];
+
+test.each(['other.v3', 'shop.v1', 'shop.v2'])(
+  'a deleted Helm record shop.v2 does not count as pruned if %s follows',
+  async (next) => {
+    const record = helmRecord('shop.v2');
+    expect(await restoredBy(record, deleted(record), helmRecord(next))).toEqual(['1']);
+  },
+);
+
+test('an encrypted Helm record that was deleted without an uninstall keeps its last value', async () => {
+  const record = helmRecord('shop.v1');
+  const both = [deleted(secret), deleted(record)];
+  expect(await restoredBy(record, record, record, deleted(record))).toEqual(['3']);
+  expect(await restoredBy(secret, record, ...both)).toEqual(['1,2']);
+  expect(await restoredBy(secret, record, record, record, ...pause, ...both)).toEqual(['1,4']);
+});

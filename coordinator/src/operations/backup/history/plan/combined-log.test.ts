@@ -67,3 +67,17 @@ test('WAL entries that the archive does not lead to are reported as missing', ()
     expect.stringContaining('21 to 30 cannot be replayed'),
   ]);
 });
+
+test('a known gap is reported even if the cluster has a quorum', () => {
+  expect(decide([log('wal', 25, 30)], true)).toEqual([
+    10,
+    expect.stringContaining('11 to 30 cannot be replayed'),
+  ]);
+});
+
+test('forked logs are not combined, and only a snapshot serves as the base', () => {
+  const other = log('wal', 0, 30);
+  const runs = other.runs.map((run) => ({ ...run, terms: [{ index: 30, term: 3 }] }));
+  expect(decide([other, { ...other, runs }], true)).toContain('differ at raft entry 30');
+  expect(decide([{ ...other, runs, startsEmpty: true }], true)).toContain('no usable snapshot');
+});

@@ -1,6 +1,6 @@
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
-import { authWarnings } from './authentication.js';
+import { authWarnings, requireLoginUser } from './authentication.js';
 
 const off = { enabled: false, users: [] };
 const on = { enabled: true, users: [{ name: 'app', roles: ['reader'] }] };
@@ -26,4 +26,16 @@ it.each([
   ['is unsafe', on, on, '3.5.5', /becomes inconsistent/],
 ])('a restore plan has the right warnings if authentication %s', (_, before, snapshot, version, text) => {
   expect(authWarnings(before, snapshot, parseEtcdVersion(version)!).join()).toMatch(text);
+});
+
+it('a snapshot that would lock the agents out is refused', () => {
+  const users = [
+    { name: 'admin', roles: ['root'] },
+    { name: 'app', roles: [] },
+  ];
+  const check = (enabled: boolean, user?: string) => () =>
+    requireLoginUser({ enabled, users } as never, user);
+  expect(check(true, 'app')).toThrow('no user app with the root role');
+  for (const allowed of [check(true, 'admin'), check(true), check(false, 'app')])
+    expect(allowed).not.toThrow();
 });

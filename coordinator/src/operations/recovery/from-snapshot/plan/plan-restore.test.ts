@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { planRestore, type RestoreFacts, type RestoreNodeFacts } from './plan-restore.js';
+import { planRestore, type RestoreFacts, type RestoreNodeFacts, requireRestorable } from './plan-restore.js';
 
 const GiB = 1024 ** 3;
 const linked = (
@@ -83,6 +83,15 @@ describe('a restore', () => {
     );
   });
 
+  it('is refused if --without has a mistyped name, which would replace the data on the intended node', () => {
+    expect(() => requireRestorable(facts({ without: ['ectd2'] }), 'refused')).toThrow('refused');
+    expect(requireRestorable(facts(), 'refused').nodes).toHaveLength(3);
+  });
+
+  it('warns if it only reaches the highest revision that clients have seen', () => {
+    expect([20, 21].map((bumpRevision) => restores(facts({ bumpRevision })).goesBack)).toEqual([true, false]);
+  });
+
   it('excludes nodes that an operator removed', () => {
     expect(restores(facts({ removed: ['etcd1'] })).nodes).toEqual(['etcd0', 'etcd2']);
   });
@@ -98,6 +107,7 @@ describe('a restore', () => {
       linked('etcd2', { fileSystem: 'other' }),
       /unmounted volume -> .*accept-disk etcd2/s,
     ],
+    ['an unreadable data directory', linked('etcd2', { data: { kind: 'unknown', why: 'EIO' } }), /EIO/],
     ['too little disk space', linked('etcd2', { freeBytes: GiB }), /1\.00 GiB free .* needs 1\.13 GiB/],
     [
       'an agent that was never configured',

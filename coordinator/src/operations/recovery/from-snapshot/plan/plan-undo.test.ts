@@ -1,5 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { planRestoreUndo, type RestoreUndoFacts, type RestoreUndoNode } from './plan-undo.js';
+import {
+  planRestoreUndo,
+  type RestoreUndoFacts,
+  type RestoreUndoNode,
+  requireUndoable,
+} from './plan-undo.js';
 
 const previousId = 'f000000000000000';
 const restored = 'c000000000000000';
@@ -109,12 +114,21 @@ describe('undoing a restore', () => {
       expect(planRestoreUndo(facts(nodes, change))).toMatchObject({ source: undefined, goesBack: true });
     });
 
+    it('does not use the log of a member that was being repaired', () => {
+      const repairing = node('etcd1', { repairing: true, log: { term: '2', index: '9' } });
+      expect(requireUndoable(facts(logged.with(1, repairing))).source).toBe('etcd2');
+    });
+
+    it('restores from a snapshot without a revision bump if the data must be edited', () => {
+      expect(requireUndoable(facts(logged, { canBump: false, editsData: true })).source).toBe('etcd1');
+    });
+
     it('after an address change, restores from the previous data instead of moving it back, because it lists the old addresses', () => {
       expect(planRestoreUndo(facts(logged, { moved: true, canBump: false }))).toMatchObject({
         source: 'etcd1',
         goesBack: true,
       });
-      expect(planRestoreUndo(facts(allNodes, { moved: true })).kind).toBe('refuse');
+      expect(() => requireUndoable(facts(allNodes, { moved: true }))).toThrow('cannot undo');
     });
 
     it('moves the previous data back without a revision bump if the restored cluster has never served requests', () => {

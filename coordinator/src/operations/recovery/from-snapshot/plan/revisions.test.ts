@@ -79,3 +79,16 @@ describe('revisions across restores', () => {
     expect(countChangesSinceSnapshot(String(billion + 1140), '570', revisions)).toBe(570n);
   });
 });
+
+it('a restore that reuses revisions records that, and forgets the later bumps', () => {
+  const raises = [
+    { from: '10', to: '100' },
+    { from: '110', to: '200' },
+  ];
+  expect(revisionHistoryAfterRestore({ highest: '210', raises }, '100', 0)).toEqual({
+    highest: '210',
+    raises: [raises[0]],
+    repeated: true,
+  });
+  expect(revisionHistoryAfterRestore({ highest: '210', raises }, '210', 0).repeated).toBe(true);
+});

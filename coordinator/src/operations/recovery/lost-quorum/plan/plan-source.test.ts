@@ -6,6 +6,7 @@ import type { RecoveryPlan } from './plan-recover.js';
 import { needsSurvey, planRecoverySource } from './plan-source.js';
 import { gradeRecovery } from './recovery-grade.js';
 import { requireRecoveryPlanUnchanged } from './refuse-recovery.js';
+import { savedSurvivors } from './steps.js';
 
 const states = ['sound', 'database', 'wal', 'wiped'] as const;
 const logDefaults = { hasDamagedEnd: false, startsEmpty: false, clusterIds: [], damage: [] };
@@ -174,4 +175,64 @@ test('a confirmed salvage is refused if a log has grown, a node is gone or the q
   expect(validate({ nodes: shown.nodes.with(0, host(0, 'sound', { more: 1 }).node) })).toThrow('changed');
   expect(validate({ nodes: shown.nodes.with(2, unreachableNode(2)) })).toThrow('changed');
   expect(validate({ reads: ['etcd0'] })).toThrow('changed');
+});
+
+test.each<[string, string, FakeDisk, FakeDisk]>([
+  ['a longer uncommitted end', 'salvage', { more: 1 }, { more: 2 }],
+  ['the same uncommitted end', 'recover', { more: 2 }, { more: 2 }],
+  [
+    'a longer end of an earlier term',
+    'recover',
+    { committed: 90, more: 1, term: 3 },
+    { committed: 90, more: 9 },
+  ],
+  ['more committed entries of an earlier term', 'salvage', { committed: 90, more: 1, term: 3 }, {}],
+  ['fewer committed entries of a later term', 'recover', {}, { committed: 95, term: 3 }],
+])(
+  "if only a damaged member's WAL was surveyed and it has %s, the plan is: %s",
+  (_, kind, sound, damaged) => {
+    expect(planOf([{ ...host(0, 'sound', sound), logs: [] }, host(1, 'database', damaged)]).kind).toBe(kind);
+  },
+);
+
+test.each([
+  ['etcd0', '/var/lib/etcd/member/snap/db', 'salvage'],
+  ['etcd0', 'old.db', 'recover'],
+  ['etcd1', '/var/lib/etcd/member/snap/db', 'recover'],
+])('if the only base, %s:%s, may lack records, the plan for a lagging etcd0 is: %s', (owner, name, kind) => {
+  const survivor = host(0, 'sound', { committed: 80 });
+  const databases = survivor.databases.map((each) => ({ ...each, owner, name, warnings: ['a gap'] }));
+  expect(planOf(lagging.with(0, { ...survivor, databases }), { bases: [] }).kind).toBe(kind);
+});
+
+test('a survivor that cannot start gives way to a salvage only if that keeps as much', () => {
+  expect(planOf(hostsWith('wal')).kind).toBe('salvage');
+  expect(gradeRecovery(planOf(hostsWith('wal'), { canReplay: false }))).toMatchObject({
+    source: 'survivor',
+    lost: [{ first: '51', last: '100' }],
+  });
+});
+
+test('neither forked logs nor an empty database are salvaged', () => {
+  expect(planOf([host(0, 'database'), host(1, 'database', { term: 3 })]).kind).toBe('noData');
+  expect(planOf(hostsWith('wiped'), { bases: [{ ...snapshot, index: 0 }] }).kind).toBe('noData');
+});
+
+test('nothing is salvaged while an unreachable node may have more', () => {
+  expect(planOf([host(0, 'database'), { node: unreachableNode(1), logs: [], databases: [] }]).kind).toBe(
+    'silent',
+  );
+});
+
+test('a confirmed salvage is refused if another node takes part', () => {
+  const hosts = hostsWith('database', 'wiped');
+  const validate = (now: Hosts) => () =>
+    requireRecoveryPlanUnchanged(planOf(hosts), inputsOf(hosts), inputsOf(now));
+  expect(validate(hosts)).not.toThrow();
+  expect(validate([...hosts, host(2, 'wiped')])).toThrow('changed');
+});
+
+test('a recovery saves every survivor, and a salvage the sound ones', () => {
+  expect(savedSurvivors(planOf(hostsWith('sound', 'wal')))).toHaveLength(2);
+  expect(savedSurvivors(planOf(lagging.with(2, host(2, 'wal'))))).toMatchObject([{ node: 'etcd0' }]);
 });
