@@ -56,13 +56,14 @@ function adoptWithoutCaKey(lab: Lab): void {
     expectKept();
   });
 
-  test('a new client certificate works next to the previous ones, and can be revoked', async () => {
-    const client = { ...adoption.cluster.application, tls: await adoption.issue('leaked') };
-    expect(splitCertificates(readFileSync(client.tls.cacert, 'utf8'))).toHaveLength(2);
-    expect((await etcdctl(client, 'endpoint', 'health')).code).toBe(0);
-    await adoption.expect(0, 'certs', 'revoke', 'leaked', '--yes');
-    expect((await etcdctl(client, '--command-timeout=3s', 'get', 'a')).code).not.toBe(0);
-  });
+  if (selectedSlowCase === 'revocation')
+    test('a new client certificate works next to the previous ones, and can be revoked', async () => {
+      const client = { ...adoption.cluster.application, tls: await adoption.issue('leaked') };
+      expect(splitCertificates(readFileSync(client.tls.cacert, 'utf8'))).toHaveLength(2);
+      expect((await etcdctl(client, 'endpoint', 'health')).code).toBe(0);
+      await adoption.expect(0, 'certs', 'revoke', 'leaked', '--yes');
+      expect((await etcdctl(client, '--command-timeout=3s', 'get', 'a')).code).not.toBe(0);
+    });
 
   test('replacing the adopted certificates and CAs fails while an agent is down, and resumes after an interruption', async () => {
     const previous = adoption.cluster.application;

@@ -108,15 +108,20 @@ function adoptOtherUnit(lab: Lab): void {
       await adopt(0, 'take');
     });
 
-  test('after the adoption is finished, the old unit is masked, and a replaced member keeps its WAL on the separate disk', async () => {
+  test('after the adoption is finished, the old unit is masked', async () => {
     await coordinator(0, 'adopt', 'finish', '--yes');
     for (const verb of ['enable', 'restart'])
       expect((await first.run('systemctl', verb, 'etcd3')).stderr).toContain('masked');
     expect(await first.must('ps', '-C', 'etcd', '-o', 'user=')).toBe('etcd');
     await coordinator(0, 'state', 'refresh');
-    await coordinator(0, 'bootstrap', '--yes');
-    await coordinator(0, 'member', 'replace', 'etcd2', '--yes');
-    expect(await second.must('readlink', '/var/lib/etcd/member/wal')).toMatch(/^\/mnt\/wal\/etcd-wal-/);
     await writer.verify();
   });
+
+  if (selectedSlowCase === 'separateWal')
+    test('a replaced member keeps its WAL on the separate disk', async () => {
+      await coordinator(0, 'bootstrap', '--yes');
+      await coordinator(0, 'member', 'replace', 'etcd2', '--yes');
+      expect(await second.must('readlink', '/var/lib/etcd/member/wal')).toMatch(/^\/mnt\/wal\/etcd-wal-/);
+      await writer.verify();
+    });
 }

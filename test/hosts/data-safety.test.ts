@@ -32,8 +32,10 @@ const dataDir = '/var/lib/etcd/default.etcd';
 const confirmed = ['--yes', '--confirm', 'etcd-cluster'];
 const partMsMax = 120_000;
 
-/** The case that runs in addition to the interrupted restore. */
-const variant = rotatingVariant(['recover', 'hostOff', 'defrag']);
+/** The case that runs in addition to the interrupted restore. Each runs once per Debian release. */
+const variant = rotatingVariant([false, false, true, true])
+  ? rotatingVariant(['recover', 'hostOff', 'defrag'])
+  : 'none';
 
 await hostSuite(installEtcdctl, defineTests, { equip: () => agentFromPackage });
 

@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runsCase } from '../support/rotating-cases.js';
-import { rotatingVariant } from '../support/rotation.js';
+import { rotatingSample, rotatingVariant } from '../support/rotation.js';
 import { sleep } from '../support/wait.js';
 import { damageDatabase } from '../worlds/damage/page-faults.js';
 import { copyDisk, rollBackDisk, signalEtcd, wipeDataDir } from '../worlds/hosts/faults.js';
@@ -178,8 +178,8 @@ function defineTests(lab: Lab): void {
       inject: interruptRepair,
     },
   ];
-  const { what, rule, inject } = rotatingVariant(faults);
-  test(`a member that ${what} is replaced`, () => expectReplaced(etcd1, rule, () => inject(etcd1)));
+  for (const { what, rule, inject } of rotatingSample(faults, 4))
+    test(`a member that ${what} is replaced`, () => expectReplaced(etcd1, rule, () => inject(etcd1)));
 
   test('after a power cut on all hosts, the first agents to boot name the hosts they wait for, and etcd serves once the last is back', () =>
     world.round(async () => {

@@ -25,6 +25,7 @@ import { PatroniSteps } from './lab/patroni-steps.js';
 
 // The Debian release alternates, so each mode runs twice in a row.
 const isSynchronous = rotatingVariant([true, true, false, false]);
+const slowCase = rotatingVariant(['standbyOrExact', 'pointInTime', 'none'] as const);
 
 await hostSuite(installEtcdctl, defineTests, {
   equip: () => ({ ...agentFromPackage, layers: ['patroni', 'agent'] }),
@@ -81,7 +82,7 @@ function defineTests(lab: Lab): void {
 
   beforeAll(async () => {
     await initCoordinatorWith(lab, lab.hosts, {
-      snapshots: { every: '6h', minFreeBytes: 0, continuous: true },
+      snapshots: { every: '6h', minFreeBytes: 0, continuous: slowCase === 'pointInTime' },
     });
     await startAgents(lab);
     await lab.expect(0, 'bootstrap', '--yes');
@@ -92,7 +93,7 @@ function defineTests(lab: Lab): void {
     await lab.expect(0, 'snapshot', 'save', snapshot);
   });
 
-  if (isSynchronous)
+  if (slowCase === 'standbyOrExact' && isSynchronous)
     test('a standby cluster gets a leader again, and keeps following its upstream server', async () => {
       const steps = new PatroniSteps(pair, await restore(snapshot));
       await steps.follow();
@@ -102,7 +103,7 @@ function defineTests(lab: Lab): void {
       for (const host of pair.hosts) await pair.waitForResult(host, 'select count(*) from t', '1');
     });
 
-  test('a restore keeps a later promotion, logical slot and synchronous_mode', async () => {
+  test('a restore keeps the running primary and its rows, and keeps a later promotion, logical slot and synchronous_mode', async () => {
     await pair.configure({ standby_cluster: null, synchronous_mode: true });
     // Both members of the standby cluster had the same LSN, so either may lead it.
     if (new RegExp(`${pair.replica.name} .*Leader`).test(await pair.patronictl('list'))) pair.swapRoles();
@@ -134,29 +135,34 @@ function defineTests(lab: Lab): void {
     expect(output).toContain(`leader now: unknown; in the restored data: ${pair.replica.name}`);
     await resumeAsAdvised(output, { standby_cluster: 'null', synchronous_mode: 'true' });
     expect(await pair.sql(pair.primary, slotPosition)).toBe(position);
-  });
 
-  test('a restore to a point before a switchover keeps the running primary and its rows', async () => {
     // After an outage in failsafe mode, the replica would not take over for one `ttl`.
     await pair.configure({ failsafe_mode: null, slots: null, synchronous_mode: isSynchronous });
-    await pollUntil('a snapshot for the archive', 180_000, async () => {
-      const { code, stderr } = await lab.coordinator(['restore', '--until', 'end', '--dry-run']);
-      return code === 0 ? { value: true } : { notYet: stderr };
-    });
-    const etcdctl = await openEtcdctl(lab);
-    const { header } = JSON.parse(await etcdctl(['put', '/app/a', 'before', '-w', 'json']));
-    await etcdctl(['put', '/app/a', 'after']);
-    await switchOverAndLag();
-    if (!isSynchronous) await pair.patronictl('pause', '--wait');
-    const output = await expectPrimaryKept('--until', String(header.revision));
-    if (isSynchronous) expect(output).toContain('will be restored paused, without these keys: leader, sync');
-    expect(await etcdctl(['get', '/app/a', '--print-value-only'])).toBe('before\n');
   });
 
-  test('restore undo after another switchover keeps the running primary and its rows', async () => {
-    await switchOverAndLag();
-    await expectPrimaryKept('undo');
-  });
+  // The two switchovers cancel out, so the later tests have the same primary in every rotation.
+  if (slowCase === 'pointInTime') {
+    test('a restore to a point before a switchover keeps the running primary and its rows', async () => {
+      await pollUntil('a snapshot for the archive', 180_000, async () => {
+        const { code, stderr } = await lab.coordinator(['restore', '--until', 'end', '--dry-run']);
+        return code === 0 ? { value: true } : { notYet: stderr };
+      });
+      const etcdctl = await openEtcdctl(lab);
+      const { header } = JSON.parse(await etcdctl(['put', '/app/a', 'before', '-w', 'json']));
+      await etcdctl(['put', '/app/a', 'after']);
+      await switchOverAndLag();
+      if (!isSynchronous) await pair.patronictl('pause', '--wait');
+      const output = await expectPrimaryKept('--until', String(header.revision));
+      if (isSynchronous)
+        expect(output).toContain('will be restored paused, without these keys: leader, sync');
+      expect(await etcdctl(['get', '/app/a', '--print-value-only'])).toBe('before\n');
+    });
+
+    test('restore undo after another switchover keeps the running primary and its rows', async () => {
+      await switchOverAndLag();
+      await expectPrimaryKept('undo');
+    });
+  }
 
   test('after a power loss, the dead primary is not listed, and the steps start it with all its rows', async () => {
     const failed = isSynchronous ? [pair.primary] : pair.hosts;
@@ -202,7 +208,7 @@ function defineTests(lab: Lab): void {
     await resumeAsAdvised(stderr);
   });
 
-  if (!isSynchronous)
+  if (slowCase === 'standbyOrExact' && !isSynchronous)
     test('with --exact, the plan warns of lost rows, and the lagging replica is promoted', async () => {
       expect(await restore(beforeFailover, '--exact')).toContain('LOSE COMMITTED ROWS');
       await pair.waitForResult(pair.replica, inRecovery, 'f');

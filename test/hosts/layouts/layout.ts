@@ -28,12 +28,14 @@ export interface UnmanagedCluster {
 /** Builds the cluster on booted hosts, and resolves when every member is healthy. */
 export type ClusterLayout = (lab: Lab) => Promise<UnmanagedCluster>;
 
-/** The adoption tests have four slow cases, and each rotation runs one of them. */
+/** The adoption tests have six slow cases, and each rotation runs one of them. */
 export const selectedSlowCase = rotatingVariant([
   'caRotation',
   'rsaKeys',
   'hardenAndUpgrade',
   'undoFromExport',
+  'revocation',
+  'separateWal',
 ] as const);
 
 /** The directory on the test machine in which a layout creates its certificates. */
