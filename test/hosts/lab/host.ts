@@ -35,6 +35,19 @@ const shutDownMsMax = 480_000;
 
 /** These units cost CPU time at every boot, and do not affect etcd or the agent. */
 const maskedUnits = ['console-getty', 'e2scrub_reap', 'ldconfig', 'systemd-journal-catalog-update'];
+/** These generators run at every `daemon-reload`, and have nothing to generate in a container. */
+const maskedGenerators = [
+  'cryptsetup',
+  'debug',
+  'getty',
+  'gpt-auto',
+  'hibernate-resume',
+  'integritysetup',
+  'rc-local',
+  'run',
+  'system-update',
+  'veritysetup',
+];
 
 /** The software that a host has at first boot, in addition to the distribution. */
 export interface HostSoftware {
@@ -113,6 +126,10 @@ export class LabHost {
     this.write('/etc/hosts', `127.0.0.1 localhost\n${this.address} ${this.name}\n`);
     for (const unit of maskedUnits)
       symlinkSync('/dev/null', this.path(`/etc/systemd/system/${unit}.service`));
+    const generators = this.path('/etc/systemd/system-generators');
+    mkdirSync(generators, { recursive: true });
+    for (const name of maskedGenerators)
+      symlinkSync('/dev/null', join(generators, `systemd-${name}-generator`));
     // The hosts are offline, and reading the package lists would take apt several seconds.
     rmSync(this.path('/var/lib/apt/lists'), { recursive: true });
     // The default key exchange takes most of the CPU time of a connection.

@@ -6,14 +6,15 @@
 
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { acquireLock, type FileLock, LockedError } from '@etcd-agent/platform';
+import type { FileLock } from '@etcd-agent/platform';
 import { rotatingVariant } from '../../support/rotation.js';
 import { createCgroups } from './cgroups.js';
-import { type CommandOptions, type CommandOutput, mustRun, pollUntil, runCommand } from './commands.js';
+import { type CommandOptions, type CommandOutput, mustRun, runCommand } from './commands.js';
 import { installDependents, startDependents } from './dependents.js';
 import { agentFromCheckout, type HostSoftware, LabHost } from './host.js';
 import { overlayLayers } from './layers.js';
 import { removeLeftovers } from './leftovers.js';
+import { waitForLock, withBuildLock } from './locks.js';
 import { createNetwork } from './network.js';
 import {
   cacheDir,
@@ -45,10 +46,6 @@ const tools = {
 /** Allows for a rolling change on a busy machine. */
 export const commandMsMax = 480_000;
 const installMsMax = 180_000;
-/** Shorter waits are not reported, because they are normal when two labs start at once. */
-const reportAfterMs = 5_000;
-/** Allows for the longest suite of another run, including building a root file system or packages. */
-const lockWaitMsMax = 900_000;
 
 /**
  * Fails the suite instead of skipping it. The machine can run hosts, but their software or an earlier run's leftovers
@@ -142,15 +139,12 @@ export class Lab {
   private async lowerDirs({ layers, release = this.release }: HostSoftware): Promise<string> {
     // One lock per release, so that two labs can build different releases in parallel.
     const root = await withBuildLock(release, () => rootFileSystem(release));
-    if (layers.length === 0) return root;
-    return withBuildLock('layers', () =>
-      overlayLayers(root, layers).catch((cause: Error) => {
-        if (!layers.includes('agent') && !layers.includes('coordinator')) throw cause;
-        throw new LabFault(`cannot install the packages for the hosts: ${cause.message}`, {
-          cause,
-        });
-      }),
-    );
+    return overlayLayers(root, layers).catch((cause: Error) => {
+      if (!layers.includes('agent') && !layers.includes('coordinator')) throw cause;
+      throw new LabFault(`cannot install the packages for the hosts: ${cause.message}`, {
+        cause,
+      });
+    });
   }
 
   /** Runs the real `coordinator` on a network that reaches the hosts and nothing else. */
@@ -204,33 +198,6 @@ function prepared(host: LabHost, prepare: (host: LabHost) => void): void {
   } catch (cause) {
     throw new LabFault(`${host.name} cannot be prepared: ${(cause as Error).message}`, { cause });
   }
-}
-
-/** Serializes the creation of resources that all slots share. */
-async function withBuildLock<T>(what: string, make: () => Promise<T>): Promise<T> {
-  const lock = await waitForLock(join(cacheDir, `making-${what}`), 'building the host images');
-  try {
-    return await make();
-  } finally {
-    await lock.release();
-  }
-}
-
-/** Only one lab at a time can use a slot's names. */
-async function waitForLock(lockFile: string, purpose: string): Promise<FileLock> {
-  const startedMs = performance.now();
-  let reported = false;
-  return pollUntil('another run of the host tests finishes', lockWaitMsMax, async () => {
-    try {
-      return { value: await acquireLock(lockFile, purpose) };
-    } catch (error) {
-      if (!(error instanceof LockedError)) throw error;
-      const isLong = performance.now() - startedMs > reportAfterMs;
-      if (isLong && !reported) process.stderr.write(`hosts: waiting: ${error.message}\n`);
-      reported ||= isLong;
-      return { notYet: error.message };
-    }
-  });
 }
 
 function missingPrerequisite(): string | undefined {

@@ -15,6 +15,7 @@ import {
 } from 'node:fs';
 import { basename, join } from 'node:path';
 import { mustRun } from './commands.js';
+import { withBuildLock } from './locks.js';
 import { agentPackage, coordinatorPackage } from './packages.js';
 import { cacheDir, runDir } from './paths.js';
 
@@ -40,7 +41,9 @@ export async function overlayLayers(root: string, names: readonly LayerName[]): 
   let below = root;
   for (const name of names) {
     const layer = await layers[name]();
-    below = `${await layerOver(below, layer)}:${below}`;
+    // One lock per layer, so that a slow installation delays only the labs that need it.
+    const path = await withBuildLock(`layer-${name}`, () => layerOver(below, layer));
+    below = `${path}:${below}`;
   }
   return below;
 }

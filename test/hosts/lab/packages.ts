@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from '
 import { join } from 'node:path';
 import { describeCommandOutput, mustRun } from './commands.js';
 import type { LabHost } from './host.js';
+import { withBuildLock } from './locks.js';
 import { cacheDir, checkoutDir } from './paths.js';
 
 interface AgentPackage {
@@ -66,11 +67,12 @@ export async function runSlowCommand(host: LabHost, program: string, ...args: st
 async function build(directory: string, ...options: string[]): Promise<string[]> {
   const out = join(cacheDir, directory);
   const stamp = join(out, 'inputs.sha256');
-  if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== hashInputs()) {
+  await withBuildLock(directory, async () => {
+    if (existsSync(stamp) && readFileSync(stamp, 'utf8') === hashInputs()) return;
     const program = join(checkoutDir, 'scripts', 'package.mjs');
     await mustRun(process.execPath, [program, '--out', out, ...options], { timeoutMs: buildMsMax });
     writeFileSync(stamp, hashInputs());
-  }
+  });
   return readdirSync(out).map((name) => join(out, name));
 }
 
