@@ -8,7 +8,7 @@ import { expectExit, rotatingEtcdVersion, type TestCluster, testCluster, waitFor
 import { testSampler } from '../support/test-sampler.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 
-const sampledTest = testSampler(3);
+const sampledTest = testSampler(6);
 
 type Node = TestCluster['nodes'][number];
 

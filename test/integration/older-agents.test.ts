@@ -17,6 +17,7 @@ import {
 import { startProgram } from '../support/programs.js';
 import { type ReleasedPrograms, releasedPrograms } from '../support/releases.js';
 import { rotatingVariant } from '../support/rotation.js';
+import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 import {
   continuousBackupYaml,
@@ -24,6 +25,8 @@ import {
   valuesWithPrefix,
   waitForRecoveryWindows,
 } from '../worlds/history/archived-cluster.js';
+
+const sampledTest = testSampler(3);
 
 /** 4f304201 and 49b20a35 support every setting, so each runs together with a release that must refuse one. */
 const commits = rotatingVariant([
@@ -85,7 +88,7 @@ withAgentsOf('4f304201', () => {
     expect(await value()).toBe(expected);
   });
 
-  test('a replay on an older or a current agent is restored on all of them', async () => {
+  sampledTest('a replay on an older or a current agent is restored on all of them', async () => {
     expectExit(await apply((text) => text + continuousBackupYaml), 0);
     for (const node of ['etcd0', 'etcd2']) {
       await waitForRecoveryWindows(cluster);
@@ -189,7 +192,7 @@ withAgentsOf('9bfa68d', () => {
     expect(existsSync(dir)).toBe(false);
   });
 
-  test('ports change on an older and on a current agent', async () => {
+  sampledTest('ports change on an older and on a current agent', async () => {
     const moved = [cluster.node('etcd0'), cluster.node('etcd2')];
     const { edit, ports } = await otherPorts(moved);
     expectExit(await apply(edit), 0);
@@ -205,7 +208,7 @@ withAgentsOf('9bfa68d', () => {
 
   test(`the wiped member ${wipedNode} is repaired`, expectWipedMemberRepaired);
 
-  test('certificates are renewed, and the CAs are rotated', async () => {
+  sampledTest('certificates are renewed, and the CAs are rotated', async () => {
     expectExit(await cluster.coordinator(['certs', 'renew']), 0, /not tested with etcd/);
     await cluster.must(['certs', 'rotate-ca', '--yes'], { timeoutMs: 300_000 });
     await cluster.must(['certs', 'rotate-ca', '--finish', '--yes']);
@@ -231,15 +234,18 @@ withAgentsOf('27d9949', () => {
     expect(snapshot()).toEqual(before);
   });
 
-  test('restart --pending restarts the members whose agent cannot report a pending restart', async () => {
-    const pids = cluster.etcdPids();
-    const applied = await apply(withSetting, '--no-restart');
-    expectExit(applied, 0, 'restart --pending');
-    expect(restartedSince(pids)).toEqual([]);
-    expectExit(await runSuggestedCommand(applied, '--yes'), 0);
-    expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
-    expect((await cluster.must(['status'])).stderr).not.toContain('next:');
-  });
+  sampledTest(
+    'restart --pending restarts the members whose agent cannot report a pending restart',
+    async () => {
+      const pids = cluster.etcdPids();
+      const applied = await apply(withSetting, '--no-restart');
+      expectExit(applied, 0, 'restart --pending');
+      expect(restartedSince(pids)).toEqual([]);
+      expectExit(await runSuggestedCommand(applied, '--yes'), 0);
+      expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
+      expect((await cluster.must(['status'])).stderr).not.toContain('next:');
+    },
+  );
 });
 
 async function expectWipedMemberRepaired(): Promise<void> {

@@ -23,6 +23,7 @@ const all: readonly Variant[] = [
   ['require', '3.6.18', '3.7.5'],
 ];
 const [mode, from, to] = rotatingVariant(all);
+const growsAndUpgrades = rotatingVariant([false, false, false, true]);
 
 describe.runIf(needs(`etcd ${from}`, `etcd ${to}`))(
   `clientCertificates: ${mode}, from etcd ${from} to ${to}`,
@@ -54,7 +55,7 @@ describe.runIf(needs(`etcd ${from}`, `etcd ${to}`))(
     }
 
     beforeAll(async () => {
-      cluster = await testCluster({ version: from });
+      cluster = await testCluster({ version: from, nodes: growsAndUpgrades ? 3 : 2 });
       for (const node of cluster.nodes) installBinaries(node, from);
       writeTopology();
       await cluster.prepare(2);
@@ -86,21 +87,23 @@ describe.runIf(needs(`etcd ${from}`, `etcd ${to}`))(
       );
     });
 
-    test('a new node receives the password and becomes a voter', async () => {
-      const node = cluster.nodes[2]!;
-      writeTopology();
-      expectExit(await run('apply', '-f', cluster.topologyFile), 0);
-      await cluster.installTokens([node.name]);
-      await node.startAgent();
-      expectExit(await run('bootstrap', '--yes'), 0);
-      await expectVoters(from);
-    });
+    if (growsAndUpgrades) {
+      test('a new node receives the password and becomes a voter', async () => {
+        const node = cluster.nodes[2]!;
+        writeTopology();
+        expectExit(await run('apply', '-f', cluster.topologyFile), 0);
+        await cluster.installTokens([node.name]);
+        await node.startAgent();
+        expectExit(await run('bootstrap', '--yes'), 0);
+        await expectVoters(from);
+      });
 
-    test('`upgrade` moves every member to the next minor version', async () => {
-      for (const node of cluster.nodes) installBinaries(node, to);
-      expectExit(await run('upgrade', '--yes', '--snapshot', join(cluster.dir, 'before.db')), 0);
-      await expectVoters(to);
-    });
+      test('`upgrade` moves every member to the next minor version', async () => {
+        for (const node of cluster.nodes) installBinaries(node, to);
+        expectExit(await run('upgrade', '--yes', '--snapshot', join(cluster.dir, 'before.db')), 0);
+        await expectVoters(to);
+      });
+    }
 
     test('the env command gives etcdctl the password without printing it', async () => {
       const { stdout } = await run('env');

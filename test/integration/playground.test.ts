@@ -26,6 +26,7 @@ import {
   startProgram,
   waitFor,
 } from '../support/index.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { testSampler } from '../support/test-sampler.js';
 
 const sampledTest = testSampler(6);
@@ -179,7 +180,7 @@ describe('playground', () => {
       );
     });
 
-    test('a hung agent is reported as unreachable, and no fault is injected', async () => {
+    sampledTest('a hung agent is reported as unreachable, and no fault is injected', async () => {
       const before = pidOf('etcd1');
       const { nodes } = JSON.parse(readFileSync(join(dir, 'playground.json'), 'utf8'));
       const { pid } = nodes.find(({ name }: { name: string }) => name === 'etcd1').agent;
@@ -190,39 +191,41 @@ describe('playground', () => {
     });
   });
 
-  test('down --keep stops every process, and up resumes with the same data', async () => {
-    expectExit(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
-    expect(processesUsingDir(dir)).toEqual([]);
-    const stopped = await coordinator('playground', 'status', '--dir', dir);
-    expectExit(stopped, 5, 'agents not running: etcd0, etcd1, etcd2');
-    // While it is stopped, a member loses its data. The next up is not given the etcd path.
-    rmSync(join(dir, 'etcd1', 'data'), { recursive: true });
-    const { ETCD_BIN: _, ...env } = environment();
-    const words = ['playground', 'up', '--detach', '--dir', dir];
-    expectExit(
-      await runProgram(programPaths.coordinator, words, { env: { ...env, PATH: '/usr/bin:/bin' } }),
-      0,
-    );
-    expect((await ctl('get', 'kept', '--print-value-only')).stdout).toBe('through everything\n');
-    expect(JSON.parse(readFileSync(join(dir, 'playground.json'), 'utf8'))).toMatchObject({ etcd });
-  });
+  if (rotatingVariant([false, false, false, false, false, true])) {
+    test('down --keep stops every process, and up resumes with the same data', async () => {
+      expectExit(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
+      expect(processesUsingDir(dir)).toEqual([]);
+      const stopped = await coordinator('playground', 'status', '--dir', dir);
+      expectExit(stopped, 5, 'agents not running: etcd0, etcd1, etcd2');
+      // While it is stopped, a member loses its data. The next up is not given the etcd path.
+      rmSync(join(dir, 'etcd1', 'data'), { recursive: true });
+      const { ETCD_BIN: _, ...env } = environment();
+      const words = ['playground', 'up', '--detach', '--dir', dir];
+      expectExit(
+        await runProgram(programPaths.coordinator, words, { env: { ...env, PATH: '/usr/bin:/bin' } }),
+        0,
+      );
+      expect((await ctl('get', 'kept', '--print-value-only')).stdout).toBe('through everything\n');
+      expect(JSON.parse(readFileSync(join(dir, 'playground.json'), 'utf8'))).toMatchObject({ etcd });
+    });
 
-  test('up does not report a removed member as unhealthy', async () => {
-    const remove = ['member', 'remove', 'etcd2', '--yes'];
-    expectExit(await coordinator('--state', join(dir, 'coordinator'), ...remove), 0);
-    const outcome = await coordinator('playground', 'up', '--detach', '--dir', dir);
-    expectExit(outcome, 0);
-    expect(outcome.stdout.match(/ is (un)?healthy/g)).toEqual([' is healthy', ' is healthy']);
-    expect(outcome.stderr, 'two members cannot survive a wipe').not.toContain('--wipe');
-  });
+    test('up does not report a removed member as unhealthy', async () => {
+      const remove = ['member', 'remove', 'etcd2', '--yes'];
+      expectExit(await coordinator('--state', join(dir, 'coordinator'), ...remove), 0);
+      const outcome = await coordinator('playground', 'up', '--detach', '--dir', dir);
+      expectExit(outcome, 0);
+      expect(outcome.stdout.match(/ is (un)?healthy/g)).toEqual([' is healthy', ' is healthy']);
+      expect(outcome.stderr, 'two members cannot survive a wipe').not.toContain('--wipe');
+    });
 
-  test('up with another etcd says that the running agents must be stopped first', async () => {
-    const other = join(home, 'tmp', 'other-etcd');
-    symlinkSync(etcd, other);
-    const outcome = await coordinator('playground', 'up', '--detach', '--dir', dir, '--etcd', other);
-    rmSync(other);
-    expectExit(outcome, 0, `playground down --keep --dir ${dir}`);
-  });
+    test('up with another etcd says that the running agents must be stopped first', async () => {
+      const other = join(home, 'tmp', 'other-etcd');
+      symlinkSync(etcd, other);
+      const outcome = await coordinator('playground', 'up', '--detach', '--dir', dir, '--etcd', other);
+      rmSync(other);
+      expectExit(outcome, 0, `playground down --keep --dir ${dir}`);
+    });
+  }
 
   test('down removes the directory and leaves no process', async () => {
     expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
@@ -261,13 +264,16 @@ describe('playground', () => {
     return running.ended;
   }
 
-  test('foreground up prints one JSON document, serves until Ctrl-C and then removes everything', async () => {
-    const outcome = await upUntil('Press Ctrl-C to stop and remove', '-o', 'json');
-    expectExit(outcome, 0, 'Stopped 1 nodes and removed');
-    expect(JSON.parse(outcome.stdout)).toMatchObject({ kind: 'Playground' });
-    expect(processesUsingDir(dir)).toEqual([]);
-    expect(existsSync(dir)).toBe(false);
-  });
+  sampledTest(
+    'foreground up prints one JSON document, serves until Ctrl-C and then removes everything',
+    async () => {
+      const outcome = await upUntil('Press Ctrl-C to stop and remove', '-o', 'json');
+      expectExit(outcome, 0, 'Stopped 1 nodes and removed');
+      expect(JSON.parse(outcome.stdout)).toMatchObject({ kind: 'Playground' });
+      expect(processesUsingDir(dir)).toEqual([]);
+      expect(existsSync(dir)).toBe(false);
+    },
+  );
 
   sampledTest(
     'foreground up, once stopped by another command, exits without touching a newer playground',
@@ -397,7 +403,7 @@ describe('demo', () => {
   });
 });
 
-test('the README playground commands work verbatim in a new shell in a checkout', async () => {
+sampledTest('the README playground commands work verbatim in a new shell in a checkout', async () => {
   const readme = readFileSync(join(repoRoot, 'README.md'), 'utf8');
   const block = [...readme.matchAll(/^```\n([\s\S]*?)^```$/gm)].find(([, text]) =>
     text!.includes('playground up'),

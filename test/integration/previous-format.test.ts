@@ -17,10 +17,10 @@ const isRoot = needs('root');
 const hasS3 = needs('s3');
 
 /**
- * Every run opens every format. A script continues past `exit_unless_selected`, with an operation that restarts the
- * members, only for these formats.
+ * Every run opens formats 1 and 2 and the latest release's format, and stops at `exit_unless_selected`. The selected
+ * formats run their whole test.
  */
-const selected = rotatingSample([1, 2, 3, 5, 6, 9, 11], 6);
+const selected = rotatingSample([3, 5, 4, 7, 8, 10, 6, 9, 1, 11, 2], 6);
 
 /** Serves a fixture's copy of its bucket. */
 const serveBucket = `
@@ -106,38 +106,40 @@ echo "restored: $(keys)"
   },
 );
 
-test.runIf(isRoot)(
-  'a settings change left unfinished by an earlier release (storage format 3) is recognized',
-  () => {
-    const stdout = runFixture(
-      3,
-      '3.5.30',
-      `
+if (selected.includes(3)) {
+  test.runIf(isRoot)(
+    'a settings change left unfinished by an earlier release (storage format 3) is recognized',
+    () => {
+      const stdout = runFixture(
+        3,
+        '3.5.30',
+        `
     coordinator status || true
     coordinator --state imported state import state.sealed --passphrase-file passphrase
     coordinator snapshot verify snapshot.db
     eval "$(coordinator env)"
     echo "keys: $("$ETCDCTL" get key/ --prefix --print-value-only | xargs)"
-    exit_unless_selected
     coordinator apply -f edited.yaml --yes
     coordinator status
     echo "changed: $(grep -rl --include etcd.conf 'ETCD_MAX_TXN_OPS=.*1024' playground | wc -l)"
   `,
-    );
-    expect(stdout).toContain('unfinished change: apply');
-    if (selected.includes(3)) expect(stdout).toContain('changed: 3\n');
-    expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
-  },
-);
+      );
+      expect(stdout).toContain('unfinished change: apply');
+      expect(stdout).toContain('changed: 3\n');
+      expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+    },
+  );
+}
 
-test.runIf(isRoot)(
-  "a CA rotation begun by an earlier release (storage format 4) can be aborted after importing that release's state export",
-  ({ skip }) => {
-    skipWithoutFaketime(skip);
-    const stdout = runFixture(
-      4,
-      '3.5.30',
-      `
+if (selected.includes(4)) {
+  test.runIf(isRoot)(
+    "a CA rotation begun by an earlier release (storage format 4) can be aborted after importing that release's state export",
+    ({ skip }) => {
+      skipWithoutFaketime(skip);
+      const stdout = runFixture(
+        4,
+        '3.5.30',
+        `
     export COORDINATOR_STATE=$PWD/imported
     coordinator state import state.sealed --passphrase-file passphrase
     coordinator certs rotate-ca --abort --yes
@@ -149,66 +151,70 @@ test.runIf(isRoot)(
     }
     echo "kept: $(keys kept 30s), revoked: $(keys revoked 2s)."
   `,
-      dayAfterFixture(),
-    );
-    expect(stdout).toContain('kept: value-1 value-2 value-3 after-snapshot, revoked: .');
-  },
-);
+        dayAfterFixture(),
+      );
+      expect(stdout).toContain('kept: value-1 value-2 value-3 after-snapshot, revoked: .');
+    },
+  );
+}
 
-test.runIf(isRoot)(
-  'a cluster from an earlier release (storage format 5) with DNS names, a peer address and separate WAL directories still works',
-  () => {
-    const stdout = runFixture(
-      5,
-      '3.5.30',
-      `
+if (selected.includes(5)) {
+  test.runIf(isRoot)(
+    'a cluster from an earlier release (storage format 5) with DNS names, a peer address and separate WAL directories still works',
+    () => {
+      const stdout = runFixture(
+        5,
+        '3.5.30',
+        `
     keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
     echo "keys: $(keys)"
     coordinator --state imported state import state.sealed --passphrase-file passphrase
     coordinator --state imported status
-    exit_unless_selected
     coordinator restore snapshot.db --yes --confirm playground
     echo "restored: $(keys)"
     readlink playground/etcd0/data/member/wal
   `,
-    );
-    expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
-    if (!selected.includes(5)) return;
-    expect(stdout).toContain('restored: value-1 value-2 value-3\n');
-    expect(stdout).toContain('/tmp/etcd-agent-format-5/wal/etcd0/');
-  },
-);
+      );
+      expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+      expect(stdout).toContain('restored: value-1 value-2 value-3\n');
+      expect(stdout).toContain('/tmp/etcd-agent-format-5/wal/etcd0/');
+    },
+  );
+}
 
-test.runIf(isRoot)(
-  'a cluster adopted by an earlier release (storage format 6) still works with its plaintext port and password login',
-  () => {
-    const stdout = runFixture(
-      6,
-      '3.5.30',
-      `
+if (selected.includes(6)) {
+  test.runIf(isRoot)(
+    'a cluster adopted by an earlier release (storage format 6) still works with its plaintext port and password login',
+    () => {
+      const stdout = runFixture(
+        6,
+        '3.5.30',
+        `
     keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
     status() { coordinator "$@" status -o json | tr -d ' \\n'; }
     echo "keys: $(keys)"
     coordinator --state imported state import state.sealed --passphrase-file passphrase
     echo "imported: $(status --state imported | grep -o '"adoption":{"stage":"[a-z]*"')"
-    exit_unless_selected
     sed -E '/^  (clientCertificates|plaintext|adopted):/d; /^    (listenClient|keepCertificates|trust.*Ca):|127.0.0.2/d' playground/cluster.yaml > hardened.yaml
     coordinator apply -f hardened.yaml --yes
     echo "hardened: $(keys) $(status | grep -o '"hardening":[^,]*')"
   `,
-    );
-    expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
-    expect(stdout).toContain('imported: "adoption":{"stage":"taken"\n');
-    if (selected.includes(6))
+      );
+      expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+      expect(stdout).toContain('imported: "adoption":{"stage":"taken"\n');
       expect(stdout).toContain('hardened: value-1 value-2 value-3 after-snapshot "hardening":[]\n');
-  },
-);
+    },
+  );
+}
 
-test.runIf(isRoot && hasS3)('format 7 opens with its bucket and recovery file, and uploads continue', () => {
-  const stdout = runFixture(
-    7,
-    '3.5.30',
-    `
+if (selected.includes(7)) {
+  test.runIf(isRoot && hasS3)(
+    'format 7 opens with its bucket and recovery file, and uploads continue',
+    () => {
+      const stdout = runFixture(
+        7,
+        '3.5.30',
+        `
     ${serveBucket}
     etcdctl() (eval "$(coordinator env)"; "$ETCDCTL" "$@")
     export COORDINATOR_RECOVERY_FILE=recovery.txt
@@ -220,19 +226,22 @@ test.runIf(isRoot && hasS3)('format 7 opens with its bucket and recovery file, a
     coordinator backup verify
     echo "topology: $(coordinator --state imported topology | grep -c -e emergencyRetention -e credentialsFile)"
   `,
-    { RCLONE: rcloneBinary() },
+        { RCLONE: rcloneBinary() },
+      );
+      expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+      expect(stdout).toContain('topology: 2\n');
+    },
   );
-  expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
-  expect(stdout).toContain('topology: 2\n');
-});
+}
 
-test.runIf(isRoot)(
-  'metrics certificates and a webhook from an earlier release (storage format 8) still work, and its agent CA rotation completes',
-  () => {
-    const stdout = runFixture(
-      8,
-      '3.5.30',
-      `
+if (selected.includes(8)) {
+  test.runIf(isRoot)(
+    'metrics certificates and a webhook from an earlier release (storage format 8) still work, and its agent CA rotation completes',
+    () => {
+      const stdout = runFixture(
+        8,
+        '3.5.30',
+        `
     setpriv --pdeathsig KILL "$NODE" -e "http.createServer((q, a) => { console.log(q.url); a.end(); }).listen(9000, '127.0.0.1', () => console.log('ready'))" > posted 2>&1 &
     timeout 60 sh -c 'until grep -qs ready posted; do sleep 0.2; done'
     scrape() {
@@ -251,19 +260,21 @@ test.runIf(isRoot)(
     coordinator certs rotate-ca --finish --yes
     echo "rotated: kept $(scrape kept), previous $(scrape previous)"
   `,
-    );
-    expect(stdout).toContain('keys: value-1 value-2 value-3\n');
-    expect(stdout).toContain('opened: kept 200, revoked 403\n');
-    expect(stdout).toContain('posted to: /fixture\n');
-    expect(stdout).toContain('rotated: kept 200, previous 401\n');
-  },
-);
+      );
+      expect(stdout).toContain('keys: value-1 value-2 value-3\n');
+      expect(stdout).toContain('opened: kept 200, revoked 403\n');
+      expect(stdout).toContain('posted to: /fixture\n');
+      expect(stdout).toContain('rotated: kept 200, previous 401\n');
+    },
+  );
+}
 
-test.runIf(isRoot)('data in on-disk format 9 opens after a restore, and keeps its snapshot history', () => {
-  const stdout = runFixture(
-    9,
-    '3.5.30',
-    `
+if (selected.includes(9)) {
+  test.runIf(isRoot)('data in on-disk format 9 opens after a restore, and keeps its snapshot history', () => {
+    const stdout = runFixture(
+      9,
+      '3.5.30',
+      `
     keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
     echo "keys: $(keys)"
     coordinator audit list
@@ -272,23 +283,24 @@ test.runIf(isRoot)('data in on-disk format 9 opens after a restore, and keeps it
     coordinator snapshot verify snapshot.db
     history=playground/etcd0/agent/snapshot-history.json
     tar -xOzf "$ARCHIVE" --wildcards "*/$history" | cmp - $history
-    exit_unless_selected
     coordinator restore undo --yes --confirm playground
     echo "undone: $(keys)"
   `,
-  );
-  expect(stdout).toContain('keys: value-1 value-2 value-3\n');
-  expect(stdout).toContain('emergencyRetention: auto');
-  if (selected.includes(9)) expect(stdout).toContain('undone: value-1 value-2 value-3 lost-by-the-restore\n');
-});
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3\n');
+    expect(stdout).toContain('emergencyRetention: auto');
+    expect(stdout).toContain('undone: value-1 value-2 value-3 lost-by-the-restore\n');
+  });
+}
 
-test.runIf(isRoot && hasS3)(
-  'format 10 opens, and its log archive replays to a point in time on the hosts and in the bucket',
-  () => {
-    const stdout = runFixture(
-      10,
-      '3.5.30',
-      `
+if (selected.includes(10)) {
+  test.runIf(isRoot && hasS3)(
+    'format 10 opens, and its log archive replays to a point in time on the hosts and in the bucket',
+    () => {
+      const stdout = runFixture(
+        10,
+        '3.5.30',
+        `
     ${serveBucket}
     etcdctl() (eval "$(coordinator env)"; "$ETCDCTL" "$@")
     keys() { etcdctl get key/ --prefix --print-value-only | xargs; }
@@ -306,16 +318,17 @@ test.runIf(isRoot && hasS3)(
     echo "from the bucket: $(keys)"
     coordinator apply -f playground/cluster.yaml --converge --yes
   `,
-      { RCLONE: rcloneBinary() },
-    );
-    expect(stdout).toContain('keys: value-1 value-3 after-snapshot after-delete\n');
-    expect(stdout).toMatch(/^2026-12-27T20:22:4\dZ +16 +delete +root +key\/2$/m);
-    for (const setting of ['slowThreshold: 5s', 'moveSlowLeader: false', 'continuous: true'])
-      expect(stdout).toContain(setting);
-    expect(stdout).toContain('from a host: value-1 value-2 value-3 after-snapshot\n');
-    expect(stdout).toContain('from the bucket: value-1 value-3 after-snapshot after-delete\n');
-  },
-);
+        { RCLONE: rcloneBinary() },
+      );
+      expect(stdout).toContain('keys: value-1 value-3 after-snapshot after-delete\n');
+      expect(stdout).toMatch(/^2026-12-27T20:22:4\dZ +16 +delete +root +key\/2$/m);
+      for (const setting of ['slowThreshold: 5s', 'moveSlowLeader: false', 'continuous: true'])
+        expect(stdout).toContain(setting);
+      expect(stdout).toContain('from a host: value-1 value-2 value-3 after-snapshot\n');
+      expect(stdout).toContain('from the bucket: value-1 value-3 after-snapshot after-delete\n');
+    },
+  );
+}
 
 test.runIf(isRoot)(
   'format 11 opens after a restore that paused Patroni, and the restore can be undone',

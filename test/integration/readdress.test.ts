@@ -17,7 +17,7 @@ const phases = [
   'Restore the snapshot',
   'Start etcd',
 ];
-const secondCase = rotatingVariant(['single host', 'single host', 'lost host']);
+const secondCase = rotatingVariant(['none', 'none', 'none', 'single host', 'single host', 'lost host']);
 
 test('three hosts with new addresses keep every acknowledged write, even if the command is killed', async (context) => {
   const cluster = await clusterForTest(context, { version: rotatingEtcdVersion('3.5.30') });

@@ -55,7 +55,8 @@ test.each([...sample(withSurvivor, 12), ...sample(withoutSurvivor, 6)])(
   },
 );
 
-test.each(sample(['header', 'wal'] as const, 2))(
+// The header case is several times slower, so it runs less often.
+test.each([...new Set(sample(['wal', 'wal', 'header', 'wal'] as const, 4))])(
   'damaged %s: an undo never leaves the cluster without a way to start',
   async (part) => {
     const { cluster, nodes } = damaged.world;

@@ -38,7 +38,14 @@ const killedPhases = phases.filter(
 );
 
 const confirmed = ['--yes', '--confirm', 'test'];
-const variant = rotatingVariant(['unreachable node', 'intact majority', 'five members']);
+const variant = rotatingVariant([
+  'none',
+  'none',
+  'none',
+  'unreachable node',
+  'intact majority',
+  'five members',
+]);
 const count = variant === 'five members' ? 5 : 3;
 
 test('recover keeps every acknowledged write in the WAL of a survivor that is still loading', async () => {

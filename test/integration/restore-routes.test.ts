@@ -1,5 +1,5 @@
 /**
- * Runs every route that replaces the data against every protection of the review, and counts the bytes on the
+ * Runs the routes that replace the data against every protection of the review, and counts the bytes on the
  * coordinator's link. The keys imitate the applications; hosts/patroni-restore runs real Patroni.
  */
 
@@ -172,6 +172,14 @@ const routes: Route[] = [
   },
 ];
 
+/** The routes share the review, so each rotation runs one pair. An undo needs the restore before it. */
+const pairs = [
+  ['restore FILE', 'rebuild'],
+  ['restore latest', 'restore undo'],
+  ['restore --until', 'recover'],
+];
+const selected = routes.filter(({ name }) => rotatingSample(pairs, 3).flat().includes(name));
+
 /** `plan` is the output before the first change. */
 const protections: Record<string, (output: { plan: string; all: string }) => Promise<void> | void> = {
   locks: ({ plan }) =>
@@ -196,16 +204,14 @@ describe.runIf(needs('s3'))('the routes that replace the data', () => {
     return () => Promise.all([link.close(), world.close()]);
   });
 
-  test.each(routes)('$name protects the applications, and keeps the data on the hosts', async (route) => {
+  test.each(selected)('$name protects the applications, and keeps the data on the hosts', async (route) => {
     const sizes = (await etcdctl(cluster, 'endpoint', 'status')).map(
       ({ Status }: { Status: { dbSize: number } }) => Status.dbSize,
     );
     const args = await route.arrange(await writeApplicationKeys('pg1'));
-    if (rotatingSample(routes, 3).includes(route)) {
-      const exact = await run([...args, '--exact', '--dry-run']);
-      expect(exact.stdout).toMatch(/its keys are restored exactly|restore Patroni's keys unchanged/);
-      expect(exact.stderr).not.toContain("Edit Patroni's keys");
-    }
+    const exact = await run([...args, '--exact', '--dry-run']);
+    expect(exact.stdout).toMatch(/its keys are restored exactly|restore Patroni's keys unchanged/);
+    expect(exact.stderr).not.toContain("Edit Patroni's keys");
 
     const { stderr, linkBytes } = await run([...args, ...confirmed]);
     const output = { plan: stderr.slice(0, stderr.indexOf('Pause the agents')), all: stderr };

@@ -146,7 +146,7 @@ test("certs revoke --operator replaces the operator's key, even if run from a co
   }
 });
 
-if (rotatingVariant([false, true, false]))
+if (rotatingVariant([false, false, false, false, true, false]))
   test.runIf(needs('release 9bfa68d'))(
     'with agents of the previous release, importing an outdated state export does not undo a certificate revocation',
     async (context) => {

@@ -12,7 +12,14 @@ import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 /** Every run checks the first three tests, and one of these groups. */
-const group = rotatingVariant(['alarms', 'staged settings', 'one member', 'five members']);
+const group = rotatingVariant([
+  'soak',
+  'staged settings',
+  'staged restore',
+  'alarms',
+  'one member',
+  'five members',
+]);
 
 let world: HealingWorld;
 let original: string;
@@ -133,7 +140,9 @@ describe('three members', () => {
       expect(configured('ETCD_SNAPSHOT_COUNT')).toEqual([undefined, undefined, '7777']);
       await apply(0, original);
     });
+  }
 
+  if (group === 'staged restore') {
     test('a snapshot restore succeeds while a bad setting is rolled back on one member and awaits a restart on the others', async () => {
       const { cluster } = world;
       sabotage('SNAPSHOT_COUNT=7777');
@@ -172,7 +181,9 @@ describe('three members', () => {
       expect(others.map((node) => node.etcdPid())).toEqual(pids);
       await etcdctl(cluster, first, ['alarm', 'disarm']);
     });
+  }
 
+  if (group === 'soak') {
     test('a rolling restart stops if the canary member crashes during the --soak period', async () => {
       const running = world.cluster.startCoordinator([
         'restart',

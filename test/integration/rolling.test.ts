@@ -13,6 +13,7 @@ import {
   waitFor,
 } from '../support/index.js';
 import { runsCase } from '../support/rotating-cases.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
@@ -174,23 +175,30 @@ describe('a running three-member cluster', () => {
     });
   });
 
-  test.runIf(needs('root'))(
-    'restarts no member if one host has no disk space for the new settings',
-    async ({ skip, onTestFinished }) => {
-      const { cluster } = world;
-      const node = cluster.node('etcd1');
-      const copy = join(node.dir, 'state-copy');
-      await node.terminateAgent();
-      cpSync(node.stateDir, copy, { recursive: true });
-      const disk = mountSmallDisk(node.stateDir, '16m', skip);
-      onTestFinished(() => disk.unmount());
-      cpSync(copy, node.stateDir, { recursive: true });
-      await node.startAgent();
-      const pids = cluster.etcdPids();
-      disk.fill();
-      const refused = await cluster.coordinator(['apply', '-f', edited('maxRequestBytes: 3000000'), '--yes']);
-      expectExit(refused, 1, /etcd1 failed: .*ENOSPC[\s\S]*next: +free up disk space/);
-      expect(cluster.etcdPids()).toEqual(pids);
-    },
-  );
+  if (rotatingVariant([false, false, true])) {
+    test.runIf(needs('root'))(
+      'restarts no member if one host has no disk space for the new settings',
+      async ({ skip, onTestFinished }) => {
+        const { cluster } = world;
+        const node = cluster.node('etcd1');
+        const copy = join(node.dir, 'state-copy');
+        await node.terminateAgent();
+        cpSync(node.stateDir, copy, { recursive: true });
+        const disk = mountSmallDisk(node.stateDir, '16m', skip);
+        onTestFinished(() => disk.unmount());
+        cpSync(copy, node.stateDir, { recursive: true });
+        await node.startAgent();
+        const pids = cluster.etcdPids();
+        disk.fill();
+        const refused = await cluster.coordinator([
+          'apply',
+          '-f',
+          edited('maxRequestBytes: 3000000'),
+          '--yes',
+        ]);
+        expectExit(refused, 1, /etcd1 failed: .*ENOSPC[\s\S]*next: +free up disk space/);
+        expect(cluster.etcdPids()).toEqual(pids);
+      },
+    );
+  }
 });

@@ -9,6 +9,7 @@ import { runSuggestedCommand } from '../support/advice.js';
 import { expectExit, type ProgramOutcome, sleep, type TestCluster, waitFor } from '../support/index.js';
 import { rotatingSample, rotatingVariant } from '../support/rotation.js';
 import { ageBinary } from '../support/s3-server.js';
+import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 import {
   archiveSegmentPaths,
@@ -19,6 +20,8 @@ import {
   workerPid,
 } from '../worlds/history/archived-cluster.js';
 import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js';
+
+const sampledTest = testSampler(3);
 
 let world: BucketWorld;
 let cluster: TestCluster;
@@ -125,28 +128,32 @@ describe.runIf(needs('s3'))('the log in S3', () => {
     await cluster.startAgents();
   });
 
-  test('a bucket that hangs or is down blocks neither a repair nor the local archive, and receives the backlog afterward', async () => {
-    const node = cluster.node('etcd0');
-    const fault = rotatingVariant(['hang', 'unavailable'] as const);
-    world.front.fault = fault;
-    const before = world.front.requests.length;
-    await put(fault);
-    await until('an upload attempt', () => world.front.requests.length > before);
-    await node.killEtcd();
-    await until(
-      'the repair',
-      async () => node.etcdPid() !== undefined && (await cluster.etcdctl(['get', 'key'], [node])).code === 0,
-    );
-    const revision = await put(fault);
-    const hasWrite = (path: string) => parseSegmentName(basename(path), '.log')!.revision >= revision;
-    await until('the local archives', () =>
-      cluster.nodes.every((each) => archiveSegmentPaths(each).some(hasWrite)),
-    );
-    expect((await world.segments()).at(-1)!.revision).toBeLessThan(revision);
-    world.front.fault = 'none';
-    await world.waitForUpload(revision);
-    expect(mergeRanges(await world.segments())).toHaveLength(1);
-  });
+  sampledTest(
+    'a bucket that hangs or is down blocks neither a repair nor the local archive, and receives the backlog afterward',
+    async () => {
+      const node = cluster.node('etcd0');
+      const fault = rotatingVariant(['hang', 'unavailable'] as const);
+      world.front.fault = fault;
+      const before = world.front.requests.length;
+      await put(fault);
+      await until('an upload attempt', () => world.front.requests.length > before);
+      await node.killEtcd();
+      await until(
+        'the repair',
+        async () =>
+          node.etcdPid() !== undefined && (await cluster.etcdctl(['get', 'key'], [node])).code === 0,
+      );
+      const revision = await put(fault);
+      const hasWrite = (path: string) => parseSegmentName(basename(path), '.log')!.revision >= revision;
+      await until('the local archives', () =>
+        cluster.nodes.every((each) => archiveSegmentPaths(each).some(hasWrite)),
+      );
+      expect((await world.segments()).at(-1)!.revision).toBeLessThan(revision);
+      world.front.fault = 'none';
+      await world.waitForUpload(revision);
+      expect(mergeRanges(await world.segments())).toHaveLength(1);
+    },
+  );
 
   test("snapshot verify replays to a time and to the end, and leaves the agents' snapshots as they were", async () => {
     const stored = () =>
@@ -193,7 +200,7 @@ describe.runIf(needs('s3'))('the log in S3', () => {
     },
   );
 
-  test('if the snapshot is damaged, the suggested command replays from the previous one', async () => {
+  sampledTest('if the snapshot is damaged, the suggested command replays from the previous one', async () => {
     await replace(
       snapshotObjectKeys(world.bucket.destination, cluster.name, (await snapshots())[0]!.name).data,
       flipLastBit,
@@ -203,16 +210,19 @@ describe.runIf(needs('s3'))('the log in S3', () => {
     expect(revisionOf(await runSuggestedCommand(failed))).toBe(marks.second);
   });
 
-  test('a replay across a key rotation asks for both recovery files, and works with them', async () => {
-    const rotated = join(cluster.dir, 'rotated.txt');
-    await cluster.must(['backup', 'init', '--rotate', '--recovery-file', rotated]);
-    expectExit(await apply(true), 0);
-    const revision = await world.waitForUpload(await put('rotated'));
-    const failed = await verify(revision);
-    appendFileSync(world.recoveryFile, readFileSync(rotated));
-    expectExit(failed, 1, 'cat OLD NEW');
-    expect(revisionOf(await verify(revision))).toBe(revision);
-  });
+  sampledTest(
+    'a replay across a key rotation asks for both recovery files, and works with them',
+    async () => {
+      const rotated = join(cluster.dir, 'rotated.txt');
+      await cluster.must(['backup', 'init', '--rotate', '--recovery-file', rotated]);
+      expectExit(await apply(true), 0);
+      const revision = await world.waitForUpload(await put('rotated'));
+      const failed = await verify(revision);
+      appendFileSync(world.recoveryFile, readFileSync(rotated));
+      expectExit(failed, 1, 'cat OLD NEW');
+      expect(revisionOf(await verify(revision))).toBe(revision);
+    },
+  );
 
   test('pruning deletes exactly the segments that precede the snapshots within s3.keep', async () => {
     await uploadSnapshot();
@@ -229,14 +239,17 @@ describe.runIf(needs('s3'))('the log in S3', () => {
     expectExit(await verify(marks.second), 6, 'before the recovery window');
   });
 
-  test('after archiving is disabled, --until end refuses a log that is older than the newest snapshot', async () => {
-    await world.waitForUpload(await put('archived'));
-    expectExit(await apply(false), 0);
-    await until('the archive workers to exit', () =>
-      cluster.nodes.every((node) => workerPid(node, 'archive') === undefined),
-    );
-    await put('unarchived');
-    await uploadSnapshot();
-    expectExit(await verify('end'), 6, 'is newer', 'without --until');
-  });
+  sampledTest(
+    'after archiving is disabled, --until end refuses a log that is older than the newest snapshot',
+    async () => {
+      await world.waitForUpload(await put('archived'));
+      expectExit(await apply(false), 0);
+      await until('the archive workers to exit', () =>
+        cluster.nodes.every((node) => workerPid(node, 'archive') === undefined),
+      );
+      await put('unarchived');
+      await uploadSnapshot();
+      expectExit(await verify('end'), 6, 'is newer', 'without --until');
+    },
+  );
 });

@@ -72,7 +72,7 @@ async function restore(
   await expectSoundAcrossStart(kind, etcd, binaries);
 }
 
-test.each(rotatingSample(etcdVersions, 2))('no database of etcd %s is flagged', async (version) => {
+test.each(rotatingSample(etcdVersions, 4))('no database of etcd %s is flagged', async (version) => {
   const binaries = etcdBinaries(version);
   const etcd = await newEtcd(binaries);
   await etcd.call('auth/role/add', { name: 'readonly_operator' });
@@ -108,7 +108,7 @@ describe.runIf(needs('etcd 3.2', 'etcd 3.3.25', 'etcd 3.5.37', 'etcd 3.6.18', 'e
       const etcd = await newEtcd({ etcd: legacyEtcd, version: legacyVersion });
       await expectSound('compacting', ...(await recordVersions(etcd, chance, 4, 1)));
       const snapshot = await save(etcd, etcdBinaries('3.3.25'));
-      for (const version of rotatingSample(etcdVersions, 2))
+      for (const version of rotatingSample(etcdVersions, 4))
         await restore(`migrated to ${version}`, etcd, etcdBinaries(version), snapshot);
     });
 

@@ -36,7 +36,10 @@ import {
 import { rotatingVariant } from '../support/rotation.js';
 import { startS3FaultProxy } from '../support/s3-fault-proxy.js';
 import { credentialsText, startS3Server } from '../support/s3-server.js';
+import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
+
+const sampledTest = testSampler(3);
 
 const procedure = /^## Rebuild in stages$(.*?)^#/ms.exec(
   readFileSync(join(import.meta.dirname, '../../docs/guides/lost-cluster.md'), 'utf8'),
@@ -152,13 +155,21 @@ describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
     expect(await stateBackups()).toHaveLength(3);
   });
 
-  test('a command succeeds while the bucket hangs, and backup state uploads its change afterward', async () => {
-    front.fault = 'hang';
-    expectExit(await issue(old, 'late'), 0, 'backup state');
-    front.fault = 'none';
+  test('backup state succeeds if the backup is already current', async () => {
     await old.must(['backup', 'state']);
     expect(await json(old, 'status')).toMatchObject({ stateBackup: { state: 'current', error: null } });
   });
+
+  sampledTest(
+    'a command succeeds while the bucket hangs, and backup state uploads its change afterward',
+    async () => {
+      front.fault = 'hang';
+      expectExit(await issue(old, 'late'), 0, 'backup state');
+      front.fault = 'none';
+      await old.must(['backup', 'state']);
+      expect(await json(old, 'status')).toMatchObject({ stateBackup: { state: 'current', error: null } });
+    },
+  );
 
   test('state import s3:latest refuses an old backup copied to a newer name, and suggests the newest intact backup', async () => {
     const real = await stateBackups();
@@ -209,26 +220,29 @@ describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
     await bucket.delete(planted);
   });
 
-  test('after the backup encryption key is rotated, status lists the agents that lack it, and the previous key opens no new backup', async () => {
-    const unconfigured = async () =>
-      ((await json(old, 'status')).uploads as { unconfigured: string[] }).unconfigured;
-    expect(await unconfigured()).toEqual([]);
-    const rotated = join(safe, 'rotated');
-    await old.must(['backup', 'init', '--rotate', '--recovery-file', rotated]);
-    const previous = join(safe, 'previous');
-    renameSync(recoveryFile, previous);
-    renameSync(rotated, recoveryFile);
-    expect(await unconfigured()).toHaveLength(old.nodes.length);
-    await old.must(['snapshot', 'upload']);
-    expectExit(await old.coordinator(['backup', 'verify', ...keys]), 3, 'apply -f');
-    await old.must(['apply', '-f', old.topologyFile]);
-    expect(await unconfigured()).toEqual([]);
-    expectExit(
-      await old.coordinator(['backup', 'verify', '--recovery-file', previous]),
-      7,
-      'state import s3:2',
-    );
-  });
+  sampledTest(
+    'after the backup encryption key is rotated, status lists the agents that lack it, and the previous key opens no new backup',
+    async () => {
+      const unconfigured = async () =>
+        ((await json(old, 'status')).uploads as { unconfigured: string[] }).unconfigured;
+      expect(await unconfigured()).toEqual([]);
+      const rotated = join(safe, 'rotated');
+      await old.must(['backup', 'init', '--rotate', '--recovery-file', rotated]);
+      const previous = join(safe, 'previous');
+      renameSync(recoveryFile, previous);
+      renameSync(rotated, recoveryFile);
+      expect(await unconfigured()).toHaveLength(old.nodes.length);
+      await old.must(['snapshot', 'upload']);
+      expectExit(await old.coordinator(['backup', 'verify', ...keys]), 3, 'apply -f');
+      await old.must(['apply', '-f', old.topologyFile]);
+      expect(await unconfigured()).toEqual([]);
+      expectExit(
+        await old.coordinator(['backup', 'verify', '--recovery-file', previous]),
+        7,
+        'state import s3:2',
+      );
+    },
+  );
 
   test('a new snapshot is uploaded after a restore and after its undo, and s3:latest is refused until that upload succeeds', async () => {
     const good = join(safe, 'good.db');

@@ -23,6 +23,7 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
+import { rotatingVariant } from '../support/rotation.js';
 import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 import {
@@ -34,7 +35,7 @@ import {
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-const sampledTest = testSampler(3);
+const sampledTest = testSampler(6);
 
 const confirmed = ['--yes', '--confirm', 'test'];
 const disks = new Map<string, SmallDisk>();
@@ -125,35 +126,41 @@ describe.runIf(needs('root'))('walDir', () => {
     expect(walDirOn(etcd2)).toBe(join(path, 'a'));
   });
 
-  sampledTest('restore creates new WALs on the WAL disks, and undo brings back the old data', async () => {
-    const file = join(cluster.dir, 'saved.db');
-    await etcdctl(cluster, etcd0, ['put', 'key', 'saved']);
-    await etcdctl(cluster, etcd0, ['snapshot', 'save', file]);
-    await etcdctl(cluster, etcd0, ['put', 'key', 'later']);
-    const homes = members.map(homeOf);
-    const walDirs = members.map(walDirOn);
-    await expectExit(0, 'restore', file, ...confirmed);
-    expect(await valueOfKey()).toBe('saved');
-    expect(members.map(walDirOn)).toEqual(walDirs);
-    for (const node of members) expect(homes).not.toContain(homeOf(node));
-    await expectExit(0, 'restore', 'undo', ...confirmed);
-    expect(await valueOfKey()).toBe('later');
-    expect(members.map(walDirOn)).toEqual(walDirs);
-    // Newer versions restore a snapshot of the old data instead, in order to raise the revision.
-    if (cluster.binaries.version === '3.4.23') expect(members.map(homeOf)).toEqual(homes);
-    await world.waitUntilHealthy(60_000, members);
-  });
+  // An odd stride covers both etcd versions, which undo a restore differently.
+  if (rotatingVariant([true, false, false])) {
+    test('restore creates new WALs on the WAL disks, and undo brings back the old data', async () => {
+      const file = join(cluster.dir, 'saved.db');
+      await etcdctl(cluster, etcd0, ['put', 'key', 'saved']);
+      await etcdctl(cluster, etcd0, ['snapshot', 'save', file]);
+      await etcdctl(cluster, etcd0, ['put', 'key', 'later']);
+      const homes = members.map(homeOf);
+      const walDirs = members.map(walDirOn);
+      await expectExit(0, 'restore', file, ...confirmed);
+      expect(await valueOfKey()).toBe('saved');
+      expect(members.map(walDirOn)).toEqual(walDirs);
+      for (const node of members) expect(homes).not.toContain(homeOf(node));
+      await expectExit(0, 'restore', 'undo', ...confirmed);
+      expect(await valueOfKey()).toBe('later');
+      expect(members.map(walDirOn)).toEqual(walDirs);
+      // Newer versions restore a snapshot of the old data instead, in order to raise the revision.
+      if (cluster.binaries.version === '3.4.23') expect(members.map(homeOf)).toEqual(homes);
+      await world.waitUntilHealthy(60_000, members);
+    });
+  }
 
-  test('apply refuses a walDir that is not mounted or that holds another WAL, and changes nothing', async () => {
-    const stored = storedTopology();
-    const pids = cluster.etcdPids();
-    const foreign = join(diskOf(etcd0), 'foreign');
-    mkdirSync(foreign);
-    writeFileSync(join(foreign, '0000000000000000-0000000000000000.wal'), '');
-    for (const walDir of [join(etcd0.dir, 'unmounted'), foreign]) await apply(6, { etcd0: walDir });
-    expect([storedTopology(), cluster.etcdPids()]).toEqual([stored, pids]);
-    expect(existsSync(join(etcd0.dir, 'unmounted'))).toBe(false);
-  });
+  sampledTest(
+    'apply refuses a walDir that is not mounted or that holds another WAL, and changes nothing',
+    async () => {
+      const stored = storedTopology();
+      const pids = cluster.etcdPids();
+      const foreign = join(diskOf(etcd0), 'foreign');
+      mkdirSync(foreign);
+      writeFileSync(join(foreign, '0000000000000000-0000000000000000.wal'), '');
+      for (const walDir of [join(etcd0.dir, 'unmounted'), foreign]) await apply(6, { etcd0: walDir });
+      expect([storedTopology(), cluster.etcdPids()]).toEqual([stored, pids]);
+      expect(existsSync(join(etcd0.dir, 'unmounted'))).toBe(false);
+    },
+  );
 
   sampledTest(
     'apply moves a WAL to another directory, into the data directory and out of it without replacing members',

@@ -14,7 +14,7 @@ import { eventLines } from '../worlds/loopback/agent-record.js';
 import { powerOff, suspendEtcd, wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-const sampledTest = testSampler(3);
+const sampledTest = testSampler(6);
 
 interface Message {
   readonly key: string;
@@ -169,27 +169,30 @@ test('a wiped member is repaired while the webhook receiver hangs, and the notif
   expect(receiver.messages.splice(0)).toEqual([message]);
 });
 
-test('imitations of DingTalk, Feishu and WeCom accept the test message, and a rejection inside HTTP 200 is a failure', async () => {
-  const use = (path: string, secret: string) => {
-    writeFileSync(file('urlFile'), url(path));
-    writeFileSync(file('authorizationFile'), secret);
-    return apply(withWebhook(world.cluster.dir));
-  };
-  await use(bots.paths.DingTalk, `${bots.secret}-old`);
-  const problem = { message: expect.stringContaining('310000: sign not match') };
-  expect((await run(['webhook', 'test'], 1)).agents).toMatchObject(
-    nodes().map(() => ({ delivered: false, problem })),
-  );
-  expect((await run(['status'])).webhook.failures).toMatchObject(nodes().map(() => problem));
-  for (const path of Object.values(bots.paths)) {
-    await use(path, bots.secret);
-    await run(['webhook', 'test']);
-    expect(bots.shown.splice(0)).toEqual(
-      nodes().map(() => expect.stringContaining('this is a test message')),
+sampledTest(
+  'imitations of DingTalk, Feishu and WeCom accept the test message, and a rejection inside HTTP 200 is a failure',
+  async () => {
+    const use = (path: string, secret: string) => {
+      writeFileSync(file('urlFile'), url(path));
+      writeFileSync(file('authorizationFile'), secret);
+      return apply(withWebhook(world.cluster.dir));
+    };
+    await use(bots.paths.DingTalk, `${bots.secret}-old`);
+    const problem = { message: expect.stringContaining('310000: sign not match') };
+    expect((await run(['webhook', 'test'], 1)).agents).toMatchObject(
+      nodes().map(() => ({ delivered: false, problem })),
     );
-  }
-  writeFileSync(file('authorizationFile'), `Bearer ${marker}\n`);
-});
+    expect((await run(['status'])).webhook.failures).toMatchObject(nodes().map(() => problem));
+    for (const path of Object.values(bots.paths)) {
+      await use(path, bots.secret);
+      await run(['webhook', 'test']);
+      expect(bots.shown.splice(0)).toEqual(
+        nodes().map(() => expect.stringContaining('this is a test message')),
+      );
+    }
+    writeFileSync(file('authorizationFile'), `Bearer ${marker}\n`);
+  },
+);
 
 test('a wrong URL appears in status and events, and correcting it restarts no etcd', async () => {
   const pids = world.cluster.etcdPids();

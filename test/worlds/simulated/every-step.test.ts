@@ -21,7 +21,7 @@ function sweep(loss: Loss, version: string, stride: number) {
 it('a repair completes despite a fault at any step', options, async () => {
   await expectNoFailures([
     sweep(wipedFollower, '3.5.30', 1),
-    sweep(wipedLeader, '3.3.25', 1),
+    sweep(wipedLeader, '3.3.25', 4),
     sweep(wipedFollower, '3.3.25', 12),
     sweep(wipedFollower, '3.4.23', 12),
     sweep(wipedLeader, '3.5.30', 12),

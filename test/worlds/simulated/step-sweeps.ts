@@ -6,7 +6,7 @@ import { type RepairTestCase, runRepair } from './run-repair.js';
 import type { SimulationResult } from './run-seed.js';
 import type { SimClusterOptions } from './sim-cluster.js';
 
-/** `stride` selects every nth fault. It is greater than 1 if another sweep has similar steps and gets every fault. */
+/** `stride` selects every nth fault, at an offset that depends on the rotation. */
 export type FaultSweep = { readonly stride: number } & (
   | { readonly repair: RepairTestCase }
   | { readonly operation: OperationTestCase; readonly victim: 'host' | 'coordinator' | 'link' }
