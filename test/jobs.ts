@@ -185,6 +185,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/snapshots.test.ts': 50,
   'test/integration/sound-databases.test.ts': 30,
   'test/integration/stale-state.test.ts': 60,
+  'test/integration/stalled-disk.test.ts': 30,
   'test/integration/state-files.test.ts': 35,
   'test/integration/status-writes.test.ts': 20,
   'test/integration/tls-advice.test.ts': 180,

@@ -33,11 +33,13 @@ import type { AgentInfo } from './reconciler/observe.js';
 import { startReconciler } from './reconciler/reconciler.js';
 import { ActivityReport } from './reconciler/watchdog/activity-report.js';
 import type { LoopHeartbeat } from './reconciler/watchdog/stalled-loops.js';
+import { CloneWatch } from './report/clones/clone-watch.js';
 import { MetricsEndpoint } from './report/metrics/endpoint.js';
 import { PlannedChanges } from './report/metrics/planned-changes.js';
 import { watchOutages } from './report/outages/outage-watch.js';
 import type { ManagedFiles } from './report/rewrites/managed-files.js';
 import { FileRewriteWatcher } from './report/rewrites/rewrite-watch.js';
+import { StalledDiskWatch } from './report/stalled-disk/stalled-disk-watch.js';
 import { watchStateFiles } from './report/state-files/state-file-watch.js';
 import { deliverWebhook } from './report/webhook/delivery-job.js';
 import { WebhookNotifier } from './report/webhook/notifier.js';
@@ -45,6 +47,7 @@ import { problemObserver } from './report/webhook/observe-problems.js';
 import type { RpcCallContext } from './rpc/call-context.js';
 import { rpcHandlers } from './rpc/handlers.js';
 import { type AgentListener, type AuthenticatedCaller, openListener } from './rpc/listener.js';
+import { reportClone } from './rpc/peer-links.js';
 import { version } from './version.js';
 
 export interface Agent {
@@ -141,6 +144,10 @@ export async function startAgent(
   const certificates = new CertificateWatch(host, reconciler.healer.events);
   certificates.start();
   const stateFiles = watchStateFiles(host, reconciler.healer.conditions);
+  const disks = new StalledDiskWatch(host, reconciler.healer);
+  disks.start();
+  const clones = new CloneWatch(host, reconciler.healer, reportClone);
+  clones.start();
   const rewrites = new FileRewriteWatcher(host, host.managed, reconciler.healer.events, reconciler.mutex);
   rewrites.start();
   const plannedChanges = new PlannedChanges(clock);
@@ -157,6 +164,7 @@ export async function startAgent(
       schedule,
       uploader,
       archiver: keyHistory.archiver,
+      clones,
       isChanging: () => plannedChanges.isActive(),
     }),
   });
@@ -185,6 +193,8 @@ export async function startAgent(
         scrubber.close(),
         certificates.close(),
         stateFiles.close(),
+        disks.close(),
+        clones.close(),
         activity.close(),
       ]);
       await reconciler.close();
@@ -216,6 +226,7 @@ export async function startAgent(
       schedule,
       notifier,
       uploader,
+      clones,
       rewrites,
       metrics,
       plannedChanges,

@@ -88,10 +88,17 @@ function defineTests(lab: Lab): void {
           });
           expect((await clone.run('systemctl', 'start', 'etcd')).code).toBe(1);
           expect(await unitProperty(clone, 'etcd', 'ExecMainStartTimestampMonotonic')).toBe('0');
+          await pollUntil('status names the clone', 90_000, async () => {
+            const { code, stdout } = await lab.coordinator(['status']);
+            const isNamed = stdout.includes(`a clone of etcd0 is connecting from ${clone.address}`);
+            return code === 3 && isNamed ? { value: stdout } : { notYet: stdout };
+          });
+          await clone.powerCut();
+          // This is faster than waiting for the clone's report to expire.
+          await etcd0.must('systemctl', 'restart', 'etcd-agent');
           await waitForHealthyCluster(lab);
         });
         expect(await mainPid(etcd0, 'etcd')).toBe(pid);
-        await clone.powerCut();
       });
     });
 

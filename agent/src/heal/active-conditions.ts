@@ -27,6 +27,10 @@ export class ActiveConditions {
     this.raised.delete(rule);
   }
 
+  find(rule: RaisedCondition): WaitReason | undefined {
+    return this.raised.get(rule);
+  }
+
   waiting(): WaitReason[] {
     return [...this.raised.values()];
   }

@@ -53,7 +53,7 @@ function fileHint({ code, path }: FileError): string | undefined {
   switch (code) {
     case 'ENOSPC':
     case 'EDQUOT':
-      return `free up disk space on the file system containing ${path} (df ${path}), then run the same command again`;
+      return `free up disk space on the file system containing ${path} (df ${path}), or inodes (df -i), then run the same command again`;
     case 'EACCES':
     case 'EPERM':
     case 'EROFS':

@@ -17,6 +17,7 @@ import type { StoredIdentity } from '../host/state/store.js';
 import type { Installer } from '../member/install/installer.js';
 import type { AgentInfo } from '../reconciler/observe.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
+import type { CloneWatch } from '../report/clones/clone-watch.js';
 import type { MetricsEndpoint } from '../report/metrics/endpoint.js';
 import type { PlannedChanges } from '../report/metrics/planned-changes.js';
 import type { FileRewriteWatcher } from '../report/rewrites/rewrite-watch.js';
@@ -45,6 +46,7 @@ export interface RpcCallContext {
   readonly schedule: SnapshotSchedule;
   readonly uploader: Uploader;
   readonly notifier: WebhookNotifier;
+  readonly clones: CloneWatch;
   readonly rewrites: FileRewriteWatcher;
   readonly metrics: Pick<MetricsEndpoint, 'revoked'>;
   readonly plannedChanges: PlannedChanges;

@@ -30,6 +30,7 @@ import { quarantine, startEtcd } from '../member/service/start-etcd.js';
 import { observeNode } from '../reconciler/observe.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
 import { beginSettingsTrial } from '../reconciler/rollback/begin-trial.js';
+import { unlessStalled } from '../report/stalled-disk/unless-stalled.js';
 import type { RpcCallContext } from './call-context.js';
 import { adoptHandlers } from './handlers/adopt-handlers.js';
 import { certificateHandlers } from './handlers/certificate-handlers.js';
@@ -47,10 +48,11 @@ import { recordRefusals } from './refusals.js';
 const agentUnit = 'etcd-agent.service';
 
 const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
-  async 'agent.hello'(_params, { host, self, identity }) {
+  async 'agent.hello'(_params, { host, self, identity, reconciler }) {
     // The coordinator has connected and accepted the agent's new certificate, so the join token is no longer needed.
-    const token = await host.store.joinToken();
-    if (token?.id === identity.tokenId) await host.store.removeJoinToken();
+    const isStalled = reconciler.healer.conditions.find('diskStalled') !== undefined;
+    const token = isStalled ? undefined : await host.store.joinToken();
+    if (token !== undefined && token.id === identity.tokenId) await host.store.removeJoinToken();
     const spec = await host.store.spec();
     return {
       cluster: identity.cluster,
@@ -68,7 +70,10 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
   },
 
   'node.observe': ({ etcd }, { host, self, reconciler }) =>
-    observeNode(host, self, waitingOf(reconciler), { queryEtcd: etcd !== 'leave' }),
+    unlessStalled(
+      { host, self, reconciler },
+      observeNode(host, self, waitingOf(reconciler), { queryEtcd: etcd !== 'leave' }),
+    ),
 
   'node.dependents': async (_params, { host }) => ({ units: (await host.dependents?.list()) ?? [] }),
 

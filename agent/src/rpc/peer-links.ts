@@ -130,6 +130,16 @@ export async function connectForTransfer(peer: PeerAddress, self: StoredIdentity
   return { ...caller, close: () => channel.close(closeCodes.normal, '') };
 }
 
+/** See `peer.reportClone`. Returns whether the agent at that address is the original. */
+export async function reportClone(original: PeerAddress, self: StoredIdentity): Promise<boolean> {
+  const { channel, caller } = await dial(original, self, rpcLimits.handshakeMsMax, '');
+  try {
+    return (await caller.call('peer.reportClone', {}, rpcLimits.handshakeMsMax)).isOriginal;
+  } finally {
+    channel.close(closeCodes.normal, '');
+  }
+}
+
 async function dial(
   peer: PeerAddress,
   self: StoredIdentity,

@@ -1,6 +1,6 @@
 export { ignoreErrors } from './errors/ignore-errors.js';
 export { allocatePage, collectGarbage, trackGarbageBytes } from './files/buffers.js';
-export { FileError, missingAsUndefined } from './files/file-error.js';
+export { FileError, missingAsUndefined, oldestPendingPath } from './files/file-error.js';
 export type { FileOwner, FileStatus, Files, WriteOptions } from './files/files.js';
 export { chownAndSyncTree, syncDirectory } from './files/fsync.js';
 export {
@@ -12,7 +12,14 @@ export {
   withFileReader,
 } from './files/large-file.js';
 export { linuxFiles } from './files/linux-files.js';
-export { type FileSystemInfo, fileSystemOf, mayBeSameFileSystem } from './files/mounts.js';
+export {
+  type FileSystemInfo,
+  fileSystemOf,
+  type Mount,
+  mayBeSameFileSystem,
+  mountAt,
+  readMounts,
+} from './files/mounts.js';
 export { PartialFile } from './files/partial-file.js';
 export { modifiedAt } from './files/path-status.js';
 export {
@@ -62,7 +69,7 @@ export {
 } from './link/link-server.js';
 export { createLogger, type Logger, silentLogger } from './log/logger.js';
 export { redactForSharing } from './log/redaction.js';
-export { findTaskInDiskWait } from './process/disk-wait.js';
+export { blockedThreads, completedWrites, findTaskInDiskWait } from './process/disk-wait.js';
 export {
   acquireLock,
   DamagedLockError,

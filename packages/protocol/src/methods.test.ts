@@ -129,6 +129,7 @@ describe("the agent's RPC methods", () => {
       'peer.independence': 'peer',
       'peer.latency': 'coordinator peer',
       'peer.logEntry': 'peer',
+      'peer.reportClone': 'peer',
       'peer.claimTransfer': 'peer',
       'peer.deliveries': 'peer',
       'peer.monitoring': 'coordinator peer',

@@ -13,6 +13,8 @@ const defaults = {
   blockedMs: 60_000,
   /** `repeatedOutages` lasts at least this long after the last outage began. */
   outagesQuietMsMin: 120_000,
+  /** How often the agent samples the threads that wait for a disk. */
+  diskSampleMs: 5_000,
   /** How often stored snapshots and log segments are reread. A pass may take as long again, which makes a day. */
   scrubMs: 12 * 3_600_000,
   /** How long a rolling operation waits for a healthy cluster after each member, before it fails. */

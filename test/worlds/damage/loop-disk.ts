@@ -1,15 +1,29 @@
 /** An ext4 image on a loop device. Unlike SIGKILL, its power cut loses what was not synced. Mounting it requires root. */
 
-import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 const copyAttemptsMax = 50;
+
+/**
+ * Thaws when its standard input closes, which also happens if the test is killed, or after ten minutes. It stays in the
+ * mount point, so that it cannot reach the parent file system after an unmount.
+ */
+const freezeScript = `
+  trap '' HUP INT TERM PIPE
+  mountpoint -q . && fsfreeze --freeze . || exit 1
+  echo frozen
+  read -r -t 600
+  fsfreeze --unfreeze .`;
 
 const run = (program: string, ...args: string[]): string =>
   execFileSync(program, args, { encoding: 'utf8' }).trim();
 
 export class LoopDisk {
+  /** Ends `whileFrozen` early. A test that has timed out must call this before it kills its processes. */
+  thaw: () => Promise<void> = async () => {};
   private readonly image: string;
   private readonly canary: string;
 
@@ -45,6 +59,32 @@ export class LoopDisk {
     this.unmount();
     renameSync(`${this.image}.cut`, this.image);
     this.mount();
+  }
+
+  /** Blocks every write to this disk while `work` runs. */
+  async whileFrozen(work: () => Promise<void>): Promise<void> {
+    // fsfreeze acts on whichever file system contains the path.
+    const device = run('findmnt', '--noheadings', '--output=SOURCE', '--mountpoint', this.path);
+    const image = readFileSync(`/sys/block/${basename(device)}/loop/backing_file`, 'utf8').trim();
+    if (image !== realpathSync(this.image)) throw new Error(`${this.image} is not mounted at ${this.path}`);
+    const freezer = spawn('bash', ['--norc', '-c', freezeScript], {
+      cwd: this.path,
+      env: { PATH: process.env.PATH },
+      detached: true,
+      stdio: ['pipe', 'pipe', 'ignore'],
+    });
+    const exited = once(freezer, 'exit');
+    this.thaw = async () => {
+      freezer.stdin.destroy();
+      await exited;
+    };
+    try {
+      await Promise.race([once(freezer.stdout, 'data'), exited]);
+      if (freezer.exitCode !== null) throw new Error(`cannot freeze ${this.path}`);
+      await work();
+    } finally {
+      await this.thaw();
+    }
   }
 
   unmount(): void {

@@ -167,6 +167,7 @@ export function simFiles(outside: FilesEnvironment): Files {
     writeLink: (path) => Promise.reject(new Error(`cannot simulate the symlink ${path}`)),
     freeBytes: () => read(() => (disk.full ? 0 : outside.freeBytes())),
     usedBytes: (path) => read(() => disk.used(path)),
+    freeInodes: async () => undefined,
     measureFsync: () => read(() => ({ medianMs: 1, maxMs: slowMs, rounds: 15 })),
   };
 }

@@ -32,6 +32,21 @@ it("accepts a data directory next to the agent's state directory, and leaves no 
   expect(readdirSync(home)).toEqual([]);
 });
 
+it('names the inodes if they have run out, unless the space has run out too', async () => {
+  const { home, paths } = host();
+  const facts = (freeInodes: number | undefined, freeBytes: number) => {
+    const files = { ...linuxFiles, freeInodes: async () => freeInodes, freeBytes: async () => freeBytes };
+    return diskFacts({ files, paths }, home);
+  };
+  expect(await facts(0, 1e10)).toEqual({
+    kind: 'failed',
+    why: expect.stringContaining('has 0 free inodes'),
+    next: expect.stringContaining('df -i'),
+  });
+  expect(await facts(0, 0)).toMatchObject({ kind: 'measured', freeBytes: 0 });
+  expect(await facts(undefined, 1e10)).toMatchObject({ kind: 'measured' });
+});
+
 const fstab = `UUID=1 / ext4 defaults 0 1
 UUID=2 /mnt xfs defaults 0 2
 # UUID=3 /mnt/old xfs defaults 0 2

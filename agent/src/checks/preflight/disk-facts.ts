@@ -4,6 +4,7 @@ import { firstForbiddenDirectory } from '@etcd-agent/platform';
 import type { AgentMethods, PreflightFacts, RpcParams, RpcResult } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
 import { explainInaccessible } from '../../host/inaccessible-path.js';
+import { explainInodeShortage } from '../../host/inode-shortage.js';
 import { unmountedWalDisk } from '../../member/data/file-systems.js';
 
 type Host = { readonly files: AgentHost['files']; readonly paths: Pick<AgentHost['paths'], 'stateDir'> };
@@ -27,6 +28,8 @@ export async function diskFacts(
   try {
     const closed = await explainInaccessible(dataDir, setting);
     if (closed !== undefined) return { kind: 'failed', ...closed };
+    const shortage = await explainInodeShortage(files, dataDir);
+    if (shortage !== undefined) return { kind: 'failed', ...shortage };
     const [freeBytes, fsync] = await Promise.all([files.freeBytes(dataDir), files.measureFsync(dataDir)]);
     return { kind: 'measured', freeBytes, fsyncMsMedian: fsync.medianMs, fsyncMsMax: fsync.maxMs };
   } catch (error) {

@@ -31,7 +31,14 @@ const featuresOfText = memoizeByText((version) => featuresOf(parseEtcdVersion(ve
 /** Information about this node, read directly from the host. */
 export type HostFacts = Pick<
   LocalNodeFacts,
-  'addressHere' | 'dnsProblem' | 'certificate' | 'freeBytes' | 'stateBytes' | 'ioPressure' | 'versionBlocker'
+  | 'addressHere'
+  | 'dnsProblem'
+  | 'certificate'
+  | 'freeBytes'
+  | 'freeInodes'
+  | 'stateBytes'
+  | 'ioPressure'
+  | 'versionBlocker'
 >;
 
 export function deriveLocalNode(

@@ -48,12 +48,7 @@ import {
   type HostFacts,
 } from './derive-state.js';
 import { BusyEtcdDetector, busyEtcdText } from './local/busy-etcd-detector.js';
-import {
-  certificateFacts,
-  dataDirFacts,
-  findTempDatabaseFile,
-  snapshotContainsOwnName,
-} from './local/local-facts.js';
+import { certificateFacts, dataDirFacts, snapshotContainsOwnName } from './local/local-facts.js';
 import type { ServingCluster } from './local/lost-writes.js';
 import { ServiceHistory } from './local/service-history.js';
 import { MaintenanceState } from './maintenance-state.js';
@@ -372,8 +367,9 @@ export class Observer {
     certificatesExpiry: Date | undefined,
   ): Promise<Omit<HostFacts, keyof AddressFacts>> {
     const { clock, files, machine, paths } = this.host;
-    const [freeBytes, stateBytes, pressure, versionBlocker] = await Promise.all([
+    const [freeBytes, freeInodes, stateBytes, pressure, versionBlocker] = await Promise.all([
       files.freeBytes(spec.etcd.dataDir).catch(() => 0),
+      files.freeInodes(spec.etcd.dataDir).catch(() => undefined),
       files.freeBytes(paths.stateDir).catch(() => 0),
       machine.pressure('io'),
       this.version.blocker(spec),
@@ -381,6 +377,7 @@ export class Observer {
     return {
       certificate: certificateFacts(certificatesExpiry, clock.now()),
       freeBytes,
+      freeInodes,
       stateBytes,
       ioPressure: pressure.kind === 'known' ? pressure.someAvg10 : undefined,
       versionBlocker,
@@ -409,7 +406,8 @@ export class Observer {
     return {
       busy:
         announced ??
-        ((await findTempDatabaseFile(this.host, spec.etcd.dataDir)) || (isWorking ? busyEtcdText : '')),
+        ((await this.busyDetector.activeTemporaryFile(spec.etcd.dataDir, spec.healing.hangMs)) ||
+          (isWorking ? busyEtcdText : '')),
       nameCame: isJoining && (await snapshotContainsOwnName(this.host, spec)),
     };
   }

@@ -100,6 +100,8 @@ export interface LocalNodeFacts {
    */
   readonly freeBytes: number;
   readonly stateBytes: number;
+  /** On the data directory's file system. Undefined if unknown or unlimited. */
+  readonly freeInodes?: number | undefined;
   /**
    * Percentage of the last 10 s during which at least one task was stalled on I/O. Undefined if the kernel does not
    * report it.
@@ -180,7 +182,11 @@ export interface DataDirFacts {
   readonly nameCame: boolean;
   readonly fileSystem: 'same' | 'other' | 'neverSeen';
   /** The disk on which a new member would create its WAL. Omitted unless `walDir` is set. */
-  readonly walDisk?: { readonly unmounted: string | undefined; readonly freeBytes: number };
+  readonly walDisk?: {
+    readonly unmounted: string | undefined;
+    readonly freeBytes: number;
+    readonly freeInodes?: number | undefined;
+  };
 }
 
 /**

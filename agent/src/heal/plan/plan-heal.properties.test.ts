@@ -345,7 +345,10 @@ describe('the healing plan for any generated cluster state', () => {
       );
     // `stopFormer` never waits. The others are reported outside the planner, under the lock or by a rollback.
     const notPlanned = ['stopFormer', 'oldEntryGone', 'turn', 'rolledBack', 'dependentUnits'];
+    notPlanned.push('diskStalled', 'hostCloned');
     notPlanned.push('backupDamaged', 'backupReplaced', 'stateFileDamaged');
+    // These states have unlimited inodes. disk-rules.test.ts covers that cause.
+    notPlanned.push('noInodes');
     // These states have no maintenance policy. maintenance-rules.test.ts has a case for each of its names.
     const maintenance =
       `compactHistory defragment disarmNoSpace quotaFull window noWindow defragBug copySpace backoff

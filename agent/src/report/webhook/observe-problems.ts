@@ -6,7 +6,12 @@ import type { Uploader } from '../../backup/uploads/uploader.js';
 import { certificateViews } from '../../certificates/node-keys.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { Reconciler } from '../../reconciler/reconciler.js';
-import { findClusterProblems, type ProblemChecks, type ProblemInputs } from './plan/problems.js';
+import {
+  findClusterProblems,
+  findProblemsDuringStall,
+  type ProblemChecks,
+  type ProblemInputs,
+} from './plan/problems.js';
 
 /** The healing loop normally observes every few seconds, but a single step can take longer. */
 const observationMsMax = 120_000;
@@ -17,6 +22,7 @@ interface Sources {
   readonly schedule: SnapshotSchedule;
   readonly uploader: Uploader;
   readonly archiver: Pick<Archiver, 'status'>;
+  readonly clones: { readonly isClone: boolean };
   isChanging(): boolean;
 }
 
@@ -27,7 +33,11 @@ export function problemObserver(host: AgentHost, sources: Sources): () => Promis
   return async () => {
     const assessment = reconciler.healer.lastAssessment();
     const nowMs = host.clock.monotonicMs();
-    if (assessment === undefined || nowMs - assessment.atMs > observationMsMax) return undefined;
+    // A clone's problems would be reported under the name of the original.
+    if (assessment === undefined || sources.clones.isClone) return undefined;
+    if (reconciler.healer.conditions.find('diskStalled') !== undefined)
+      return findProblemsDuringStall({ observed: assessment.observed, waiting: reconciler.waiting() });
+    if (nowMs - assessment.atMs > observationMsMax) return undefined;
     const { spec, observed, plan } = assessment;
     if (nowMs - certificatesAtMs >= certificatesMs) {
       certificatesAtMs = nowMs;
@@ -42,6 +52,7 @@ export function problemObserver(host: AgentHost, sources: Sources): () => Promis
       waiting: [...plan.waiting, ...reconciler.waiting()],
       isChanging: sources.isChanging() || reconciler.healer.maintenance.isOffline,
       expiring,
+      ...(!observed.localNode.addressHere && { otherAddresses: host.machine.addresses() }),
       repairMs: observed.journal && ageOf(observed.journal.startedAt),
       archive: sources.archiver.status() ?? undefined,
       backups: spec.snapshots && {

@@ -17,6 +17,7 @@ import type { RepairJournal } from '../../host/state/repair-journal.js';
 import { committedEntryDigest } from '../../member/data/committed-entry.js';
 import { recordFileSystems, requireWalDisk } from '../../member/data/file-systems.js';
 import { independentLocalMember } from '../../member/data/independence.js';
+import { unlessStalled } from '../../report/stalled-disk/unless-stalled.js';
 import { waitForSafetyChecks } from '../await-guards.js';
 import type { RpcCallContext } from '../call-context.js';
 import { recordRefusal } from '../refusals.js';
@@ -27,6 +28,7 @@ type HealMethods = Pick<
   | 'peer.view'
   | 'peer.independence'
   | 'peer.logEntry'
+  | 'peer.reportClone'
   | 'heal.status'
   | 'heal.dispute'
   | 'heal.durations'
@@ -68,11 +70,17 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
     return { digest: await committedEntryDigest(host.files, spec.etcd.dataDir, index) };
   },
 
+  'peer.reportClone': async (_params, { caller, clones }) => ({
+    isOriginal: clones.receiveReport(caller.name, caller.channel.remoteAddress),
+  }),
+
   async 'heal.status'(_params, { self, host, reconciler: { healer, trial } }) {
     const status = await healStatus(self.node, host, healer);
+    // A stalled disk explains why etcd does not respond, and the plan may be as old as the stall.
+    const isStalled = healer.conditions.find('diskStalled') !== undefined;
     const waiting = [
       ...(await trial.waiting()),
-      ...status.waiting,
+      ...status.waiting.filter(({ rule }) => !isStalled || rule !== 'unhang'),
       ...healer.conditions.waiting(),
       ...(host.dependents?.waiting() ?? []),
     ];
@@ -112,7 +120,9 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
     return { wasPaused: pause !== undefined };
   },
 
-  'files.rewritten': async (_params, { rewrites }) => ({ files: await rewrites.report() }),
+  'files.rewritten': async (_params, context) => ({
+    files: await unlessStalled(context, context.rewrites.report()),
+  }),
 
   async 'events.read'({ after, limit }, { reconciler }) {
     return reconciler.healer.events.read(after, limit);

@@ -8,6 +8,7 @@ import { pullSnapshot } from '../../backup/transfer/pull-snapshot.js';
 import { uploadWorkerConfig } from '../../backup/uploads/credentials.js';
 import { runUploadJob } from '../../backup/uploads/job.js';
 import { resolveBinarySelector } from '../../member/install/activate-binary.js';
+import { unlessStalled } from '../../report/stalled-disk/unless-stalled.js';
 import { disconnectSignal, type RpcCallContext } from '../call-context.js';
 import { connectForTransfer } from '../peer-links.js';
 
@@ -34,7 +35,7 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
   'snapshot.check': async ({ sha256 }, { snapshots }) => ({
     defect: (await snapshots.check(sha256)) ?? null,
   }),
-  'disk.budget': (_params, { budget }) => budget.view(),
+  'disk.budget': (_params, context) => unlessStalled(context, context.budget.view()),
   'disk.capacity': ({ dataDir, snapshotDir }, { host }) =>
     readDiskCapacity(host.files, dataDir, snapshotDir ?? host.paths.snapshotsDir),
   'snapshot.progress': (_params, { snapshots }) => snapshots.progress(),

@@ -99,6 +99,7 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'peer.independence': 'readOnly',
   'peer.latency': 'readOnly',
   'peer.logEntry': 'readOnly',
+  'peer.reportClone': 'idempotent',
   'peer.monitoring': 'readOnly',
   'peer.snapshot': 'readOnly',
   'peer.view': 'readOnly',

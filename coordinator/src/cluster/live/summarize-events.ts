@@ -144,6 +144,8 @@ const healingTitles: Record<WaitRule, string> = {
   resumeRepair: 'Repair in progress',
   foreignData: "The data is another cluster's",
   adoptMember: "The data is another member's",
+  diskStalled: 'A disk stalled',
+  hostCloned: 'A clone of the host is running',
   stateFileDamaged: 'A state file is damaged',
   restoreFiles: "etcd's files were changed",
   rejoinFormer: 'The node missed a restore',

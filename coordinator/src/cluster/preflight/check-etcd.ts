@@ -6,6 +6,7 @@ import {
   checkVersionSupport,
   compareVersions,
   isOlderMinor,
+  leaseRevocationFixedIn,
   minorOf,
   parseEtcdVersion,
   skipsMinor,
@@ -115,6 +116,23 @@ export function checkEtcdVersion(
           : { next: `keep a verified snapshot: ${coordinator()} snapshot save --verify` },
       )
     : preflightFinding(nodeAddress, check, 'ok', version.text);
+}
+
+/** Only `check` reports this, because it is no reason to reconsider a change. A single member has no successor. */
+export function checkLeaseRevocation(
+  { nodeAddress, facts: { etcd } }: PreflightReport,
+  nodeCount: number,
+): PreflightFinding[] {
+  const version = etcd.kind === 'found' ? parseEtcdVersion(etcd.version) : undefined;
+  if (version === undefined || nodeCount === 1) return [];
+  const fixed = leaseRevocationFixedIn(version);
+  if (fixed === undefined) return [];
+  const message = `etcd ${version.text} can revoke renewed leases if the leader's disk stalls`;
+  return [
+    preflightFinding(nodeAddress, 'etcd-leases', 'warn', message, {
+      next: `if applications use leases for locks or elections, use etcd ${fixed} or a later patch release`,
+    }),
+  ];
 }
 
 /** Returns a failed check for each problem that etcd found in `etcd.options`. */

@@ -10,6 +10,7 @@ export const preflightCheckNames = [
   'clock',
   'etcd',
   'etcd-version',
+  'etcd-leases',
   'etcd-install',
   'etcd-options',
   'unit',

@@ -12,6 +12,8 @@ export function effectiveQuota({
 
 /** Below this much free space, the data disk could fill up within hours. */
 export const dataDiskBytesMin = 256 * 1024 ** 2;
+/** Enough for the WAL segments and raft snapshots that etcd retains, and for a second data directory. */
+export const freeInodesMin = 64;
 /** The free space that a WAL needs: etcd preallocates two 64 MB segments. */
 export const walDiskBytesMin = 160 * 1024 ** 2;
 

@@ -271,6 +271,15 @@ export function authFixedIn(version: EtcdVersion): string | undefined {
   return floor === undefined || isAtLeast(version, floor) ? undefined : floor;
 }
 
+/**
+ * In older releases, a leader whose disk stalls revokes leases that clients have renewed with its successor
+ * (etcd-io/etcd#15247). Returns the release with the fix, or undefined if this version has it.
+ */
+export function leaseRevocationFixedIn(version: EtcdVersion): string | undefined {
+  const floor = isAtLeast(version, '3.5.0') ? '3.5.13' : '3.4.31';
+  return isAtLeast(version, floor) ? undefined : floor;
+}
+
 /** The result of the preflight check for an etcd version. */
 export type VersionSupport =
   | { readonly kind: 'ok' }

@@ -48,8 +48,18 @@ export function missingAsUndefined(error: unknown): undefined {
   throw error;
 }
 
+const pendingOperations = new Set<{ readonly path: string }>();
+
+/** The path of the file operation that this process has been waiting for longest. */
+export function oldestPendingPath(): string | undefined {
+  const [oldest] = pendingOperations;
+  return oldest?.path;
+}
+
 /** Runs `action` and wraps any error in a FileError for `operation` and `path`. */
 export async function asFileError<T>(operation: string, path: string, action: () => Promise<T>): Promise<T> {
+  const pending = { path };
+  pendingOperations.add(pending);
   try {
     return await action();
   } catch (error) {
@@ -58,5 +68,7 @@ export async function asFileError<T>(operation: string, path: string, action: ()
     }
     const detail = error instanceof Error ? error.message : String(error);
     throw new FileError(operation, path, errnoOf(error), detail, error);
+  } finally {
+    pendingOperations.delete(pending);
   }
 }

@@ -128,6 +128,8 @@ export interface Files {
    * nearest existing ancestor.
    */
   freeBytes(path: string): Promise<number>;
+  /** Like `freeBytes`, for inodes. Returns undefined if the file system has no limit, like Btrfs. */
+  freeInodes(path: string): Promise<number | undefined>;
   /** Disk usage of a file or directory tree in bytes, without following symlinks. Returns 0 if the path does not exist. */
   usedBytes(path: string): Promise<number>;
   /**

@@ -3,7 +3,7 @@
  * file and its parent directory before it returns. Do not reorder the system calls. Every change goes through
  * symlink-guard.ts.
  */
-import { constants, lstat as lstatCallback, type Stats } from 'node:fs';
+import { constants, lstat as lstatCallback, type Stats, type StatsFs } from 'node:fs';
 import {
   appendFile,
   type FileHandle,
@@ -98,15 +98,23 @@ export const linuxFiles: Files = {
   usedBytes: (path) => asFileError('measure', path, () => usedBytes(path)),
   freeBytes: (path) =>
     asFileError('measure free space at', path, async () => {
-      const volume =
-        (await statfs(path).catch(missingAsUndefined)) ?? (await statfs(await nearestExistingPath(path)));
+      const volume = await volumeAt(path);
       return volume.bavail * volume.bsize;
+    }),
+  freeInodes: (path) =>
+    asFileError('count the free inodes at', path, async () => {
+      const volume = await volumeAt(path);
+      return volume.files > 0 ? volume.ffree : undefined;
     }),
   measureFsync: (directory) =>
     asFileError('measure sync latency in', directory, async () =>
       measureFsync(await nearestExistingPath(directory)),
     ),
 };
+
+async function volumeAt(path: string): Promise<StatsFs> {
+  return (await statfs(path).catch(missingAsUndefined)) ?? statfs(await nearestExistingPath(path));
+}
 
 function changeEntry(
   operation: string,

@@ -65,6 +65,7 @@ export const causeNeedsOperator = {
   // Problems that crash etcd even though its data is not corrupt.
   diskFails: true,
   diskFull: true,
+  noInodes: true,
   diskReadOnly: true,
   forbidden: true,
   dataDirInUse: true,

@@ -76,6 +76,8 @@ export const ruleConditions = {
 /** The waits that the agent's other components report. */
 export const raisedConditions = {
   stateFileDamaged: fileDamaged,
+  diskStalled: { ...blocked, ...certain, webhook: 'diskStalled', webhookDelayMsMax: 60_000 },
+  hostCloned: { ...blocked, ...certain, webhook: 'hostCloned' },
   rolledBack: { ...blocked, webhook: 'rolledBack', alert: 'EtcdChangeRolledBack' },
   dependentUnits: blocked,
   // Concerns other nodes. Outages during planned work are not counted, so nothing mutes it.

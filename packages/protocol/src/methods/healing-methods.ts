@@ -28,6 +28,12 @@ export const healingMethods = defineMethods({
     params: z.strictObject({ index: z.int().min(1) }),
     result: z.strictObject({ digest: z.string().max(64).nullable() }),
   },
+  /** Sent to a node's own address by a host that has the node's identity, but not that address. */
+  'peer.reportClone': {
+    roles: ['peer'],
+    params: z.strictObject({}),
+    result: z.strictObject({ isOriginal: z.boolean() }),
+  },
   /** The cluster whose members differed when this agent last compared them, even if it has been restored since. */
   'heal.dispute': {
     roles: ['coordinator'],

@@ -30,3 +30,39 @@ test('an endless loop gets ten minutes per GiB', async () => {
   expect(await toleratedUntil(GiB, (second) => ({ cpuMs: second * 1_000 }))).toBe(599);
   expect(await toleratedUntil(GiB / 1_024, (second) => ({ cpuMs: second * 1_000 }))).toBe(0);
 });
+
+/** Returns the last second at which the file excused a silent etcd, or -1. */
+async function activeUntil(name: string, statusAt: (second: number) => { size: number; changedMs: number }) {
+  let second = 0;
+  const leftover = { size: GiB, changedMs: -1e9 };
+  const work = new BusyEtcdDetector({
+    clock: { monotonicMs: () => second * 1_000, now: () => new Date(second * 1_000) },
+    files: {
+      list: async () => ['00.snap.db', name],
+      stat: async (path: string) => ({
+        kind: 'file',
+        ...(path.endsWith(`/${name}`) ? statusAt(second) : leftover),
+      }),
+    },
+  } as unknown as AgentHost);
+  let last = -1;
+  for (; second < 2_000; second += 1) if (await work.activeTemporaryFile('/data', 30_000)) last = second;
+  return last;
+}
+
+test.each(['10.snap.db', 'db.tmp.1', 'tmp123'])('an old %s does not excuse a hung etcd', async (name) => {
+  expect(await activeUntil(name, () => ({ size: GiB, changedMs: -630_000 }))).toBe(-1);
+  expect(await activeUntil(name, () => ({ size: GiB, changedMs: -620_000 }))).toBe(9);
+});
+
+test.each([0, 1e9, -1e9])(
+  'a temporary file counts while it grows, and then according to its size, with a clock error of %i ms',
+  async (errorMs) => {
+    const growingTo = (bytes: number) => (second: number) => ({
+      size: bytes * Math.min(1, second / 1_000),
+      changedMs: Math.min(second, 1_000) * 1_000 + errorMs,
+    });
+    expect(await activeUntil('tmp123', growingTo(GiB))).toBe(1_629);
+    expect(await activeUntil('tmp123', growingTo(1_024))).toBe(1_030);
+  },
+);

@@ -15,7 +15,7 @@ import {
   WalTailReader,
 } from '@etcd-agent/etcd';
 import { readCertificate } from '@etcd-agent/pki';
-import { FileError, type Files, ignoreErrors, type ServiceState } from '@etcd-agent/platform';
+import { FileError, type Files, type ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec, RaftPositionView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { memoizeByText } from '../../../host/memoize-by-text.js';
@@ -71,6 +71,7 @@ export async function dataDirFacts(
             walDisk: {
               unmounted: await unmountedWalDisk({ machine }, etcd),
               freeBytes: await files.freeBytes(walDir),
+              freeInodes: await files.freeInodes(walDir),
             },
           }),
     };
@@ -242,18 +243,6 @@ async function readRawLogTail({ services, log }: Pick<AgentHost, 'services' | 'l
     log.warn({ err: error }, 'cannot read the etcd log');
     return '';
   }
-}
-
-/**
- * Returns the name of etcd's temporary database file, or '' if there is none. etcd creates this file while
- * defragmenting or receiving a snapshot.
- */
-export async function findTempDatabaseFile(
-  { files }: Pick<AgentHost, 'files'>,
-  dataDir: string,
-): Promise<string> {
-  const names = (await files.list(join(dataDir, 'member', 'snap')).catch(ignoreErrors(FileError))) ?? [];
-  return names.find((name) => /^db\.tmp|^tmp\d|\.snap\.db$/.test(name)) ?? '';
 }
 
 /**

@@ -5,6 +5,7 @@
 import type { OtherExitCause } from '@etcd-agent/etcd';
 import type { WaitCause } from '@etcd-agent/protocol';
 import type { ObservedState } from '../observed-state.js';
+import { lacksInodes } from './disk-rules.js';
 
 export const crashCauses: Readonly<Record<OtherExitCause, WaitCause>> = {
   ioError: 'diskFails',
@@ -27,7 +28,9 @@ export const crashCauses: Readonly<Record<OtherExitCause, WaitCause>> = {
 };
 
 /** Returns the cause of the recent crashes, or `startsFail` if the error is not recognized. */
-export function crashCause({ crashes, exits }: Pick<ObservedState, 'crashes' | 'exits'>): WaitCause {
+export function crashCause(observed: ObservedState): WaitCause {
+  const { crashes, exits } = observed;
   if (crashes.notStarted !== undefined) return 'program';
+  if (exits.code === 'noSpace' && lacksInodes(observed)) return 'noInodes';
   return (crashCauses as Readonly<Record<string, WaitCause>>)[exits.code] ?? 'startsFail';
 }

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { planHeal } from '../plan-heal.js';
 import { observed } from '../testdata/observed-states.js';
 import { dataDirFacts, localNode } from '../testdata/plan-assertions.js';
+import { crashCause } from './crash-causes.js';
 
 const mib = 1024 ** 2;
 const reasons = (change: Parameters<typeof observed>[0]) =>
@@ -29,4 +30,20 @@ it('a disk that cannot be inspected is not reported as full', () => {
   expect(
     reasons({ localNode: localNode({ freeBytes: 0 }), data: dataDirFacts({ kind: 'unknown' }) }),
   ).toEqual([]);
+});
+
+it('a disk with free bytes but fewer than 64 free inodes is reported for its inodes', () => {
+  expect(reasons({ localNode: localNode({ freeInodes: 64 }) })).toEqual([]);
+  expect(reasons({ localNode: localNode({ freeInodes: 63 }) })).toEqual([
+    'the data disk has 63 free inodes, but etcd needs at least 64',
+  ]);
+  const walDisk = { freeBytes: 999 * mib, freeInodes: 0, unmounted: undefined };
+  expect(reasons({ data: dataDirFacts({ walDisk }) }).join()).toContain('the WAL disk has 0 free inodes');
+  expect(reasons({ localNode: localNode({ freeBytes: mib, freeInodes: 0 }) }).join()).toContain('MiB free');
+});
+
+it('an exit with ENOSPC is blamed on the inodes only if they have run out', () => {
+  const exits = { corruptInARow: 0, code: 'noSpace', text: '' } as const;
+  expect(crashCause(observed({ exits, localNode: localNode({ freeInodes: 0 }) }))).toBe('noInodes');
+  expect(crashCause(observed({ exits }))).toBe('diskFull');
 });

@@ -58,6 +58,13 @@ test('a healthy cluster has no problem of any type', () => {
   expect(Object.values(findings(observed())).flat()).toEqual([]);
 });
 
+test("a host without the node's address names its own address in its problems", () => {
+  const state = observed({ localNode: localNode({ addressHere: false }) });
+  expect(findings(state, { otherAddresses: ['127.0.0.1', '::1', '10.0.0.9'] }).repairBlocked).toMatchObject([
+    { summary: expect.stringMatching(/^the host at 10\.0\.0\.9 may be a clone of etcd2/) },
+  ]);
+});
+
 test('peers report a node as unreachable if its host or only its agent is down', () => {
   expect(present(hostDown)).toEqual(['nodeUnreachable etcd3']);
   expect(present(observed({ peers: [peer(1), unreachablePeer(3)] }))).toEqual(['nodeUnreachable etcd3']);

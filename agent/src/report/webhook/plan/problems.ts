@@ -40,6 +40,8 @@ type Check = readonly ClusterProblem[] | 'unknown';
 export interface ProblemInputs extends BackupFacts {
   /** The waits of the healing loop and of the reconciler. */
   readonly waiting: readonly WaitReason[];
+  /** This host's addresses. Set only if the node's address is not among them. */
+  readonly otherAddresses?: readonly string[];
   /** The age of the repair in progress, if any. */
   readonly repairMs: number | undefined;
   /** Whether a coordinator command is changing the cluster. */
@@ -48,12 +50,16 @@ export interface ProblemInputs extends BackupFacts {
   readonly expiring: readonly { readonly name: string; readonly notAfter: string }[];
 }
 
+type WaitInputs = Pick<ProblemInputs, 'observed' | 'waiting'>;
+
 export type ProblemChecks = Readonly<Record<ProblemType, Check>>;
 
 /** A repair that copies a large database can take this long without being stuck. */
 const repairMsMax = 30 * 60_000;
 /** A running member that serves no reads may be slow, and that verdict takes time. */
 const slowVerdictMsMax = 90_000;
+
+const stalledDisk = fromWaits('diskStalled', (node) => `a disk on ${node} is stalled`);
 
 const checks: Readonly<Record<ProblemType, (facts: ProblemInputs) => Check>> = {
   quorumLost: lostQuorum,
@@ -64,6 +70,8 @@ const checks: Readonly<Record<ProblemType, (facts: ProblemInputs) => Check>> = {
   alarmActive: ({ observed }) => activeAlarms(observed),
   quotaFull: fullQuota,
   lowDiskSpace: fromWaits('lowDiskSpace', (node) => `${node} is running out of disk space`),
+  diskStalled: stalledDisk,
+  hostCloned: fromWaits('hostCloned', (node) => `a clone of ${node} is running on another host`),
   dataAtRisk: fromWaits('dataAtRisk', (node) => `${node} reports damaged or conflicting data`),
   backupDamaged: fromWaits('backupDamaged', (node) => `a backup on ${node} is damaged or has wrong data`),
   fileDamaged: fromWaits('fileDamaged', (node) => `the agent on ${node} has a damaged file`),
@@ -83,12 +91,27 @@ export function findClusterProblems(facts: ProblemInputs): ProblemChecks {
   return Object.fromEntries(problemTypes.map((type) => [type, findProblems(type, facts)])) as ProblemChecks;
 }
 
+/** The other checks need the disk or a recent observation, so their problems keep their state. */
+export function findProblemsDuringStall(facts: WaitInputs): ProblemChecks {
+  const unknown = Object.fromEntries(problemTypes.map((type): [ProblemType, Check] => [type, 'unknown']));
+  return { ...(unknown as ProblemChecks), diskStalled: stalledDisk(facts) };
+}
+
 function findProblems(type: ProblemType, facts: ProblemInputs): Check {
   const { localNode, pause } = facts.observed;
   // A removed node resolves its problems, because it can no longer observe their end.
   if (localNode.removedBy !== undefined) return [];
   const planned = { change: facts.isChanging, pause: pause !== undefined };
-  return webhookPolicy(type).mutedBy.some((work) => planned[work]) ? 'unknown' : checks[type](facts);
+  if (webhookPolicy(type).mutedBy.some((work) => planned[work])) return 'unknown';
+  return withReportingHost(checks[type](facts), facts);
+}
+
+/** The node's name alone would point to the original if this host is a clone that cannot reach it. */
+function withReportingHost(check: Check, { observed, otherAddresses }: ProblemInputs): Check {
+  if (check === 'unknown' || otherAddresses === undefined) return check;
+  const address = otherAddresses.find((each) => !/^(127\.|::1$|fe80:)/.test(each)) ?? 'another address';
+  const host = `the host at ${address} may be a clone of ${observed.localNode.node}`;
+  return check.map((problem) => ({ ...problem, summary: `${host}, and reports: ${problem.summary}` }));
 }
 
 /** The members that are down are part of the outage. They are reported if they stay down after it. */
@@ -106,7 +129,7 @@ function fromWaits(
   type: ProblemType,
   summary: (node: string) => string,
   next = (node: string) => `coordinator explain ${node}`,
-): (facts: ProblemInputs) => Check {
+): (facts: WaitInputs) => Check {
   return ({ observed, waiting }) => {
     const { node } = observed.localNode;
     const reasons = waitsOfType(type, waiting)

@@ -24,6 +24,7 @@ import {
   watchEvents,
 } from '../healing-steps.js';
 import { salvageCopiesSteps, salvagedFile } from '../salvage-copies.js';
+import { shellQuote } from '../shell-quote.js';
 import { slowMemberAdvice } from '../slow-member.js';
 import { coordinator } from '../suggested-commands.js';
 import { disputeAdvice } from './dispute-advice.js';
@@ -257,6 +258,20 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
   backupReplaced: {
     cause: 'a wrong or damaged backup was replaced within the last hour; the disk or memory may be failing',
     next: ({ node }) => [`on ${node}: journalctl -k -p warning`],
+  },
+  diskStalled: {
+    cause: 'the storage has stopped responding, or a backup tool has frozen the file system',
+    next: ({ node, evidence }) => [
+      `look for storage errors on ${node}: journalctl -k -p warning`,
+      `if a backup left it frozen, on ${node}: fsfreeze --unfreeze ${shellQuote(String(evidence?.mountPoint ?? 'MOUNTPOINT'))}`,
+    ],
+  },
+  hostCloned: {
+    cause: "another host runs from a copy of this node's disk; the original needs no repair",
+    next: ({ node, evidence }) => [
+      `to tell them apart, list the original's addresses on ${node}: ip address`,
+      `the clone holds this node's private keys and data; delete it, or on ${evidence?.address ?? 'the clone'}: systemctl disable --now etcd-agent etcd`,
+    ],
   },
   stateFileDamaged: {
     cause: "one of the agent's state files is damaged, which can prevent its next start",

@@ -67,6 +67,12 @@ export const startCauseAdvice = {
       `after replacing the disk: ${coordinator()} node accept-disk ${node}`,
     ],
   },
+  noInodes: {
+    cause: 'the disk is running out of inodes, and etcd exits when it cannot create a file',
+    next: (context) => [
+      `delete unneeded files, however small, but no etcd data; check usage on ${context.node}: df -i ${quotedDataDir(context)}${context.evidence?.disk === 'WAL' ? '/member/wal/' : ''}`,
+    ],
+  },
   diskFull: {
     cause: 'the data disk is full, so etcd keeps exiting shortly after startup',
     next: (context) => [

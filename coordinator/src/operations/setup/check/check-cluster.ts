@@ -13,6 +13,7 @@ import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { checkAgentConfig } from '../../../cluster/preflight/check-agent-config.js';
 import { checkAuthentication } from '../../../cluster/preflight/check-authentication.js';
 import { checkDependentUnits } from '../../../cluster/preflight/check-dependents.js';
+import { checkLeaseRevocation } from '../../../cluster/preflight/check-etcd.js';
 import { evaluatePreflight } from '../../../cluster/preflight/evaluate.js';
 import { type PreflightFinding, preflightFinding } from '../../../cluster/preflight/findings.js';
 import { runPreflight } from '../../../cluster/preflight/run.js';
@@ -96,6 +97,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
         record,
         new Map(decisions.filter(needsEtcdInstall).map((each) => [each.node, describeInstallDecision(each)])),
       ),
+      ...reports.flatMap((report) => checkLeaseRevocation(report, nodeAddresses.length)),
       ...disks.flatMap(({ value }) => value),
       ...(await queryDependentUnits(connections.links)).flatMap(checkDependentUnits),
       ...waits.flat(),

@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { checkLeaseRevocation } from './check-etcd.js';
+import type { PreflightReport } from './findings.js';
+
+const report = (version: string) =>
+  ({
+    nodeAddress: { name: 'etcd0' },
+    facts: { etcd: { kind: 'found', version } },
+  }) as unknown as PreflightReport;
+
+test.each([
+  ['3.3.25', '3.4.31'],
+  ['3.4.30', '3.4.31'],
+  ['3.5.12', '3.5.13'],
+])('etcd %s gets a warning about leases that names %s, except on a single node', (version, fixed) => {
+  expect(checkLeaseRevocation(report(version), 3)).toMatchObject([
+    { check: 'etcd-leases', result: 'warn', next: expect.stringContaining(fixed) },
+  ]);
+  expect(checkLeaseRevocation(report(version), 1)).toEqual([]);
+});
+
+test.each(['3.4.31', '3.5.13', '3.6.0'])('etcd %s gets no warning about leases', (version) => {
+  expect(checkLeaseRevocation(report(version), 3)).toEqual([]);
+});
