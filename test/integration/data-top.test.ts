@@ -142,7 +142,11 @@ describe.each(rotatingSample(all, 2).filter(([version]) => needs(`etcd ${version
     test('a key whose history fills the database is named with its writer, even after NOSPACE has stopped it', async () => {
       const put = () => asApp(['put', hotKey], filler(1_000_000));
       // This reaches 70% of the quota. The WAL rolls over before the rest is used.
-      for (let count = 0; count < 57; count++) expectExit(await put(), 0);
+      for (let count = 1; count <= 57; count++) {
+        expectExit(await put(), 0);
+        // Large values leave a varying number of free pages behind, which count against the quota.
+        if (count % 26 === 0) expectExit(await asApp(['defrag']), 0);
+      }
       const advises = async () => {
         const { stdout, stderr } = await cluster.coordinator(['status']);
         return !stdout.includes('NOSPACE') && / data top\b/.test(stderr);

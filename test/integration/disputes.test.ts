@@ -12,7 +12,7 @@ import { raiseAlarm } from '../worlds/loopback/etcd-access.js';
 import { divergeStore, powerOff, suspendEtcd, wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-const sampledTest = testSampler(4);
+const sampledTest = testSampler(6);
 const version = rotatingEtcdVersion('3.7.5', '3.5.30', '3.3.25');
 const waitMs = 120_000;
 /** etcd keeps 5,000 entries before its last raft snapshot. A member that lags further receives the database. */
@@ -87,8 +87,7 @@ sampledTest('a follower that gets a raft snapshot while its agent is down has no
 
 sampledTest('three values under a CORRUPT alarm need an operator, whose choice ends the alarm', async () => {
   await damageLeader('alarm');
-  await until('the value on disk', () => divergeStore(copy, 'of-alarm') > 0);
-  await writeEntries(1);
+  await capitalize(copy, 'alarm', 'of-alarm');
   await raiseAlarm(world.cluster, correct, 'CORRUPT', '0'.repeat(16));
   const explanation = await explain(/(snapshot save.*){3}/s);
   await paste(explanation, `to keep the data of ${copy.name}`);
@@ -111,8 +110,7 @@ sampledTest('an undo gives each side of a dispute its own data back', async () =
   const confirmed = ['--yes', '--confirm', world.cluster.name];
   await world.cluster.must(['snapshot', 'save', file]);
   await damageLeader('undo');
-  await until('the value on disk', () => divergeStore(copy, 'of-undo') > 0);
-  await writeEntries(1);
+  await capitalize(copy, 'undo', 'of-undo');
   await correct.killEtcd();
   await until('the dispute', () => correct.read('agent', 'dispute.json') !== undefined);
   await world.cluster.must(['restore', file, ...confirmed]);
@@ -146,11 +144,17 @@ async function damageLeader(key: string): Promise<void> {
   await world.waitForVotes();
   await world.makeLeader(source);
   await world.admin(source).put(key, `value-of-${key}`);
+  await capitalize(source, key, `value-of-${key}`);
+}
+
+/** Repeats the damage until etcd serves it, because a concurrent commit can move the value to another page. */
+async function capitalize(node: TestNode, key: string, text: string): Promise<void> {
   await until('the damage', async () => {
-    divergeStore(source, `value-of-${key}`);
+    divergeStore(node, text);
     // etcd serves a new value from a cache until the next write.
     await writeEntries(1);
-    return (await values(key))[0] === `Value-of-${key}`;
+    const [value = ''] = await values(key, [node]);
+    return /[A-Z]/.test(value);
   });
 }
 
