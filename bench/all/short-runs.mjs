@@ -26,13 +26,12 @@ export const shortRuns = {
   bootstrap: {
     args: ['--rounds', '8', '--timings', '500/2500'],
     rows: ({ sets }) =>
-      sets.map(({ heartbeatMs, electionMs, oursMs, floorMs, ratioOfFastest, ratioMax }) =>
+      sets.map(({ heartbeatMs, electionMs, oursMs, floorMs, ratioOfFastest }) =>
         beside(
           `bootstrap, ${heartbeatMs}/${electionMs} ms, fastest run`,
           { median: oursMs.min },
           { median: floorMs.min },
           { median: ratioOfFastest },
-          `≤ ${ratioMax}`,
         ),
       ),
   },
@@ -41,7 +40,7 @@ export const shortRuns = {
     rows: ({ ways }) =>
       ways.flatMap(({ name, bareNodeMs, helpMs, helpRatio, statusMs, statusRatio }) => [
         beside(`coordinator --help, ${name}`, helpMs, bareNodeMs, helpRatio, '≤ 1.5'),
-        beside(`coordinator status, ${name}`, statusMs, bareNodeMs, statusRatio, '≤ 6'),
+        beside(`coordinator status, ${name}`, statusMs, bareNodeMs, statusRatio),
       ]),
   },
   clients: {

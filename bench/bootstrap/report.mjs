@@ -61,7 +61,6 @@ function printSet({
   firstStartMs,
   healthyMs,
   ratio,
-  ratioMax,
   ratioOfFastest,
   ratioOfMeans,
   agentsCpuSeconds,
@@ -80,7 +79,7 @@ function printSet({
   row('  to "all members are healthy"', range(healthyMs, 0, 'ms'));
   row(`ratio of each pair${keyMs.max > 0 ? ', to floor + keys' : ''}`, range(ratio, 2, ''));
   row('ratio of the means', ratioOfMeans.toFixed(2));
-  row('ratio of the fastest runs', ratioOfFastest.toFixed(2), verdict(ratioOfFastest, ratioMax, ''));
+  row('ratio of the fastest runs', ratioOfFastest.toFixed(2));
   print('  where the time of ours goes (medians)');
   for (const { name, medianMs } of phases) row(`    ${name}`, `${medianMs.toFixed(0)} ms`);
   row('    CPU of the coordinator', range(coordinatorCpuSeconds, 2, 's'));

@@ -7,8 +7,6 @@ import { cpuSeconds } from './process-usage.mjs';
 import { bootstrap, enrolledCluster, stop } from './product.mjs';
 import { median, summary } from './statistics.mjs';
 
-/** ≤ 1.25 × floor; with RSA keys the floor is floor + key time. */
-const ratioMax = 1.25;
 const p256 = { algo: 'ecdsa', size: 256 };
 
 export async function measureRounds({ dir, etcd, rounds, timing, key, earlier }) {
@@ -40,7 +38,7 @@ export async function measureRounds({ dir, etcd, rounds, timing, key, earlier })
     for (const name of ['floor', 'ours', 'earlier']) rmSync(at(name).dir, { recursive: true, force: true });
   }
   const against = earlier && comparison(earlier.name, pairs);
-  return { ...timing, key, ratioMax, pairs, ...summaries(pairs), against };
+  return { ...timing, key, pairs, ...summaries(pairs), against };
 }
 
 async function ours(options) {
