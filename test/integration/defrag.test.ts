@@ -126,12 +126,17 @@ async function pauseDefrag(node: TestNode) {
   return { command, release: () => rmSync(flag('hold')) };
 }
 
+function setUnusualPermissions(path: string): { mode: number; uid: number; gid: number } {
+  chmodSync(path, 0o640);
+  if (process.getuid?.() === 0) chownSync(path, 12_345, 54_321);
+  const { mode, uid, gid } = statSync(path);
+  return { mode, uid, gid };
+}
+
 async function expectOfflineDefrag(): Promise<void> {
   await fragment();
-  const [node] = cluster.nodes as [TestNode];
-  chmodSync(databaseOf(node), 0o640);
-  if (process.getuid?.() === 0) chownSync(databaseOf(node), 12_345, 54_321);
-  const { mode, uid, gid } = statSync(databaseOf(node));
+  const database = databaseOf(cluster.node('etcd0'));
+  const permissions = setUnusualPermissions(database);
   const plan = await json('defrag', '--dry-run');
   expect(plan).toMatchObject({ methods: { etcd0: 'offline', etcd1: 'offline' }, warnings: [] });
 
@@ -140,7 +145,7 @@ async function expectOfflineDefrag(): Promise<void> {
   for (const { beforeBytes, afterBytes } of results) expect(afterBytes).toBeLessThan(beforeBytes);
   // The file is preallocated, so its length would overstate the live data by up to 16 MiB.
   for (const { afterBytes } of results) expect(afterBytes).toBeLessThan((liveKeys + 6) * mebibyte);
-  expect(statSync(databaseOf(node))).toMatchObject({ mode, uid, gid });
+  expect(statSync(database)).toMatchObject(permissions);
   await expectIntact();
   const events = cluster.nodes.flatMap(eventsOf);
   expect(events.filter(({ rule, kind }) => rule === 'startEtcd' || kind === 'failed')).toEqual([]);
@@ -159,9 +164,10 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
   beforeAll(() => start(defaultEtcdVersion));
   afterAll(close);
 
-  test('defrag keeps leases, watches, the file owner and the file mode', expectOfflineDefrag);
+  if (rotatingVariant([false, false, true, false]))
+    test('defrag keeps leases, watches, the file owner and the file mode', expectOfflineDefrag);
 
-  test('automatic defragmentation is offline and keeps leases and watches', async () => {
+  test('automatic defragmentation is offline and keeps leases, watches, the file owner and the file mode', async () => {
     const topology = cluster.topologyText(undefined, '{ watch: 1s }');
     const apply = (text: string) => {
       cluster.writeTopology(text);
@@ -170,12 +176,15 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     const automatic = (node: TestNode) =>
       eventsOf(node).find(({ evidence }) => evidence?.tookMs !== undefined);
     await fragment();
+    const database = databaseOf(cluster.node('etcd0'));
+    const permissions = setUnusualPermissions(database);
     await withClientLoad(async () => {
       await apply(`${topology}maintenance: { minReclaimableBytes: 4MiB, minReclaimablePercent: 10 }\n`);
       await waitFor('three defragmentations', () => cluster.nodes.every(automatic), waitMs, 200);
     });
     await apply(topology);
     for (const node of cluster.nodes) expect(automatic(node)?.evidence?.method).toBe('offline');
+    expect(statSync(database)).toMatchObject(permissions);
     await expectIntact();
   });
 
