@@ -159,9 +159,9 @@ export { renderBaseUnit, renderDropIn, unitFileHeader } from './systemd/unit-fil
 export { readUnitLog, recentUnitLines } from './systemd/unit-journal.js';
 export { runTemporaryProgram, runWithStallTimeout } from './temporary/run-temporary.js';
 export type {
+  LaunchedProgram,
   LauncherConfig,
   ProcessPriority,
-  RunningProgram,
   SharedPaths,
 } from './temporary/temporary-program.js';
 export { removeAbandonedUnits } from './temporary/temporary-unit.js';

@@ -10,16 +10,14 @@ test.each([
   ['untested untested', 'protected protected'],
   ['damaged damaged', 'abandoned protected'],
 ])('if disk space is short, the snapshots "%s" count as "%s"', async (kinds, expected) => {
-  const snapshots = kinds
-    .split(' ')
-    .map(
-      (kind, at) =>
-        ({
-          name: `${kind}${at}`,
-          at: new Date(at).toISOString(),
-          verified: kind === 'verified' ? {} : null,
-        }) as StoredSnapshot,
-    );
+  const snapshots = kinds.split(' ').map(
+    (kind, at) =>
+      ({
+        name: `${kind}${at}`,
+        at: new Date(at).toISOString(),
+        verified: kind === 'verified' ? {} : null,
+      }) as StoredSnapshot,
+  );
   const store = {
     listDefective: async () => snapshots.filter(({ name }) => name.startsWith('damaged')),
     pathOf: ({ name }: StoredSnapshot) => name,

@@ -10,8 +10,8 @@ import {
 import {
   describeProgramResult,
   freeLoopbackPorts,
+  type LaunchedProgram,
   minimalEnvironment,
-  type RunningProgram,
   readInheritedSettings,
   removeAbandonedUnits,
   runTemporaryProgram,
@@ -185,7 +185,7 @@ async function launch(
   environmentIn: (directory: string) => Record<string, string>,
 ): Promise<LaunchedEtcd> {
   const stopping = new AbortController();
-  let running: RunningProgram | undefined;
+  let running: LaunchedProgram | undefined;
   const exited = runTemporaryProgram(await createLauncher(host), {
     binary,
     directory,

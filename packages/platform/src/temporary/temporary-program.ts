@@ -32,7 +32,7 @@ export interface SharedPaths {
 type Environment = Readonly<Record<string, string>>;
 
 /** Valid until the run has finished. */
-export interface RunningProgram {
+export interface LaunchedProgram {
   pid(): Promise<number | undefined>;
   /** Returns the end of the output so far. */
   output(): Promise<{ readonly stdout: string; readonly stderr: string }>;
@@ -46,7 +46,7 @@ export interface TemporaryProgram extends Partial<SharedPaths> {
   /** Under systemd, these `[Service]` lines replace the default sandbox. */
   readonly sandbox?: readonly string[];
   /** Called when the start has been requested. The program may not be running yet. */
-  readonly onLaunch?: (running: RunningProgram) => void;
+  readonly onLaunch?: (running: LaunchedProgram) => void;
   readonly timeoutMs: number;
   /** Under systemd, the program is recognized by a `--data-dir` in the shared directory. */
   readonly watch?: StallWatchdog;

@@ -14,16 +14,14 @@ const errors: Readonly<Record<string, Failure>> = {
 
 /** Each word is a node. An `untouched` node missed the restore, and a `rejected` one failed an earlier test. */
 function check(states: string): Promise<void> {
-  const nodes = states
-    .split(' ')
-    .map((state, at) => ({
-      state,
-      name: `etcd${at}`,
-      kind: 'linked',
-      quarantined: state === 'untouched' ? null : 'previous',
-      data: state === 'untouched' ? 'previous' : 'restored',
-      repairing: state === 'repairing',
-    }));
+  const nodes = states.split(' ').map((state, at) => ({
+    state,
+    name: `etcd${at}`,
+    kind: 'linked',
+    quarantined: state === 'untouched' ? null : 'previous',
+    data: state === 'untouched' ? 'previous' : 'restored',
+    repairing: state === 'repairing',
+  }));
   const namesOf = (state: string): string[] =>
     nodes.filter((node) => node.state === state).map(({ name }) => name);
   const links = nodes.map(({ name, state }) => ({
