@@ -118,7 +118,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/large-history.test.ts': 160,
   'test/integration/live.test.ts': 30,
   'test/integration/lost-cluster.test.ts': 80,
-  'test/integration/lost-coordinator.test.ts': 100,
+  'test/integration/lost-coordinator.test.ts': 120,
   'test/integration/maintenance.test.ts': 120,
   'test/integration/manual.test.ts': 160,
   'test/integration/member-commands.test.ts': 60,

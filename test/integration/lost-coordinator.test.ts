@@ -11,7 +11,6 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { eventLines, readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { type EtcdCredentials, requestV2 } from '../worlds/loopback/etcd-access.js';
@@ -138,21 +137,20 @@ test('the previous coordinator cannot reach any agent', async () => {
   expect(agents.map(({ connected }) => connected)).toEqual([false, false, false]);
 });
 
-if (rotatingVariant([false, true, false]))
-  test("adopt undo restores a node's previous configuration files after a new coordinator took it over with adopt take", async () => {
-    const { cluster } = world;
-    const node = cluster.node('etcd0');
-    const files = () => [
-      node.read('agent', 'member-spec.json'),
-      ...readdirSync(node.confDir).map((name) => readFileSync(join(node.confDir, name), 'hex')),
-    ];
-    const before = files();
-    await adopt('take', node.name);
-    expect(files()).not.toEqual(before);
-    await adopt('undo');
-    expect(files()).toEqual(before);
-    await world.waitUntilHealthy(120_000);
-  });
+test("adopt undo restores a node's previous configuration files after a new coordinator took it over with adopt take", async () => {
+  const { cluster } = world;
+  const node = cluster.node('etcd0');
+  const files = () => [
+    node.read('agent', 'member-spec.json'),
+    ...readdirSync(node.confDir).map((name) => readFileSync(join(node.confDir, name), 'hex')),
+  ];
+  const before = files();
+  await adopt('take', node.name);
+  expect(files()).not.toEqual(before);
+  await adopt('undo');
+  expect(files()).toEqual(before);
+  await world.waitUntilHealthy(120_000);
+});
 
 test('a new coordinator that takes over with adopt take and adopt finish keeps the member IDs, settings and certificate revocations', async () => {
   const { cluster, nodes } = world;
