@@ -53,6 +53,7 @@ async function startAgent() {
   const lastAssessment = () => ({
     atMs: nowMs,
     spec: { cluster: {} },
+    observed: { cluster: { kind: 'unknown' } },
     observation: { peers: [{ kind: 'up', view: { snapshotAgeMs: peerAgeMs } }] },
   });
   const damage = new DamagedBackups(
