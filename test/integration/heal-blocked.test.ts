@@ -10,7 +10,7 @@ import { rotatingEtcdVersion, sleep, type TestNode, waitFor } from '../support/i
 import { rotatingVariant } from '../support/rotation.js';
 import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
-import { eventLines, latestEventSequence } from '../worlds/loopback/agent-record.js';
+import { eventLines, latestEventSequence, readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
@@ -135,7 +135,10 @@ sampledTest(
 if (rotatingVariant([false, false, true]) && needs('ansible')) {
   test('Ansible rewrites etcd.conf twice, and the agent reports and reverts both changes', async () => {
     const reported = await rewrittenFiles();
-    const node = world.nodes.find(({ name }) => !reported.some((row) => row.node === name))!;
+    // A repair writes ETCD_INITIAL_CLUSTER in another order than the restored file has.
+    const node = world.nodes.find(
+      (each) => readPastRepairs(each).length === 0 && !reported.some((row) => row.node === each.name),
+    )!;
     const path = join(node.confDir, 'etcd.conf');
     const own = readFileSync(path, 'utf8');
     const content = `# Ansible managed\n${own}ETCD_MAX_WALS="7"\n`;
