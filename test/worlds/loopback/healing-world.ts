@@ -347,7 +347,12 @@ export class HealingWorld {
     for (const node of nodes) {
       // The linearizable read comes first, because it makes the member apply all acknowledged writes.
       for (const consistency of ['l', 's']) {
-        const listed = await etcdctl(this.cluster, node, [...args, `--consistency=${consistency}`]);
+        const read = () => etcdctl(this.cluster, node, [...args, `--consistency=${consistency}`]);
+        const listed = await read().catch((error: Error) => {
+          // Older etcd releases do not resend a read index request that is dropped while the peers reconnect.
+          if (consistency === 'l' && error.message.includes('context deadline exceeded')) return read();
+          throw error;
+        });
         const present = new Set(listed.split('\n'));
         const lost = acknowledged.filter((key) => !present.has(key));
         expect(lost, `acknowledged writes missing on ${node.name} (${consistency})`).toEqual([]);
