@@ -28,11 +28,13 @@ const readyMsMax = 120_000;
 /** How long to tolerate an unreachable agent. This is long enough for an agent restart, but not for a host reboot. */
 const agentUnreachableMsMax = 20_000;
 const pollMs = 50;
-/**
- * Grace period after an agent reports that etcd is crashing. The report may be stale, or the agent may be about to roll
- * back the change.
- */
+/** Grace period after an agent reports that etcd is crashing. The report may be stale. */
 const crashingMsMax = 10_000;
+/**
+ * The same while the agent may still roll back the change. It does so after the second crash, and checks the database
+ * before each start.
+ */
+const crashingInTrialMsMax = 60_000;
 /** How long to wait for the cluster lock. This is three times the lock's lease duration. */
 const lockedMsMax = 30_000;
 /**
@@ -194,7 +196,7 @@ export async function waitUntilServing({
       : observation?.waiting.find(({ rule }) => rule === 'etcdCrashes')?.reason;
     if (crash !== undefined) {
       crashingSinceMs ??= nowMs;
-      if (nowMs - crashingSinceMs > crashingMsMax)
+      if (nowMs - crashingSinceMs > (trial?.state === 'pending' ? crashingInTrialMsMax : crashingMsMax))
         throw new RestartRejected(failure('was restarted but keeps exiting', crash));
     }
     if (isLate)
