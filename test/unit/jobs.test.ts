@@ -33,6 +33,14 @@ describe('the test manifest', () => {
     const gated = testFiles.filter((file) => gate.test(readFileSync(join(root, file), 'utf8')));
     expect(gated.filter((file) => !optInTests.includes(file))).toEqual([]);
   });
+
+  // A module that an earlier file loaded keeps its real imports. Use `vi.spyOn` on the module instead.
+  it("has no test that replaces a module, because test files share their worker's module cache", () => {
+    const mocking = testFiles.filter((file) =>
+      /\bvi\.(mock|doMock)\(/.test(readFileSync(join(root, file), 'utf8')),
+    );
+    expect(mocking).toEqual([]);
+  });
 });
 
 describe('docs/dev/CLAIMS.md', () => {

@@ -3,14 +3,12 @@ import { basename, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { linuxFiles } from '../files/linux-files.js';
 import { inheritedSettings } from '../systemd/inherited-settings.js';
-import { callSystemctl } from '../systemd/systemctl.js';
+import * as systemctl from '../systemd/systemctl.js';
 import { renderSandbox } from '../systemd/unit-sandbox.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { runTemporaryProgram } from './run-temporary.js';
 import type { LauncherConfig, TemporaryProgram } from './temporary-program.js';
 import { renderTemporaryUnit } from './temporary-unit-file.js';
-
-vi.mock('../systemd/systemctl.js');
 
 const launcher: LauncherConfig = { serviceManager: 'systemd', runDir: '/run/a', priority: 'normal' };
 
@@ -61,8 +59,8 @@ test('a temporary etcd needs no space on the root file system, and sees /tmp onl
 test('a unit file that systemd has overlooked is written and started again', async () => {
   const runDir = temporaryDirectory();
   const write = vi.spyOn(linuxFiles, 'writeAtomic').mockImplementation(vi.fn());
-  onTestFinished(() => write.mockRestore());
-  vi.mocked(callSystemctl).mockImplementation(async (args) => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(systemctl, 'callSystemctl').mockImplementation(async (args) => {
     const isFound = write.mock.calls.length > 1;
     if (isFound) writeFileSync(join(runDir, basename(args.at(-1)!, '.service'), 'status'), 'exited 7\n');
     return { kind: 'exited', code: isFound ? 0 : 5, stdout: '', stderr: '' };

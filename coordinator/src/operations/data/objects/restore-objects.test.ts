@@ -1,12 +1,17 @@
 import { type GuardedPut, kubernetes } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { CommandContext } from '../../../base/context.js';
 import type { AuditedSteps } from '../../runner/change.js';
+import * as liveReader from './live-reader.js';
 import type { ObjectSelection } from './read-objects.js';
 import { RestoreObjectsChange } from './restore-objects.js';
 
-vi.mock('./live-reader.js', () => ({ createLiveObjectReader: ({ reader }: { reader: unknown }) => reader }));
+beforeEach(() => {
+  vi.spyOn(liveReader, 'createLiveObjectReader').mockImplementation(
+    (client) => (client as unknown as { reader: never }).reader,
+  );
+});
 afterEach(() => vi.restoreAllMocks());
 
 type State = Record<string, Buffer>;
