@@ -9,7 +9,7 @@ import { eventLines, readPastRepairs } from '../worlds/loopback/agent-record.js'
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 describe.runIf(needs('root'))('a frozen file system on the leader', () => {
-  test('is named by status and explain until it is thawed', async () => {
+  test('is named by status, explain and check until it is thawed', async () => {
     const disks: LoopDisk[] = [];
     let started: HealingWorld | undefined;
     onTestFinished(async () => {
@@ -49,6 +49,7 @@ describe.runIf(needs('root'))('a frozen file system on the leader', () => {
       disks[0]!.whileFrozen(async () => {
         await world.waitForExplanation(node, `${disk} has been stalled`);
         await waitForStatus(3, `${disk} has been stalled`);
+        expect((await cluster.coordinator(['check'])).stderr).toContain(`${disk} has been stalled`);
       }),
     );
 

@@ -77,7 +77,7 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
 
   'node.dependents': async (_params, { host }) => ({ units: (await host.dependents?.list()) ?? [] }),
 
-  'preflight.begin': (params, { preflight }) => preflight.begin(params),
+  'preflight.begin': (params, context) => unlessStalled(context, context.preflight.begin(params)),
 
   async 'preflight.probe'({ nonce, targets }, { identity }) {
     return { results: await probeConnectivity(identity, nonce, targets) };

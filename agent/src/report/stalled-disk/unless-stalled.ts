@@ -1,4 +1,4 @@
-/** Keeps the requests of `status` from waiting for a disk that is known to be stalled. */
+/** Keeps the requests of `status` and `check` from waiting for a disk that is known to be stalled. */
 import type { Clock } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import type { ActiveConditions } from '../../heal/active-conditions.js';
