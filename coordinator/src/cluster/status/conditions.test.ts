@@ -89,3 +89,11 @@ test('repeated outages are attributed to the affected node, not to the agent tha
   const { findings } = clusterStatus(reporting({ waiting }));
   expect(findings.flatMap(({ headline = [] }) => headline)).toEqual(['action needed on n2']);
 });
+
+test('without a quorum, a stalled disk and a blocked port are suggested before a recovery', () => {
+  const waiting = [{ rule: 'diskStalled', reason: '', evidence: { mountPoint: '/data' } }];
+  const facts = { ...reporting({ waiting }), ...withEndpoints(down, 3) } as unknown as ClusterStatusInputs;
+  expect(clusterStatus(facts).next.join('\n')).toMatch(
+    /fsfreeze --unfreeze \/data\n.*coordinator check\n.*recover --dry-run/s,
+  );
+});

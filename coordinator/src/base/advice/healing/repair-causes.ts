@@ -41,7 +41,7 @@ export const repairCauseAdvice = {
     cause: 'the member keeps failing after each repair',
     next: ({ node }) => [
       `to find the cause: ${coordinator()} events --node ${node} --since 24h`,
-      `after fixing the cause: ${editTopology('lower healing.hold or raise healing.repairsPerDayMax')}; or wait 24 hours`,
+      `after fixing the cause: ${editTopology('lower healing.hold or raise healing.repairsPerDayMax')}; or wait for the next repair, at most 24 hours`,
     ],
   },
   coolDown: {

@@ -197,7 +197,10 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
   },
   quorumLost: {
     cause: 'too few members are responding to form a quorum, so etcd cannot accept writes',
-    next: recoverQuorum,
+    next: () => [
+      `if the hosts are running, look for a blocked port: ${coordinator()} check`,
+      ...recoverQuorum(),
+    ],
   },
   readsTimeOut: slowReadsAdvice,
   noSpace: {

@@ -25,10 +25,17 @@ export function checkNodes({ facts, members, agents }: ClusterSummary): Finding 
   };
 }
 
-export function checkQuorum({ availability, record }: ClusterSummary): Finding {
+export function checkQuorum({ availability, record, healing }: ClusterSummary): Finding {
   // A restore stops the members on purpose, and the agents do not start them until it is resumed.
   if (availability !== 'noQuorum' || record?.underWay !== undefined) return {};
-  return { next: adviceStepTexts(adviceForSituation('quorumLost', { node: 'NODE' })) };
+  // A stalled disk needs no recovery, so its advice comes first.
+  const stalls = healing.flatMap(({ node, waiting }) =>
+    waiting
+      .filter(({ rule }) => rule === 'diskStalled')
+      .map(({ evidence }) => adviceForSituation('diskStalled', { node, evidence })),
+  );
+  const advice = [...stalls, adviceForSituation('quorumLost', { node: 'NODE' })];
+  return { next: advice.flatMap((each) => adviceStepTexts(each)) };
 }
 
 /** The page shows unreachable agents in its agent table. */
