@@ -32,6 +32,13 @@ it('a service manager error is reported with the log command', async () => {
   });
 });
 
+it('a service manager that cannot write its file advises checking the space and inodes', async () => {
+  const cause = new FileError('write', '/srv/agent/process.json', 'ENOSPC', 'no space left on device');
+  expect(await caught(new ServiceError('supervise', 'cannot write', true, cause))).toMatchObject({
+    hint: expect.stringContaining('df -i'),
+  });
+});
+
 it("an etcd error is reported with etcd's message", async () => {
   const refusal = new EtcdError('unhealthyCluster', 'https://10.0.0.1:2379', 'unhealthy cluster');
   expect(await caught(refusal)).toMatchObject({

@@ -35,7 +35,10 @@ export function asFault(error: unknown, { services }: Services): unknown {
   if (error instanceof ServiceError) {
     const { manager, logCommand } = services.describe();
     const status = manager === 'systemd' ? 'systemctl status etcd; ' : '';
-    return new Fault('failed', error.message, `on that host: ${status}${logCommand}`, { cause: error });
+    const hint = error.cause instanceof FileError ? fileHint(error.cause) : undefined;
+    return new Fault('failed', error.message, hint ?? `on that host: ${status}${logCommand}`, {
+      cause: error,
+    });
   }
   if (error instanceof EtcdError)
     return new Fault('failed', `etcd request failed: ${error.message}`, 'coordinator status', {

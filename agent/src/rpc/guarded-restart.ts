@@ -58,8 +58,13 @@ export async function guardedRestart(
     const { deadlineMs } = evaluation;
     // Stop etcd before releasing the cluster lock, so that the next agent to acquire the lock sees that this member is
     // down.
-    if (wholeHost) await host.services.stop(deadlineMs);
-    else await restartEtcd(host, reconciler, (await healer.spec())!, { binary: program, deadlineMs });
+    try {
+      if (wholeHost) await host.services.stop(deadlineMs);
+      else await restartEtcd(host, reconciler, (await healer.spec())!, { binary: program, deadlineMs });
+    } catch (error) {
+      await healer.events.record('failed', 'restartEtcd', `the restart failed: ${(error as Error).message}`);
+      throw error;
+    }
     restarted = true;
   };
 

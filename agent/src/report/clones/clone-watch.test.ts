@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { ActiveConditions } from '../../heal/active-conditions.js';
 import type { HealAssessment } from '../../heal/assessment.js';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -14,12 +14,13 @@ function host(addressHere: boolean, reach: () => CloneWatch = () => expect.fail(
     spec: { node: 'etcd0', agents: [{ name: 'etcd0' }] },
     observed: { localNode, peers: [{ kind: 'up', view: { sights: [{ node: 'etcd0', agent }] } }] },
   } as unknown as HealAssessment;
+  const events = { record: vi.fn(), read: vi.fn() };
   const watch = new CloneWatch(
     { clock } as unknown as AgentHost,
-    { conditions, lastAssessment: () => assessment },
+    { conditions, events, lastAssessment: () => assessment },
     async () => reach().receiveReport('etcd0', '10.0.0.9'),
   );
-  return { watch, time, localNode, reasons: () => conditions.waiting().map(({ reason }) => reason) };
+  return { watch, events, time, localNode, reasons: () => conditions.waiting().map(({ reason }) => reason) };
 }
 
 test("the original reports a clone's address until the clone stops", async () => {
@@ -31,6 +32,16 @@ test("the original reports a clone's address until the clone stops", async () =>
   original.time.nowMs = 30_000;
   await original.watch.poll();
   expect(original.reasons()).toEqual([]);
+});
+
+test('a clone that keeps connecting is one event', async () => {
+  const original = host(true);
+  const clone = host(false, () => original.watch);
+  await clone.watch.poll();
+  await clone.watch.poll();
+  expect(original.events.record.mock.calls).toEqual([
+    ['waiting', 'hostCloned', 'a clone of etcd0 is connecting from 10.0.0.9', { address: '10.0.0.9' }],
+  ]);
 });
 
 test("a host counts as a clone until it gets the node's address", async () => {

@@ -18,7 +18,7 @@ export class CloneWatch {
 
   constructor(
     private readonly host: Pick<AgentHost, 'clock' | 'log'>,
-    private readonly healer: Pick<Healer, 'conditions' | 'lastAssessment'>,
+    private readonly healer: Pick<Healer, 'conditions' | 'events' | 'lastAssessment'>,
     private readonly sendReport: (original: AgentSpecEntry, self: StoredIdentity) => Promise<boolean>,
   ) {}
 
@@ -40,9 +40,11 @@ export class CloneWatch {
     const localNode = this.healer.lastAssessment()?.observed.localNode;
     if (localNode === undefined || localNode.node !== caller || !localNode.addressHere) return false;
     this.expiresMs = this.host.clock.monotonicMs() + missedReportsMax * reportMs;
-    this.healer.conditions.raise('hostCloned', `a clone of ${caller} is connecting from ${address}`, {
-      address,
-    });
+    const { conditions, events } = this.healer;
+    const reason = `a clone of ${caller} is connecting from ${address}`;
+    if (conditions.find('hostCloned') === undefined)
+      void events.record('waiting', 'hostCloned', reason, { address });
+    conditions.raise('hostCloned', reason, { address });
     return true;
   }
 
