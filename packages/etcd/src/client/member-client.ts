@@ -82,7 +82,7 @@ const probeKey = '/etcd-agent/write-probe'.padEnd(100, '-');
 
 async function linearizableRead(rpc: Rpc): ReturnType<EtcdAdmin['linearizableRead']> {
   const started = performance.now();
-  const permitted = await rpc.call('KV/Range', encodeMessage(healthKey)).then(
+  const permitted = await readAcrossElection(rpc, 'KV/Range', encodeMessage(healthKey)).then(
     () => true,
     (error: EtcdError) => {
       // A denied read still proves that there is quorum, because etcd confirms leadership before it checks permissions.
@@ -93,6 +93,17 @@ async function linearizableRead(rpc: Rpc): ReturnType<EtcdAdmin['linearizableRea
   return { tookMs: performance.now() - started, permitted };
 }
 
+/**
+ * A new leader makes every pending linearizable read fail, on all members at once. That would look like a lost quorum,
+ * so the read is sent once more.
+ */
+function readAcrossElection(rpc: Rpc, ...call: Parameters<Rpc['call']>): Promise<ProtobufMessage> {
+  return rpc.call(...call).catch((error: EtcdError) => {
+    if (!/etcdserver: leader changed/.test(error.message)) throw error;
+    return rpc.call(...call);
+  });
+}
+
 /** Returns the member list, and the IDs of the member that responded. */
 export async function listMembers(
   rpc: Rpc,
@@ -101,7 +112,11 @@ export async function listMembers(
   // etcd 3.4 and older ignore `linearizable` in a member list request, so first perform a linearizable read to bring the
   // member up to date.
   if (linearizable) await linearizableRead(rpc);
-  const reply = await rpc.call('Cluster/MemberList', encodeMessage(linearizable ? 1n : undefined));
+  const reply = await readAcrossElection(
+    rpc,
+    'Cluster/MemberList',
+    encodeMessage(linearizable ? 1n : undefined),
+  );
   const { clusterId, memberId } = decodeResponseHeader(reply);
   return { clusterId, memberId, members: reply.messages(2).map(memberIn) };
 }
