@@ -14,7 +14,7 @@ export interface AdviceEntry {
 }
 
 /** A command that only shows more information. */
-export type DiagnosticCommand = 'status' | 'explain' | 'events';
+export type DiagnosticCommand = 'status' | 'explain' | 'events' | 'check';
 
 export interface AdviceStep {
   readonly text: string;
@@ -27,6 +27,8 @@ export interface AdviceContext {
   readonly node: string;
   /** The node's etcd data directory. Defaults to /var/lib/etcd. */
   readonly dataDir?: string | undefined;
+  /** The addresses of all nodes. Without them, a step that needs an address is omitted. */
+  readonly nodeAddresses?: readonly Readonly<Record<'name' | 'address' | 'peerAddress', string>>[];
   /** The restore or recovery that the cluster record lists as unfinished. */
   readonly operation?: { readonly resume: string; readonly canUndo: boolean } | undefined;
   /** Details from the agent about why it has postponed self-healing. */

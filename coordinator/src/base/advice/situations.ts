@@ -5,7 +5,7 @@
 
 import type { AdviceEntry } from './advice-entry.js';
 import { suggestedApplyCommand, suggestedStageCommand } from './apply-commands.js';
-import { checkMtuAdvice, checkPortsAdvice } from './healing/network-advice.js';
+import { raftBlockedAdvice } from './healing/network-advice.js';
 import { coordinator } from './suggested-commands.js';
 
 export type ClusterSituation =
@@ -35,11 +35,7 @@ export const situationAdvice: Readonly<Record<ClusterSituation, AdviceEntry>> = 
       `on ${node}: check the network and firewall to the other nodes; the member catches up once it is connected`,
     ],
   },
-  raftBlocked: {
-    cause:
-      'etcd responds but does not follow the other members; a firewall or the MTU may be blocking its peer traffic',
-    next: () => [checkPortsAdvice(), checkMtuAdvice()],
-  },
+  raftBlocked: raftBlockedAdvice,
   agentSilent: {
     cause: 'the host is down or unreachable, or its agent is not running',
     next: ({ node }) => [

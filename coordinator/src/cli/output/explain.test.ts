@@ -34,7 +34,7 @@ function text(change: Partial<ExplainInputs>, status: Partial<HealStatus> = {}):
   const inputs: ExplainInputs = {
     node: 'n2',
     dataDir: '/srv/etcd',
-    names,
+    nodeAddresses: nodeAddresses(3),
     own: { kind: 'answers', status: healStatusOf('n2', status) },
     views: others(),
     isRemoved: false,
@@ -290,7 +290,15 @@ describe('a network fault', () => {
     const sights = [reachabilityOf({ node: 'n0', etcd: 'healthy' })];
     const view = peerView('n2', { etcd: 'unhealthy', sights });
     expect(text({}, { view })).toContain('blocking its peer traffic');
+    expect(text({}, { view })).toContain('ping -c 3 -M do -s 1472 10.0.0.12');
     expect(text({}, { view: { ...view, etcdForMs: 5_000 } })).not.toContain('peer traffic');
     expect(text({ latency: latencyOf('disk') }, { view })).not.toContain('peer traffic');
   });
+});
+
+it('without a quorum, a stalled disk is suggested before a recovery', () => {
+  const stall = { rule: 'diskStalled', reason: '', evidence: { mountPoint: '/data' } };
+  expect(text({}, { waiting: [{ rule: 'quorumLost', reason: '' }, stall] })).toMatch(
+    /fsfreeze --unfreeze \/data.*recover --dry-run/s,
+  );
 });

@@ -24,13 +24,14 @@ import {
   reachabilityRows,
 } from '../../cluster/status/reachability.js';
 import type { DifferingKeys } from '../../operations/data/dispute/differing-keys.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { reachabilityTable } from './reachability.js';
 
 export interface ExplainInputs {
   readonly node: string;
   readonly dataDir: string;
-  /** All node names, in topology order. */
-  readonly names: readonly string[];
+  /** All nodes, in topology order. */
+  readonly nodeAddresses: readonly NodeAddress[];
   /** The status from the node's own agent, or the reason it is unavailable. */
   readonly own:
     | { readonly kind: 'answers'; readonly status: HealStatus }
@@ -146,10 +147,11 @@ function reachabilityOf({ node, own, views }: ExplainInputs): readonly Reachabil
 }
 
 function peerReportLines(
-  { node, names, views }: ExplainInputs,
+  { node, nodeAddresses, views }: ExplainInputs,
   rows: readonly Reachability[],
   problems: readonly string[],
 ): string[] {
+  const names = nodeAddresses.map(({ name }) => name);
   return views.length === 0
     ? ['no other agent is responding']
     : [...reachabilityTable([node], rows, names).split('\n'), ...problems];
@@ -180,7 +182,7 @@ function describeNext(inputs: ExplainInputs, now: Date, isWell: boolean): string
 }
 
 function known(inputs: ExplainInputs): readonly Advice[] {
-  const { node, dataDir, own, latency, isRemoved, operation, tlsRemedy } = inputs;
+  const { node, dataDir, nodeAddresses, own, latency, isRemoved, operation, tlsRemedy } = inputs;
   if (isRemoved) return [adviceForSituation('wanted', { node })];
   const outages = inputs.outages?.length ? [adviceForSituation('repeatedOutages', { node })] : [];
   if (own.kind === 'silent') return outages.length > 0 ? outages : [silentAgentAdvice(node, own.timeout)];
@@ -188,7 +190,7 @@ function known(inputs: ExplainInputs): readonly Advice[] {
   return [
     ...outages,
     ...adviceForNode(
-      { node, dataDir, operation },
+      { node, dataDir, nodeAddresses, operation },
       latency?.slow ? withoutHungMemberWait(status) : status,
       tlsRemedy,
     ).filter(({ situation }) => situation !== 'raftBlocked' || !latency?.slow),

@@ -11,3 +11,13 @@ test('an isolated node in a cluster that has quorum gets no recovery advice', ()
   expect(adviceGivenQuorum(advice!)).toMatchObject({ situation: 'isolated', nodes: ['n2'] });
   expect(adviceStepTexts(adviceGivenQuorum(advice!)).join()).not.toContain('recover');
 });
+
+test.each([
+  ['192.0.2.7', 1472],
+  ['2001:db8::7', 1452],
+])('the MTU test for a failing link to %s fills a 1,500-byte packet', (address, bytes) => {
+  const waiting = [{ rule: 'hostSilent', cause: 'linkDown', reason: '', evidence: { nodes: 'n2' } }];
+  const nodes = nodeAddresses(3).map((node) => (node.name === 'n2' ? { ...node, address } : node));
+  const [advice] = adviceForNodes([healStatusOf('n0', { waiting })], nodes);
+  expect(adviceStepTexts(advice!).at(-1)).toMatch(new RegExp(`^on n0, .* -M do -s ${bytes} ${address} `));
+});

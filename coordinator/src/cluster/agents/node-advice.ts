@@ -12,8 +12,9 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 const tlsSymptoms: readonly AdviceSituation[] = ['quorumLost', 'quorum', 'certificate'];
 
 /**
- * Returns the advice for a node, with one entry per cause. Entries follow the order of the agent's self-healing rules.
- * If `tlsRemedy` is given, it replaces the advice for any problem caused by a TLS failure.
+ * Returns the advice for a node, with one entry per cause. Entries follow the order of the agent's self-healing rules,
+ * except that a stalled disk precedes its symptoms. If `tlsRemedy` is given, it replaces the advice for any problem
+ * caused by a TLS failure.
  */
 export function adviceForNode(
   about: AdviceContext,
@@ -22,13 +23,15 @@ export function adviceForNode(
 ): readonly Advice[] {
   const { pause, policy, seen, view, waiting } = status;
   const isSpecLost = seen.some(({ what }) => what === 'specLost');
+  const stalls = waiting.filter(({ rule }) => rule === 'diskStalled');
+  const otherWaits = waiting.filter(({ rule }) => rule !== 'diskStalled');
   const found = [
     ...(pause === null ? [] : [adviceForSituation('notPaused', about)]),
     ...(policy?.mode === 'watch' ? [adviceForSituation('mode', about)] : []),
     ...(view.generation === 0
       ? [adviceForSituation(isSpecLost ? 'specLost' : 'notBootstrapped', about)]
       : []),
-    ...waiting.flatMap((wait) => adviceForBlockedHealing(wait, about) ?? []),
+    ...[...stalls, ...otherWaits].flatMap((wait) => adviceForBlockedHealing(wait, about) ?? []),
     ...(isRaftBlocked(status) ? [adviceForSituation('raftBlocked', about)] : []),
   ].map((advice) =>
     tlsRemedy !== undefined && tlsSymptoms.includes(advice.situation)
@@ -74,7 +77,7 @@ export function adviceForNodes(
   const shared = new Map<string, GroupedAdvice>();
   for (const status of statuses) {
     const { dataDir } = nodeAddresses.find(({ name }) => name === status.node) ?? {};
-    const about = { node: status.node, dataDir, operation };
+    const about = { node: status.node, dataDir, nodeAddresses, operation };
     for (const advice of adviceForNode(about, status, tlsRemedyOf?.(status.node))) {
       const nodes = [...(shared.get(advice.cause)?.nodes ?? []), status.node];
       shared.set(advice.cause, { ...advice, ...shared.get(advice.cause), nodes });

@@ -97,3 +97,9 @@ test('without a quorum, a stalled disk and a blocked port are suggested before a
     /fsfreeze --unfreeze \/data\n.*coordinator check\n.*recover --dry-run/s,
   );
 });
+
+test('without a quorum, check is suggested only once', () => {
+  const waiting = [{ rule: 'hostSilent', cause: 'linkDown', reason: '', evidence: { nodes: 'n2' } }];
+  const facts = { ...reporting({ waiting }), ...withEndpoints(down, 3) } as unknown as ClusterStatusInputs;
+  expect(clusterStatus(facts).next.filter((step) => step.endsWith('coordinator check'))).toHaveLength(1);
+});

@@ -1,14 +1,15 @@
 /** Advice for faults of the network between hosts that are running. */
-import type { AdviceEntry } from '../advice-entry.js';
+import type { AdviceEntry, AdviceStep } from '../advice-entry.js';
 import { coordinator } from '../suggested-commands.js';
 
-/** 1,472 bytes of payload fill a 1,500-byte packet. */
-export function checkMtuAdvice(address = 'ADDRESS'): string {
-  return `check the MTU: large packets are dropped if ping -c 3 ${address} works but ping -c 3 -M do -s 1472 ${address} does not`;
+export function checkMtuAdvice(address: string): string {
+  // The payload fills a 1,500-byte packet, and the IPv6 header is 20 bytes longer.
+  const payloadBytes = address.includes(':') ? 1452 : 1472;
+  return `check the MTU: large packets are dropped if ping -c 3 ${address} works but ping -c 3 -M do -s ${payloadBytes} ${address} does not`;
 }
 
-export function checkPortsAdvice(): string {
-  return `to find a blocked port: ${coordinator()} check`;
+export function checkPortsAdvice(): AdviceStep {
+  return { text: `to find a blocked port: ${coordinator()} check`, pointsTo: 'check' };
 }
 
 export function checkLinkAdvice(from: string, to: string): string {
@@ -17,11 +18,27 @@ export function checkLinkAdvice(from: string, to: string): string {
 
 export const linkDownAdvice: AdviceEntry = {
   cause: 'the network between two hosts is failing; both are running, and another agent reaches them',
-  next: ({ node, evidence }) => [
-    checkLinkAdvice(node, `${evidence?.nodes ?? 'its peers'}`),
-    checkPortsAdvice(),
-    checkMtuAdvice(),
-  ],
+  next: ({ node, evidence, nodeAddresses }) => {
+    const peers = `${evidence?.nodes ?? 'its peers'}`;
+    const peer = nodeAddresses?.find(({ name }) => peers.split(',').includes(name));
+    return [
+      checkLinkAdvice(node, peers),
+      checkPortsAdvice(),
+      ...(peer === undefined ? [] : [`on ${node}, ${checkMtuAdvice(peer.address)}`]),
+    ];
+  },
+};
+
+export const raftBlockedAdvice: AdviceEntry = {
+  cause:
+    'etcd responds but does not follow the other members; a firewall or the MTU may be blocking its peer traffic',
+  next: ({ node, nodeAddresses }) => {
+    const own = nodeAddresses?.find(({ name }) => name === node);
+    return [
+      checkPortsAdvice(),
+      ...(own === undefined ? [] : [`on the leader's host, ${checkMtuAdvice(own.peerAddress)}`]),
+    ];
+  },
 };
 
 export const repeatedOutagesAdvice: AdviceEntry = {

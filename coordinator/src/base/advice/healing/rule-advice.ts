@@ -28,7 +28,7 @@ import { shellQuote } from '../shell-quote.js';
 import { slowMemberAdvice } from '../slow-member.js';
 import { coordinator } from '../suggested-commands.js';
 import { disputeAdvice } from './dispute-advice.js';
-import { repeatedOutagesAdvice } from './network-advice.js';
+import { checkPortsAdvice, repeatedOutagesAdvice } from './network-advice.js';
 
 const moveDataDirAside = (context: AdviceContext) =>
   `on ${context.node}: mv ${quotedDataDir(context)} ${quotedDataDir(context)}.old`;
@@ -197,10 +197,7 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
   },
   quorumLost: {
     cause: 'too few members are responding to form a quorum, so etcd cannot accept writes',
-    next: () => [
-      `if the hosts are running, look for a blocked port: ${coordinator()} check`,
-      ...recoverQuorum(),
-    ],
+    next: () => [checkPortsAdvice(), ...recoverQuorum()],
   },
   readsTimeOut: slowReadsAdvice,
   noSpace: {

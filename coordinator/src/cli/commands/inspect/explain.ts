@@ -52,7 +52,7 @@ export async function explainHandler(
   const inputs: ExplainInputs = {
     node,
     dataDir: nodeAddress.dataDir,
-    names: cluster.nodeAddresses.map(({ name }) => name),
+    nodeAddresses: cluster.nodeAddresses,
     own:
       status === undefined
         ? {
