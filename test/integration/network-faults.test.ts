@@ -41,6 +41,7 @@ describe.runIf(needs('root'))('dropped packets', { timeout: 600_000 }, () => {
     await waitForConnection();
     await world.drop(`ip saddr ${address('etcd0')} ip daddr ${address('etcd2')}`);
     await eventually('status').toContain('the network between two hosts is failing');
+    await eventually('explain', 'etcd0').toContain(`-M do -s 1472 ${address('etcd2')}`);
     await eventually('check').toContain('another node reaches that port');
   });
 
@@ -65,6 +66,7 @@ describe.runIf(needs('root'))('dropped packets', { timeout: 600_000 }, () => {
       /^exited with 3.*3 of 3 voters healthy.*etcd2: etcd0 observed \d+ outages of etcd2/s,
     );
     await eventually('explain', 'etcd2').toContain('its link is flapping');
+    await eventually('check').toMatch(/^etcd2 +healing +warn +a host keeps disconnecting/m);
     await eventually('restart', '--yes').toMatch(/^exited with 0/);
   });
 });

@@ -1,14 +1,13 @@
 /** Runs the preflight checks on every node. Nodes with an outstanding join token are enrolled first. */
 
-import { adviceStepTexts } from '../../../base/advice/advice.js';
+import type { HealStatus } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { ExitCodeName } from '../../../base/failure.js';
-import { adviceForNode } from '../../../cluster/agents/node-advice.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { queryDependentUnits } from '../../../cluster/agents/query-dependents.js';
-import { type AgentConnections, connectToNodes } from '../../../cluster/link/connect.js';
+import { connectToNodes } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { checkAgentConfig } from '../../../cluster/preflight/check-agent-config.js';
 import { checkAuthentication } from '../../../cluster/preflight/check-authentication.js';
@@ -17,7 +16,7 @@ import { checkLeaseRevocation } from '../../../cluster/preflight/check-etcd.js';
 import { evaluatePreflight } from '../../../cluster/preflight/evaluate.js';
 import { type PreflightFinding, preflightFinding } from '../../../cluster/preflight/findings.js';
 import { runPreflight } from '../../../cluster/preflight/run.js';
-import { type Cluster, clusterLinkCredentials, openCluster } from '../../../cluster/record/open-cluster.js';
+import { clusterLinkCredentials, openCluster } from '../../../cluster/record/open-cluster.js';
 import { describeUnfinishedOperation } from '../../../cluster/record/unfinished-restore.js';
 import { syncEtcdVersion } from '../../../cluster/specs/publish-specs.js';
 import { stateDirCertificates } from '../../../cluster/status/gather.js';
@@ -31,7 +30,6 @@ import {
 } from '../../../cluster/status/security/certificates.js';
 import { tlsRemedy } from '../../../cluster/status/tls-advice.js';
 import { keyPermissionWarnings } from '../../../store/ca/authority.js';
-import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { architectureRefusals, linksNeedingEtcd } from '../../install-etcd/architecture.js';
 import { decideEtcdInstalls } from '../../install-etcd/install-on-nodes.js';
@@ -41,6 +39,7 @@ import {
   type InstallDecision,
   needsEtcdInstall,
 } from '../../install-etcd/plan/plan-install.js';
+import { agentFindings, healingFindings, outageFindings } from './agent-findings.js';
 import { checkDiskCapacity } from './disk-capacity.js';
 
 /** The coordinator host's label in the check results. The host is listed only if it has a problem. */
@@ -72,10 +71,13 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
         ? []
         : await progress.phase('Check', () => runPreflight(connections.links, topology));
     const decisions = await decide(state, connections.links, topology.etcd.install);
-    const waits =
-      record === undefined
-        ? []
-        : await Promise.all(connections.links.map((link) => healingFindings(cluster, record, link)));
+    const statuses = record === undefined ? [] : await queryHealStatuses(connections.links);
+    const operation = await describeUnfinishedOperation(state, record);
+    const waits = await Promise.all(
+      statuses.map(async (status) =>
+        healingFindings(status, { nodeAddresses, operation }, await tlsRemedy(cluster, status)),
+      ),
+    );
     const { responded: members } = await queryAgents(connections, (link) => link.call('node.observe', {}));
     const { responded: configs } = await queryAgents(connections, checkAgentConfig);
     const { responded: disks } = await queryAgents(connections, (link) => checkDiskCapacity(link, topology));
@@ -90,7 +92,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
       { node: own, rows: certificateRows(await stateDirCertificates(cluster), new Date()) },
     ];
     const all: PreflightFinding[] = [
-      ...agentFindings(connections),
+      ...agentFindings(connections, statuses),
       ...configs.flatMap(({ value }) => value),
       ...evaluatePreflight(
         reports,
@@ -101,6 +103,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
       ...disks.flatMap(({ value }) => value),
       ...(await queryDependentUnits(connections.links)).flatMap(checkDependentUnits),
       ...waits.flat(),
+      ...outageFindings(statuses),
       ...(await checkAuthentication(
         cluster,
         record,
@@ -136,45 +139,9 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
   }
 }
 
-function agentFindings(connections: AgentConnections): PreflightFinding[] {
-  return [
-    ...connections.failures.map(
-      ({ nodeAddress, failure: { parts } }): PreflightFinding => ({
-        node: nodeAddress.name,
-        check: 'agent',
-        result: 'fail',
-        message: parts.what,
-        ...(parts.next === undefined ? {} : { next: parts.next }),
-      }),
-    ),
-    ...connections.links.map(
-      ({ nodeAddress, hello }): PreflightFinding => ({
-        node: nodeAddress.name,
-        check: 'agent',
-        result: 'ok',
-        message: `etcd-agent ${hello.version}`,
-      }),
-    ),
-  ];
-}
-
-/** Reports the conditions that block an agent's automatic repairs on a bootstrapped cluster. */
-async function healingFindings(
-  cluster: Cluster,
-  record: ClusterRecord,
-  { nodeAddress, call }: NodeLink,
-): Promise<readonly PreflightFinding[]> {
-  const { name: node, dataDir } = nodeAddress;
-  const status = await call('heal.status', {}).catch(() => undefined);
-  if (status === undefined) return [];
-  const about = { node, dataDir, operation: await describeUnfinishedOperation(cluster.state, record) };
-  return adviceForNode(about, status, await tlsRemedy(cluster, status)).map((advice) => ({
-    node,
-    check: ['access', 'accessDenied'].includes(advice.situation) ? 'access' : 'healing',
-    result: 'warn',
-    message: advice.cause,
-    next: adviceStepTexts(advice).join('\n'),
-  }));
+async function queryHealStatuses(links: readonly NodeLink[]): Promise<HealStatus[]> {
+  const statuses = await Promise.all(links.map((link) => link.call('heal.status', {}).catch(() => [])));
+  return statuses.flat();
 }
 
 function expiryFindings(node: string, rows: readonly CertificateView[]): PreflightFinding[] {
