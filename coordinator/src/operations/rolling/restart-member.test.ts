@@ -5,7 +5,7 @@ const member = { node: 'n1', healthy: false, why: 'connection refused' };
 const crash = { rule: 'etcdCrashes', reason: 'etcd exited once; next start in 0 s' };
 
 /** Waits for a member whose agent keeps reporting a crash. `trialAt` returns the trial's state after that many seconds. */
-async function waitForCrashingMember(trialAt: (seconds: number) => string) {
+async function waitForCrashingMember(trialAt: (seconds: number) => string, fileBytes = 0) {
   let ms = 0;
   const clock = {
     monotonicMs: () => ms,
@@ -18,13 +18,26 @@ async function waitForCrashingMember(trialAt: (seconds: number) => string) {
       method === 'etcd.trial' ? { state: trialAt(ms / 1_000), why: 'a bad setting' } : { waiting: [crash] },
   };
   const observe = async () => ({ members: [member] });
-  const options = { link, member, observe, clock } as unknown as RestartMemberOptions;
+  const options = {
+    link,
+    member: { ...member, fileBytes },
+    observe,
+    clock,
+  } as unknown as RestartMemberOptions;
   const failure = await waitUntilServing(options).catch((error) => error);
   return { message: failure.message, seconds: Math.floor(ms / 1_000) };
 }
 
 test('a rollback is reported even if slow database checks delay it', async () => {
   const { message } = await waitForCrashingMember((seconds) => (seconds < 40 ? 'pending' : 'rolledBack'));
+  expect(message).toContain('n1 failed after the change and was rolled back');
+});
+
+test('the rollback of a large member is reported although two database checks take a minute each', async () => {
+  const { message } = await waitForCrashingMember(
+    (seconds) => (seconds < 130 ? 'pending' : 'rolledBack'),
+    2e9,
+  );
   expect(message).toContain('n1 failed after the change and was rolled back');
 });
 

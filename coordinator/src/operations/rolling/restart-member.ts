@@ -32,7 +32,7 @@ const pollMs = 50;
 const crashingMsMax = 10_000;
 /**
  * The same while the agent may still roll back the change. It does so after the second crash, and checks the database
- * before each start.
+ * before each start, so the time to read the database is added.
  */
 const crashingInTrialMsMax = 60_000;
 /** How long to wait for the cluster lock. This is three times the lock's lease duration. */
@@ -164,6 +164,7 @@ export async function waitUntilServing({
       where: [why],
       ...refusalAdvice.memberUnhealthy({ node }),
     }) as const;
+  const loadMs = fileBytes * dbLoadMsPerByte;
   let respondedMs = startedMs;
   let crashingSinceMs: number | undefined;
   for (;;) {
@@ -176,9 +177,7 @@ export async function waitUntilServing({
     ]).catch(() => []);
     const nowMs = clock.monotonicMs();
     if (observation !== undefined) respondedMs = nowMs;
-    const isLate =
-      nowMs - startedMs > readyMsMax + fileBytes * dbLoadMsPerByte ||
-      nowMs - respondedMs > agentUnreachableMsMax;
+    const isLate = nowMs - startedMs > readyMsMax + loadMs || nowMs - respondedMs > agentUnreachableMsMax;
     if (trial?.state === 'rolledBack')
       throw new RestartRejected(failure('failed after the change and was rolled back', trial.why));
     if (healthy && observation !== undefined && trial?.state !== 'pending') {
@@ -196,7 +195,8 @@ export async function waitUntilServing({
       : observation?.waiting.find(({ rule }) => rule === 'etcdCrashes')?.reason;
     if (crash !== undefined) {
       crashingSinceMs ??= nowMs;
-      if (nowMs - crashingSinceMs > (trial?.state === 'pending' ? crashingInTrialMsMax : crashingMsMax))
+      const graceMs = trial?.state === 'pending' ? crashingInTrialMsMax + loadMs : crashingMsMax;
+      if (nowMs - crashingSinceMs > graceMs)
         throw new RestartRejected(failure('was restarted but keeps exiting', crash));
     }
     if (isLate)
