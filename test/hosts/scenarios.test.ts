@@ -88,6 +88,7 @@ function defineTests(lab: Lab): void {
           });
           expect((await clone.run('systemctl', 'start', 'etcd')).code).toBe(1);
           expect(await unitProperty(clone, 'etcd', 'ExecMainStartTimestampMonotonic')).toBe('0');
+          expect(await clone.must('etcd-agent', 'status')).toMatch(/^member +unreachable: .*may be a clone/m);
           await pollUntil('status names the clone', 90_000, async () => {
             const { code, stdout } = await lab.coordinator(['status']);
             const isNamed = stdout.includes(`a clone of etcd0 is connecting from ${clone.address}`);

@@ -42,6 +42,7 @@ const healthy: StatusFacts = {
   identity: { cluster: 'prod', node: 'etcd0' },
   token: undefined,
   spec: { generation: 1, memberId: '0', cluster: { clusterId: 'c' }, etcd: { dataDir: '/data' } } as never,
+  lacksAddress: false,
   dataDir: { kind: 'empty' },
   service: { kind: 'active', pid: 8 },
   probes: [probe(0), probe(1), probe(2)],
@@ -67,6 +68,19 @@ test.each([
   const { cluster, next } = documentOf({ probes });
   expect(cluster?.health).toBe(health);
   expect(next).toEqual(health === 'healthy' ? [] : ['coordinator status']);
+});
+
+test.each([
+  ['an IP address', { lacksAddress: true, activity: undefined }],
+  ['a DNS name', { activity: { ...healthy.activity!, waiting: [{ rule: 'wrongAddress', reason: '' }] } }],
+])("the clone of a node with %s does not report the original's health as its own", (_, change) => {
+  const document = documentOf({ ...change, service: { kind: 'inactive' } });
+  expect(statusTable(document)).toMatch(/^member +unreachable: .*may be a clone/m);
+  expect(document.cluster?.health).toBe('healthy');
+});
+
+test('a running member that has lost its peer address reports its own health', () => {
+  expect(documentOf({ lacksAddress: true }).member?.health).toBe('healthy');
 });
 
 test('an expired certificate is named with the command that renews it', () => {

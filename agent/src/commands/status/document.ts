@@ -3,7 +3,7 @@ import { classifyExpiry, type ExpiryStatus } from '@etcd-agent/pki';
 import { certificateUse } from '@etcd-agent/protocol';
 import { etcdctlCommand } from './etcdctl-command.js';
 import type { StatusFacts } from './facts.js';
-import { type ClusterHealth, clusterHealth, memberHealth } from './health.js';
+import { type ClusterHealth, clusterHealth, type MemberHealth, memberHealth } from './health.js';
 
 export type StatusDocument = ReturnType<typeof statusDocument>;
 
@@ -15,7 +15,6 @@ interface CertificateExpiry {
 
 export function statusDocument(facts: StatusFacts) {
   const { identity, token, spec, probes, activity, etcdctl } = facts;
-  const local = probes.find(({ isLocal }) => isLocal);
   const cluster = probes.length === 0 ? null : clusterHealth(probes);
   const certificates = certificateExpiry(facts);
   const [reason, ...remedy] = (facts.startBlocked ?? '').split('\n').filter((line) => line.trim() !== '');
@@ -35,7 +34,7 @@ export function statusDocument(facts: StatusFacts) {
     service: facts.service,
     startBlocked: reason === undefined ? null : { reason, remedy },
     unverifiedStart: facts.isUnverified,
-    member: local === undefined ? null : memberHealth(local),
+    member: localMemberHealth(facts),
     cluster,
     action: activity?.action ?? null,
     pausedUntil: activity?.pausedUntil ?? null,
@@ -50,6 +49,22 @@ export function statusDocument(facts: StatusFacts) {
         ? null
         : { command: etcdctlCommand(etcdctl, probes), installed: etcdctl.program !== undefined },
     next: [...localSteps(facts), ...coordinatorSteps(facts, cluster, certificates)],
+  };
+}
+
+/** On a clone, the member's endpoint leads to the original host. */
+function localMemberHealth({ probes, service, lacksAddress, activity }: StatusFacts): MemberHealth | null {
+  const local = probes.find(({ isLocal }) => isLocal);
+  if (local === undefined) return null;
+  const hasWrongAddress = lacksAddress || activity?.waiting.some(({ rule }) => rule === 'wrongAddress');
+  if (!hasWrongAddress || service.kind === 'active') return memberHealth(local);
+  return {
+    ...memberHealth(local),
+    health: 'unreachable',
+    role: null,
+    version: null,
+    reason:
+      "this host does not have the member's address; it may be a clone, or its address may have changed",
   };
 }
 

@@ -20,6 +20,8 @@ export interface StatusFacts {
   readonly identity: Pick<StoredIdentity, 'cluster' | 'node'> | undefined;
   readonly token: Pick<JoinToken, 'node' | 'expiresAt'> | undefined;
   readonly spec: MemberSpec | undefined;
+  /** Whether this host lacks the member's IP address. False for a DNS name, which only the running agent checks. */
+  readonly lacksAddress: boolean;
   readonly dataDir: DataDirView | undefined;
   readonly service: ServiceStateView;
   /** Empty if this node has no etcd certificate or knows no endpoint. */

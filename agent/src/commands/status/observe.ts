@@ -6,6 +6,7 @@ import {
   bootFilePaths,
   findSupervisedProcess,
   linuxFiles,
+  localAddresses,
   minimalEnvironment,
   proxyVariablesIn,
   systemdServices,
@@ -27,6 +28,7 @@ import {
 } from '../../host/config.js';
 import { lostSpecText } from '../../host/state/lost-spec.js';
 import { StateError } from '../../host/state/state-file.js';
+import { hasLocalAddress } from '../../member/addresses.js';
 import { etcdBinaryPath } from '../../member/binary/etcd-binary.js';
 import { summarizeService } from '../../member/service/summarize-service.js';
 import { activityFile } from '../../reconciler/watchdog/activity-report.js';
@@ -59,6 +61,7 @@ export async function observeStatus(
     credentials && observeEtcdctl(host, credentials, spec?.etcd.version, environment),
   ]);
   const agentPid = state.agentPid ?? (await confirmAgentPid(host, activity?.pid));
+  const addresses = localAddresses().map(({ address }) => address);
   return {
     hostname: hostname(),
     now: new Date(),
@@ -68,6 +71,7 @@ export async function observeStatus(
     identity,
     token,
     spec,
+    lacksAddress: spec !== undefined && !hasLocalAddress(spec, addresses),
     dataDir,
     service,
     probes: probes ?? [],
