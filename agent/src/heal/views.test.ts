@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import type { HealAssessment } from './assessment.js';
 import { ObservationHistory } from './observe/cluster/observation-history.js';
-import { type LocalMemberState, nextLocalMemberState, peerView } from './views.js';
+import { observed } from './plan/testdata/observed-states.js';
+import { healStatus, type LocalMemberState, nextLocalMemberState, peerView } from './views.js';
 
 type Etcd = 'serves' | 'answers' | 'silent' | 'stopped';
 
@@ -55,4 +56,23 @@ it('peers receive the uptime of a healthy etcd, so that a slow period triggers n
 it('a restart between two observations resets the age', () => {
   const next = nextLocalMemberState({ etcd: 'healthy', sinceMs: 0 }, assessment('serves', 2_000), 60_000);
   expect(next.sinceMs).toBe(58_000);
+});
+
+it('a report starts with its age if the agent has stopped polling', async () => {
+  const host = {
+    heal: { read: async () => ({ history: [] }), journal: async () => undefined },
+    store: { spec: async () => undefined },
+  };
+  const firstLineAfter = async (nowMs: number) => {
+    const { seen } = await healStatus('etcd0', host as never, {
+      observationHistory: new ObservationHistory([]),
+      nowMs,
+      maintenance: { published: () => undefined },
+      ownState: undefined,
+      lastAssessment: () => ({ ...assessment('serves', 0), atMs: 0, observed: observed() }),
+    });
+    return seen[0]?.text;
+  };
+  expect(await firstLineAfter(5_000)).toContain('etcd.service is active');
+  expect(await firstLineAfter(45_000)).toBe('this report may be outdated: the agent last polled 45 s ago');
 });

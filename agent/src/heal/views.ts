@@ -148,7 +148,9 @@ export async function healStatus(node: string, host: AgentHost, healer: Healer):
           },
     history: memory.history.map(({ quarantines: _, ...repair }) => repair),
     seen:
-      assessment === undefined ? await unconfiguredSentences(host) : [...sentences(assessment), ...failures],
+      assessment === undefined
+        ? await unconfiguredSentences(host)
+        : [...ageSentences(assessment, healer.nowMs), ...sentences(assessment), ...failures],
     next:
       decision === undefined ? null : { rule: decision.rule, step: decision.step.kind, why: decision.why },
     waiting: [...(assessment?.plan.waiting ?? [])].slice(0, 40),
@@ -160,6 +162,18 @@ export async function healStatus(node: string, host: AgentHost, healer: Healer):
 
 async function unconfiguredSentences(host: AgentHost): Promise<HealStatus['seen']> {
   return (await hasLostSpec(host)) ? [{ what: 'specLost', text: lostSpecText }] : [];
+}
+
+/** Several times the usual polling interval. */
+const currentMsMax = 20_000;
+
+/** A stalled disk or a long step delays the next observation, and the last one must not pass for the current state. */
+function ageSentences({ atMs }: HealAssessment, nowMs: number): HealStatus['seen'] {
+  const ageMs = nowMs - atMs;
+  if (ageMs <= currentMsMax) return [];
+  return [
+    { what: 'age', text: `this report may be outdated: the agent last polled ${formatDuration(ageMs)} ago` },
+  ];
 }
 
 /** Formats each part of the observed state as human-readable text. */
