@@ -8,6 +8,8 @@ import { Script } from 'node:vm';
 
 const digestBytes = 32;
 const longRunCpuMicroseconds = 1_000_000;
+/** An agent is usually killed, so it cannot wait until it exits to save its code. */
+const warmUpMs = 20_000;
 
 /**
  * Runs a file as `require` does. It has no `import()` in it: a script whose code was kept loses how it imports (Node 20).
@@ -22,16 +24,19 @@ export function runBundle(file, codeBytesMin = 1_000_000) {
   const isRefused = script.cachedDataRejected !== false;
   // A cache that a short command wrote lacks most functions, so the next long run extends it.
   const isSparse = () => code.length < source.length / 2 && process.cpuUsage().user > longRunCpuMicroseconds;
-  process.once('exit', () => {
-    if ((isRefused || isSparse()) && isWritable(dirname(file)))
+  const save = () => {
+    // V8 stamps the code with the current flags. If the program has changed them, the next start would reject it.
+    if (codeFileOf(file) === codeFile && (isRefused || isSparse()) && isWritable(dirname(file)))
       keepCode(codeFile, source, script, codeBytesMin);
-  });
+  };
+  process.once('exit', save);
+  setTimeout(save, warmUpMs).unref();
   run(script, file);
 }
 
 /**
- * Sets V8 flags for a coordinator command. Other flags invalidate the compiled code of Node.js's built-in modules, so the large
- * ones that commands use are loaded first.
+ * Sets V8 flags for a program. Other flags invalidate the compiled code of Node.js's built-in modules, so the large
+ * ones that it uses are loaded first.
  * @param {string} flags
  */
 export function setCommandFlags(flags) {

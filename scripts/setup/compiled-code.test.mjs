@@ -1,5 +1,14 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -27,8 +36,8 @@ function writeProgram(word, functions = 400) {
   );
 }
 
-function run() {
-  const code = `import(${JSON.stringify(join(import.meta.dirname, 'compiled-code.mjs'))}).then((m) => m.runBundle(process.argv[1], 50_000));`;
+function run(preamble = '') {
+  const code = `${preamble}import(${JSON.stringify(join(import.meta.dirname, 'compiled-code.mjs'))}).then((m) => m.runBundle(process.argv[1], 50_000));`;
   const { stdout, stderr } = spawnSync(process.execPath, ['--eval', code, file], { encoding: 'utf8' });
   return `${stdout}${stderr}`;
 }
@@ -75,6 +84,21 @@ describe("a bundle's code cache", () => {
     mkdirSync(join(folder, code));
     expect(run()).toBe('one');
     expect(readdirSync(folder).sort()).toEqual(['main.cjs', code]);
+  });
+
+  it('is not written if the program has changed a V8 flag, because the next run would reject it', () => {
+    writeProgram('one');
+    appendFileSync(file, "require('node:v8').setFlagsFromString('--expose-gc');");
+    expect(run()).toBe('one');
+    expect(kept()).toEqual([]);
+  });
+
+  it('is written by a program that is killed after a minute', () => {
+    writeProgram('one');
+    appendFileSync(file, "setTimeout(() => process.kill(process.pid, 'SIGKILL'), 60_000);");
+    const fastClock = 'const real = setTimeout; globalThis.setTimeout = (act, ms) => real(act, ms / 1000);';
+    expect(run(fastClock)).toBe('one');
+    expect(kept()).toHaveLength(1);
   });
 
   it('is not written if the run compiled little code', () => {
