@@ -121,7 +121,10 @@ async function executeStep(
       await shortenRaftLogs(context, { maintenance, connections, operation, resume });
       return checkUpgradePreconditions({ ...observed, ...(await readUpgradeMembers(observed)) });
     case 'record':
-      return audited(() => publishSpecs(cluster, record, connections));
+      // Every member runs the target by now, so a member that misses one status request must not keep the old version recorded.
+      return audited(() =>
+        publishSpecs(cluster, { ...record, etcdVersion: target.version.text }, connections),
+      );
     case 'start':
     case 'restart': {
       await operation.step('update the agents', () => publishSpecsToAll(cluster, record, connections));
