@@ -1,6 +1,5 @@
 /** Runs the preflight checks on every node. Nodes with an outstanding join token are enrolled first. */
 
-import type { HealStatus } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -71,7 +70,8 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
         ? []
         : await progress.phase('Check', () => runPreflight(connections.links, topology));
     const decisions = await decide(state, connections.links, topology.etcd.install);
-    const statuses = record === undefined ? [] : await queryHealStatuses(connections.links);
+    const healing = record && (await queryAgents(connections, (link) => link.call('heal.status', {})));
+    const statuses = healing?.responded.map(({ value }) => value) ?? [];
     const operation = await describeUnfinishedOperation(state, record);
     const waits = await Promise.all(
       statuses.map(async (status) =>
@@ -137,11 +137,6 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
   } finally {
     for (const link of connections.links) link.close();
   }
-}
-
-async function queryHealStatuses(links: readonly NodeLink[]): Promise<HealStatus[]> {
-  const statuses = await Promise.all(links.map((link) => link.call('heal.status', {}).catch(() => [])));
-  return statuses.flat();
 }
 
 function expiryFindings(node: string, rows: readonly CertificateView[]): PreflightFinding[] {
