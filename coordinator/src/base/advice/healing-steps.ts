@@ -69,7 +69,9 @@ export function largestPrefixes({ evidence = {} }: AdviceContext): string[] {
 export const dnsAdvice: AdviceEntry = {
   cause:
     'a DNS name in the topology does not resolve to its host; restarts and repairs are suspended until it does',
-  next: () => [`to see how each host resolves the names: ${coordinator()} check`],
+  next: () => [
+    { text: `to see how each host resolves the names: ${coordinator()} check`, pointsTo: 'check' },
+  ],
 };
 
 export const accessCause =

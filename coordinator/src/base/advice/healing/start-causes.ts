@@ -135,7 +135,7 @@ export const startCauseAdvice = {
     cause: "the member's database still lists voters as learners, which etcd 3.6 rejects",
     next: ({ node }) => [
       `reinstall etcd ${minVersionsForUpgrade['3.5']} or a later 3.5 release on ${node}, run two rolling restarts of all members, then upgrade`,
-      `to see each node's version: ${coordinator()} check`,
+      { text: `to see each node's version: ${coordinator()} check`, pointsTo: 'check' },
     ],
   },
   program: {

@@ -35,3 +35,12 @@ test('without a quorum, check does not suggest itself', () => {
   expect(finding?.next).toContain('recover --dry-run');
   expect(finding?.next).not.toContain('coordinator check');
 });
+
+test.each([
+  { rule: 'dnsFailure', reason: '' },
+  { rule: 'etcdCrashes', cause: 'tooManyLearners', reason: '' },
+])('check does not suggest itself for $rule', (wait) => {
+  const findings = healingFindings(healStatusOf('n0', { waiting: [wait] }), context);
+  expect(findings).toHaveLength(1);
+  expect(findings[0]?.next ?? 'none').not.toMatch(/^$|coordinator check/);
+});

@@ -55,11 +55,12 @@ export function outageFindings(statuses: readonly HealStatus[]): PreflightFindin
 }
 
 function warning(node: string, advice: Advice): PreflightFinding {
+  const next = adviceStepTexts(advice, 'check').join('\n');
   return {
     node,
     check: ['access', 'accessDenied'].includes(advice.situation) ? 'access' : 'healing',
     result: 'warn',
     message: advice.cause,
-    next: adviceStepTexts(advice, 'check').join('\n'),
+    ...(next === '' ? {} : { next }),
   };
 }
