@@ -45,6 +45,20 @@ describe.runIf(needs('root'))('dropped packets', { timeout: 600_000 }, () => {
     await eventually('check').toContain('another node reaches that port');
   });
 
+  test('no view suggests a recovery for a node that is isolated from a quorum', async () => {
+    await waitForConnection();
+    await world.drop(
+      ...['etcd0', 'etcd1'].flatMap((peer) => [
+        `ip saddr ${address(peer)} ip daddr ${address('etcd2')}`,
+        `ip saddr ${address('etcd2')} ip daddr ${address(peer)}`,
+      ]),
+    );
+    for (const command of [['status'], ['explain', 'etcd2'], ['check']]) {
+      await eventually(...command).toContain('which still have quorum');
+      expect(await output(...command)).not.toContain('recover --dry-run');
+    }
+  });
+
   test('a blocked peer port is named by check', async () => {
     await waitForConnection();
     await world.drop(`ip daddr ${address('etcd2')} tcp dport ${world.node('etcd2').ports.peer}`);

@@ -11,13 +11,18 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
 const tlsSymptoms: readonly AdviceSituation[] = ['quorumLost', 'quorum', 'certificate'];
 
+interface NodeAdviceContext extends AdviceContext {
+  /** If the cluster has quorum, an agent that finds none is isolated, and a recovery would be the wrong step. */
+  readonly hasQuorum?: boolean | undefined;
+}
+
 /**
  * Returns the advice for a node, with one entry per cause. Entries follow the order of the agent's self-healing rules,
  * except that a stalled disk precedes its symptoms. If `tlsRemedy` is given, it replaces the advice for any problem
  * caused by a TLS failure.
  */
 export function adviceForNode(
-  about: AdviceContext,
+  about: NodeAdviceContext,
   status: HealStatus,
   tlsRemedy?: readonly string[],
 ): readonly Advice[] {
@@ -33,12 +38,27 @@ export function adviceForNode(
       : []),
     ...[...stalls, ...otherWaits].flatMap((wait) => adviceForBlockedHealing(wait, about) ?? []),
     ...(isRaftBlocked(status) ? [adviceForSituation('raftBlocked', about)] : []),
-  ].map((advice) =>
-    tlsRemedy !== undefined && tlsSymptoms.includes(advice.situation)
-      ? { ...adviceForSituation('tlsFailure', about), steps: tlsRemedy.map((text) => ({ text })) }
-      : advice,
-  );
+  ].map((advice) => {
+    if (tlsRemedy !== undefined && tlsSymptoms.includes(advice.situation))
+      return { ...adviceForSituation('tlsFailure', about), steps: tlsRemedy.map((text) => ({ text })) };
+    const isIsolated = advice.situation === 'quorumLost' && about.hasQuorum === true;
+    return isIsolated ? adviceForSituation('isolated', about) : advice;
+  });
   return found.filter(({ cause }, at) => found.findIndex((each) => each.cause === cause) === at);
+}
+
+/**
+ * For commands that do not query etcd themselves. One healthy member proves a quorum, but only at the time of its agent's
+ * last poll, so this requires current reports from a majority of the nodes.
+ */
+export function agentsReportQuorum(statuses: readonly HealStatus[], nodeCount: number): boolean {
+  const serving = statuses.filter(
+    ({ view, seen, waiting }) =>
+      view.etcd === 'healthy' &&
+      !seen.some(({ what }) => what === 'age') &&
+      !waiting.some(({ rule }) => rule === 'diskStalled'),
+  );
+  return serving.length > nodeCount / 2;
 }
 
 /** Long enough for the agent to have found a slow disk or CPU instead. */
@@ -61,7 +81,7 @@ export interface GroupedAdvice extends Advice {
   readonly nodes: readonly string[];
 }
 
-interface ClusterAdviceContext extends Pick<AdviceContext, 'operation'> {
+interface ClusterAdviceContext extends Pick<NodeAdviceContext, 'operation' | 'hasQuorum'> {
   readonly tlsRemedyOf?: (node: string) => readonly string[] | undefined;
 }
 
@@ -72,24 +92,16 @@ interface ClusterAdviceContext extends Pick<AdviceContext, 'operation'> {
 export function adviceForNodes(
   statuses: readonly HealStatus[],
   nodeAddresses: readonly NodeAddress[],
-  { tlsRemedyOf, operation }: ClusterAdviceContext = {},
+  { tlsRemedyOf, operation, hasQuorum }: ClusterAdviceContext = {},
 ): readonly GroupedAdvice[] {
   const shared = new Map<string, GroupedAdvice>();
   for (const status of statuses) {
     const { dataDir } = nodeAddresses.find(({ name }) => name === status.node) ?? {};
-    const about = { node: status.node, dataDir, nodeAddresses, operation };
+    const about = { node: status.node, dataDir, nodeAddresses, operation, hasQuorum };
     for (const advice of adviceForNode(about, status, tlsRemedyOf?.(status.node))) {
       const nodes = [...(shared.get(advice.cause)?.nodes ?? []), status.node];
       shared.set(advice.cause, { ...advice, ...shared.get(advice.cause), nodes });
     }
   }
   return [...shared.values()];
-}
-
-/** If the cluster has quorum, an agent that finds none is cut off from the others, and recovery would be the wrong step. */
-export function adviceGivenQuorum(advice: GroupedAdvice): GroupedAdvice {
-  const { situation, nodes } = advice;
-  return situation === 'quorumLost'
-    ? { ...adviceForSituation('isolated', { node: nodes[0]! }), nodes }
-    : advice;
 }

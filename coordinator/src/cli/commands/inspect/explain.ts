@@ -4,6 +4,7 @@ import { disputeSides } from '../../../base/advice/healing/dispute-advice.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { diagnoseTimeout } from '../../../cluster/agents/diagnose-timeout.js';
+import { agentsReportQuorum } from '../../../cluster/agents/node-advice.js';
 import { queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
 import { OutdatedCaFailure } from '../../../cluster/link/missed-rotation.js';
 import { memberEndpoints } from '../../../cluster/members/member-clients.js';
@@ -63,6 +64,7 @@ export async function explainHandler(
         : { kind: 'answers', status },
     latency,
     views,
+    hasQuorum: agentsReportQuorum(peers, cluster.nodeAddresses.length),
     outages: peers
       .flatMap(({ waiting }) => waiting)
       .filter((wait) => nodesWithRepeatedOutages([wait]).includes(node)),

@@ -1,12 +1,7 @@
 /** Findings from the agents' self-healing and webhook reports. */
 
 import { adviceStepTexts } from '../../../base/advice/advice.js';
-import {
-  adviceForNodes,
-  adviceGivenQuorum,
-  type GroupedAdvice,
-  withoutHungMemberWait,
-} from '../../agents/node-advice.js';
+import { adviceForNodes, type GroupedAdvice, withoutHungMemberWait } from '../../agents/node-advice.js';
 import { type ClusterSummary, isPartlyAdopted } from '../cluster-summary.js';
 import { certificateRemedy } from '../security/trust.js';
 import { webhookAdvice, webhookStatusLines } from '../webhook-deliveries.js';
@@ -69,12 +64,12 @@ function repairAdvice({
     adviceForNodes(advised, facts.cluster.nodeAddresses, {
       tlsRemedyOf: (node) => certificateRemedy(node, trust),
       operation: facts.operation,
+      hasQuorum: quorum.healthy > 0,
     })
       // The agents only watch because of the adoption, not because of the topology.
       .filter(({ situation }) => !isPartlyAdopted(record) || situation !== 'mode')
       // That advice would discard history, or suggest a quota that is based on the previous one.
       .filter(({ situation }) => missedQuota === undefined || !aboutQuota.includes(situation))
-      .map((each) => (quorum.healthy > 0 ? adviceGivenQuorum(each) : each))
   );
 }
 

@@ -4,6 +4,7 @@ import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { ExitCodeName } from '../../../base/failure.js';
+import { agentsReportQuorum } from '../../../cluster/agents/node-advice.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { queryDependentUnits } from '../../../cluster/agents/query-dependents.js';
 import { connectToNodes } from '../../../cluster/link/connect.js';
@@ -73,9 +74,10 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
     const healing = record && (await queryAgents(connections, (link) => link.call('heal.status', {})));
     const statuses = healing?.responded.map(({ value }) => value) ?? [];
     const operation = await describeUnfinishedOperation(state, record);
+    const hasQuorum = agentsReportQuorum(statuses, nodeAddresses.length);
     const waits = await Promise.all(
       statuses.map(async (status) =>
-        healingFindings(status, { nodeAddresses, operation }, await tlsRemedy(cluster, status)),
+        healingFindings(status, { nodeAddresses, operation, hasQuorum }, await tlsRemedy(cluster, status)),
       ),
     );
     const { responded: members } = await queryAgents(connections, (link) => link.call('node.observe', {}));
