@@ -149,7 +149,8 @@ function failedProbeAdvice(
   all: readonly PreflightReport[],
 ): string {
   // A probe waits for the full handshake timeout only if the port has accepted the connection.
-  if (door === 'agent' && tookMs >= rpcLimits.handshakeMsMax) return checkMtuAdvice(endpoint.host);
+  if (door === 'agent' && tookMs >= rpcLimits.handshakeMsMax)
+    return `on ${from}, ${checkMtuAdvice(endpoint.host)}`;
   const isOpen = all
     .flatMap(({ probes }) => probes)
     .some(({ target, outcome }) => target.node === node && target.door === door && outcome.kind !== 'failed');

@@ -341,7 +341,7 @@ describe('preflight', () => {
 
   it.each([
     [3_000, 'open the port in the firewalls'],
-    [13_000, 'check the MTU'],
+    [13_000, 'on n0, check the MTU'],
   ])('if all probes time out after %d ms, advises: %s', (ms, next) => {
     const reports = good().map((report) => ({
       ...report,
