@@ -45,18 +45,18 @@ describe.runIf(needs('root'))('dropped packets', { timeout: 600_000 }, () => {
     await eventually('check').toContain('another node reaches that port');
   });
 
-  test('no view suggests a recovery for a node that is isolated from a quorum', async () => {
+  test('no view suggests a recovery for a node that is isolated from a quorum, until that quorum is lost', async () => {
+    const between = (from: string, to: string) => `ip saddr ${address(from)} ip daddr ${address(to)}`;
+    const isolation = ['etcd0', 'etcd1'].flatMap((peer) => [between(peer, 'etcd2'), between('etcd2', peer)]);
     await waitForConnection();
-    await world.drop(
-      ...['etcd0', 'etcd1'].flatMap((peer) => [
-        `ip saddr ${address(peer)} ip daddr ${address('etcd2')}`,
-        `ip saddr ${address('etcd2')} ip daddr ${address(peer)}`,
-      ]),
-    );
+    await world.drop(...isolation);
     for (const command of [['status'], ['explain', 'etcd2'], ['check']]) {
       await eventually(...command).toContain('which still have quorum');
       expect(await output(...command)).not.toContain('recover --dry-run');
     }
+    // The other agents have not noticed this yet.
+    await world.drop(...isolation, between('etcd0', 'etcd1'), between('etcd1', 'etcd0'));
+    expect(await output('explain', 'etcd2')).toContain('recover --dry-run');
   });
 
   test('a blocked peer port is named by check', async () => {

@@ -45,8 +45,8 @@ export interface ExplainInputs {
   readonly latency?: MemberLatency | undefined;
   /** The state of the cluster as seen by each of the other reachable agents. */
   readonly views: readonly PeerView[];
-  /** Whether the other agents report a quorum. */
-  readonly hasQuorum?: boolean;
+  /** The nodes whose members serve reads. Set only if the agent reports quorum loss. */
+  readonly servingNodes?: readonly string[] | undefined;
   /** The other agents' `repeatedOutages` waits about this node. */
   readonly outages?: readonly WaitReason[];
   /** Set if any agent reports `dataDisputed`. */
@@ -184,7 +184,8 @@ function describeNext(inputs: ExplainInputs, now: Date, isWell: boolean): string
 }
 
 function known(inputs: ExplainInputs): readonly Advice[] {
-  const { node, dataDir, nodeAddresses, own, latency, isRemoved, operation, hasQuorum, tlsRemedy } = inputs;
+  const { node, dataDir, nodeAddresses, own, latency, isRemoved, operation, servingNodes, tlsRemedy } =
+    inputs;
   if (isRemoved) return [adviceForSituation('wanted', { node })];
   const outages = inputs.outages?.length ? [adviceForSituation('repeatedOutages', { node })] : [];
   if (own.kind === 'silent') return outages.length > 0 ? outages : [silentAgentAdvice(node, own.timeout)];
@@ -192,7 +193,7 @@ function known(inputs: ExplainInputs): readonly Advice[] {
   return [
     ...outages,
     ...adviceForNode(
-      { node, dataDir, nodeAddresses, operation, hasQuorum },
+      { node, dataDir, nodeAddresses, operation, servingNodes },
       latency?.slow ? withoutHungMemberWait(status) : status,
       tlsRemedy,
     ).filter(({ situation }) => situation !== 'raftBlocked' || !latency?.slow),

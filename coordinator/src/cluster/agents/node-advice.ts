@@ -12,8 +12,8 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 const tlsSymptoms: readonly AdviceSituation[] = ['quorumLost', 'quorum', 'certificate'];
 
 interface NodeAdviceContext extends AdviceContext {
-  /** If the cluster has quorum, an agent that finds none is isolated, and a recovery would be the wrong step. */
-  readonly hasQuorum?: boolean | undefined;
+  /** The nodes whose members have just served the coordinator a linearizable read. */
+  readonly servingNodes?: readonly string[] | undefined;
 }
 
 /**
@@ -38,27 +38,19 @@ export function adviceForNode(
       : []),
     ...[...stalls, ...otherWaits].flatMap((wait) => adviceForBlockedHealing(wait, about) ?? []),
     ...(isRaftBlocked(status) ? [adviceForSituation('raftBlocked', about)] : []),
-  ].map((advice) => {
+  ].flatMap((advice) => {
     if (tlsRemedy !== undefined && tlsSymptoms.includes(advice.situation))
       return { ...adviceForSituation('tlsFailure', about), steps: tlsRemedy.map((text) => ({ text })) };
-    const isIsolated = advice.situation === 'quorumLost' && about.hasQuorum === true;
-    return isIsolated ? adviceForSituation('isolated', about) : advice;
+    return advice.situation === 'quorumLost' ? quorumLossAdvice(about) : advice;
   });
   return found.filter(({ cause }, at) => found.findIndex((each) => each.cause === cause) === at);
 }
 
-/**
- * For commands that do not query etcd themselves. One healthy member proves a quorum, but only at the time of its agent's
- * last poll, so this requires current reports from a majority of the nodes.
- */
-export function agentsReportQuorum(statuses: readonly HealStatus[], nodeCount: number): boolean {
-  const serving = statuses.filter(
-    ({ view, seen, waiting }) =>
-      view.etcd === 'healthy' &&
-      !seen.some(({ what }) => what === 'age') &&
-      !waiting.some(({ rule }) => rule === 'diskStalled'),
-  );
-  return serving.length > nodeCount / 2;
+/** If any member serves reads, the agent's report is outdated or its node is isolated, and a recovery would be the wrong step. */
+function quorumLossAdvice(about: NodeAdviceContext): Advice[] {
+  const { node, servingNodes = [] } = about;
+  if (servingNodes.includes(node)) return [];
+  return [adviceForSituation(servingNodes.length > 0 ? 'isolated' : 'quorumLost', about)];
 }
 
 /** Long enough for the agent to have found a slow disk or CPU instead. */
@@ -81,7 +73,7 @@ export interface GroupedAdvice extends Advice {
   readonly nodes: readonly string[];
 }
 
-interface ClusterAdviceContext extends Pick<NodeAdviceContext, 'operation' | 'hasQuorum'> {
+interface ClusterAdviceContext extends Pick<NodeAdviceContext, 'operation' | 'servingNodes'> {
   readonly tlsRemedyOf?: (node: string) => readonly string[] | undefined;
 }
 
@@ -92,12 +84,12 @@ interface ClusterAdviceContext extends Pick<NodeAdviceContext, 'operation' | 'ha
 export function adviceForNodes(
   statuses: readonly HealStatus[],
   nodeAddresses: readonly NodeAddress[],
-  { tlsRemedyOf, operation, hasQuorum }: ClusterAdviceContext = {},
+  { tlsRemedyOf, operation, servingNodes }: ClusterAdviceContext = {},
 ): readonly GroupedAdvice[] {
   const shared = new Map<string, GroupedAdvice>();
   for (const status of statuses) {
     const { dataDir } = nodeAddresses.find(({ name }) => name === status.node) ?? {};
-    const about = { node: status.node, dataDir, nodeAddresses, operation, hasQuorum };
+    const about = { node: status.node, dataDir, nodeAddresses, operation, servingNodes };
     for (const advice of adviceForNode(about, status, tlsRemedyOf?.(status.node))) {
       const nodes = [...(shared.get(advice.cause)?.nodes ?? []), status.node];
       shared.set(advice.cause, { ...advice, ...shared.get(advice.cause), nodes });

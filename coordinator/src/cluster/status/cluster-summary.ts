@@ -155,6 +155,10 @@ function backupsOf(facts: ClusterStatusInputs): Pick<ClusterSummary, 'snapshots'
   };
 }
 
+export function servingNodesOf({ members }: Pick<ClusterSummary, 'members'>): string[] {
+  return members.filter(({ health }) => health === 'healthy').map(({ name }) => name);
+}
+
 /**
  * Ignores an agent's report on the quorum if the coordinator has just observed otherwise. The report can be stale, for
  * example after a restart or certificate renewal, and an older agent takes a slow cluster for one without a quorum.

@@ -4,7 +4,6 @@ import { disputeSides } from '../../../base/advice/healing/dispute-advice.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { diagnoseTimeout } from '../../../cluster/agents/diagnose-timeout.js';
-import { agentsReportQuorum } from '../../../cluster/agents/node-advice.js';
 import { queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
 import { OutdatedCaFailure } from '../../../cluster/link/missed-rotation.js';
 import { memberEndpoints } from '../../../cluster/members/member-clients.js';
@@ -17,7 +16,7 @@ import {
 import { describeUnfinishedOperation } from '../../../cluster/record/unfinished-restore.js';
 import { queryLatency } from '../../../cluster/status/latency.js';
 import { reachabilityRows } from '../../../cluster/status/reachability.js';
-import { tlsRemedy } from '../../../cluster/status/tls-advice.js';
+import { verifyQuorumLoss } from '../../../cluster/status/verify-quorum-loss.js';
 import { type DifferingKeys, findDifferingKeys } from '../../../operations/data/dispute/differing-keys.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { CliOptions } from '../../definitions/index.js';
@@ -50,6 +49,7 @@ export async function explainHandler(
   const differingKeys = dispute && (await compareSides(cluster, dispute));
   const failed = unreachable.find((each) => each.nodeAddress === nodeAddress);
   const timeout = failed && diagnoseTimeout(failed, views);
+  const quorumLoss = status && (await verifyQuorumLoss(cluster, [status]));
   const inputs: ExplainInputs = {
     node,
     dataDir: nodeAddress.dataDir,
@@ -64,7 +64,7 @@ export async function explainHandler(
         : { kind: 'answers', status },
     latency,
     views,
-    hasQuorum: agentsReportQuorum(peers, cluster.nodeAddresses.length),
+    servingNodes: quorumLoss?.servingNodes,
     outages: peers
       .flatMap(({ waiting }) => waiting)
       .filter((wait) => nodesWithRepeatedOutages([wait]).includes(node)),
@@ -72,7 +72,7 @@ export async function explainHandler(
     differingKeys,
     isRemoved: record?.unwanted.includes(node) === true,
     operation: await describeUnfinishedOperation(cluster.state, record),
-    tlsRemedy: await tlsRemedy(cluster, status),
+    tlsRemedy: quorumLoss?.tlsRemedyOf(node),
     now: new Date(),
   };
   const paragraphs = explainSections(inputs);

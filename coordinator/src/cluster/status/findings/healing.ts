@@ -2,7 +2,7 @@
 
 import { adviceStepTexts } from '../../../base/advice/advice.js';
 import { adviceForNodes, type GroupedAdvice, withoutHungMemberWait } from '../../agents/node-advice.js';
-import { type ClusterSummary, isPartlyAdopted } from '../cluster-summary.js';
+import { type ClusterSummary, isPartlyAdopted, servingNodesOf } from '../cluster-summary.js';
 import { certificateRemedy } from '../security/trust.js';
 import { webhookAdvice, webhookStatusLines } from '../webhook-deliveries.js';
 import type { Finding } from './finding.js';
@@ -53,7 +53,7 @@ function repairAdvice({
   healing,
   slowMembers,
   trust,
-  quorum,
+  members,
 }: ClusterSummary): GroupedAdvice[] {
   if (record === undefined || facts.stale !== undefined) return [];
   const advised = healing.map((each) =>
@@ -64,7 +64,7 @@ function repairAdvice({
     adviceForNodes(advised, facts.cluster.nodeAddresses, {
       tlsRemedyOf: (node) => certificateRemedy(node, trust),
       operation: facts.operation,
-      hasQuorum: quorum.healthy > 0,
+      servingNodes: servingNodesOf({ members }),
     })
       // The agents only watch because of the adoption, not because of the topology.
       .filter(({ situation }) => !isPartlyAdopted(record) || situation !== 'mode')

@@ -11,7 +11,7 @@ import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 interface HealingContext {
   readonly nodeAddresses: readonly NodeAddress[];
   readonly operation?: UnfinishedOperation | undefined;
-  readonly hasQuorum?: boolean;
+  readonly servingNodes?: readonly string[] | undefined;
 }
 
 export function agentFindings(

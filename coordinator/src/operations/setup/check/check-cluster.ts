@@ -4,7 +4,6 @@ import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { ExitCodeName } from '../../../base/failure.js';
-import { agentsReportQuorum } from '../../../cluster/agents/node-advice.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { queryDependentUnits } from '../../../cluster/agents/query-dependents.js';
 import { connectToNodes } from '../../../cluster/link/connect.js';
@@ -28,7 +27,7 @@ import {
   certificateWarnings,
   renewalCommands,
 } from '../../../cluster/status/security/certificates.js';
-import { tlsRemedy } from '../../../cluster/status/tls-advice.js';
+import { verifyQuorumLoss } from '../../../cluster/status/verify-quorum-loss.js';
 import { keyPermissionWarnings } from '../../../store/ca/authority.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { architectureRefusals, linksNeedingEtcd } from '../../install-etcd/architecture.js';
@@ -74,11 +73,10 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
     const healing = record && (await queryAgents(connections, (link) => link.call('heal.status', {})));
     const statuses = healing?.responded.map(({ value }) => value) ?? [];
     const operation = await describeUnfinishedOperation(state, record);
-    const hasQuorum = agentsReportQuorum(statuses, nodeAddresses.length);
-    const waits = await Promise.all(
-      statuses.map(async (status) =>
-        healingFindings(status, { nodeAddresses, operation, hasQuorum }, await tlsRemedy(cluster, status)),
-      ),
+    const quorumLoss = await verifyQuorumLoss(cluster, statuses);
+    const context = { nodeAddresses, operation, servingNodes: quorumLoss?.servingNodes };
+    const waits = statuses.flatMap((each) =>
+      healingFindings(each, context, quorumLoss?.tlsRemedyOf(each.node)),
     );
     const { responded: members } = await queryAgents(connections, (link) => link.call('node.observe', {}));
     const { responded: configs } = await queryAgents(connections, checkAgentConfig);
@@ -104,7 +102,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
       ...reports.flatMap((report) => checkLeaseRevocation(report, nodeAddresses.length)),
       ...disks.flatMap(({ value }) => value),
       ...(await queryDependentUnits(connections.links)).flatMap(checkDependentUnits),
-      ...waits.flat(),
+      ...waits,
       ...outageFindings(statuses),
       ...(await checkAuthentication(
         cluster,
