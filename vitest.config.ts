@@ -2,26 +2,18 @@ import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import {
   coreTests,
+  type JobProject,
   jobSeconds,
   optInTests,
+  slowTests,
   unitTests,
-  type VitestProject,
   vitestProjectOf,
 } from './test/jobs.ts';
 
-// test/jobs.ts assigns the files to the projects. `npm test` sets this variable to leave out the jobs.
-const isCoreOnly = process.env.ETCD_AGENT_TEST_CORE !== undefined;
-const listed = [...coreTests, ...Object.keys(jobSeconds), ...optInTests];
-const filesOf = (project: VitestProject) =>
-  (isCoreOnly ? coreTests : listed).filter((file) => vitestProjectOf(file) === project);
-const unitExclusions = listed.filter((file) => !filesOf('unit').includes(file));
-
-/** Excluded from `npm run test:unit`, which must finish within a minute. */
-const slowUnitTests = [
-  '{test,scripts,packaging}/**',
-  '**/{interop*,*.properties,state-encryption,round-trip,bootstrap/plan/plan}.test.ts',
-];
-const isQuick = process.env.npm_lifecycle_event === 'test:unit';
+// test/jobs.ts assigns the files to the projects.
+const listed = [...Object.keys(jobSeconds), ...optInTests];
+const filesOf = (project: JobProject) => listed.filter((file) => vitestProjectOf(file) === project);
+const suiteExclusions = ['**/node_modules/**', ...listed, ...coreTests];
 
 /**
  * Files share their worker's module cache, which saves a third of their CPU time. `tls` is preloaded because loading
@@ -41,6 +33,18 @@ const cleanup = { setupFiles: ['test/support/close-workspaces.ts'] };
 /** A last resort: each wait in a test has its own timeout. Tests must also pass while they share the CPU. */
 const timeouts = { testTimeout: 600_000, hookTimeout: 600_000 };
 
+const computing = { ...sharedWorkers, ...timeouts, maxWorkers: 3 };
+
+const realProcesses = {
+  ...compiledWorkspaces,
+  ...sharedWorkers,
+  ...cleanup,
+  ...timeouts,
+  // More clusters than this on two cores cause timeouts in each other.
+  maxWorkers: 4,
+  sequence: { groupOrder: 1 },
+};
+
 /** Starts long files first, so that none is left running alone at the end. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -55,32 +59,16 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     projects: [
       {
-        test: {
-          name: 'unit',
-          include: unitTests,
-          exclude: ['**/node_modules/**', ...unitExclusions, ...(isQuick ? slowUnitTests : [])],
-          ...sharedWorkers,
-          ...timeouts,
-          maxWorkers: 3,
-        },
+        test: { name: 'unit', include: unitTests, exclude: [...suiteExclusions, ...slowTests], ...computing },
       },
+      { test: { name: 'slow', include: slowTests, exclude: suiteExclusions, ...computing } },
+      { test: { name: 'core', include: coreTests, ...realProcesses } },
+      { test: { name: 'integration', include: filesOf('integration'), ...realProcesses } },
       {
         test: {
-          name: 'integration',
-          include: filesOf('integration'),
-          ...compiledWorkspaces,
-          ...sharedWorkers,
-          ...cleanup,
-          ...timeouts,
-          // More clusters than this on two cores cause timeouts in each other.
-          maxWorkers: 4,
-          sequence: { groupOrder: 1 },
-        },
-      },
-      {
-        test: {
-          name: 'simulated',
-          include: filesOf('simulated'),
+          name: 'compute',
+          include: filesOf('compute'),
+          ...computing,
           maxWorkers: 1,
           sequence: { groupOrder: 2 },
         },

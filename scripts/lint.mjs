@@ -1,4 +1,4 @@
-// npm run lint: the same checks as `npm test` runs before the tests. Arguments go to biome (`npm run lint -- --write`).
+// npm run lint: runs Biome and knip. Arguments go to biome (`npm run lint -- --write`).
 import { runChecks } from './setup/checks.mjs';
 import { installDependencies } from './setup/dependencies.mjs';
 import { runScript } from './setup/failure.mjs';

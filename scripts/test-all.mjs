@@ -2,61 +2,84 @@
 import { runtimeOrOwn } from '../packaging/runtime.mjs';
 import { Failure, runScript } from './setup/failure.mjs';
 import { prepare } from './setup/prepare.mjs';
-import { argsOf, conclude, coreRuns, runVitest, testsOf } from './setup/vitest.mjs';
+import { argsOf, conclude, runVitest, testsOf } from './setup/vitest.mjs';
 
-const usage = `Usage: npm run test:all -- [--shard N|auto] [--rotation N|auto] [--list]
-       npm run test:all -- [--rotation N|auto] --within MINUTES
+const usage = `Usage: npm run test:all -- [--gate | --shard N|auto] [--rotation N|auto] [--continue] [--list]
        npm run test:all -- [--rotation N|auto] FILTER... [Vitest options]
 See docs/dev/testing.md.`;
 
 await runScript(async () => {
   if (process.argv.includes('--help') || process.argv.includes('-h')) return console.log(usage);
   // Without `--`, npm consumes the options, and every shard would run.
-  if (['shard', 'rotation', 'within', 'list'].some((name) => `npm_config_${name}` in process.env))
+  const consumed = ['gate', 'shard', 'rotation', 'continue', 'list'].find(
+    (name) => `npm_config_${name}` in process.env,
+  );
+  if (consumed !== undefined)
     throw new Failure({
-      what: 'the options must follow --',
-      next: 'npm run test:all -- --shard 1 --rotation 0',
+      what: `the options must follow --, as in npm run test:all -- --${consumed}`,
+      next: 'npm run test:all -- --help',
     });
   await prepare();
   const schedule = await import('../test/dist/schedule/index.js');
   const options = readOptions(schedule);
-  if (options.list) return schedule.printJobs(options.shard);
-  const includesCore = options.minutes !== undefined;
-  if (includesCore && testsOf(coreRuns).length === 0)
-    throw new Failure({
-      what: '--within also checks the results of npm test, which has not run',
-      next: 'npm test',
-    });
-  const startedMs = performance.now();
-  process.env.ETCD_AGENT_TEST_COMMAND = `npm run test:all -- --rotation ${options.rotation}`;
+  const store = new schedule.ResultStore(options.rotation, schedule.readSource());
   const jobs = schedule.selectJobs(options);
-  if (options.vitestArgs.length === 0) console.log(schedule.describeRun(options, jobs));
+  const pending = options.continues ? jobs.filter((job) => store.passOf(job) === undefined) : jobs;
+  if (options.list) return schedule.printJobs(pending);
+  process.env.ETCD_AGENT_TEST_COMMAND = `npm run test:all -- --rotation ${options.rotation}`;
+  if (options.vitestArgs.length > 0) {
+    const { env, missing } = await prepareJobs(schedule, jobs, options);
+    const code = await runVitest('chosen', options.vitestArgs, env);
+    if (code !== 0) store.discardFailed(jobs, testsOf(['chosen']));
+    return conclude(['chosen'], [code], { missing, isFiltered: true });
+  }
+  return runQueue(schedule, { options, store, jobs, pending });
+});
+
+/** Runs the `pending` jobs, and evaluates the results of all `jobs`. */
+async function runQueue(schedule, { options, store, jobs, pending }) {
+  const startedMs = performance.now();
+  const continueCommand = [...store.overrides, schedule.commandOf(options), '--continue'].join(' ');
+  console.log(schedule.describeRun(options, jobs, pending, store));
+  store.begin(pending);
+  const reused = schedule.describeReusedResults(jobs, store);
+  const { env, missing = [] } = pending.length > 0 ? await prepareJobs(schedule, pending, options) : {};
+  const results = await schedule.runJobs(pending, {
+    env,
+    store,
+    missing,
+    continueCommand,
+    testsOf,
+    vitestArgs: argsOf,
+  });
+  for (const line of reused) console.log(line);
+  const names = jobs.map((job) => store.nameOf(job));
+  const unproven = await schedule.checkClaimCoverage(jobs, testsOf(names), store);
+  const failed = results.filter(({ code }) => code !== 0);
+  const failedChecks = failed.filter(({ job }) => job.id === 'lint').map(({ job }) => job.id);
+  const codes = failed.filter(({ job }) => job.id !== 'lint').map(({ code }) => code);
+  const code = conclude(names, codes, { missing, unproven, failedChecks, startedMs });
+  if (jobs.some((job) => store.passOf(job) === undefined))
+    console.log(`To run the jobs that have not passed: ${continueCommand}`);
+  return code;
+}
+
+async function prepareJobs({ installTools }, jobs, { rotation }) {
   const { etcd, missing } = await prepare({ forTests: true });
-  schedule.installTools(jobs.map(({ file }) => file));
+  installTools(jobs);
   const env = {
     ...process.env,
     ETCD_BIN: etcd,
-    ETCD_AGENT_TEST_ROTATION: String(options.rotation),
+    ETCD_AGENT_TEST_ROTATION: String(rotation),
     ETCD_AGENT_TEST_RUNTIME: await runtimeOrOwn(),
   };
-  if (options.vitestArgs.length > 0)
-    return conclude(['chosen'], [await runVitest('chosen', options.vitestArgs, env)], {
-      missing,
-      isFiltered: true,
-    });
-  const results = await schedule.runJobs(jobs, { env, minutes: options.minutes, vitestArgs: argsOf });
-  const [names, codes] = [results.map(({ name }) => name), results.map(({ code }) => code)];
-  for (const job of jobs)
-    if (!results.some((result) => result.job === job)) console.log(`left out by the time limit: ${job.file}`);
-  const tests = testsOf(includesCore ? [...coreRuns, ...names] : names);
-  const unproven = await schedule.checkClaimCoverage(results, tests, includesCore);
-  return conclude(names, codes, { missing, unproven, startedMs });
-});
+  return { env, missing };
+}
 
-function readOptions({ parseOptions, readCommit }) {
+function readOptions({ parseOptions, readPreviousRotation, readSource }) {
   try {
-    return parseOptions(process.argv.slice(2), readCommit);
+    return parseOptions(process.argv.slice(2), () => readSource().commit, readPreviousRotation());
   } catch (error) {
-    throw new Failure({ what: error.message, next: 'npm run test:all -- --shard 1 --rotation 0' });
+    throw new Failure({ what: error.message, next: 'npm run test:all -- --help' });
   }
 }

@@ -1,10 +1,9 @@
-// npm test [-- Vitest arguments]: runs the linters and the core tests of test/jobs.ts. File filters and Vitest options select among
-// all tests instead. Exits with code 0 only if the linters and every test passed.
-import { runtimeOrOwn } from '../packaging/runtime.mjs';
+// npm test [-- Vitest arguments]: runs Biome and the unit and core suites of test/jobs.ts. File filters and Vitest options
+// select among all tests instead. Exits with code 0 only if Biome and every test passed.
 import { runChecks } from './setup/checks.mjs';
 import { runScript } from './setup/failure.mjs';
 import { prepare } from './setup/prepare.mjs';
-import { conclude, coreRuns, runVitest } from './setup/vitest.mjs';
+import { conclude, runVitest } from './setup/vitest.mjs';
 
 await runScript(async () => {
   const startedMs = performance.now();
@@ -12,19 +11,17 @@ await runScript(async () => {
   const { coreEtcd } = await prepare({ forTests: true, etcds: [] });
   if (chosen.length === 0)
     console.log(
-      `Running the linters, unit tests, simulated clusters and a real cluster of etcd ${coreEtcd.version}: about 6 minutes on two cores.`,
+      `Running Biome, the unit tests and a real cluster of etcd ${coreEtcd.version}: about 2 minutes on two cores.`,
     );
   const env = { ...process.env, ETCD_BIN: coreEtcd.etcd, ETCD_AGENT_TEST_BINARIES: JSON.stringify(coreEtcd) };
   if (chosen.length > 0)
     return conclude(['chosen'], [await runVitest('chosen', chosen, env)], { isFiltered: true });
-  const core = { ...env, ETCD_AGENT_TEST_CORE: '1', ETCD_AGENT_TEST_RUNTIME: await runtimeOrOwn() };
-  const run = (project, options) => runVitest(project, ['--project', project], core, options);
-  // The integration tests have timeouts, so the others use only the CPU time that they leave.
+  const run = (project, options) => runVitest(project, ['--project', project], env, options);
+  // The core tests have timeouts, so the others use only the CPU time that they leave.
   const [failedChecks, ...codes] = await Promise.all([
-    runChecks(),
-    run('integration'),
+    runChecks([], 'biome'),
+    run('core'),
     run('unit', { beside: true }),
-    run('simulated', { beside: true }),
   ]);
-  return conclude(coreRuns, codes, { failedChecks, startedMs });
+  return conclude(['core', 'unit'], codes, { failedChecks, startedMs });
 });

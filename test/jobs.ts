@@ -1,22 +1,90 @@
 /**
- * The test manifest. Every test file belongs to `npm test`, is a job of `npm run test:all`, or is opt-in.
+ * The test manifest. Every test file belongs to a suite, is a job of its own, or is opt-in.
  * test/unit/jobs.test.ts fails if a file is in none of these, or in more than one.
  */
 
-/** `npm test` runs the files that match `unitTests` unless they are jobs, and also `coreTests`. */
+/** The `unit` suite of `npm test`: the matching files that no other list names. */
 export const unitTests = [
   '{agent,coordinator,packages/*}/src/**/*.test.ts',
-  'test/{unit,worlds}/**/*.test.ts',
+  'test/unit/**/*.test.ts',
   'scripts/**/*.test.mjs',
-  'packaging/{compiled,contents,let-etcd-start}.test.mjs',
+  'packaging/{contents,let-etcd-start}.test.mjs',
 ];
 
+/** The `core` suite of `npm test`, which starts real processes and a real cluster. */
 export const coreTests = [
   'packages/platform/src/process/file-lock.test.ts',
   'packages/platform/src/link/link.test.ts',
   'packages/platform/src/supervisor/services-process.test.ts',
   'test/integration/newest-version.test.ts',
-  'test/worlds/simulated/seeds.test.ts',
+];
+
+/** The `slow` suite of the gate: unit tests and simulations that use too much CPU time for `npm test`. */
+export const slowTests = [
+  'test/worlds/**/*.test.ts',
+  'agent/src/**/{takeover,plan-heal.properties}.test.ts',
+  '{coordinator,packages/*}/src/**/{interop,round-trip,state-encryption}.test.ts',
+  'packaging/compiled.test.mjs',
+];
+
+/** `npm run test:all` runs each suite as one job. `lint` is `npm run lint`, and the others are Vitest projects. */
+export const suiteSeconds = { lint: 60, unit: 200, core: 60, slow: 500 } as const;
+
+/** The suites that the gate adds to `npm test`. */
+export const gateSuites = ['lint', 'slow'];
+
+/** The jobs that `.ci/run` runs for every change. A test limits their total duration, so a new job displaces another. */
+export const gateJobs = [
+  // Access
+  'test/integration/authentication.test.ts',
+  'test/integration/revocation.test.ts',
+  'test/integration/rotate-ca.test.ts',
+  'test/integration/trust-enrolment.test.ts',
+  'test/integration/trust-link.test.ts',
+  'test/integration/trust-secrets.test.ts',
+  // Healing
+  'packages/etcd/src/real-etcd-membership.test.ts',
+  'packages/etcd/src/real-etcd-wal.test.ts',
+  'test/integration/compare-keyspaces.test.ts',
+  'test/integration/consistency.test.ts',
+  'test/integration/damaged-database.test.ts',
+  'test/integration/disputes.test.ts',
+  'test/integration/forked-log.test.ts',
+  'test/integration/heal-address.test.ts',
+  'test/integration/heal-process.test.ts',
+  'test/integration/heal-quorum.test.ts',
+  'test/integration/member-commands.test.ts',
+  'test/integration/sound-databases.test.ts',
+  // Recovery
+  'test/integration/data-restore.test.ts',
+  'test/integration/kubernetes-undo.test.ts',
+  'test/integration/namespace-restore.test.ts',
+  'test/integration/point-in-time.test.ts',
+  'test/integration/recover-damage.test.ts',
+  'test/integration/recover.test.ts',
+  'test/integration/restore-routes.test.ts',
+  'test/integration/restore-transfer.test.ts',
+  'test/integration/restore.test.ts',
+  'test/integration/s3-upload.test.ts',
+  'test/integration/salvage-directories.test.ts',
+  'test/integration/total-loss.test.ts',
+  // Changes
+  'test/integration/bootstrap-safety.test.ts',
+  'test/integration/defrag.test.ts',
+  'test/integration/nospace.test.ts',
+  'test/integration/previous-format.test.ts',
+  'test/integration/rollback.test.ts',
+  'test/integration/rolling.test.ts',
+  // Hosts
+  'test/hosts/adopt-runbook.test.ts',
+  'test/hosts/boot.test.ts',
+  'test/hosts/healing.test.ts',
+  'test/hosts/patroni-restore.test.ts',
+  'test/hosts/readme.test.ts',
+  // Simulator
+  'test/worlds/simulated/every-step.test.ts',
+  'test/worlds/simulated/operation-steps.test.ts',
+  'test/worlds/simulated/random-seeds.test.ts',
 ];
 
 /** Emulation is too slow for CI. The SELinux guest (`npm run test:selinux`) is opt-in too, but has no test file. */
@@ -208,22 +276,23 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/worlds/simulated/scenarios-without-learners.test.ts': 30,
 };
 
-/** The files of each Vitest project other than `unit`. A file belongs to the first project that matches it. */
+/** The files of each Vitest project that is not a suite. A file belongs to the first project that matches it. */
 const projectFiles = {
   /** Depends on the latency of real etcd, or saturates the machine, so no other job runs at the same time. */
   timed: /^test\/integration\/(model|saturated|slow-members)\./,
   /** Boots systemd containers. */
   hosts: /^test\/hosts\//,
-  /** Runs hundreds of simulated clusters in child processes. */
-  simulated: /\/simulated\/(seeds|random-seeds|scenarios-without-learners|planted-bugs)\./,
   /** Starts real processes, so it must not run at a low CPU priority. */
-  integration: /^test\/integration\/|\/real-etcd|^packaging\/(build|npm)\.|^packages\/platform\//,
+  integration: /^test\/integration\/|\/real-etcd|^packaging\//,
 } as const;
 
-export type VitestProject = keyof typeof projectFiles | 'unit';
+/** A `compute` job, such as a simulation, needs only CPU time. */
+export type JobProject = keyof typeof projectFiles | 'compute';
 
-/** @param file a job, a core test or an opt-in test */
-export function vitestProjectOf(file: string): VitestProject {
+export type TestSuite = keyof typeof suiteSeconds;
+
+/** @param file a job or an opt-in test */
+export function vitestProjectOf(file: string): JobProject {
   const projects = Object.keys(projectFiles) as (keyof typeof projectFiles)[];
-  return projects.find((project) => projectFiles[project].test(file)) ?? 'unit';
+  return projects.find((project) => projectFiles[project].test(file)) ?? 'compute';
 }

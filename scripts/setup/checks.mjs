@@ -12,11 +12,13 @@ const checks = [
 /**
  * Runs every check on this terminal, all of them even when one fails.
  * @param {string[]} biomeArgs added to biome's command line
+ * @param {string} [only] runs only the checks of this program
  * @returns {Promise<string[]>} the names of those that failed
  */
-export async function runChecks(biomeArgs = []) {
+export async function runChecks(biomeArgs = [], only = undefined) {
   const failed = [];
   for (const { name, bin, args } of checks) {
+    if (only !== undefined && bin !== only) continue;
     const all = bin === 'biome' ? [...args, ...biomeArgs] : args;
     if ((await runInTerminal(join(root, 'node_modules', '.bin', bin), all)) !== 0) failed.push(name);
   }

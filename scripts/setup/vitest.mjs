@@ -12,9 +12,6 @@ const results = join(cache, 'vitest');
 /** The lowest priority but one. */
 const niceness = 18;
 
-/** The names under which `npm test` stores its results. */
-export const coreRuns = ['integration', 'unit', 'simulated'];
-
 /**
  * On our own terminal; returns the exit code.
  * @param {string} name of its results

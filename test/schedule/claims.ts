@@ -7,7 +7,7 @@ const requiredKinds: readonly string[] = ['data', 'outage', 'access', 'main'];
 const optionalKinds: readonly string[] = ['variant', 'other'];
 
 export interface DocumentedClaim {
-  /** Every CI run must prove it. */
+  /** `npm run test:all` fails unless it is proven. */
   readonly isRequired: boolean;
   readonly text: string;
   readonly file: string;

@@ -1,4 +1,4 @@
-/** Checks that the required jobs ran every coordinator command successfully. The checkout's launcher records the runs. */
+/** Checks that the jobs ran every coordinator command successfully. The checkout's launcher records the runs. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repoRoot } from '../support/programs.js';

@@ -1,31 +1,34 @@
 /** Compares a finished run with what it had to prove. */
 import { isClaimProven, readClaims, type TestResult } from './claims.js';
 import { readUntestedCommands } from './commands.js';
-import { allJobs } from './plan.js';
-import { commandLogOf, type JobResult } from './queue.js';
+import { allJobs, type TestJob } from './plan.js';
+import type { ResultStore } from './result-store.js';
 
 /**
- * Prints how many required claims were proven.
- * @param tests the results of every test
- * @param includesCore whether `tests` must include the results of `npm test`
+ * Prints how many required claims were proven. A run of all jobs must prove every claim and command; the gate or a shard
+ * must prove the claims of its own files.
+ * @param tests the results of every test of `jobs`
  * @returns a sentence for each required claim or command that the run did not prove
  */
 export async function checkClaimCoverage(
-  jobs: readonly JobResult[],
+  jobs: readonly TestJob[],
   tests: readonly TestResult[],
-  includesCore: boolean,
+  store: ResultStore,
 ): Promise<string[]> {
-  const files = new Set(jobs.map(({ job }) => job.file));
-  const claims = readClaims().filter(
-    ({ isRequired, file }) => isRequired && (includesCore || files.has(file)),
-  );
+  const isComplete = jobs.length === allJobs.length;
+  const files = new Set([...jobs.map(({ id }) => id), ...tests.map(({ file }) => file)]);
+  const required = readClaims().filter(({ isRequired }) => isRequired);
+  const claims = required.filter(({ file }) => isComplete || files.has(file));
   const unproven = claims.filter((claim) => !isClaimProven(claim, tests));
-  console.log(`required claims: ${claims.length - unproven.length} of ${claims.length} proven`);
-  const isComplete = allJobs.every(({ isRequired, file }) => !isRequired || files.has(file));
-  const logs = jobs.filter(({ job }) => job.isRequired).map(({ name }) => commandLogOf(name));
+  const others = isComplete ? '' : `; ${required.length - claims.length} more belong to other jobs`;
+  console.log(`required claims: ${claims.length - unproven.length} of ${claims.length} proven${others}`);
+  const logs = jobs
+    .filter(({ id }) => claims.some(({ file }) => file === id))
+    .map((job) => store.pathOf(job, 'commands'));
   const untested = isComplete ? await readUntestedCommands(logs) : [];
+  if (isComplete) console.log(`commands that never succeeded: ${untested.length}`);
   return [
     ...unproven.map(({ text, file, quotation }) => `${text} Its test did not pass: ${file}, "${quotation}"`),
-    ...untested.map((name) => `coordinator ${name} succeeded in no required job`),
+    ...untested.map((name) => `coordinator ${name} succeeded in no job that proves a required claim`),
   ];
 }

@@ -1,57 +1,51 @@
 /** The parts of the test schedule that scripts/test-all.mjs uses. */
-import { execFileSync } from 'node:child_process';
+import { relative } from 'node:path';
 import { repoRoot } from '../support/programs.js';
-import type { SchedulerOptions } from './options.js';
-import { allJobs, jobConcurrency, jobsOfShard, shards, sortRequiredJobsFirst, type TestJob } from './plan.js';
+import { commandOf, type SchedulerOptions } from './options.js';
+import { allJobs, isInGate, jobConcurrency, jobsOfShard, shards, type TestJob } from './plan.js';
+import type { ResultStore } from './result-store.js';
 
 export { checkClaimCoverage } from './coverage.js';
-export { parseOptions } from './options.js';
+export { commandOf, parseOptions } from './options.js';
 export { runJobs } from './queue.js';
+export { describeReusedResults, ResultStore, readPreviousRotation } from './result-store.js';
+export { readSource } from './source.js';
 export { installTools } from './tools.js';
 
 /** Like Vitest, treats an argument as a filter that selects the files whose paths contain it. */
-export function selectJobs({ shard, rotation, minutes, vitestArgs }: SchedulerOptions): readonly TestJob[] {
-  if (minutes !== undefined) return sortRequiredJobsFirst(allJobs, rotation);
+export function selectJobs({ shard, gate, vitestArgs }: SchedulerOptions): readonly TestJob[] {
+  if (gate) return allJobs.filter(isInGate);
   if (shard !== undefined) return jobsOfShard(shard);
   if (vitestArgs.length === 0) return allJobs;
-  return allJobs.filter(({ file }) => vitestArgs.some((arg) => file.includes(arg.replace(/^\.\//, ''))));
+  return allJobs.filter(({ id }) => vitestArgs.some((arg) => id.includes(arg.replace(/^\.\//, ''))));
 }
 
 export function describeRun(
-  { shard, rotation, minutes }: SchedulerOptions,
-  jobs: readonly TestJob[],
+  options: SchedulerOptions,
+  selected: readonly TestJob[],
+  pending: readonly TestJob[],
+  store: ResultStore,
 ): string {
-  const certain = jobs.filter(({ isRequired }) => isRequired || minutes === undefined);
-  const estimate = Math.round(
-    certain.reduce((sum, { seconds }) => sum + seconds, 0) / jobConcurrency.typical / 60,
+  const passed = `${selected.length - pending.length} of ${selected.length} jobs have already passed in rotation ${options.rotation}.`;
+  if (pending.length === 0) return passed;
+  const durations = pending.map(({ seconds }) => seconds);
+  const seconds = Math.max(
+    ...durations,
+    durations.reduce((sum, each) => sum + each) / jobConcurrency.typical,
   );
-  const options = [
-    ...(shard === undefined ? [] : [`--shard ${shard}`]),
-    `--rotation ${rotation}`,
-    ...(minutes === undefined ? [] : [`--within ${minutes}`]),
-  ];
   return [
-    `Running ${certain.length} of ${allJobs.length} jobs: about ${estimate} minutes on two cores after the setup.`,
-    ...(minutes ? [`Other jobs then start while they fit within ${minutes} minutes.`] : []),
-    `To repeat this run: npm run test:all -- ${options.join(' ')}`,
-    'Each job writes its log to .cache/vitest.',
+    ...(options.continues ? [passed] : []),
+    `Running ${pending.length} of ${allJobs.length} jobs: about ${Math.ceil(seconds / 60)} min on two cores after the setup.`,
+    `To repeat this run: ${commandOf(options)}`,
+    `Each job writes its log to ${relative(repoRoot, store.directory)}.`,
   ].join('\n');
 }
 
-export function printJobs(only: number | undefined): void {
-  console.log('SHARD  SECONDS  REQUIRED  FILE');
-  for (let shard = only ?? 1; shard <= (only ?? shards); shard += 1)
-    for (const { file, seconds, isRequired } of jobsOfShard(shard))
+export function printJobs(jobs: readonly TestJob[]): void {
+  console.log('SHARD  SECONDS  GATE  JOB');
+  for (let shard = 1; shard <= shards; shard += 1)
+    for (const job of jobsOfShard(shard).filter((each) => jobs.includes(each)))
       console.log(
-        `${String(shard).padEnd(5)}  ${String(seconds).padStart(7)}  ${(isRequired ? 'yes' : 'no').padEnd(8)}  ${file}`,
+        `${String(shard).padEnd(5)}  ${String(job.seconds).padStart(7)}  ${isInGate(job) ? 'yes ' : 'no  '}  ${job.id}`,
       );
-}
-
-/** Outside a Git checkout, selects the first shard and rotation. */
-export function readCommit(): string {
-  try {
-    return execFileSync('git', ['rev-parse', 'HEAD'], { cwd: repoRoot, encoding: 'utf8', stdio: 'pipe' });
-  } catch {
-    return '0';
-  }
 }

@@ -6,23 +6,32 @@ export interface SchedulerOptions {
   /** From 1. Undefined selects every shard. */
   readonly shard: number | undefined;
   readonly rotation: number;
-  /** Runs the required jobs, and then others while they fit within this many minutes. */
-  readonly minutes: number | undefined;
+  /** Selects the gate's jobs. */
+  readonly gate: boolean;
+  /** Runs only the selected jobs that have not passed in this rotation. */
+  readonly continues: boolean;
   readonly list: boolean;
   /** File filters and Vitest options. */
   readonly vitestArgs: readonly string[];
 }
 
+const flags = ['--gate', '--continue', '--list'];
+
 /**
  * @param readCommit returns the hash that the value `auto` is derived from
+ * @param previousRotation the default with `--continue`, so that a failed job is rerun in the variant that failed
  * @throws if a value is out of range, or if the options contradict each other
  */
-export function parseOptions(args: readonly string[], readCommit: () => string): SchedulerOptions {
+export function parseOptions(
+  args: readonly string[],
+  readCommit: () => string,
+  previousRotation: number,
+): SchedulerOptions {
   const given = new Map<string, string>();
   const vitestArgs: string[] = [];
-  const rest = args.filter((arg) => arg !== '--list');
+  const rest = args.filter((arg) => !flags.includes(arg));
   for (let arg = rest.shift(); arg !== undefined; arg = rest.shift()) {
-    const [, name, value] = /^--(shard|rotation|within)(?:=(.*))?$/.exec(arg) ?? [];
+    const [, name, value] = /^--(shard|rotation)(?:=(.*))?$/.exec(arg) ?? [];
     if (name === undefined) vitestArgs.push(arg);
     else given.set(name, value ?? rest.shift() ?? '');
   }
@@ -34,14 +43,22 @@ export function parseOptions(args: readonly string[], readCommit: () => string):
     throw new Error(`--${name} must be auto or a number from ${min} to ${max}, not "${text}"`);
   };
   const shard = numberOf('shard', 1, shards);
-  const list = args.includes('--list');
-  if ((shard !== undefined || list) && vitestArgs.length > 0)
-    throw new Error(`${list ? '--list' : '--shard'} cannot be combined with "${vitestArgs.join(' ')}"`);
-  const within = given.get('within');
-  if (within !== undefined && !/^\d+$/.test(within))
-    throw new Error(`--within must be a number of minutes, not "${within}"`);
-  if (within !== undefined && (shard !== undefined || vitestArgs.length > 0))
-    throw new Error('--within cannot be combined with --shard or a filter');
-  const minutes = within === undefined ? undefined : Number(within);
-  return { shard, minutes, rotation: numberOf('rotation', 0, testRotationCount - 1) ?? 0, list, vitestArgs };
+  const gate = args.includes('--gate');
+  const continues = args.includes('--continue');
+  const queueOption = shard === undefined ? flags.find((flag) => args.includes(flag)) : '--shard';
+  if (queueOption !== undefined && vitestArgs.length > 0)
+    throw new Error(`${queueOption} cannot be combined with "${vitestArgs.join(' ')}"`);
+  if (gate && shard !== undefined) throw new Error('--gate cannot be combined with --shard');
+  const rotation = numberOf('rotation', 0, testRotationCount - 1) ?? (continues ? previousRotation : 0);
+  return { shard, rotation, gate, continues, list: args.includes('--list'), vitestArgs };
+}
+
+/** Returns the command that selects the same jobs and variants, also on a later commit. */
+export function commandOf({ shard, gate, rotation }: SchedulerOptions): string {
+  return [
+    'npm run test:all --',
+    ...(gate ? ['--gate'] : []),
+    ...(shard === undefined ? [] : [`--shard ${shard}`]),
+    `--rotation ${rotation}`,
+  ].join(' ');
 }

@@ -1,8 +1,15 @@
 /** Divides the jobs into shards, and decides which job starts next. */
 import { labSlots } from '../hosts/lab/paths.js';
-import { jobSeconds, type VitestProject, vitestProjectOf } from '../jobs.js';
+import {
+  gateJobs,
+  gateSuites,
+  type JobProject,
+  jobSeconds,
+  suiteSeconds,
+  type TestSuite,
+  vitestProjectOf,
+} from '../jobs.js';
 import { testRotationCount } from '../support/rotation.js';
-import { readClaims } from './claims.js';
 
 /** The GitHub workflow runs the shards in parallel. */
 export const shards = 8;
@@ -11,28 +18,31 @@ export const shards = 8;
 export const jobConcurrency = { min: 3, typical: 3.4, max: 6 } as const;
 const idleCoresMin = 0.3;
 
-/** The margin for a job that takes longer than its listed duration. */
-const durationMargin = 1.3;
-
 export interface TestJob {
-  readonly file: string;
-  readonly project: VitestProject;
+  /** A test file's path, or the name of a suite. */
+  readonly id: string;
+  readonly project: JobProject | TestSuite;
   readonly seconds: number;
-  /** Proves a claim that every CI run must check. */
-  readonly isRequired: boolean;
 }
 
-const requiredFiles = new Set(readClaims().flatMap(({ isRequired, file }) => (isRequired ? [file] : [])));
+/** Longest first. The gate's jobs follow the others, which are more likely to fail, and the timed jobs come last. */
+export const allJobs: readonly TestJob[] = [
+  ...Object.entries(suiteSeconds).map(([id, seconds]) => ({ id, project: id as TestSuite, seconds })),
+  ...Object.entries(jobSeconds).map(([id, seconds]) => ({ id, project: vitestProjectOf(id), seconds })),
+].sort(
+  (a, b) =>
+    Number(isTimed(a)) - Number(isTimed(b)) ||
+    Number(isInGate(a)) - Number(isInGate(b)) ||
+    b.seconds - a.seconds,
+);
 
-/** Longest first, with the timed jobs at the end. */
-export const allJobs: readonly TestJob[] = Object.entries(jobSeconds)
-  .map(([file, seconds]) => ({
-    file,
-    project: vitestProjectOf(file),
-    seconds,
-    isRequired: requiredFiles.has(file),
-  }))
-  .sort((a, b) => Number(isTimed(a)) - Number(isTimed(b)) || b.seconds - a.seconds);
+export function isInGate({ id }: TestJob): boolean {
+  return gateSuites.includes(id) || gateJobs.includes(id);
+}
+
+export function isSuite({ id, project }: TestJob): boolean {
+  return id === project;
+}
 
 /**
  * Gives each job to the shard with the least work so far. Host jobs are distributed first, because fewer of them can
@@ -59,37 +69,16 @@ export function selectionOfCommit(commit: string): { shard: number; rotation: nu
   return { shard: (number % shards) + 1, rotation: Math.floor(number / shards) % testRotationCount };
 }
 
-/** Puts the required jobs first. Each rotation starts the others at a different job, because a time limit cuts off the end. */
-export function sortRequiredJobsFirst(jobs: readonly TestJob[], rotation: number): readonly TestJob[] {
-  const others = jobs.filter(({ isRequired }) => !isRequired);
-  const offset = Math.floor((others.length * rotation) / testRotationCount);
-  return [
-    ...jobs.filter(({ isRequired }) => isRequired),
-    ...others.slice(offset),
-    ...others.slice(0, offset),
-  ];
-}
-
-export interface SchedulerCapacity {
-  readonly idleCores: number;
-  /** Infinity without a time limit. */
-  readonly secondsLeft: number;
-  /** The measured duration of the finished jobs, divided by their listed duration. */
-  readonly slowdown: number;
-}
-
-/** Returns the first waiting job that can start now. A timed job runs alone. The time limit never excludes a required job. */
+/** Returns the first waiting job that can start now. A timed job runs alone. */
 export function nextJob(
   waiting: readonly TestJob[],
   running: readonly TestJob[],
-  { idleCores, secondsLeft, slowdown }: SchedulerCapacity,
+  idleCores: number,
 ): TestJob | undefined {
   const limit = idleCores >= idleCoresMin ? jobConcurrency.max : jobConcurrency.min;
   if (running.length >= limit || running.some(isTimed)) return undefined;
   const hasLabSlot = running.filter(isHostJob).length < labSlots.length;
-  const job = waiting
-    .filter(({ isRequired, seconds }) => isRequired || seconds * slowdown * durationMargin <= secondsLeft)
-    .find((each) => hasLabSlot || !isHostJob(each));
+  const job = waiting.find((each) => hasLabSlot || !isHostJob(each));
   return job !== undefined && isTimed(job) && running.length > 0 ? undefined : job;
 }
 

@@ -1,33 +1,38 @@
 /** Runs jobs in one queue, each in its own Vitest process with its own ports, log and result file. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
 import { join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { setup as removeAbandonedLabs } from '../hosts/lab/leftovers.js';
 import { firstPort, portsPerWorker } from '../support/ports.js';
 import { repoRoot } from '../support/programs.js';
+import type { TestResult } from './claims.js';
 import { CpuIdleMeter, idleSampleMs } from './idle-meter.js';
-import { isHostJob, nextJob, type TestJob } from './plan.js';
+import { isHostJob, isSuite, nextJob, type TestJob } from './plan.js';
+import type { ResultStore } from './result-store.js';
 
 /** Jobs that only compute yield the CPU to those that have timeouts. */
 const computeNiceness = 10;
 const failureLinesMax = 300;
 const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-const logs = join(repoRoot, '.cache', 'vitest');
 
 export interface QueueOptions {
   readonly env: NodeJS.ProcessEnv;
-  /** The time limit, counted from the start of this process. */
-  readonly minutes: number | undefined;
+  readonly store: ResultStore;
+  /** The etcd versions that the setup could not install. Jobs omit them silently, so their passes are not recorded. */
+  readonly missing: readonly string[];
+  /** Printed after an interruption. */
+  readonly continueCommand: string;
+  /** Reads the results that Vitest stored under these names. */
+  readonly testsOf: (names: string[]) => TestResult[];
   /** Returns the arguments of a Vitest run that stores its results under `name`. */
   readonly vitestArgs: (name: string, args: string[]) => string[];
 }
 
 export interface JobResult {
   readonly job: TestJob;
-  readonly name: string;
   readonly code: number;
   readonly seconds: number;
 }
@@ -47,7 +52,6 @@ interface RunningJob {
  * @returns the results of the jobs that ran
  */
 export async function runJobs(jobs: readonly TestJob[], options: QueueOptions): Promise<JobResult[]> {
-  mkdirSync(logs, { recursive: true });
   const waiting = [...jobs];
   const running: RunningJob[] = [];
   const results: JobResult[] = [];
@@ -59,16 +63,11 @@ export async function runJobs(jobs: readonly TestJob[], options: QueueOptions): 
   };
   for (const signal of stopSignals) process.on(signal, stop);
   const idle = new CpuIdleMeter();
-  const limitSeconds = (options.minutes ?? Number.POSITIVE_INFINITY) * 60;
   for (;;) {
     const job = nextJob(
       waiting,
       running.map((each) => each.job),
-      {
-        idleCores: idle.sample(),
-        secondsLeft: limitSeconds - process.uptime(),
-        slowdown: slowdownOf(results),
-      },
+      idle.sample(),
     );
     if (job !== undefined) {
       waiting.splice(waiting.indexOf(job), 1);
@@ -84,28 +83,34 @@ export async function runJobs(jobs: readonly TestJob[], options: QueueOptions): 
     running.splice(running.indexOf(finished), 1);
     const result = await finished.result;
     results.push(result);
-    if (signalCode === undefined) report(result, `[${results.length}/${jobs.length}]`);
+    // An interrupted job can exit with code 0.
+    if (signalCode !== undefined) continue;
+    const { store, testsOf } = options;
+    if (options.missing.length === 0)
+      store.record(result.job, result.code, testsOf([store.nameOf(result.job)]));
+    report(result, store.pathOf(result.job, 'log'), `[${results.length}/${jobs.length}]`);
   }
   for (const signal of stopSignals) process.off(signal, stop);
   if (signalCode === undefined) return results;
   await removeAbandonedLabs();
+  console.log(`\nInterrupted. To continue: ${options.continueCommand}`);
   process.exit(signalCode);
 }
 
-function start(job: TestJob, running: readonly RunningJob[], { env, vitestArgs }: QueueOptions): RunningJob {
+function start(job: TestJob, running: readonly RunningJob[], options: QueueOptions): RunningJob {
+  const { env, store } = options;
   const worker = lowestFree(running.map((each) => each.worker));
   const labSlot = lowestFree(running.filter((each) => isHostJob(each.job)).map((each) => each.labSlot));
-  const name = job.file.replace(/\.test\.\w+$/, '').replaceAll('/', '-');
-  const log = openSync(logOf(name), 'w');
-  rmSync(commandLogOf(name), { force: true });
-  const args = vitestArgs(name, ['--project', job.project, job.file]);
+  const log = openSync(store.pathOf(job, 'log'), 'w');
   const startedMs = performance.now();
-  const child = spawn(process.execPath, [join(repoRoot, 'node_modules/vitest/vitest.mjs'), ...args], {
+  const child = spawn(process.execPath, nodeArgsOf(job, options), {
     cwd: repoRoot,
     env: {
       ...env,
       NO_COLOR: '1',
-      ETCD_AGENT_TEST_COMMAND_LOG: commandLogOf(name),
+      // A second worker would use the next job's ports.
+      VITEST_MAX_WORKERS: '1',
+      ETCD_AGENT_TEST_COMMAND_LOG: store.pathOf(job, 'commands'),
       ETCD_AGENT_TEST_PORTS: String(firstPort + worker * portsPerWorker),
       ...(isHostJob(job) && { ETCD_AGENT_TEST_SLOT: String(labSlot + 1) }),
     },
@@ -113,22 +118,27 @@ function start(job: TestJob, running: readonly RunningJob[], { env, vitestArgs }
     detached: true,
   });
   closeSync(log);
-  if (['unit', 'simulated'].includes(job.project) && child.pid !== undefined)
+  if (['lint', 'unit', 'slow', 'compute'].includes(job.project) && child.pid !== undefined)
     setPriority(child.pid, computeNiceness);
   const result = once(child, 'close').then(([code]) => ({
     job,
-    name,
     code: code ?? 1,
     seconds: Math.round((performance.now() - startedMs) / 1000),
   }));
   return { job, worker, labSlot, child, result };
 }
 
-function report({ job: { file }, name, code, seconds }: JobResult, progress: string): void {
-  console.log(`${progress} ${code === 0 ? 'passed' : 'FAILED'} ${file} (${seconds} s)`);
+function nodeArgsOf(job: TestJob, { store, vitestArgs }: QueueOptions): string[] {
+  if (job.project === 'lint') return [join(repoRoot, 'scripts/lint.mjs')];
+  const selection = ['--project', job.project, ...(isSuite(job) ? [] : [job.id])];
+  return [join(repoRoot, 'node_modules/vitest/vitest.mjs'), ...vitestArgs(store.nameOf(job), selection)];
+}
+
+function report({ job, code, seconds }: JobResult, log: string, progress: string): void {
+  console.log(`${progress} ${code === 0 ? 'passed' : 'FAILED'} ${job.id} (${seconds} s)`);
   if (code === 0) return;
-  console.log(readFileSync(logOf(name), 'utf8').split('\n').slice(-failureLinesMax).join('\n'));
-  console.log(`full log: ${relative(repoRoot, logOf(name))}\n`);
+  console.log(readFileSync(log, 'utf8').split('\n').slice(-failureLinesMax).join('\n'));
+  console.log(`full log: ${relative(repoRoot, log)}\n`);
 }
 
 /** Vitest does not pass a signal on to its workers, which would keep their clusters running. */
@@ -138,20 +148,6 @@ function terminateGroup({ pid }: ChildProcess): void {
   } catch {
     // The job has already exited.
   }
-}
-
-function slowdownOf(results: readonly JobResult[]): number {
-  const measured = results.reduce((sum, { seconds }) => sum + seconds, 0);
-  const listed = results.reduce((sum, { job }) => sum + job.seconds, 0);
-  return listed === 0 ? 1 : measured / listed;
-}
-
-export function commandLogOf(name: string): string {
-  return join(logs, `${name}.commands`);
-}
-
-function logOf(name: string): string {
-  return join(logs, `${name}.log`);
 }
 
 function lowestFree(taken: readonly number[]): number {

@@ -3,8 +3,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repoRoot } from '../support/programs.js';
 import { ensurePrerequisite, type InstallableTool, isInstallable } from '../tools/tools.js';
+import { isSuite, type TestJob } from './plan.js';
 
-export function installTools(files: readonly string[]): void {
+export function installTools(jobs: readonly TestJob[]): void {
+  const files = jobs.filter((job) => !isSuite(job)).map(({ id }) => id);
   const tools = files.flatMap((file) => declaredTools(readFileSync(join(repoRoot, file), 'utf8')));
   for (const tool of new Set(tools)) ensurePrerequisite(tool);
 }

@@ -1,11 +1,11 @@
-/** Checks that CI runs every test file, and that every claim in docs/dev/CLAIMS.md has a test. */
+/** Checks that `npm run test:all` runs every test file, and that every claim in docs/dev/CLAIMS.md has a test. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { coreTests, optInTests, vitestProjectOf } from '../jobs.js';
+import { gateJobs, jobSeconds, optInTests } from '../jobs.js';
 import { readClaims } from '../schedule/claims.js';
-import { allJobs, jobsOfShard, shards } from '../schedule/plan.js';
+import { isSuite, jobsOfShard, shards } from '../schedule/plan.js';
 
 const root = resolve(import.meta.dirname, '../..');
 // The package build creates and deletes directories in packaging/out while this test runs.
@@ -13,15 +13,21 @@ const generated = /(^|\/)(node_modules|dist|bundle|\.cache|\.git)$|^packaging\/o
 const testFiles = testFilesBelow('.').sort();
 
 describe('the test manifest', () => {
-  it('puts every test file in exactly one of npm test, a shard and the opt-in list', () => {
-    const core = collectedByVitest('1').map(({ file }) => file);
-    const sharded = Array.from({ length: shards }, (_, index) => jobsOfShard(index + 1)).flat();
-    expect([...core, ...sharded.map(({ file }) => file), ...optInTests].sort()).toEqual(testFiles);
+  it('runs every test file in exactly one job of one shard, unless it is opt-in', () => {
+    const collected = collectedByVitest();
+    const jobs = Array.from({ length: shards }, (_, index) => jobsOfShard(index + 1)).flat();
+    const files = jobs.flatMap((job) =>
+      collected
+        .filter(({ file, project }) => project === job.project && (isSuite(job) || file === job.id))
+        .map(({ file }) => file),
+    );
+    expect([...files, ...optInTests].sort()).toEqual(testFiles);
+    expect(Object.keys(jobSeconds).filter((file) => !files.includes(file))).toEqual([]);
   });
 
-  it('names the Vitest project that collects each job', () => {
-    const collected = collectedByVitest(undefined);
-    for (const { file, project } of allJobs) expect(collected).toContainEqual({ file, project });
+  it("limits the gate's jobs to 4,000 listed seconds, so that a new job displaces another", () => {
+    expect(gateJobs.filter((file) => !(file in jobSeconds))).toEqual([]);
+    expect(gateJobs.reduce((sum, file) => sum + jobSeconds[file]!, 0)).toBeLessThanOrEqual(4_000);
   });
 
   it('makes only arm64 emulation opt-in', () => {
@@ -54,18 +60,18 @@ describe('docs/dev/CLAIMS.md', () => {
   });
 
   it('has a row for every integration test, host test and large simulation', () => {
-    const needRows = [...coreTests, ...optInTests, ...allJobs.map(({ file }) => file)].filter(
-      (file) =>
-        /^test\/(integration|hosts)\/|^packaging\/build/.test(file) || vitestProjectOf(file) === 'simulated',
+    const needRows = testFiles.filter((file) =>
+      /^test\/(integration|hosts)\/|^packaging\/build|\/simulated\/(.*seeds|scenarios-|planted-bugs)/.test(
+        file,
+      ),
     );
     expect(needRows.filter((file) => !claims.some((claim) => claim.file === file))).toEqual([]);
   });
 });
 
-function collectedByVitest(coreOnly: string | undefined): { file: string; project: string }[] {
+function collectedByVitest(): { file: string; project: string }[] {
   const json = execFileSync(join(root, 'node_modules', '.bin', 'vitest'), ['list', '--filesOnly', '--json'], {
     cwd: root,
-    env: { ...process.env, ETCD_AGENT_TEST_CORE: coreOnly },
     encoding: 'utf8',
     stdio: 'pipe',
   });

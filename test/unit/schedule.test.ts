@@ -2,26 +2,19 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { labSlots } from '../hosts/lab/paths.js';
+import { gateJobs } from '../jobs.js';
 import { isClaimProven, parseClaims, type TestResult } from '../schedule/claims.js';
 import { untestedCommands } from '../schedule/commands.js';
-import { parseOptions } from '../schedule/options.js';
-import {
-  allJobs,
-  jobsOfShard,
-  nextJob,
-  selectionOfCommit,
-  shards,
-  sortRequiredJobsFirst,
-  type TestJob,
-} from '../schedule/plan.js';
+import { selectJobs } from '../schedule/index.js';
+import { commandOf, parseOptions } from '../schedule/options.js';
+import { allJobs, jobsOfShard, nextJob, selectionOfCommit, shards, type TestJob } from '../schedule/plan.js';
 import { declaredTools } from '../schedule/tools.js';
 import { testRotationCount } from '../support/rotation.js';
 
 const job = (project: TestJob['project']): TestJob => ({
-  file: project,
+  id: project,
   project,
   seconds: 100,
-  isRequired: false,
 });
 const secondsOf = (jobs: readonly TestJob[]) => jobs.reduce((sum, { seconds }) => sum + seconds, 0);
 
@@ -49,7 +42,7 @@ describe('the job queue', () => {
   const integration = job('integration');
   const timed = job('timed');
 
-  const idle = { idleCores: 1, secondsLeft: Number.POSITIVE_INFINITY, slowdown: 1 };
+  const idle = 1;
 
   it('starts an integration test instead of a host test while every lab slot is in use', () => {
     expect(nextJob([host, integration], [host], idle)).toBe(host);
@@ -58,7 +51,7 @@ describe('the job queue', () => {
 
   it('runs three jobs on a busy machine, and up to six while CPU time is idle', () => {
     const starts = (running: number, idleCores: number) =>
-      nextJob([integration], Array(running).fill(integration), { ...idle, idleCores }) !== undefined;
+      nextJob([integration], Array(running).fill(integration), idleCores) !== undefined;
     expect([starts(2, 0), starts(3, 0), starts(5, 1), starts(6, 1)]).toEqual([true, false, true, false]);
   });
 
@@ -66,28 +59,6 @@ describe('the job queue', () => {
     expect(nextJob([timed, integration], [integration], idle)).toBeUndefined();
     expect(nextJob([integration], [timed], idle)).toBeUndefined();
     expect(nextJob([timed], [], idle)).toBe(timed);
-  });
-
-  it('starts an optional job only if it fits the time limit at the measured speed', () => {
-    expect(nextJob([integration], [], { ...idle, secondsLeft: 150 })).toBe(integration);
-    expect(nextJob([integration], [], { ...idle, secondsLeft: 150, slowdown: 2 })).toBeUndefined();
-  });
-
-  it('starts a required job even after the time limit', () => {
-    const required = { ...integration, isRequired: true };
-    expect(nextJob([integration, required], [], { ...idle, secondsLeft: -1 })).toBe(required);
-  });
-
-  it('queues every required job first, and starts the others at a different job in each rotation', () => {
-    const required = allJobs.filter(({ isRequired }) => isRequired);
-    const queues = Array.from({ length: testRotationCount }, (_, rotation) =>
-      sortRequiredJobsFirst(allJobs, rotation),
-    );
-    for (const queue of queues) {
-      expect(queue.slice(0, required.length)).toEqual(required);
-      expect(new Set(queue)).toEqual(new Set(allJobs));
-    }
-    expect(new Set(queues.map((queue) => queue[required.length])).size).toBe(testRotationCount);
   });
 
   it('installs the tools that a file declares', () => {
@@ -131,16 +102,35 @@ describe('the coverage check', () => {
 });
 
 describe('the options of npm run test:all', () => {
-  const parse = (line: string) => parseOptions(line.split(' '), () => '0000001dffff');
+  const parse = (line: string) => parseOptions(line.split(' '), () => '0000001dffff', 7);
 
   it('the value auto derives --shard and --rotation from the commit hash', () => {
     expect(parse('--shard auto --rotation=auto')).toMatchObject({ shard: 6, rotation: 3 });
+  });
+
+  it('--continue keeps the previous rotation, unless another is given', () => {
+    const lines = ['--continue', '--continue --rotation 2', '--gate'];
+    expect(lines.map((line) => parse(line).rotation)).toEqual([7, 2, 0]);
+  });
+
+  it.each([
+    ['--gate --rotation auto', '--gate --rotation 3'],
+    ['--shard auto --continue', '--shard 6 --rotation 7'],
+  ])('%s is repeated with %s', (given, printed) => {
+    expect(commandOf(parse(given))).toBe(`npm run test:all -- ${printed}`);
+  });
+
+  it.each([0, 5])('--gate selects the same jobs in rotation %i', (rotation) => {
+    const ids = selectJobs(parse(`--gate --rotation ${rotation}`)).map(({ id }) => id);
+    expect(ids.sort()).toEqual(['lint', 'slow', ...gateJobs].sort());
   });
 
   it('other arguments are passed to Vitest', () => {
     expect(parse('heal-data --rotation 3 -t wiped')).toEqual({
       shard: undefined,
       rotation: 3,
+      gate: false,
+      continues: false,
       list: false,
       vitestArgs: ['heal-data', '-t', 'wiped'],
     });
@@ -153,10 +143,10 @@ describe('the options of npm run test:all', () => {
     '--shard',
     '--rotation 12',
     '--shard 1 heal-data',
-    '--within 55m',
-    '--within 5 --shard 1',
-    '--within 5 heal-data',
+    '--gate --shard 1',
+    '--gate heal-data',
+    '--continue heal-data',
   ])('%s is rejected', (line) => {
-    expect(() => parse(line)).toThrow(/^--(shard|rotation|within) /);
+    expect(() => parse(line)).toThrow(/^--(shard|rotation|gate|continue) /);
   });
 });

@@ -22,7 +22,7 @@ test('under random faults, every range that the archive advertises holds exactly
   const occurred = new Set<string>();
   for (let seed = first; seed <= last; seed++) {
     const { violation, log, events } = await runArchive(seed);
-    const command = `ETCD_AGENT_TEST_ARCHIVE_SEEDS=${seed} npx vitest run --project unit worlds/archive`;
+    const command = `ETCD_AGENT_TEST_ARCHIVE_SEEDS=${seed} npx vitest run --project slow worlds/archive`;
     if (violation !== undefined) expect.fail(`seed ${seed}: ${violation}\n${command}\n${log}`);
     for (const event of events) occurred.add(event);
   }

@@ -1,0 +1,107 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { readClaims, type TestResult } from '../schedule/claims.js';
+import { checkClaimCoverage } from '../schedule/coverage.js';
+import { allJobs, type TestJob } from '../schedule/plan.js';
+import { describeReusedResults, ResultStore, readPreviousRotation } from '../schedule/result-store.js';
+
+const boot: TestJob = { id: 'test/hosts/boot.test.ts', project: 'hosts', seconds: 1 };
+const grow: TestJob = { id: 'test/integration/grow.test.ts', project: 'integration', seconds: 1 };
+const jobs = [boot, grow];
+let root: string;
+
+const open = ({ rotation = 3, commit = 'aaaaaaaa', isModified = false } = {}) =>
+  new ResultStore(rotation, { commit, isModified }, root);
+const pending = (store = open()) => jobs.filter((job) => store.passOf(job) === undefined);
+const result = ({ id }: TestJob, status: TestResult['status']) => ({ file: id, title: 'a test', status });
+
+function run(job: TestJob, store = open(), code = 0, status: TestResult['status'] = 'passed') {
+  store.begin([job]);
+  writeFileSync(store.pathOf(job, 'json'), '{}');
+  store.record(job, code, [result(job, 'passed'), result(job, status)]);
+}
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'results-'));
+  for (const job of jobs) run(job);
+  return () => {
+    vi.unstubAllEnvs();
+    vi.restoreAllMocks();
+    rmSync(root, { recursive: true });
+  };
+});
+
+describe('a continued run', () => {
+  it.each([
+    ['exited with an error after its tests', () => run(grow, open(), 1)],
+    ['skipped a test', () => run(grow, open(), 0, 'skipped')],
+    ['was not reached by a later, interrupted run', () => open().begin([grow])],
+    ['has a truncated record', () => writeFileSync(open().pathOf(grow, 'passed'), '{"com')],
+    ['has lost its report', () => rmSync(open().pathOf(grow, 'json'))],
+    [
+      'later failed in a filtered run',
+      () => open().discardFailed(jobs, [result(boot, 'passed'), result(grow, 'failed')]),
+    ],
+  ])('repeats only the job that %s', (_, arrange) => {
+    arrange();
+    expect(pending()).toEqual([grow]);
+  });
+
+  it('keeps the results of each rotation separate', () => {
+    run(boot, open({ rotation: 4 }), 1);
+    expect(readPreviousRotation(root)).toBe(4);
+    expect(pending(open({ rotation: 4 }))).toEqual(jobs);
+    expect(pending()).toEqual([]);
+  });
+
+  it('does not count a pass with another etcd version', () => {
+    vi.stubEnv('ETCD_AGENT_TEST_ETCD', '3.0.0');
+    expect(pending()).toEqual(jobs);
+  });
+
+  it('names the jobs that passed on an earlier commit', () => {
+    const later = open({ commit: 'bbbbbbbb' });
+    run(grow, later);
+    expect(pending(later)).toEqual([]);
+    expect(describeReusedResults(jobs, later)).toEqual([
+      'results from the earlier commit aaaaaaaa (1 of 2 jobs):',
+      '  test/hosts/boot.test.ts',
+    ]);
+  });
+
+  it('names every reused result if the working tree is modified', () => {
+    const modified = open({ isModified: true });
+    run(grow, modified);
+    expect(describeReusedResults(jobs, modified)).toEqual([
+      'results from this commit, before the uncommitted changes (1 of 2 jobs):',
+      '  test/hosts/boot.test.ts',
+      'results from this commit, with uncommitted changes (1 of 2 jobs):',
+      '  test/integration/grow.test.ts',
+    ]);
+  });
+});
+
+describe('the claims of a run', () => {
+  const required = readClaims().filter(({ isRequired }) => isRequired);
+
+  beforeEach(() => {
+    vi.spyOn(console, 'log').mockImplementation(() => {});
+  });
+
+  it('some jobs must prove only their own claims', async () => {
+    const own = required.filter(({ file }) => file === boot.id);
+    const tests = own.map(({ quotation }) => ({ ...result(boot, 'passed'), title: quotation }));
+    expect(await checkClaimCoverage([boot], tests, open())).toEqual([]);
+    expect((await checkClaimCoverage([boot], [], open()))[0]).toContain(own[0]!.text);
+  });
+
+  it('all jobs must prove every claim and command, including those of the suites', async () => {
+    writeFileSync(open().pathOf(boot, 'commands'), '["status"]\n');
+    const gaps = await checkClaimCoverage(allJobs, [], open());
+    expect(gaps.filter((gap) => gap.includes('Its test did not pass'))).toHaveLength(required.length);
+    expect(gaps.join('\n')).toContain('coordinator defrag succeeded in no job');
+    expect(gaps.join('\n')).not.toContain('coordinator status succeeded in no job');
+  });
+});
