@@ -72,18 +72,42 @@ jobs:
           init-shell: none
       - run: apt-get update && apt-get install -y --no-install-recommends iproute2 python3-venv
       - run: npm run test:all -- --shard ${{ matrix.shard }} --rotation auto
+      - uses: actions/upload-artifact@v7
+        with:
+          name: results-of-shard-${{ matrix.shard }}
+          path: .cache/vitest
+          include-hidden-files: true
       - if: failure()
         uses: actions/upload-artifact@v7
         with:
           name: logs-of-shard-${{ matrix.shard }}
           path: |
-            .cache/vitest/*.log
+            .cache/vitest/*/*.log
             .cache/logs
           include-hidden-files: true
 
+  # Every job has passed in a shard, so this only checks their combined results.
+  claims:
+    name: claims and commands
+    needs: shard
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    container: node:20-bookworm
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: results-of-shard-*
+          merge-multiple: true
+          path: .cache/vitest
+      - run: npm run test:all -- --rotation auto --continue
+
   packages:
     if: github.ref_type == 'tag'
-    needs: [test, audit, shard]
+    needs: [test, audit, claims]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     container: node:20-bookworm
