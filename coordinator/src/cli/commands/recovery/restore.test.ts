@@ -1,9 +1,22 @@
 /** Checks that a dry run changes nothing and never resumes an unfinished operation. */
 import { randomUUID } from 'node:crypto';
-import { expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { silentContext } from '../../../base/context.js';
+import {
+  install,
+  interrupt,
+  interruptRollback,
+} from '../../../operations/recovery/from-snapshot/testing/restores.js';
+import {
+  damagedDatabase,
+  FakeCluster,
+  onEveryNode,
+  originalData,
+} from '../../../operations/recovery/testing/fake-cluster.js';
+import { snapshotContent } from '../../../operations/recovery/testing/fake-node.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { bootstrappedTestCluster } from '../../../testing/fake-agents.js';
+import type { CliOptions } from '../../definitions/index.js';
 import { restoreHandler, restoreUndoHandler } from './restore.js';
 
 const flags = {
@@ -45,4 +58,78 @@ it('restore undo --dry-run refuses instead of resuming an unfinished rollback', 
   await expect(restoreUndoHandler(context, flags)).rejects.toMatchObject({
     parts: { exit: 'refused', what: expect.stringContaining('the rollback of a restore has not finished') },
   });
+});
+
+describe('on a running cluster with a scheduled snapshot', () => {
+  const name = 'c1-20200101T000000Z-rev50.snapshot.db';
+  const confirmed = { ...flags, dryRun: false, yes: true, confirm: 'c1' };
+  let fake: FakeCluster;
+  beforeEach(async () => {
+    fake = await FakeCluster.create();
+    const verified = { at: '2020-01-01T00:00:00.000Z', content: snapshotContent };
+    fake.nodes[0].store('backup', { name, origin: 'scheduled', verified });
+  });
+
+  const restore = (more: Partial<CliOptions<'restore'>> = {}) =>
+    restoreHandler(fake.context, { ...confirmed, snapshot: `etcd0:${name}`, ...more });
+  const undo = (more: Partial<CliOptions<'restore undo'>> = {}) =>
+    restoreUndoHandler(fake.context, { ...confirmed, ...more });
+
+  it('a dry run or an unconfirmed restore changes no member', async () => {
+    await restore({ dryRun: true });
+    await expect(restore({ confirm: undefined })).rejects.toThrow('nothing was changed');
+    expect(fake.running).toEqual(originalData);
+  });
+
+  it('restores a damaged database only by name and with --skip-hash-check', async () => {
+    fake.nodes[0].amend('snapshot.check', damagedDatabase);
+    await expect(restore()).rejects.toThrow('a zeroed page');
+    await expect(restore({ snapshot: 'latest', skipHashCheck: true })).rejects.toThrow('a zeroed page');
+    await restore({ skipHashCheck: true, snapshot: undefined, without: ['etcd2', `etcd0:${name}`] });
+    expect(fake.running).toEqual(['backup', 'backup', 'etcd2 data']);
+  });
+
+  it('resumes an interrupted restore only with the same snapshot and options', async () => {
+    fake.addPatroni();
+    await interrupt(fake, 'operation.place', () => restore());
+    const other = fake.nodes[0].store('another backup');
+    await expect(restore({ snapshot: `etcd0:${other.name}` })).rejects.toThrow('has not finished');
+    await expect(restore({ until: { kind: 'end', typed: 'end' } })).rejects.toThrow('has not finished');
+    await expect(restore({ exact: true })).rejects.toThrow('without --exact');
+    await expect(undo({ resume: true })).rejects.toThrow('no undo to resume');
+    await restore();
+    expect(fake.running).toEqual(onEveryNode('edited backup'));
+  });
+
+  it('resumes "latest" with its original snapshot, and refuses that snapshot as "latest" afterward', async () => {
+    await interrupt(fake, 'operation.place', () => restore({ snapshot: 'latest' }));
+    fake.nodes[0].fail('snapshot.check');
+    await restore({ snapshot: 'latest' });
+    expect(fake.running).toEqual(onEveryNode('backup'));
+    delete fake.nodes[0].before['snapshot.check'];
+    fake.nodes[0].amend('peer.view', { snapshotAgeMs: null });
+    await expect(restore({ snapshot: 'latest' })).rejects.toMatchObject({ parts: { exit: 'refused' } });
+  });
+
+  it('--resume, --dry-run and unsupported options never start an operation', async () => {
+    await install(fake);
+    await restore({ resume: true });
+    await undo({ resume: true });
+    await undo({ dryRun: true });
+    await expect(undo({ unsupported: ['--until'] })).rejects.toThrow('does not accept');
+    expect(fake.quarantined).toEqual(originalData);
+  });
+
+  it.each([[[]], [['etcd2']]])(
+    'a repeated undo finishes the rollback without the nodes %j',
+    async (without) => {
+      await interruptRollback(fake, 'operation.putBack');
+      await undo({ without });
+      expect(fake.running).toEqual([
+        'etcd0 data',
+        'etcd1 data',
+        without.length === 0 ? 'etcd2 data' : 'backup',
+      ]);
+    },
+  );
 });

@@ -1,0 +1,71 @@
+import { existsSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { beforeEach, expect, it } from 'vitest';
+import { readBackupKey } from '../../../store/state/backup-key.js';
+import { addBucket, type FakeBucket } from '../../recovery/testing/fake-bucket.js';
+import { FakeCluster } from '../../recovery/testing/fake-cluster.js';
+import { initBackup } from './init-backup.js';
+import { readRecoveryFile } from './recovery-file.js';
+
+let fake: FakeCluster;
+let bucket: FakeBucket;
+beforeEach(async () => {
+  fake = await FakeCluster.create();
+  bucket = await addBucket(fake);
+});
+
+const init = (recoveryFile = bucket.recoveryFile) => initBackup(fake.context, { recoveryFile });
+const rotate = (recoveryFile: string) => initBackup(fake.context, { recoveryFile, rotate: true });
+const storedKey = () => readBackupKey(fake.cluster.state);
+
+it('writes a private recovery file that matches the stored key', async () => {
+  const file = `${fake.cluster.state.path}-recovery`;
+  await init(file);
+  const { recipient, passphrase } = await readRecoveryFile(file);
+  expect(await storedKey()).toMatchObject({ recipient, passphrase });
+  expect(statSync(file).mode & 0o777).toBe(0o600);
+});
+
+it('replaces the key only with --rotate and a new file', async () => {
+  const next = `${bucket.recoveryFile}.next`;
+  const { recipient } = await init();
+  expect(await init()).toMatchObject({ outcome: 'unchanged' });
+  await expect(init(next)).rejects.toThrow('already has a recovery file');
+  await expect(rotate(bucket.recoveryFile)).rejects.toThrow('already exists');
+  expect(await storedKey()).toMatchObject({ recipient });
+  await rotate(next);
+  expect(await storedKey()).not.toMatchObject({ recipient });
+  await expect(init()).rejects.toThrow('already has a recovery file');
+});
+
+it('never overwrites a file', async () => {
+  writeFileSync(bucket.recoveryFile, 'another key');
+  await expect(init()).rejects.toThrow('already exists');
+  expect(readFileSync(bucket.recoveryFile, 'utf8')).toBe('another key');
+  expect(await storedKey()).toBeUndefined();
+});
+
+it.each(['key', 'ca/key'])(
+  'refuses %s in the state directory, even through a symbolic link',
+  async (path) => {
+    symlinkSync(fake.cluster.state.path, bucket.recoveryFile);
+    await expect(init(`${bucket.recoveryFile}/${path}`)).rejects.toThrow('inside the state directory');
+  },
+);
+
+it.each<[string, () => unknown, string]>([
+  ['is read-only', () => Object.assign(bucket, { isReadOnly: true }), 'cannot write to the bucket'],
+  [
+    'belongs to another cluster',
+    () => fake.cluster.state.writeJson({ owner: 'a'.repeat(64) }, 's3-owner.json'),
+    'another cluster',
+  ],
+])('creates no key if the destination %s', async (_, arrange, message) => {
+  await init();
+  await arrange();
+  await expect(rotate(`${bucket.recoveryFile}.next`)).rejects.toThrow(message);
+  expect(existsSync(`${bucket.recoveryFile}.next`)).toBe(false);
+});
+
+it('refuses while another command has locked the state', async () => {
+  await expect(fake.cluster.state.whileLocked('test', () => init())).rejects.toThrow('another coordinator');
+});

@@ -1,0 +1,109 @@
+import { readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { StoredSnapshot } from '@etcd-agent/protocol';
+import { beforeEach, expect, it } from 'vitest';
+import { damagedDatabase, FakeCluster, interruption } from '../../recovery/testing/fake-cluster.js';
+import { snapshotContent } from '../../recovery/testing/fake-node.js';
+import { temporaryDirectory } from '../../recovery/testing/test-state.js';
+import { fetchNewestSnapshot } from './fetch-newest.js';
+import { fetchedFileName } from './plan/fetched-files.js';
+
+let fake: FakeCluster;
+let to: string;
+let incarnationId: string;
+const nameOf = (day: number) => `c1-2020010${day}T000000Z-rev${day}.snapshot.db`;
+const pathOf = (day: number) => join(to, fetchedFileName({ name: nameOf(day) }, incarnationId));
+const fetch = (keep = 1) => fetchNewestSnapshot(fake.context, { to, keep });
+const contents = () =>
+  readdirSync(to)
+    .map((name) => readFileSync(join(to, name), 'utf8'))
+    .sort();
+
+function schedule(day: number, more: Partial<StoredSnapshot> = {}): void {
+  const at = `2020-01-0${day}T00:00:00.000Z`;
+  fake.nodes[0].store(`day ${day}`, {
+    name: nameOf(day),
+    origin: 'scheduled',
+    at,
+    verified: { at, content: snapshotContent },
+    ...more,
+  });
+}
+
+beforeEach(async () => {
+  fake = await FakeCluster.create();
+  to = temporaryDirectory();
+  incarnationId = (await fake.record()).bootstrapId;
+  for (const day of [1, 2]) writeFileSync(pathOf(day), `day ${day}`);
+});
+
+it('copies the newest verified scheduled snapshot once, and keeps the requested number', async () => {
+  schedule(3);
+  schedule(4, { verified: null });
+  schedule(5, { origin: 'received' });
+  schedule(6, { name: nameOf(6).replace('c1', 'c2') });
+  await fetch(2);
+  expect((await fetch(2)).copied).toBe(false);
+  expect(contents()).toEqual(['day 2', 'day 3']);
+});
+
+it('neither copies a defective snapshot nor deletes an earlier copy of one', async () => {
+  schedule(2, { verified: null });
+  schedule(3);
+  schedule(4, { verified: null });
+  const { defect } = damagedDatabase;
+  fake.nodes[0].amend('snapshot.defects', { defects: { [nameOf(4)]: defect, [nameOf(2)]: defect } });
+  await fetch();
+  expect(contents()).toEqual(['day 2', 'day 3']);
+});
+
+it('moves a damaged copy aside and downloads it again', async () => {
+  schedule(3);
+  writeFileSync(pathOf(3), 'damaged');
+  await fetch();
+  expect(contents()).toEqual(['damaged', 'day 3']);
+});
+
+it.each<[string, () => unknown, string]>([
+  ['the download fails', () => fake.nodes[0].fail('snapshot.readBinary'), 'could be downloaded'],
+  [
+    'the download is interrupted',
+    () => fake.nodes[0].fail('snapshot.readBinary', interruption),
+    'interrupted',
+  ],
+  ['the snapshot would fill the disk', () => schedule(4, { bytes: 2 ** 60 }), 'is free'],
+])('deletes nothing if %s', async (_, arrange, message) => {
+  schedule(3);
+  arrange();
+  await expect(fetch()).rejects.toThrow(message);
+  expect(contents()).toEqual(['day 1', 'day 2']);
+});
+
+it('deletes nothing if a concurrent run writes a damaged copy first', async () => {
+  schedule(3);
+  fake.nodes[0].before['snapshot.readBinary'] = () => writeFileSync(pathOf(3), 'damaged');
+  await expect(fetch()).rejects.toThrow('changed after it was written');
+  expect(contents()).toEqual(['damaged', 'day 1', 'day 2']);
+});
+
+it('deletes only its own partial files, after 30 minutes', async () => {
+  schedule(2);
+  const files = [
+    [`${pathOf(3)}.a.part`, 31, 'abandoned'],
+    [`${pathOf(3)}.b.part`, 25, 'running'],
+    [join(to, 'other.part'), 31, 'foreign'],
+  ] as const;
+  for (const [path, minutes, text] of files) {
+    writeFileSync(path, text);
+    utimesSync(path, 0, Date.now() / 1000 - minutes * 60);
+  }
+  await fetch();
+  expect(contents()).toEqual(['day 2', 'foreign', 'running']);
+});
+
+it('refuses a missing directory or an empty path', async () => {
+  to = join(to, 'unmounted');
+  await expect(fetch()).rejects.toThrow('no such directory');
+  to = '';
+  await expect(fetch()).rejects.toThrow('--to is empty');
+});
