@@ -1,10 +1,16 @@
 /** Tests which specs and generations are published, and that the record is saved first. */
+
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
+import { addRevocations } from '../../store/ca/ledger/ledger.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import { ownIncarnationId } from '../../testing/bootstrap-scenarios.js';
 import { bootstrappedTestCluster, fakeConnections, fakeLink } from '../../testing/fake-agents.js';
+import { runningCluster } from '../../testing/running-cluster.js';
+import { brokenConnection } from '../../testing/running-node.js';
 import type { NodeLink } from '../link/dial-node.js';
-import { readClusterRecord } from '../record/open-cluster.js';
-import { publishSpecs, syncEtcdVersion } from './publish-specs.js';
+import { openCluster, readClusterRecord } from '../record/open-cluster.js';
+import { areSpecsPublished, nodesWithLostSpec, publishSpecs, syncEtcdVersion } from './publish-specs.js';
 
 async function setUp(generations: readonly number[] = [3, 3, 3]) {
   const { cluster, record } = await bootstrappedTestCluster();
@@ -123,4 +129,53 @@ it('after an upgrade, agents receive the new version and any topology applied in
     Array.from({ length: 3 }, () => ['3.5.30', 'watch']),
   );
   expect((await readClusterRecord(cluster.state))?.generation).toBe(4);
+});
+
+it('an agent that lost its spec counts as updated only once it also has the revocation lists', async () => {
+  const cluster = await runningCluster();
+  const record = await cluster.record();
+  const publish = async () => publishSpecs(await openCluster(cluster.state.path), record, cluster.connect());
+  const node = cluster.node('n2');
+  await addRevocations(cluster.state, { etcd: ['a1'], peer: [] });
+  node.set({ generation: 0, handlers: { 'spec.restore': () => ({}) as never } });
+  expect(nodesWithLostSpec(record, cluster.connect())).toEqual(['n2']);
+  for (const change of [{ unwanted: ['n2'] }, { replaces: [{ node: 'n2', memberId: node.entry.id }] }])
+    expect(nodesWithLostSpec({ ...record, ...change }, cluster.connect())).toEqual([]);
+  expect([(await publish()).missed, node.revoked?.etcd]).toEqual([[], ['a1']]);
+  node.set({ revoked: null, handlers: { ...node.handlers, 'pki.revoke': brokenConnection } });
+  expect((await publish()).updated).toEqual(['n0', 'n1']);
+});
+
+it('specs count as published only if the record is current and no agent is behind', async () => {
+  const cluster = await runningCluster();
+  const stored = await openCluster(cluster.state.path);
+  const record = await cluster.record();
+  expect(await areSpecsPublished(stored, record, cluster.connect())).toBe(true);
+  expect(await areSpecsPublished(stored, { ...record, unwanted: ['n2'] }, cluster.connect())).toBe(false);
+  cluster.node('n2').generation = 2;
+  expect(await areSpecsPublished(stored, record, cluster.connect())).toBe(false);
+});
+
+it.each<[string, Partial<ClusterRecord>]>([
+  ['a bootstrap', { completedAt: undefined }],
+  ['a reset', { resetting: true }],
+  [
+    'a restore',
+    {
+      underWay: {
+        id: ownIncarnationId,
+        kind: 'restore',
+        snapshot: { sha256: 'a'.repeat(64), bytes: 1, bumpRevision: 0 },
+        nodes: ['n0'],
+        command: 'coordinator restore --resume',
+      },
+    },
+  ],
+])('a new etcd version is not published if %s begins before the lock is taken', async (_, change) => {
+  const cluster = await runningCluster();
+  cluster.setAll({ version: '3.5.37' });
+  const lock = cluster.state.lock.bind(cluster.state);
+  cluster.state.lock = (purpose) => cluster.editRecord(change).then(() => lock(purpose));
+  await syncEtcdVersion(await openCluster(cluster.state.path), cluster.connect());
+  expect(await cluster.record()).toMatchObject({ generation: 3, etcdVersion: '3.5.30' });
 });

@@ -7,6 +7,8 @@ import { silentContext } from '../../base/context.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { parseTopology } from '../../store/topology/read.js';
+import { runningCluster, topologyOf } from '../../testing/running-cluster.js';
+import { threeNodeTopology } from '../../testing/topologies.js';
 import { rehearseTopology } from './rehearse.js';
 
 const host = { problems: [], awaitsProbe: false, databaseBytes: null };
@@ -60,4 +62,17 @@ test('a new peer address is refused if one peer cannot reach it', async () => {
   await expect(
     rehearseOn([moved, peer({ kind: 'reached' }), peer({ kind: 'failed', why: 'timeout' })]),
   ).rejects.toMatchObject(refusal('n2: cannot reach n0'));
+});
+
+test('a change is refused if the agent of a changed node is down', async () => {
+  const cluster = await runningCluster();
+  cluster.node('n2').isAgentUp = false;
+  const rehearse = (node: string) =>
+    rehearseTopology(cluster.context, {
+      connections: cluster.connect(),
+      topology: topologyOf(threeNodeTopology).topology,
+      nodes: [node],
+    });
+  await rehearse('n1');
+  await expect(rehearse('n2')).rejects.toThrow('n2');
 });

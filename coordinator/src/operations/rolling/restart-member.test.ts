@@ -1,5 +1,16 @@
-import { expect, test } from 'vitest';
-import { type RestartMemberOptions, waitUntilServing } from './restart-member.js';
+import { systemClock } from '@etcd-agent/platform';
+import { LinkError } from '@etcd-agent/protocol';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { ResponseLostError } from '../../cluster/link/dial-error.js';
+import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js';
+import { type RunningCluster, runningCluster } from '../../testing/running-cluster.js';
+import { failedGuard, type RunningNode } from '../../testing/running-node.js';
+import {
+  type RestartMemberOptions,
+  requestMemberRestart,
+  restartMember,
+  waitUntilServing,
+} from './restart-member.js';
 
 const member = { node: 'n1', healthy: false, why: 'connection refused' };
 const crash = { rule: 'etcdCrashes', reason: 'etcd exited once; next start in 0 s' };
@@ -48,5 +59,94 @@ test.each([
   expect(await waitForCrashingMember(() => state)).toEqual({
     message: expect.stringContaining('n1 was restarted but keeps exiting'),
     seconds,
+  });
+});
+
+describe('a restart', () => {
+  const lost = new ResponseLostError('etcd.restart', new LinkError('closed', 'reset'));
+  const newAgent = { agent: { version: '0', pid: 2, startedAt: 'later', rssBytes: 1 } };
+  let cluster: RunningCluster;
+  let node: RunningNode;
+  let options: RestartMemberOptions;
+
+  beforeEach(async () => {
+    cluster = await runningCluster();
+    node = cluster.node('n1');
+    const { observe } = await openMaintenanceContext(cluster.state.path);
+    const { members } = await observe();
+    options = {
+      link: cluster.connect().links[1]!,
+      member: members[1]!,
+      generation: 3,
+      observe,
+      clock: systemClock,
+      stopsService: false,
+    };
+  });
+
+  function failOnce(error: Error, effect: () => unknown = () => {}) {
+    node.handlers['etcd.restart'] = () => {
+      node.handlers = {};
+      effect();
+      throw error;
+    };
+  }
+
+  test.each([
+    [['lock'], 30],
+    [['quorum'], 8],
+    [['data'], 0],
+    [['lock', 'data'], 0],
+  ])('that fails the checks %j is retried for %i s', async (guards, seconds) => {
+    const passed = { guard: 'disk', ok: true, reason: '' };
+    node.handlers['etcd.restart'] = () => ({
+      restarted: false,
+      guards: [passed, ...guards.map(failedGuard)],
+    });
+    await expect(restartMember(options)).rejects.toThrow('refused to restart');
+    expect(cluster.nowMs).toBe(seconds * 1_000);
+  });
+
+  test.each(['request', 'response'])('happens exactly once if the %s is lost', async (what) => {
+    failOnce(lost, () => what === 'response' && node.restart());
+    await restartMember(options);
+    expect(node.pid).toBe(2);
+  });
+
+  test.each([
+    ['the agent restarted meanwhile', lost, newAgent],
+    ['the agent reports an error', new Error('failed'), {}],
+  ])('is not repeated if %s', async (_, error, observation) => {
+    failOnce(error, () => node.set({ observation }));
+    await expect(restartMember(options)).rejects.toThrow();
+    expect(cluster.history).toEqual([]);
+  });
+
+  test('of the host is not repeated if the reboot interrupts the response', async () => {
+    failOnce(lost, () => node.set({ observation: newAgent }));
+    await requestMemberRestart(options, true);
+    expect(cluster.history).toEqual([]);
+  });
+
+  test('is abandoned after three lost requests', async () => {
+    let requests = 0;
+    node.handlers['etcd.restart'] = () => Promise.reject(++requests < 9 ? lost : new Error('too many'));
+    await expect(restartMember(options)).rejects.toThrow();
+    expect(requests).toBe(3);
+  });
+
+  test.each<[string, Partial<RunningNode>, number]>([
+    ['etcd does not serve', { isUp: false }, 122],
+    [
+      'the agent never verifies the settings',
+      { handlers: { 'etcd.trial': () => ({ state: 'pending', why: '' }) } },
+      122,
+    ],
+    ['the agent stops responding', { isAgentUp: false }, 22],
+    ['etcd still has the old settings', { pendingRestart: { settings: [], trust: true, program: false } }, 0],
+  ])('fails if %s afterward', async (_, change, seconds) => {
+    node.afterRestart = () => node.set(change);
+    await expect(restartMember(options)).rejects.toThrow('n1 was restarted but');
+    expect(cluster.nowMs).toBe(seconds * 1_000);
   });
 });

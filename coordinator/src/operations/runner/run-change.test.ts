@@ -198,3 +198,27 @@ describe('confirmation', () => {
       await expect(run({ yes }, byName)).rejects.toMatchObject(needs('--yes --confirm prod'));
   });
 });
+
+it('refuses a change if the plan changes during the rehearsal, even with --yes', async () => {
+  const rehearse = async () => {
+    steps = ['restart n1'];
+    return [];
+  };
+  await expect(run({ yes: true }, { rehearse })).rejects.toMatchObject(unchanged('refused'));
+});
+
+it('refuses a change if only its question has changed during the prompt', async () => {
+  const outline = () => ({ steps, confirmation: { question: `Remove member ${phases.length}?` } });
+  await expect(run(typing('y'), { outline, rehearse: () => undefined })).rejects.toMatchObject(
+    unchanged('refused'),
+  );
+});
+
+it('executes with the observation from after the prompt', async () => {
+  const outcome = await run(typing('y'), {
+    observe: async () => [phases.includes('confirm') ? 'fresh' : 'stale'],
+    outline: () => ({ steps, confirmation: { question: 'Continue?' } }),
+    execute: async (plan, observed) => `${plan} ${observed}`,
+  });
+  expect(outcome).toMatchObject({ result: 'fresh fresh' });
+});

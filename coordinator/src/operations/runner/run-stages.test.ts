@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { silentContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
 import { runStages } from './run-stages.js';
 
 /** Confirms two stages that may each restart `a`. The second stage then plans `effects`. */
@@ -45,4 +46,34 @@ it('stops before a stage whose steps now go beyond the plan that the operator co
     outcome: { kind: 'failed', done: 1, notes: [], error: { parts: { exit: 'refused' } } },
     acted: ['first'],
   });
+});
+
+it.each([
+  ['in a dry run', []],
+  ['if the plan is outdated', []],
+  ['after Ctrl-C', ['first']],
+  ['after a failure', ['first']],
+])('starts no further stage %s', async (situation, expected) => {
+  const context = silentContext('/nonexistent');
+  const acted: string[] = [];
+  const failIf = async (title: string) => {
+    if (situation === title) throw new Failure({ exit: 'failed', what: title });
+  };
+  const stages = ['first', 'second'].map((name) => ({ name, effects: [] }));
+  await runStages(
+    context,
+    {
+      actions: [],
+      plan: async () => ({ stages, confirmation: { question: 'Continue?' } }),
+      preview: () => '',
+      recheck: () => failIf('if the plan is outdated'),
+      execute({ name }) {
+        acted.push(name);
+        context.cancellation.requested = situation === 'after Ctrl-C';
+        return failIf('after a failure');
+      },
+    },
+    { yes: true, dryRun: situation === 'in a dry run' },
+  ).catch(() => {});
+  expect(acted).toEqual(expected);
 });

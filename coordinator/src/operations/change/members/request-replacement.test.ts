@@ -10,6 +10,8 @@ import { readAuditLog } from '../../../store/audit/audit-log.js';
 import * as authority from '../../../store/ca/authority.js';
 import { bootstrappedTestCluster, fakeConnections, fakeLink } from '../../../testing/fake-agents.js';
 import { healStatusOf } from '../../../testing/healing.js';
+import { runningCluster } from '../../../testing/running-cluster.js';
+import { failedGuard } from '../../../testing/running-node.js';
 import { runChange } from '../../runner/run-change.js';
 import { replaceMemberChange } from './request-replacement.js';
 
@@ -105,4 +107,39 @@ it('refuses to replace a healthy member if the etcd binary installed on its host
   expect(await replace({ 'node.observe': () => observation as never }, ['n2'])).toMatchObject([
     { outcome: 'refused' },
   ]);
+});
+
+async function replaceable(guards: ReturnType<typeof failedGuard>[] = []) {
+  const cluster = await runningCluster();
+  cluster.node('n2').handlers['member.replace'] = ({ dryRun }) => {
+    if (!dryRun) cluster.history.push('replace n2');
+    return { ...response(!dryRun), guards };
+  };
+  return { cluster, change: replaceMemberChange(cluster.context, 'n2') };
+}
+
+it('a member is replaced only after confirmation, even while the state directory is locked', async () => {
+  const { cluster, change } = await replaceable([{ guard: 'quorum', ok: true, reason: '' }]);
+  cluster.node('n2').pendingRestart.etcd = '3.5.31';
+  await expect(cluster.run(change, {})).rejects.toThrow('requires confirmation');
+  await cluster.state.whileLocked('another command', () => cluster.run(change));
+  expect(cluster.history).toEqual(['replace n2']);
+});
+
+it('a member is not replaced if a safety check fails or the installed etcd skips a minor version', async () => {
+  const { cluster, change } = await replaceable([failedGuard('quorum')]);
+  await cluster.run(change);
+  cluster.node('n2').pendingRestart.etcd = '3.7.4';
+  await expect(cluster.run(change)).rejects.toThrow('may be unable to rejoin');
+  expect(cluster.history).toEqual([]);
+});
+
+it('a removed node is readmitted under the state lock, and other removed nodes stay out', async () => {
+  const { cluster, change } = await replaceable([failedGuard('wanted')]);
+  await cluster.editRecord({ unwanted: ['n2', 'n9'] });
+  await expect(cluster.state.whileLocked('another command', () => cluster.run(change))).rejects.toThrow(
+    'locked',
+  );
+  await cluster.run(change);
+  expect(cluster.node('n0').spec?.unwanted).toEqual(['n9']);
 });

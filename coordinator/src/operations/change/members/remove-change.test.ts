@@ -1,0 +1,67 @@
+import { memberId } from '@etcd-agent/etcd';
+import { beforeEach, expect, it } from 'vitest';
+import { type RunningCluster, runningCluster, unaudited } from '../../../testing/running-cluster.js';
+import { failedGuard } from '../../../testing/running-node.js';
+import { removeMemberChange, removeMembers } from './remove-change.js';
+
+let cluster: RunningCluster;
+beforeEach(async () => {
+  cluster = await runningCluster();
+});
+
+const refusal = { removed: false, guards: [{ guard: 'lock', ok: true, reason: '' }, failedGuard('quorum')] };
+const change = () => removeMemberChange(cluster.context, 'n2');
+const removeAll = (...nodes: string[]) => removeMembers(cluster.context, nodes, cluster.connect(), unaudited);
+
+it('a member is removed only after confirmation, and every agent learns of it', async () => {
+  await expect(cluster.run(change(), {})).rejects.toThrow('requires confirmation');
+  expect(cluster.history).toEqual([]);
+  await cluster.run(change());
+  expect(cluster.history).toEqual(['remove n2']);
+  expect(cluster.nodes.map(({ spec }) => spec?.unwanted)).toEqual([['n2'], ['n2'], ['n2']]);
+});
+
+it('a member that was replaced during the prompt is kept', async () => {
+  const node = cluster.node('n2');
+  const outcome = await cluster.runWithPrompt(change(), () =>
+    node.set({ entry: { ...node.entry, id: memberId('f'.repeat(16)) } }),
+  );
+  expect(outcome).toMatchObject({ result: { kind: 'changed' } });
+  expect([cluster.history, (await cluster.record()).unwanted]).toEqual([[], []]);
+});
+
+it('a node is not marked as removed if one safety check fails', async () => {
+  cluster.setAll({ handlers: { 'member.remove': () => refusal } });
+  expect(await cluster.run(change())).toMatchObject({ kind: 'nothingToDo' });
+  await expect(removeAll('n2')).rejects.toThrow('did not complete');
+  expect((await cluster.record()).unwanted).toEqual([]);
+});
+
+it('a series of removals waits for the safety checks and records every node', async () => {
+  cluster.setAll({ handlers: { 'member.remove': () => refusal } });
+  cluster.afterSleep = () => cluster.setAll({ handlers: {} });
+  await removeAll('n2', 'n1');
+  expect(cluster.history).toEqual(['remove n2', 'remove n1']);
+  expect((await cluster.record()).unwanted).toEqual(['n2', 'n1']);
+});
+
+it('a series of removals stops at a member that stays listed', async () => {
+  cluster.setAll({
+    handlers: { 'member.remove': ({ dryRun }) => (dryRun ? { removed: false, guards: [] } : refusal) },
+  });
+  await expect(removeAll('n2', 'n1')).rejects.toThrow('removal of n2 did not complete');
+  expect((await cluster.record()).unwanted).toEqual(['n2']);
+});
+
+it.each([
+  ['a replacement cancels', ['n1'], undefined],
+  ['a leaving node keeps', ['n1', 'n2'], ['n1', 'n2']],
+])('removing %s the pending removals', async (_, leaving, expected) => {
+  await cluster.editRecord({
+    leaving,
+    replaces: cluster.nodes.map(({ name, entry }) => ({ node: name, memberId: entry.id })),
+  });
+  await removeAll('n2');
+  expect((await cluster.record()).leaving).toEqual(expected);
+  expect((await cluster.record()).replaces).toMatchObject([{ node: 'n0' }, { node: 'n1' }]);
+});
