@@ -1,4 +1,6 @@
 import { expect, test, vi } from 'vitest';
+import { memberId } from '../ids.js';
+import { encodeMessage } from '../protobuf.js';
 import { createMemberClient } from './member-client.js';
 
 const leaderChanged = new Error('14 UNAVAILABLE: etcdserver: leader changed');
@@ -28,4 +30,29 @@ test.each([
   const { client, call } = clientFailingWith(error, error, error);
   await expect(client.linearizableRead()).rejects.toBe(error);
   expect(call).toHaveBeenCalledTimes(calls);
+});
+
+test('a member list is not linearizable unless a read has proved the quorum, even a denied one', async () => {
+  const list = (reason: string) =>
+    createMemberClient({
+      call: async (method: string) =>
+        method === 'KV/Range' ? Promise.reject(new Error(reason)) : emptyReply,
+    } as never).memberList({ linearizable: true });
+  await expect(list('etcdserver: no leader')).rejects.toThrow('no leader');
+  expect(await list('etcdserver: permission denied')).toEqual([]);
+});
+
+test('maintenance requests name exactly the given alarm or revision, and a write probe deletes an empty range', async () => {
+  const { client, call } = clientFailingWith();
+  const probeKey = '/etcd-agent/write-probe'.padEnd(100, '-');
+  await client.disarm({ memberId: memberId('a1'), type: 'NOSPACE' });
+  await client.disarm({ memberId: memberId('a2'), type: 'CORRUPT' });
+  await client.compact('42', 5_000);
+  await client.probeWrite();
+  expect(call.mock.calls).toEqual([
+    ['Maintenance/Alarm', encodeMessage(2n, 0xa1n, 1n)],
+    ['Maintenance/Alarm', encodeMessage(2n, 0xa2n, 2n)],
+    ['KV/Compact', encodeMessage(42n, 1n), 5_000],
+    ['KV/DeleteRange', encodeMessage(probeKey, probeKey)],
+  ]);
 });
