@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, readlinkSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { fileHandlePrototype } from '../testing/file-handles.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { appendAt, replaceSymlink, sha256OfFile } from './large-file.js';
 
@@ -14,6 +15,14 @@ describe('appendAt', () => {
     expect(await appendAt(path, 3, Buffer.from('def'))).toBe(6);
     expect(readFileSync(path, 'utf8')).toBe('abcdef');
     expect(await sha256OfFile(path)).toBe(createHash('sha256').update('abcdef').digest('hex'));
+  });
+
+  it('rolls back a chunk that cannot be synced', async () => {
+    const path = join(temporaryDirectory(), 'part');
+    writeFileSync(path, 'abc');
+    vi.spyOn(await fileHandlePrototype(), 'datasync').mockRejectedValueOnce(new Error('disk full'));
+    await expect(appendAt(path, 3, Buffer.from('def'))).rejects.toThrow('disk full');
+    expect(readFileSync(path, 'utf8')).toBe('abc');
   });
 
   it('does not write through a symlink', async () => {

@@ -208,6 +208,15 @@ it('a listener presents a replaced certificate to the next client', async () => 
   );
 });
 
+it('a client is no longer admitted once its CA has been replaced or removed', async () => {
+  await serve();
+  await dialLink(options());
+  for (const trustedCa of [other.certificate, undefined]) {
+    running!.replaceIdentity({ ...server, trustedCa });
+    expect(await failure(dialLink(options()))).toMatchObject({ stage: 'refused', status: 401 });
+  }
+});
+
 it('a client that never finishes the handshake is dropped at the configured timeout', async () => {
   const setSocketTimeout = vi.spyOn(Socket.prototype, 'setTimeout');
   onTestFinished(() => setSocketTimeout.mockRestore());

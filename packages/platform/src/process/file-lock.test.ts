@@ -1,9 +1,10 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { removeTranspiledSources, runChildProgram } from '../testing/child-program.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { acquireLock, LockedError, lockHolder } from './file-lock.js';
+import * as processes from './processes.js';
 import { processIdentity } from './processes.js';
 
 afterAll(removeTranspiledSources);
@@ -175,3 +176,36 @@ test('competing processes never hold the lock at the same time, even if holders 
   expect(verdicts.filter((line) => line !== 'done' && line !== 'killed')).toEqual([]);
   expect(verdicts).toContain('killed');
 });
+
+function writeLock(path: string, pid: number, bootId: string): void {
+  const holder = { pid, startTicks: 0, bootId };
+  writeFileSync(path, JSON.stringify({ holder, since: new Date(), purpose: 'other', released: false }));
+}
+
+test('only the highest number counts, and a holder that is known only by its PID keeps the lock while it runs', async () => {
+  const directory = temporaryDirectory();
+  const path = join(directory, 'lock');
+  for (const name of ['lock.9', 'lock.old', 'pack.11'])
+    writeLock(join(directory, name), process.pid, 'earlier');
+  writeLock(`${path}.10`, process.pid, 'unknown');
+  await expect(acquireLock(path, 'mine')).rejects.toThrow(LockedError);
+  writeLock(`${path}.10`, 99_999_999, 'unknown');
+  expect((await acquireLock(path, 'mine')).number).toBe(11);
+  expect(readdirSync(directory).sort()).toEqual(['lock.11', 'lock.old', 'pack.11']);
+});
+
+test.each([2, 3])(
+  'a caller yields if number %i is acquired while it inspects the stale number 1',
+  async (number) => {
+    const directory = temporaryDirectory();
+    const path = join(directory, 'lock');
+    writeLock(`${path}.1`, process.pid, 'earlier');
+    const inspection = vi.spyOn(processes, 'isSameProcess').mockImplementationOnce(async () => {
+      writeLock(`${path}.${number}`, process.pid, 'unknown');
+      return false;
+    });
+    onTestFinished(() => inspection.mockRestore());
+    await expect(acquireLock(path, 'mine')).rejects.toMatchObject({ purpose: 'other' });
+    expect(readdirSync(directory).sort()).toEqual(['lock.1', `lock.${number}`]);
+  },
+);

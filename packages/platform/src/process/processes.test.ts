@@ -2,8 +2,14 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { eventually } from '../testing/scratch.js';
-import { isSameProcess, parseProcessStat, processIdentity, signalProcess } from './processes.js';
+import { eventually, temporaryDirectory } from '../testing/scratch.js';
+import {
+  isSameProcess,
+  parseProcessStat,
+  processesWithArgument,
+  processIdentity,
+  signalProcess,
+} from './processes.js';
 
 function sleeper() {
   const child = spawn('/bin/sleep', ['60']);
@@ -63,4 +69,14 @@ test('a process name cannot spoof the later fields of /proc/PID/stat', () => {
       expect(parseProcessStat(line.replace(`(${comm}) S`, `(${comm}) Z`))).toBeUndefined();
     }),
   );
+});
+
+test('a process is found by its directory or a parent, but not by a directory with a similar name', async () => {
+  const parent = `--data-dir=${temporaryDirectory()}`;
+  const child = spawn('/bin/sh', ['-c', 'echo; read line', 'sh', `${parent}/trial-live`]);
+  onTestFinished(() => void child.kill('SIGKILL'));
+  await once(child.stdout, 'data');
+  expect(await processesWithArgument(`${parent}/trial-live`)).toMatchObject([{ pid: child.pid }]);
+  expect(await processesWithArgument(parent)).toMatchObject([{ pid: child.pid }]);
+  expect(await processesWithArgument(`${parent}/trial`)).toEqual([]);
 });

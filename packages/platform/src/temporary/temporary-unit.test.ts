@@ -1,4 +1,4 @@
-import { readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { linuxFiles } from '../files/linux-files.js';
@@ -8,6 +8,7 @@ import { renderSandbox } from '../systemd/unit-sandbox.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { runTemporaryProgram } from './run-temporary.js';
 import type { LauncherConfig, TemporaryProgram } from './temporary-program.js';
+import { removeAbandonedUnits } from './temporary-unit.js';
 import { renderTemporaryUnit } from './temporary-unit-file.js';
 
 const launcher: LauncherConfig = { serviceManager: 'systemd', runDir: '/run/a', priority: 'normal' };
@@ -70,4 +71,33 @@ test('a unit file that systemd has overlooked is written and started again', asy
     code: 7,
   });
   expect(readdirSync(runDir)).toEqual([]);
+});
+
+/** Replaces systemd and its unit files. `systemctl start` is killed, and leaves its unit running. */
+function runningUnits(...names: string[]): Set<string> {
+  const running = new Set(names);
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(linuxFiles, 'writeAtomic').mockResolvedValue();
+  vi.spyOn(linuxFiles, 'remove').mockResolvedValue();
+  vi.spyOn(systemctl, 'callSystemctl').mockImplementation(async (args) => {
+    running[args[0] === 'start' ? 'add' : 'delete'](basename(args.at(-1)!, '.service'));
+    return { kind: 'signalled', signal: 'SIGKILL', stdout: '', stderr: '' };
+  });
+  return running;
+}
+
+test('a program is stopped if the systemctl that waits for it is killed', async () => {
+  const running = runningUnits();
+  const result = await runTemporaryProgram({ ...launcher, runDir: temporaryDirectory() }, etcdLike([]));
+  expect(result).toMatchObject({ message: expect.stringContaining('no exit status') });
+  expect([...running]).toEqual([]);
+});
+
+test('the cleanup stops and removes only the temporary units of callers that have exited', async () => {
+  const runDir = temporaryDirectory();
+  const kept = ['etcd', `etcd-temporary-${process.pid}-ab`];
+  const running = runningUnits(...kept, 'etcd-temporary-99999999-ab');
+  for (const name of running) mkdirSync(join(runDir, name));
+  await removeAbandonedUnits(runDir);
+  expect([[...running], readdirSync(runDir).sort()]).toEqual([kept, kept]);
 });
