@@ -6,16 +6,21 @@ import { KeptReplays, replayName } from './kept-replays.js';
 function setUp() {
   const stored = new Set<StoredSnapshot>();
   const spec: { etcd: object; hold?: object } = { etcd: {} };
+  const node = { etcdVersion: '3.5.30', isIntact: true, beingRead: '' };
   const store = {
     list: async () => [...stored],
-    hasIntact: async () => true,
+    hasIntact: async () => node.isIntact,
     remove: async (each: StoredSnapshot) => stored.delete(each),
   };
   const started: AbortSignal[] = [];
   const gate = { opened: Promise.resolve() };
   const replays = new KeptReplays(
-    { store: { spec: async () => spec }, installedEtcd: async () => '3.5.30' } as never,
-    { store: async () => store, isBeingRead: () => false } as never,
+    {
+      store: { spec: async () => spec },
+      installedEtcd: async () => node.etcdVersion,
+      chance: { uuid: randomUUID },
+    } as never,
+    { store: async () => store, isBeingRead: (sha256: string) => sha256 === node.beingRead } as never,
     async (request, id, signal) => {
       started.push(signal);
       await gate.opened;
@@ -27,7 +32,7 @@ function setUp() {
   const request = { sha256: 'a', target: { revision: 7, index: 0 }, reuse: true };
   const keep = (more = {}, caller = AbortSignal.abort()) =>
     replays.keep({ ...request, requestId: randomUUID(), ...more }, caller);
-  return { stored, spec, started, gate, keep };
+  return { stored, spec, started, gate, keep, node, replays, request };
 }
 
 test.each([
@@ -63,4 +68,58 @@ test('a replay outlives its caller, until another one is requested', async () =>
   expect(started[0]!.aborted).toBe(false);
   await expect(keep({ sha256: 'b' })).rejects.toMatchObject({ kind: 'busy' });
   expect(started[0]!.aborted).toBe(true);
+});
+
+test.each([
+  ['revision', { target: { revision: 8, index: 0 } }],
+  ['raft index', { target: { revision: 7, index: 9 } }],
+  ['snapshot', { sha256: 'b' }],
+  ['uploaded log', { uploaded: { sha256: 'c' } }],
+  ['selection of keys', { keys: { prefix: 'YQ==' } }],
+])('a result is not reused for another %s', async (_, request) => {
+  const { keep } = setUp();
+  const first = await keep();
+  expect((await keep(request)).snapshot).not.toBe(first.snapshot);
+});
+
+test('a result is not reused after a change of the etcd version or the quota, or if it is damaged', async () => {
+  const { keep, node, spec, started } = setUp();
+  await keep();
+  node.etcdVersion = '3.6.0';
+  await keep();
+  spec.etcd = { quotaBackendBytes: 1 };
+  await keep();
+  node.isIntact = false;
+  await keep();
+  expect(started).toHaveLength(4);
+});
+
+test('a new replay deletes neither a backup nor a result that is being downloaded', async () => {
+  const { keep, node, stored } = setUp();
+  stored.add({ name: 'replayed-20260101T000000Z-rev7.snapshot.db', sha256: 'backup' } as StoredSnapshot);
+  node.beingRead = (await keep()).snapshot.sha256;
+  await keep({ sha256: 'b' });
+  expect(stored.size).toBe(3);
+});
+
+test('a replay that a connected caller has joined is stopped only when the agent closes', async () => {
+  const { keep, started, gate, replays } = setUp();
+  gate.opened = new Promise(() => {});
+  void keep();
+  void keep({}, new AbortController().signal);
+  await expect(keep({ sha256: 'b' })).rejects.toMatchObject({ kind: 'busy' });
+  await expect.poll(() => started, { interval: 1 }).toMatchObject([{ aborted: false }]);
+  replays.close();
+  expect(started).toMatchObject([{ aborted: true }]);
+  await expect(keep()).rejects.toMatchObject({ kind: 'busy' });
+});
+
+test('a result that is not kept lasts until its caller disconnects', async () => {
+  const { replays, request, stored } = setUp();
+  const caller = new AbortController();
+  await replays.untilDisconnected(request, caller.signal);
+  expect(stored.size).toBe(1);
+  caller.abort();
+  await replays.untilDisconnected(request, caller.signal);
+  expect(stored.size).toBe(0);
 });

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { linuxFiles } from '@etcd-agent/platform';
@@ -60,4 +60,33 @@ test('an upload postpones scheduled snapshots between its chunks, until it is ab
   expect(snapshots.activity()).toBe('transferring a snapshot');
   clock.monotonicMs = () => 60_000;
   expect(snapshots.activity()).toBeUndefined();
+});
+
+const peerSending = (read: () => Buffer) => async () =>
+  ({ call: async () => ({ attachment: read() }), close() {} }) as never;
+const small = content.subarray(0, 512);
+const smallRequest = { ...request, sha256: createHash('sha256').update(small).digest('hex'), bytes: 512 };
+const failing = () => {
+  throw new Error('disk full');
+};
+
+test.each([
+  ['has other content', () => Buffer.alloc(512)],
+  ['fails for a local reason', failing],
+])('a copy that %s leaves no file', async (_, read) => {
+  const { snapshots } = setUp();
+  const store = await snapshots.store();
+  await expect(pullSnapshot(snapshots, smallRequest, peerSending(read))).rejects.toThrow();
+  expect([await store.list(), readdirSync(store.uploadDir)]).toEqual([[], []]);
+});
+
+test('a stored copy is replaced only if it is damaged', async () => {
+  const { snapshots } = setUp();
+  const pull = (read: () => Buffer) => pullSnapshot(snapshots, smallRequest, peerSending(read));
+  await pull(() => small);
+  expect(await pull(failing)).toEqual({ kind: 'stored' });
+  const path = (await snapshots.locate(smallRequest.sha256))!;
+  writeFileSync(path, 'damaged');
+  await pull(() => small);
+  expect(readFileSync(path)).toEqual(small);
 });

@@ -178,3 +178,13 @@ test.each([
     expect(world.jobs.filter((job) => job.kind === 'mark')).toHaveLength(count);
   },
 );
+
+test('the bucket is not pruned while a wrong snapshot in it lacks its mark', async () => {
+  const { world, uploader } = await setUp();
+  world.defective = [
+    { ...snapshot, origin: 'scheduled', mark: { kind: 'wrong', wasVerified: true } } as never,
+  ];
+  Object.defineProperty(world, 'fails', { get: () => world.jobs.at(-1)?.kind === 'mark' });
+  expect(await uploader.uploadNow()).toMatchObject({ kind: 'uploaded' });
+  expect(world.jobs.map(({ kind }) => kind)).toEqual(['mark', 'upload']);
+});

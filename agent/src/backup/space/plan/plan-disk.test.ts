@@ -77,3 +77,10 @@ test('a cluster that is down keeps its history, except for the space that etcd n
 test('no history is deleted if expired files free enough space', () => {
   expect(removed(15, {}, [...stored, item('old', 'expired', 2)])).toBe('old');
 });
+
+test('a file in use counts as free space, except when a snapshot is starting', () => {
+  const items = [item('upload', 'inUse', 1), item('old', 'history', 1)];
+  const required = { etcdBytes: 0, archiveBytes: 0, snapshotBytes: GiB };
+  expect(planDiskCleanup(0, items, { ...required, isSnapshotStarting: false }).remove).toEqual([]);
+  expect(planDiskCleanup(0, items, { ...required, isSnapshotStarting: true }).remove).toEqual([items[1]]);
+});

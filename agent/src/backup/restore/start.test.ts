@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest';
+import { BackupNode, ownIds } from '../testing/backup-node.js';
+import { writeWal } from '../testing/data-files.js';
+import { startForOperation } from './start.js';
+
+test('a restore starts etcd only on the restored data, and only without a blocker', async () => {
+  const node = new BackupNode({ hold: { kind: 'restore', id: 'one' } });
+  const start = (id: string, blocker?: string) => startForOperation(node.host, id, async () => blocker);
+  node.isRunning = false;
+  await expect(start('one')).rejects.toThrow('contains no data');
+  writeWal(node.dataDir, ownIds);
+  await expect(start('two')).rejects.toThrow('not active');
+  await expect(start('one', 'the log is behind')).rejects.toThrow('the log is behind');
+  expect(node.isRunning).toBe(false);
+  await start('one');
+  expect(node.isRunning).toBe(true);
+});
+
+test('etcd does not start if its unit cannot be installed', async () => {
+  const node = new BackupNode({ hold: { kind: 'undo', id: 'one' } });
+  node.isRunning = false;
+  writeWal(node.dataDir, ownIds);
+  node.host.services.install = () => Promise.reject(new Error('masked'));
+  await expect(startForOperation(node.host, 'one', async () => undefined)).rejects.toThrow('masked');
+  expect(node.isRunning).toBe(false);
+});

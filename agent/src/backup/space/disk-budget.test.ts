@@ -1,0 +1,175 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { etcdReserveBytes, historyIdOf, snapshotReserveBytes } from '@etcd-agent/protocol';
+import { expect, test, vi } from 'vitest';
+import { listSegments } from '../history/archive/layout.js';
+import { SegmentStore } from '../history/archive/segment-store.js';
+import { writeBaseMarker } from '../history/base-snapshots.js';
+import { Snapshots } from '../snapshots/snapshots.js';
+import { BackupNode } from '../testing/backup-node.js';
+import { createFile } from '../testing/data-files.js';
+import { DiskBudget } from './disk-budget.js';
+
+const dbSizeBytes = 1024 ** 3;
+const hourMs = 3_600_000;
+
+/** The disk is full, and has two snapshots. */
+async function setUp(changes: object = {}) {
+  const node = new BackupNode({ snapshots: { everyMs: hourMs, minFreeBytes: 0, keep: 2 } });
+  node.freeBytes = 0;
+  const older = node.addSnapshot();
+  const newest = node.addSnapshot();
+  const observed = {
+    service: { kind: 'active' },
+    data: { busy: '' },
+    own: { kind: 'answers', healthy: true, dbSizeBytes },
+    cluster: { kind: 'known', leaderDbBytes: dbSizeBytes },
+    peers: [],
+    ...changes,
+  };
+  const snapshots = new Snapshots(node.host);
+  const store = await snapshots.store();
+  const archiver = { storedBytes: () => 0, whileStopped: (change: () => Promise<void>) => change() };
+  const healer = { lastAssessment: () => ({ spec: node.spec, observed }), events: { record() {} } };
+  const budget = new DiskBudget(node.host, healer as never, snapshots, archiver);
+  const enforce = async (moment: 'idle' | 'beforeSnapshot' | 'afterSnapshot' = 'afterSnapshot') => {
+    await budget.enforce(await store.list(), moment);
+    return store.list();
+  };
+  return { node, snapshots, store, archiver, older, newest, enforce };
+}
+
+test("a full disk costs older snapshots, but not the newest, a received one or another cluster's", async () => {
+  const { node, newest, enforce } = await setUp();
+  const foreign = node.addSnapshot({ name: 'other-20250101T000000Z-rev1.snapshot.db' });
+  const received = node.addSnapshot({ origin: 'received' });
+  expect(await enforce('idle')).toEqual([newest, foreign, received]);
+});
+
+test.each([
+  ['etcd is receiving a database', { data: { busy: 'tmp' } }],
+  ['the member is joining', { journal: { joining: true } }],
+  ['the member is being defragmented', { maintenance: { running: 'defragment' } }],
+])('nothing is deleted while %s', async (_, observed) => {
+  expect(await (await setUp(observed)).enforce()).toHaveLength(2);
+});
+
+test('nothing is deleted for the space of a task that finishes during the planning', async () => {
+  const { node, snapshots, enforce } = await setUp();
+  let finish = () => {};
+  void snapshots.task.run('replaying', () => new Promise<void>((resolve) => (finish = resolve)));
+  node.files.freeBytes = async () => {
+    finish();
+    return 0;
+  };
+  expect(await enforce()).toHaveLength(2);
+});
+
+test('nothing is deleted if a restore starts during the planning', async () => {
+  const { node, enforce } = await setUp();
+  node.files.freeBytes = async () => {
+    node.changeSpec({ hold: { kind: 'restore' } });
+    return 0;
+  };
+  expect(await enforce()).toHaveLength(2);
+});
+
+test.each([
+  [
+    'the cluster is down',
+    2,
+    { own: { kind: 'answers', healthy: false, dbSizeBytes }, cluster: { kind: 'unknown' } },
+  ],
+  [
+    'only this member is down',
+    1,
+    { own: { kind: 'silent' }, service: { kind: 'failed' }, data: { busy: 'tmp' } },
+  ],
+  ['this member is serving', 1, { cluster: { kind: 'unknown' } }],
+])('if etcd has only the space to start and %s, %i of two snapshots remain', async (_, count, observed) => {
+  const { node, enforce } = await setUp(observed);
+  node.freeBytes = etcdReserveBytes(0);
+  expect(await enforce()).toHaveLength(count);
+});
+
+test.each([
+  ['snapshots', 3],
+  ['data', 2],
+])(
+  'with separate disks, a full %s disk leaves %i of three quarantines, and all snapshots',
+  async (full, count) => {
+    const { node, enforce } = await setUp();
+    addQuarantines(node, ['wal/old', 'data.old', 'data.latest']);
+    createFile(join(node.dataDir, 'live'));
+    const diskOf = (path: string) =>
+      ['data', 'wal'].find((name) => path.startsWith(join(node.directory, name))) ?? 'snapshots';
+    const { stat } = node.files;
+    node.files.stat = async (path) => ({ ...(await stat(path)), dev: diskOf(path).length });
+    node.files.freeBytes = async (path) => (diskOf(path) === full ? 0 : 1024 ** 4);
+    expect(await enforce()).toHaveLength(2);
+    expect(node.listFiles(/quarantined/)).toHaveLength(count);
+  },
+);
+
+test('the log is deleted oldest first and only while the archiver is stopped, and its last segment stays', async () => {
+  const { node, store, archiver, older, newest, enforce } = await setUp();
+  const history = historyIdOf(node.spec.cluster);
+  const segments = await SegmentStore.open(node.host as never, store.logDir, history);
+  for (const after of [10, 20, 30])
+    await segments.write({ history, after, last: after + 10, samples: [], entries: [] });
+  await writeBaseMarker(store, { history, index: 10, revision: 1, sha256: older.sha256 }, node.files);
+  await writeBaseMarker(store, { history, index: 20, revision: 2, sha256: newest.sha256 }, node.files);
+  const remaining = async (moment?: 'beforeSnapshot') => ({
+    snapshots: (await enforce(moment)).length,
+    log: (await listSegments(store.logDir, history)).map(({ last }) => last),
+  });
+  node.freeBytes = snapshotReserveBytes(dbSizeBytes, 0) - 1;
+  vi.spyOn(archiver, 'whileStopped').mockRejectedValueOnce(new Error('still running'));
+  expect(await remaining()).toEqual({ snapshots: 2, log: [20, 30, 40] });
+  expect(await remaining()).toEqual({ snapshots: 2, log: [30, 40] });
+  expect(await remaining()).toEqual({ snapshots: 1, log: [30, 40] });
+  expect(await remaining()).toEqual({ snapshots: 1, log: [30, 40] });
+  expect(await remaining('beforeSnapshot')).toEqual({ snapshots: 1, log: [40] });
+  expect(await remaining('beforeSnapshot')).toEqual({ snapshots: 1, log: [40] });
+});
+
+test.each([
+  ['an hour on a full disk', hourMs, 0],
+  ['a day otherwise', 24 * hourMs, 1024 ** 4],
+])('a temporary file is deleted once it has not changed for %s', async (_, limitMs, freeBytes) => {
+  const { node, store, newest, enforce } = await setUp();
+  node.freeBytes = freeBytes;
+  const received = node.addSnapshot({ origin: 'received' });
+  for (const name of ['growing.part', 'idle.part', 'notes']) createFile(join(store.uploadDir, name));
+  await enforce();
+  node.nowMs += limitMs;
+  expect(await enforce('idle')).toContainEqual(received);
+  node.nowMs += 1;
+  createFile(join(store.uploadDir, 'growing.part'), 'more');
+  expect((await enforce()).at(-1)).toEqual(newest);
+  expect(readdirSync(store.uploadDir).sort()).toEqual(['growing.part', 'notes']);
+});
+
+test.each([
+  ['the same', []],
+  ['another', ['data.old/quarantined']],
+])('if snapshots need space, an older quarantine on %s disk leaves %j', async (disk, expected) => {
+  const { node, enforce } = await setUp();
+  addQuarantines(node, ['data.old', 'data.latest']);
+  node.freeBytes = snapshotReserveBytes(dbSizeBytes, 0) - 1;
+  const { stat } = node.files;
+  if (disk === 'another')
+    node.files.stat = async (path) => ({ ...(await stat(path)), dev: Number(path.startsWith(node.dataDir)) });
+  await enforce();
+  expect(node.listFiles(/^data.old/)).toEqual(expected);
+});
+
+function addQuarantines(node: BackupNode, names: readonly string[]): void {
+  node.healState.history = names.map((name) => {
+    createFile(join(node.directory, name, 'quarantined'), 'data');
+    return {
+      quarantines: [join(node.directory, name)],
+      endedAt: new Date(node.nowMs - 60_000).toISOString(),
+    };
+  });
+}
