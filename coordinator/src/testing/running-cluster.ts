@@ -209,7 +209,7 @@ export class RunningCluster {
           this.withId(memberId).set({ isListed: false, isUp: false });
           this.history.push(`remove ${this.withId(memberId).name}`);
         }
-        return { removed: !dryRun, guards: [] };
+        return { removed: !dryRun, guards: [{ guard: 'quorum', ok: true, reason: '' }] };
       },
     };
   }

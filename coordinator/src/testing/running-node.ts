@@ -14,7 +14,8 @@ import { observationOf } from './bootstrap-scenarios.js';
 import type { fakeLink } from './fake-agents.js';
 import { healStatusOf } from './healing.js';
 
-export type AgentHandlers = Parameters<typeof fakeLink>[1];
+type Handlers = Parameters<typeof fakeLink>[1];
+export type AgentHandlers = { -readonly [M in keyof Handlers]: Handlers[M] };
 
 export class RunningNode {
   readonly name: string;

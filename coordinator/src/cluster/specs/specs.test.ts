@@ -110,3 +110,34 @@ it('no specs are generated if a node has no certificate to pin', () => {
   const inputs = inputsOf({ name: 'c', nodes: [{ name: 'a', address: '10.0.0.1' }] });
   expect(() => memberSpecs({ ...inputs, certificates: new Map() }, 1)).toThrow('no certificate for a');
 });
+
+describe('the specs of two nodes', () => {
+  const inputs = inputsOf({
+    name: 'c1',
+    nodes: [
+      { name: 'a', address: '10.0.0.1' },
+      { name: 'b', address: '10.0.0.2' },
+    ],
+  });
+  const specsWith = (change: Partial<SpecInputs['record']>) =>
+    memberSpecs({ ...inputs, record: { ...inputs.record, ...change } }, 1);
+
+  it('disable healing and omit the nodes that are not taken yet during an adoption', () => {
+    const adoption = { taken: ['b'], endpoints: [] };
+    expect(specsWith({ adoption: { ...adoption, stage: 'taking' } })).toMatchObject([
+      { node: 'b', healing: { mode: 'watch' }, agents: [{ name: 'b' }] },
+    ]);
+    expect(specsWith({ adoption: { ...adoption, stage: 'taken' } })).toEqual(specsWith({}));
+  });
+
+  it('name a running restore and the previous clusters', () => {
+    const underWay = { id: ownIncarnationId } as never;
+    const previous = [{ bootstrapId: ownIncarnationId, clusterId: 'f'.repeat(16) }];
+    expect(specsWith({ underWay, previous })[1]).toMatchObject({ hold: underWay, cluster: { previous } });
+  });
+
+  it('pin public keys only if the record says so', () => {
+    expect(specsWith({})[0]!.agents[1]).not.toHaveProperty('publicKeySha256');
+    expect(specsWith({ pinsKeys: true })[0]!.agents[1]).toMatchObject(inputs.certificates.get('b')!);
+  });
+});

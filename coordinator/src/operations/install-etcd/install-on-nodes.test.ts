@@ -47,7 +47,7 @@ it('staging leaves the active binary in place, and fails if one node fails', asy
 it('a binary for another architecture is neither staged nor installed', async () => {
   const { cluster, links } = await setUp();
   vi.spyOn(architecture, 'requireArchitecture').mockRejectedValue(new Error('cannot run'));
-  const source = { from: 'file', sha256: 'b'.repeat(64) } as const;
+  const source = { from: 'file', file: 'etcd.tgz', sha256: 'b'.repeat(64) } as const;
   await expect(stageEtcdFile(file, links, report)).rejects.toThrow('cannot run');
   await expect(installEtcdOnNodes(cluster.state, links, source, [], report)).rejects.toThrow('cannot run');
   expect(cluster.history).toEqual([]);

@@ -1,7 +1,9 @@
 import { systemClock } from '@etcd-agent/platform';
 import { afterEach, expect, test, vi } from 'vitest';
 import { etcdNetwork } from '../../cluster/members/etcd-network.js';
-import { requireConsistentData } from './compare-keys.js';
+import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js';
+import { runningCluster } from '../../testing/running-cluster.js';
+import { requireConsistentData, requireEqualRevisions } from './compare-keys.js';
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -27,4 +29,17 @@ function compareLarge(letters: string): Promise<void> {
 test('a version change of a large cluster stops if a member differs', async () => {
   await compareLarge('aaa');
   await expect(compareLarge('aba')).rejects.toThrow('members have inconsistent data');
+});
+
+test('the two remaining members are compared while the first is down', async () => {
+  const cluster = await runningCluster();
+  cluster.node('n0').isUp = false;
+  const { observe, credentials } = await openMaintenanceContext(cluster.state.path);
+  const state = await observe();
+  await requireEqualRevisions(state, credentials);
+  cluster.node('n2').set({ hash: 2, revision: '99' });
+  await expect(requireEqualRevisions(state, credentials)).rejects.toThrow('inconsistent data');
+  await expect(requireConsistentData(state, credentials, systemClock, 1024 ** 2)).rejects.toThrow(
+    'inconsistent data',
+  );
 });

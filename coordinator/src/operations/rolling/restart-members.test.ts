@@ -239,3 +239,11 @@ describe('with an agent that cannot roll back', () => {
     expect(cluster.history).toEqual(['restart n2']);
   });
 });
+
+it('the peer URL is reverted even if the rolled-back member is still down', async () => {
+  const node = cluster.node('n1');
+  node.afterRestart = () => node.set({ isUp: false });
+  node.handlers['etcd.trial'] = () => ({ state: 'rolledBack', why: '' });
+  await expect(restart({ topology: moved })).rejects.toThrow('rolled back');
+  expect(node.entry.peerURLs).toEqual(['https://10.0.0.11:2380']);
+});

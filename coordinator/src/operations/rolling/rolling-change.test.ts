@@ -1,6 +1,10 @@
+import { systemClock } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
 import type { MemberState } from '../../cluster/members/plan/member-states.js';
+import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js';
+import { type RunningCluster, runningCluster, unaudited } from '../../testing/running-cluster.js';
 import { runRollingChange } from './rolling-change.js';
+import { createMemberConnector } from './transfer-leadership.js';
 
 test('a rolling change waits for each member to become healthy before it stops the next one', async () => {
   const { finished, stoppedAtMs } = restartFollowers(50_000);
@@ -52,3 +56,39 @@ function restartFollowers(downMs: number) {
   });
   return { finished, stoppedAtMs };
 }
+
+async function change(cluster: RunningCluster, node: string) {
+  const { observe, credentials } = await openMaintenanceContext(cluster.state.path);
+  return runRollingChange({
+    nodes: [node],
+    verb: 'stop',
+    operation: unaudited,
+    observe,
+    connect: createMemberConnector(credentials),
+    clock: systemClock,
+    cancellation: { requested: false },
+    changeMember: async () => cluster.node(node).set({ isUp: false }),
+    moreBlockers: () => [],
+    resume: () => '',
+  });
+}
+
+test('the previous leader is not stopped if another member fails during the leadership transfer', async () => {
+  const cluster = await runningCluster();
+  cluster.etcd = {
+    async moveLeader() {
+      cluster.leader = 'n1';
+      cluster.node('n2').isUp = false;
+    },
+  };
+  await expect(change(cluster, 'n0')).rejects.toThrow('failed to transfer');
+  expect(cluster.node('n0').isUp).toBe(true);
+});
+
+test('a rolling change fails if the last member stays down, and the next one is refused at once', async () => {
+  const cluster = await runningCluster();
+  await expect(change(cluster, 'n1')).rejects.toThrow('the cluster is now unhealthy');
+  const { nowMs } = cluster;
+  await expect(change(cluster, 'n2')).rejects.toThrow('no member can be stopped');
+  expect(cluster.nowMs).toBe(nowMs);
+});

@@ -1,5 +1,7 @@
 import { memberId } from '@etcd-agent/etcd';
+import { LinkError } from '@etcd-agent/protocol';
 import { beforeEach, expect, it } from 'vitest';
+import { ResponseLostError } from '../../../cluster/link/dial-error.js';
 import { type RunningCluster, runningCluster, unaudited } from '../../../testing/running-cluster.js';
 import { failedGuard } from '../../../testing/running-node.js';
 import { removeMemberChange, removeMembers } from './remove-change.js';
@@ -64,4 +66,25 @@ it.each([
   await removeAll('n2');
   expect((await cluster.record()).leaving).toEqual(expected);
   expect((await cluster.record()).replaces).toMatchObject([{ node: 'n0' }, { node: 'n1' }]);
+});
+
+it.each([
+  ['request', ['remove n2']],
+  ['response', []],
+])('if the %s is lost, the removal is repeated only while the member is listed', async (what, repeated) => {
+  const voter = cluster.node('n0');
+  voter.handlers['member.remove'] = ({ dryRun }) => {
+    if (dryRun) return { removed: false, guards: [] };
+    voter.handlers = {};
+    cluster.node('n2').isListed = what === 'request';
+    throw new ResponseLostError('member.remove', new LinkError('closed', 'reset'));
+  };
+  await removeAll('n2');
+  expect(cluster.history).toEqual(repeated);
+});
+
+it('a node is not marked as removed if no member list is available', async () => {
+  cluster.setAll({ isUp: false });
+  await expect(cluster.run(change())).rejects.toThrow('no up-to-date member list');
+  expect((await cluster.record()).unwanted).toEqual([]);
 });

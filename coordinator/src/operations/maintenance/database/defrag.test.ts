@@ -124,3 +124,18 @@ it.each([
   cluster.etcd = { defragment: async () => cluster.node('n2').set(change) };
   await expect(defrag({ nodes: ['n1', 'n2'] })).rejects.toThrow('members left to defragment: n2');
 });
+
+it('during NOSPACE, a failed member is skipped without --yes', async () => {
+  cluster.raise('NOSPACE');
+  cluster.node('n2').isUp = false;
+  await defrag();
+  expect(cluster.history).toEqual(['defragment n1']);
+});
+
+it('a large member is not stopped if a restart during NOSPACE could make the members diverge', async () => {
+  cluster.raise('NOSPACE');
+  cluster.setAll({ fileBytes: 1e9 });
+  cluster.etcd = { isAuthEnabled: async () => true };
+  await defrag();
+  expect(cluster.history).toEqual(['defragment n1']);
+});

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { createJoinToken } from '../../../cluster/link/join-tokens.js';
 import * as evaluation from '../../../cluster/preflight/evaluate.js';
 import * as preflight from '../../../cluster/preflight/run.js';
 import { lostClusterRecordFile } from '../../../cluster/record/bootstrapped-record.js';
@@ -7,6 +8,7 @@ import { ownIncarnationId } from '../../../testing/bootstrap-scenarios.js';
 import { type RunningCluster, runningCluster } from '../../../testing/running-cluster.js';
 import { type AgentHandlers, brokenConnection } from '../../../testing/running-node.js';
 import { threeNodeTopology } from '../../../testing/topologies.js';
+import * as installation from '../../install-etcd/install-on-nodes.js';
 import * as issuing from '../../security/certificates/issue-node-certificates.js';
 import * as verification from '../../verify/verify-cluster.js';
 import { bootstrap } from './run.js';
@@ -55,6 +57,7 @@ describe('on new hosts', () => {
     await cluster.state.remove('bootstrap.json');
     await run();
     expect(cluster.history).toEqual([...onAll('certify'), ...onAll('start')]);
+    expect(cluster.nodes.map(({ spec }) => spec?.node)).toEqual(['n0', 'n1', 'n2']);
     expect(await cluster.record()).toMatchObject({
       generation: 1,
       etcdVersion: '3.5.30',
@@ -72,6 +75,44 @@ describe('on new hosts', () => {
     Object.assign(cluster.node('n2').handlers, handlers);
     await expect(run()).rejects.toMatchObject({ parts: { where: [expect.stringContaining('n2')] } });
     expect(started()).toEqual([]);
+  });
+
+  it('no member starts if the topology describes an adopted cluster', async () => {
+    await cluster.state.remove('bootstrap.json');
+    await cluster.state.write(
+      threeNodeTopology.replace('pki: {', 'pki: { adopted: { trustPeerCa: true },'),
+      'cluster.yaml',
+    );
+    await expect(run()).rejects.toThrow('was not adopted');
+  });
+
+  it('a host is enrolled only after confirmation, and refused if it turns out to have foreign data', async () => {
+    await cluster.state.remove('bootstrap.json');
+    await createJoinToken(
+      cluster.state,
+      'c1',
+      'n2',
+      (await cluster.state.text('link', 'coordinator.pem'))!,
+      60_000,
+    );
+    cluster.node('n2').observation = {
+      spec: { kind: 'none' },
+      dataDir: { kind: 'foreign', why: 'not empty' },
+    };
+    await expect(run(false, false)).rejects.toThrow('requires confirmation');
+    await expect(run()).rejects.toThrow('cannot proceed');
+    expect(cluster.history).toEqual([]);
+  });
+
+  it.each([
+    ['refuses', 'refused', 'cannot be installed'],
+    ['fails', 'package', 'n2'],
+  ])('no member starts if a host %s the installation of etcd', async (_, kind, message) => {
+    await cluster.state.remove('bootstrap.json');
+    await cluster.state.write(`${threeNodeTopology}etcd: { install: { from: package } }`, 'cluster.yaml');
+    vi.spyOn(installation, 'decideEtcdInstalls').mockResolvedValue([{ node: 'n2', kind }] as never);
+    await expect(run()).rejects.toThrow(message);
+    expect(cluster.history).toEqual([]);
   });
 
   it('no member starts if a preflight check fails', async () => {

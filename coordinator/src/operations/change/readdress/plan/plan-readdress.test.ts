@@ -1,6 +1,7 @@
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
+import { restoreReserveBytes } from '../../../recovery/from-snapshot/plan/plan-restore.js';
 import type { ObservedNode } from '../../../recovery/lost-quorum/plan/inputs.js';
 import {
   reachableNode,
@@ -83,4 +84,27 @@ it.each<[string, ReaddressFacts]>([
   ],
 ])('an unsafe rebuild at new addresses is refused with a message that contains "%s"', (message, given) => {
   expect(() => planReaddress(given)).toThrow(message);
+});
+
+it('a rebuild is refused if the cluster is only slow, or if a WAL directory changes too', () => {
+  const given = facts(intact);
+  const contacts = [{ node: 'etcd2', responds: true, healthy: false, commits: true }];
+  expect(() => planReaddress({ ...given, disks: { ...given.disks, contacts } })).toThrow(
+    'still has a quorum',
+  );
+  expect(() =>
+    planReaddress({ ...given, changes: [{ path: 'nodes[0].walDir', before: '/a', after: '/b' }] }),
+  ).toThrow('other settings');
+});
+
+it('a snapshot directory needs space for the database in addition to the reserve', () => {
+  const installed = new Map([['etcd0', parseEtcdVersion('3.5.30')!]]);
+  const plan = (freeBytes: number) =>
+    planReaddress({
+      ...facts(intact),
+      installed,
+      snapshotDirs: [{ node: 'etcd2', directory: '/backup', freeBytes }],
+    });
+  expect(() => plan(restoreReserveBytes)).toThrow('in each snapshot directory');
+  expect(plan(2 ** 40).nodes).toHaveLength(3);
 });

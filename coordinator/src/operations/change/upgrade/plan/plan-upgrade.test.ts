@@ -217,3 +217,34 @@ describe('an interrupted upgrade or downgrade', () => {
     expect(kinds({ ...cluster('3.7.4', '3.7.4'), hasUndeliveredSpec: true })).toBe('record');
   });
 });
+
+it('an existing snapshot file does not replace the snapshot of a new upgrade', () => {
+  expect(kinds({ ...cluster('3.5.32', '3.6.4'), snapshotExists: true })).toBe('snapshot restart record');
+});
+
+it.each([
+  ['a database exceeds the quota', '3.5.32', { fileBytes: 3 * GiB }, 'cannot be restarted'],
+  [
+    'the cluster only appears to have lost quorum',
+    '3.6.4 3.5.32! 3.5.32!',
+    { commits: true },
+    'still has a quorum',
+  ],
+])('an upgrade is refused if %s', (_, from, change, message) => {
+  const facts = cluster(from, '3.6.4');
+  const members = facts.state.members.map((member) => ({ ...member, ...change }));
+  expect(refusal({ ...facts, state: { ...facts.state, members } })).toContain(message);
+});
+
+it('a failed member is not started with the new version during an alarm, or with v2 requests in its log', () => {
+  const facts = cluster('3.6.4 3.6.4 3.5.32!', '3.6.4');
+  const alarms = [{ type: 'CORRUPT', memberId: listed[0]!.id }];
+  expect(refusal({ ...facts, state: { ...facts.state, alarms } })).toContain('requires a healthy cluster');
+  expect(refusal(cluster('3.5.32! 3.6.4 3.6.4', '3.6.4', { v2Requests: 1 }))).toContain(
+    'requires a healthy cluster',
+  );
+});
+
+it('a release that is too old to upgrade from is refused even if another member is already upgraded', () => {
+  expect(refusal(cluster('3.6.4 3.5.16 3.5.16', '3.6.4'))).toContain('is too old');
+});

@@ -229,3 +229,16 @@ describe("a host that runs another coordinator's member", () => {
     expect(stepsOf(plan(running('c'), { replacesCoordinator: true, enrolled: true }))).toBe('answer');
   });
 });
+
+it.each<[string, Partial<DesiredHostState>]>([
+  ['a token was used, without --replace-coordinator', { tokenOut: { expiresAt: '', bound: true } }],
+  ['this coordinator has enrolled the node elsewhere', { replacesCoordinator: true, enrolled: true }],
+])('a host of another cluster is not taken over if %s', (_, change) => {
+  expect(stepsOf(plan(enrolledHost, { cluster: 'other', ...change }))).toContain('already enrolled');
+});
+
+it('--replace-coordinator has no effect once the cluster is bootstrapped', () => {
+  expect(JSON.stringify(plan({}, { replacesCoordinator: true, bootstrapped: true }))).not.toContain(
+    'replacesCoordinator',
+  );
+});
