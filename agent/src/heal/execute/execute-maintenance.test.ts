@@ -1,10 +1,13 @@
+import { existsSync } from 'node:fs';
 import { EtcdError } from '@etcd-agent/etcd';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
 import { MaintenanceState } from '../observe/maintenance-state.js';
 import type { MaintenanceFacts } from '../plan/maintenance-facts.js';
-import { observed, testMemberId } from '../plan/testdata/observed-states.js';
+import { observed, peer, testMemberId, unreachablePeer } from '../plan/testdata/observed-states.js';
+import { StepFixture } from '../testing/step-fixture.js';
 import { transferLeadershipForDefrag } from './execute-maintenance.js';
+import type { OfflineDefrag } from './offline-defrag.js';
 import type { HealStepContext } from './step-context.js';
 
 it.each([
@@ -28,3 +31,128 @@ it.each([
     expect(act.maintenance.lastDefrag).toEqual(expected && expect.objectContaining(expected));
   },
 );
+
+const largeBytes = 1024 ** 3;
+
+/** A node whose steps finish in the foreground. */
+function nodeWith(fileBytes = 50_000, nearBytes = largeBytes): StepFixture {
+  const node = new StepFixture();
+  const members = [0, 1, 2].map((at) => ({
+    id: testMemberId(at),
+    node: `etcd${at}`,
+    version: '3.5.30',
+    revision: '9',
+    fileBytes,
+  }));
+  const facts = { members, nearBytes, lastDefrag: { setbacks: 1 }, lastPeerDefrags: {} };
+  node.facts = { maintenance: facts as unknown as MaintenanceFacts };
+  node.blockingSleepMs = 0;
+  node.host.database.beforeOnline = async () => {};
+  node.host.database.afterOnline = async () => {};
+  return node;
+}
+
+function withUnattendedPeer(node: StepFixture): StepFixture {
+  node.etcd.alarms = [{ type: 'NOSPACE', memberId: testMemberId(1) }];
+  node.facts = { ...node.facts, peers: [unreachablePeer(0), unreachablePeer(1)] };
+  return node;
+}
+
+function offlineFor(node: StepFixture, readiness: object = { tool: 'etcdutl' }) {
+  const begin = async () => {
+    node.service = 'inactive';
+    return { done: Promise.resolve(1) };
+  };
+  return { offline: { readiness: async () => readiness, begin } as unknown as OfflineDefrag };
+}
+
+describe.each([
+  [{ kind: 'compact', revision: '5' }, { compactedAt: '5' }],
+  [{ kind: 'defragment' }, { defragmented: [2] }],
+  [{ kind: 'defragment', peer: 'etcd1' }, { defragmented: [1] }],
+  [{ kind: 'handOver', peer: 'etcd0', to: testMemberId(1) }, { leader: testMemberId(1) }],
+] as const)('step %j', (step, result) => {
+  it('runs only with a fresh observation and no repair in progress', async () => {
+    const node = withUnattendedPeer(nodeWith());
+    await node.beginRepair();
+    await expect(node.run(step)).rejects.toThrow('not ready');
+    await node.host.heal.closeJournal();
+    node.isStale = true;
+    await node.run(step).catch(() => {});
+    expect(node.etcd).not.toMatchObject(result);
+    node.isStale = false;
+    await node.run(step);
+    expect(node.etcd).toMatchObject(result);
+    expect(node.maintenance.running).toBeUndefined();
+  });
+});
+
+it.each([
+  ['compacted', false],
+  ['deadline', true],
+] as const)('a compaction that returns %s counts as failed: %s', async (kind, failed) => {
+  const node = nodeWith();
+  node.etcd.failOn('compact', kind);
+  await node.run({ kind: 'compact', revision: '5' });
+  expect(node.maintenance.lastCompaction).toMatchObject({ revision: '5', failed });
+});
+
+it('an online defragmentation is visible to the peers and to the next agent process while it runs', async () => {
+  const node = nodeWith();
+  const visible = () => [node.maintenance.published(), existsSync(node.paths.defragmenting)];
+  let during: unknown;
+  node.etcd.beforeRequest = () => {
+    during ??= visible();
+  };
+  await node.run({ kind: 'defragment' });
+  expect(during).toEqual(['defragmenting', true]);
+  expect(visible()).toEqual([undefined, false]);
+  expect(node.maintenance.lastDefrag).toMatchObject({ failed: false, setbacks: 0 });
+});
+
+it.each([
+  ['beforeOnline', []],
+  ['afterOnline', [2]],
+] as const)('an online defragmentation fails and backs off if %s fails', async (method, defragmented) => {
+  const node = nodeWith();
+  node.host.database[method] = () => Promise.reject(new Error('I/O error'));
+  await node.run({ kind: 'defragment' });
+  expect(node.etcd.defragmented).toEqual(defragmented);
+  expect(node.maintenance.lastDefrag).toMatchObject({ failed: true, setbacks: 2 });
+  expect(existsSync(node.paths.defragmenting)).toBe(false);
+});
+
+it('a defragmentation that leaves the file near the quota backs off', async () => {
+  const node = nodeWith(50_000, 20_480);
+  await node.run({ kind: 'defragment' });
+  expect(node.maintenance.lastDefrag).toMatchObject({ failed: false, setbacks: 2 });
+});
+
+it('a member with a large database is stopped for its defragmentation', async () => {
+  const node = nodeWith(largeBytes);
+  await node.run({ kind: 'defragment' }, offlineFor(node));
+  expect([node.service, node.etcd.defragmented]).toEqual(['inactive', []]);
+});
+
+it.each([
+  ['its database is small', 50_000, {}, undefined],
+  [
+    'another member is about to stop',
+    largeBytes,
+    { peers: [peer(0), peer(1, { intent: 'repairing' })] },
+    undefined,
+  ],
+  ['it might not start again', largeBytes, {}, { blocker: 'pending changes' }],
+])('a member is defragmented online if %s', async (_, fileBytes, facts, readiness) => {
+  const node = nodeWith(fileBytes);
+  node.facts = { ...node.facts, ...facts };
+  await node.run({ kind: 'defragment' }, offlineFor(node, readiness));
+  expect([node.service, node.etcd.defragmented]).toEqual(['active', [2]]);
+});
+
+it('the local leader hands over its leadership before its defragmentation', async () => {
+  const node = nodeWith();
+  node.etcd.leader = testMemberId(2);
+  await node.run({ kind: 'handOver', to: testMemberId(1) });
+  expect(node.etcd.leader).toBe(testMemberId(1));
+});

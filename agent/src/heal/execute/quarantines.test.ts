@@ -6,7 +6,10 @@ import { createLogger, linuxFiles, systemClock } from '@etcd-agent/platform';
 import { healingPolicySchema, type MemberSpec } from '@etcd-agent/protocol';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { HealStore } from '../../host/state/heal-store.js';
-import { pruneQuarantines } from './quarantines.js';
+import { recordFileSystems } from '../../member/data/file-systems.js';
+import { linkNewWal } from '../../member/data/wal-links.js';
+import { FakeNode } from '../../member/testing/fake-node.js';
+import { orphanedWal, pruneQuarantines } from './quarantines.js';
 
 const kib = 1024;
 const day = 86_400_000;
@@ -88,4 +91,28 @@ it('keeps the newest existing quarantine if a newer one has already been deleted
   };
   await pruneQuarantines(host, heal, { etcd, healing: healingPolicySchema.parse({}) });
   expect(existsSync(join(directory, 'elsewhere'))).toBe(true);
+});
+
+async function nodeWithSeparateWal() {
+  const node = new FakeNode();
+  node.useWalDisk();
+  await linkNewWal(node.host, node.spec.etcd, undefined);
+  return { node, home: (await recordFileSystems(node.host, node.spec.etcd)).wal!.path };
+}
+
+it('a separate WAL is orphaned only after its data directory is lost, and the WAL disk itself never is', async () => {
+  const { node, home } = await nodeWithSeparateWal();
+  const orphans = () => orphanedWal(node.host.files, node.host.heal, node.dataDir);
+  expect(await orphans()).toEqual([]);
+  rmSync(node.dataDir, { recursive: true });
+  expect(await orphans()).toEqual([home]);
+  await recordFileSystems(node.host, node.spec.etcd);
+  expect(await orphans()).toEqual([]);
+});
+
+it('keeps an expired orphaned WAL that the member uses again', async () => {
+  const { node, home } = await nodeWithSeparateWal();
+  const history = [home, directory].map((path) => ({ quarantines: [path], endedAt: '2020-01-01T00:00:00Z' }));
+  await pruneQuarantines(node.host, { read: async () => ({ history }) } as unknown as HealStore, node.spec);
+  expect(existsSync(home)).toBe(true);
 });

@@ -46,3 +46,21 @@ it.each([
   expect(await runningAt(endMs, endPid)).toBeUndefined();
   expect(removed).toEqual(['marker']);
 });
+
+it('each command or snapshot postpones maintenance on all nodes until it finishes or expires', async () => {
+  let nowMs = 0;
+  const state = new MaintenanceState({ clock: { monotonicMs: () => nowMs } } as AgentHost);
+  state.block('a', 'a restart', 1_000);
+  state.block('b', 'an upgrade', 1_000);
+  state.block('a', 'a restart', 0);
+  nowMs = 999;
+  expect([state.blockedBy, state.published()]).toEqual(['an upgrade', 'held']);
+  nowMs = 1_000;
+  await state.duringSnapshot(async () => {
+    await state.duringSnapshot(() => Promise.reject(new Error('failed'))).catch(() => {});
+    expect(state.published()).toBe('held');
+  });
+  expect(state.published()).toBeUndefined();
+  state.isOffline = true;
+  expect(state.published()).toBe('defragmenting');
+});

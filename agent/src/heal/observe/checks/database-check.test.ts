@@ -84,3 +84,29 @@ test('a database that another process has locked is not read', async () => {
     reason: `another process has ${path} open`,
   });
 });
+
+test('a database is accepted only after its check has finished, and only until etcd has run on it', async () => {
+  let finish = (_verdict: DatabaseVerdict) => {};
+  const { dir, database } = setUp(
+    () =>
+      new Promise((resolve) => {
+        finish = resolve;
+      }),
+  );
+  const state = async () => (await database.observe(dir, stopped, undefined))?.kind;
+  expect(await state()).toBe('notChecked');
+  await database.run(dir, 0);
+  expect(await state()).toBe('checking');
+  finish({ kind: 'unknown', reason: 'timeout' });
+  await database.run(dir, 60_000);
+  expect(await state()).toBe('accepted');
+  await database.observe(dir, observed().service, 7);
+  expect(await state()).toBe('notChecked');
+});
+
+test("the operator's override is kept while the database is damaged", async () => {
+  const { dir, database } = setUp(async () => ({ kind: 'damaged', reason: 'page 5' }));
+  writeFileSync(damageOverrideFile(dir), '');
+  await database.run(dir, 60_000);
+  expect(await database.observe(dir, stopped, undefined)).toMatchObject({ kind: 'overridden' });
+});

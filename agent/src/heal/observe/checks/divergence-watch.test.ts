@@ -5,6 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { linuxFiles } from '@etcd-agent/platform';
 import { expect, onTestFinished, test } from 'vitest';
 import { cluster, observed, testMemberId } from '../../plan/testdata/observed-states.js';
+import { StepFixture } from '../../testing/step-fixture.js';
 import { DivergenceWatch } from './divergence-watch.js';
 
 function setUp(version = '3.5.30', isAuthEnabled = true) {
@@ -68,4 +69,22 @@ test('an agent that missed the alarm finds different revisions, and reports them
   expect(await poll({ revisions: [8, 8, 7] })).toMatchObject({ revisions });
   expect(await poll({ revisions: [8, 8] })).toMatchObject({ revisions });
   expect(await poll({ revisions: [8, 8, 8] })).toMatchObject({ revisions: undefined, isUnverified: true });
+});
+
+test('one affected voter is a risk during a NOSPACE alarm, even if the authentication status cannot be refreshed', async () => {
+  const node = new StepFixture();
+  node.etcd.statuses[0] = { version: '3.5.37' };
+  const watch = new DivergenceWatch(node.host);
+  const isRisk = async (type: 'NOSPACE' | 'CORRUPT', isAuthEnabled: () => Promise<boolean>) => {
+    node.etcd.alarms = [{ type, memberId: testMemberId(0) }];
+    const observation = node.etcd.observation(
+      [0, 1, 2].map((at) => ({ admin: { ...node.etcd.admin(at), isAuthEnabled } })),
+    );
+    return (
+      await watch.observe({ ...(await node.assess()).observed, observation, refresh: true, matchedMs: 0 })
+    )?.skipsPermissions;
+  };
+  expect(await isRisk('CORRUPT', async () => true)).toBe(false);
+  expect(await isRisk('NOSPACE', async () => false)).toBe(false);
+  expect(await isRisk('NOSPACE', () => Promise.reject(new Error('timeout')))).toBe(true);
 });

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { cluster, observed, testMemberId } from '../../plan/testdata/observed-states.js';
+import { cluster, member, observed, testMemberId } from '../../plan/testdata/observed-states.js';
 import { KeyComparison } from './key-comparison.js';
 import { VoteRecords } from './vote-records.js';
 
@@ -125,4 +125,48 @@ test('a member with 2 GiB that differs is found without HashKV, and every reques
   expect(await Promise.all(requests)).toEqual(['different', 'different']);
   expect(poll()).toMatchObject({ kind: 'differ', others: [testMemberId(2)] });
   expect(hashCalls).toEqual([0, 0, 0]);
+});
+
+const alarmed = {
+  cluster: cluster(nodes, nodes, { alarms: [{ type: 'CORRUPT', memberId: testMemberId(2) }] }),
+};
+const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
+
+test('during a CORRUPT alarm, even large databases are hashed once, and the result applies only to that alarm', async () => {
+  const { poll, hashCalls } = fakeComparison(['aab'], 100_000, 2 * 1024 ** 3);
+  poll(alarmed);
+  poll(alarmed);
+  await nextTurn();
+  expect(poll(alarmed)).toMatchObject({ kind: 'differ', others: [testMemberId(2)] });
+  await nextTurn();
+  expect(hashCalls).toEqual([1, 1, 1]);
+  expect(poll()).toEqual({ kind: 'notAsked' });
+});
+
+test('a comparison that began before an alarm does not decide it', async () => {
+  const { poll } = fakeComparison(['aab']);
+  poll();
+  poll(alarmed);
+  await nextTurn();
+  expect(poll(alarmed)).toEqual({ kind: 'notAsked' });
+});
+
+test("a learner's hash is not a vote", async () => {
+  const { poll } = fakeComparison(['aab']);
+  const members = [member(0), member(1, { role: 'learner' }), member(2)];
+  const state = { cluster: { ...alarmed.cluster, members } };
+  poll(state);
+  await nextTurn();
+  expect(poll(state).kind).not.toBe('differ');
+});
+
+test.each([
+  ['aaa', 'equal', 100_000],
+  ['aab', 'different', Number.NEGATIVE_INFINITY],
+])('hashes %s are reported as %s, and only a match is recorded', async (hashes, result, matchedMs) => {
+  const { keys, poll } = fakeComparison([hashes]);
+  const first = keys.request();
+  poll();
+  expect([await first, keys.matchedMs]).toEqual([result, matchedMs]);
+  expect(keys.request()).not.toBe(first);
 });

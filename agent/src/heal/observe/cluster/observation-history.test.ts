@@ -1,5 +1,6 @@
 import type { MemberId, MemberStatus } from '@etcd-agent/etcd';
 import { describe, expect, it } from 'vitest';
+import { FakeCluster } from '../../testing/fake-cluster.js';
 import { ObservationHistory } from './observation-history.js';
 import type { ClusterObservation } from './observe-cluster.js';
 
@@ -101,4 +102,34 @@ describe("a member's raft term and index, which the agent records to detect a ro
     observationHistory.add(observation(5), 3_000, 1_000);
     expect(observationHistory.positions()).toEqual([{ memberId, term: '2', index: '5' }]);
   });
+});
+
+it("a condition's timer restarts after the condition was false or the agent was suspended", () => {
+  const history = new ObservationHistory([]);
+  const goneAt = (atMs: number) => history.durations(['dataGone'], atMs).dataGone;
+  expect([0, 1_000].map(goneAt)).toEqual([1, 1_000]);
+  history.durations([], 2_000);
+  expect([3_000, 18_000, 33_001].map(goneAt)).toEqual([1, 15_000, 1]);
+});
+
+it("a member's state is timed from its last change", () => {
+  const history = new ObservationHistory([]);
+  const changes = [{}, {}, { list: undefined }, { list: undefined, status: undefined }];
+  const states = changes.map((change, atMs) => {
+    history.add(new FakeCluster().observation([change]), atMs, atMs);
+    const { etcd, etcdForMs } = history.of('etcd0', atMs);
+    return `${etcd} ${etcdForMs}`;
+  });
+  expect(states).toEqual(['healthy 0', 'healthy 1', 'unhealthy 0', 'silent 0']);
+});
+
+it('a recorded position advances with the applied index, and never moves back', () => {
+  const etcd = new FakeCluster();
+  const known = [
+    { memberId: etcd.status(0).memberId, term: '1', index: '1' },
+    { memberId: etcd.status(1).memberId, term: '10', index: '10' },
+  ];
+  const history = new ObservationHistory(known);
+  for (const atMs of [0, 1]) history.add(etcd.observation(), atMs, atMs);
+  expect(history.positions().slice(0, 2)).toEqual([{ ...known[0], term: '2', index: '3' }, known[1]]);
 });

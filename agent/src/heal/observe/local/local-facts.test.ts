@@ -1,6 +1,15 @@
+import { statSync, symlinkSync } from 'node:fs';
 import { FileError } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
-import { exitFacts, findDatabaseReadError, readEtcdLogTail } from './local-facts.js';
+import type { DataDirRecord } from '../../../host/state/store.js';
+import { FakeNode, otherBootstrapId, writeFile } from '../../../member/testing/fake-node.js';
+import {
+  certificateFacts,
+  dataDirFacts,
+  exitFacts,
+  findDatabaseReadError,
+  readEtcdLogTail,
+} from './local-facts.js';
 
 /** The journal output of etcd 3.4 when it starts at the given second and fails on a damaged WAL. */
 const damaged = (second: number) =>
@@ -72,4 +81,65 @@ test('findDatabaseReadError reads the whole database file and reports an I/O err
     },
   };
   expect(await findDatabaseReadError(failing, '/data')).toMatch(/member\/snap\/db.*i\/o error/);
+});
+
+test.each<[string, object, (node: FakeNode) => void]>([
+  ['is absent', { kind: 'missing' }, () => {}],
+  ['is a dangling symlink', { kind: 'unknown' }, (node) => symlinkSync(node.walDisk, node.dataDir)],
+  ['has an unreadable WAL directory', { kind: 'unknown' }, (node) => writeFile(`${node.dataDir}/member/wal`)],
+  [
+    'is an empty volume',
+    { kind: 'directory', content: false },
+    (node) => writeFile(`${node.dataDir}/lost+found`),
+  ],
+  [
+    'has data',
+    { content: true, wal: { kind: 'present', memberId: 'a000000000000000' } },
+    (node) => {
+      writeFile(`${node.dataDir}/lost+found`);
+      node.writeData({ memberId: 'a000000000000000' });
+    },
+  ],
+  [
+    'lacks its WAL disk',
+    { fileSystem: 'other', walDisk: {} },
+    (node) => {
+      node.spec.etcd.walDir = node.walDisk;
+    },
+  ],
+])('a data directory that %s is reported as %j', async (_, expected, arrange) => {
+  const node = new FakeNode();
+  arrange(node);
+  expect(
+    await dataDirFacts(node.host, node.spec, undefined, await node.host.heal.read(), false),
+  ).toMatchObject(expected);
+});
+
+test('the records determine whether the data was started for this cluster or claimed for another', async () => {
+  const node = new FakeNode();
+  node.writeData();
+  const { bootstrapId } = node.spec.cluster;
+  const memory = await node.host.heal.read();
+  const claimed = { ...statSync(node.dataDir), path: node.dataDir, bootstrapId, stage: 'claimed' } as const;
+  const facts = (change: Partial<DataDirRecord>, state = memory, inRepair = false) =>
+    dataDirFacts(node.host, node.spec, { ...claimed, ...change }, state, inRepair);
+  const other = { bootstrapId: otherBootstrapId };
+  expect((await facts({ stage: 'begun' })).startedHere).toBe(true);
+  expect((await facts({}, memory, true)).startedHere).toBe(true);
+  expect(
+    (await facts({}, { ...memory, member: { bootstrapId, memberId: node.spec.memberId } })).startedHere,
+  ).toBe(true);
+  expect((await facts(other)).startedForOther).toBe(true);
+  for (const change of [
+    {},
+    { ...other, stage: 'begun' },
+    { ...other, ino: 0 },
+    { ...other, path: '/other' },
+  ] as const)
+    expect(await facts(change)).toMatchObject({ startedHere: false, startedForOther: false });
+});
+
+test('a missing or expired certificate is not usable', () => {
+  const ends = [undefined, new Date(5), new Date(6)];
+  expect(ends.map((end) => certificateFacts(end, new Date(5)).usable)).toEqual([false, false, true]);
 });

@@ -1,5 +1,6 @@
 import { FileError } from '@etcd-agent/platform';
 import { expect, test, vi } from 'vitest';
+import { walSegment } from '../../../member/testing/wal-segment.js';
 import { observed } from '../../plan/testdata/observed-states.js';
 import { RecentExits } from './recent-exits.js';
 
@@ -100,4 +101,42 @@ test('the reason for an etcd exit is still reported after the next start has wri
   const observe = crashLoop();
   await observe('1', portTaken);
   expect(await observe('1', starting, 1_000)).toMatchObject({ code: 'portInUse' });
+});
+
+const intact = walSegment({ memberId: '1', clusterId: '2', entries: ['a', 'second', 'c'] });
+const wals = {
+  intact,
+  empty: new Uint8Array(100),
+  damaged: Buffer.from(intact.toString('latin1').replace('second', 'SECOND'), 'latin1'),
+};
+
+test.each([
+  ['damaged', 'damaged', 3],
+  ['damaged', 'intact', 0],
+  ['damaged', 'empty', 0],
+  ['empty', 'damaged', 0],
+  ['intact', 'intact', 0],
+] as const)(
+  'if the WAL reads as %s and then as %s, %i unexplained exits count as corruption',
+  async (first, second, corruptInARow) => {
+    const reads = [wals[first]];
+    const log = run('panic: runtime error: invalid memory address or nil pointer dereference').repeat(3);
+    const exits = recentExitsOf(hostWith(log, async () => reads.shift() ?? wals[second]));
+    await exits.observe('/data', failed, '1');
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(exits.facts()).toMatchObject({ corruptInARow });
+    exits.forget();
+    await exits.observe('/data', failed, '2');
+    expect(exits.facts(), 'a forgotten finding is not reused').toMatchObject({ corruptInARow: 0 });
+  },
+);
+
+test('corruption in the log does not count against the data that a repair has replaced', async () => {
+  const exits = recentExitsOf(hostWith(run(fatal('walpb: crc mismatch')).repeat(3), async () => intact));
+  await exits.observe('/data', failed, '1');
+  expect(exits.facts().corruptInARow).toBe(3);
+  await exits.forgetData();
+  expect(exits.facts().corruptInARow).toBe(0);
+  await exits.observe('/data', failed, '2');
+  expect(exits.facts().corruptInARow).toBe(0);
 });
