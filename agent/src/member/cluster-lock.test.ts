@@ -77,3 +77,65 @@ it('retries the release until etcd has a leader again', async () => {
   await lock('etcd0', async () => {});
   expect(released).toEqual([1]);
 });
+
+it('does not run the action if no voter is healthy', async () => {
+  const result = await withClusterLock(membershipLock, clock, [], 'etcd0', () => expect.fail('it ran'));
+  expect(result).toEqual({ kind: 'noVoter' });
+});
+
+it.each(['succeeds', 'times out'])(
+  'keeps the lease alive during a long action if the first renewal %s',
+  async (outcome) => {
+    let nowMs = 0;
+    let expiresMs = Number.POSITIVE_INFINITY;
+    let hasExpired = false;
+    let requests = 0;
+    const advancing = {
+      async sleep(ms: number, signal?: AbortSignal) {
+        await clock.sleep(ms, signal);
+        nowMs += ms;
+        hasExpired ||= nowMs >= expiresMs;
+      },
+    };
+    const expiring: EtcdAdmin = {
+      ...admin,
+      async lock(key, by, ttlSeconds) {
+        if (++requests === 2 && outcome === 'times out')
+          throw new EtcdError('deadline', 'https://a', 'timeout');
+        if (key === membershipLock.key && by === 'etcd0') expiresMs = nowMs + ttlSeconds * 1000;
+        return admin.lock(key, by, ttlSeconds);
+      },
+    };
+    await withClusterLock(membershipLock, advancing, [expiring], 'etcd0', async () => {
+      for (let turn = 0; turn < 12; turn++) await clock.sleep(0);
+    });
+    expect(nowMs).toBeGreaterThan(membershipLock.ttlSeconds * 1000);
+    expect(hasExpired).toBe(false);
+  },
+);
+
+it('releases a lease whose renewal was in flight when the action finished', async () => {
+  const slow: EtcdAdmin = {
+    ...admin,
+    async lock(...request) {
+      for (let turn = 0; turn < 3; turn++) await clock.sleep(0);
+      return admin.lock(...request);
+    },
+  };
+  await withClusterLock(membershipLock, clock, [slow], 'etcd0', () => clock.sleep(0));
+  expect(released).toEqual([2]);
+});
+
+it('releases only its own lease if another node has taken the lock', async () => {
+  await lock('etcd0', async () => {
+    owner = 'etcd1';
+    await clock.sleep(0);
+  });
+  expect(released).toEqual([1]);
+});
+
+it('leaves the lease to expire after five failed releases', async () => {
+  leaderless = 5;
+  expect(await lock('etcd0', async () => {})).toEqual({ kind: 'done' });
+  expect(released).toEqual([]);
+});

@@ -1,10 +1,21 @@
 /** Tests that preparing the agent's directories never restricts permissions on an unrelated directory. */
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { linuxFiles } from '@etcd-agent/platform';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { FakeNode, restoreHold } from '../../member/testing/fake-node.js';
 import { agentPaths, loadConfig } from '../config.js';
+import { bootPermitFile } from './boot-permit.js';
 import { AgentStore } from './store.js';
 
 let dir: string;
@@ -70,5 +81,45 @@ describe('the run directory', () => {
     rmSync(runDir(), { recursive: true });
     await prepare();
     expect(modeOf(runDir())).toBe('755');
+  });
+});
+
+describe('the boot permit', () => {
+  async function permittedNode() {
+    const node = new FakeNode();
+    await node.host.store.saveSpec(node.spec);
+    const permit = bootPermitFile(node.paths);
+    writeFileSync(permit, '');
+    return { node, permit, store: node.host.store, spec: node.spec };
+  }
+
+  it.each([
+    ['starts a restore', { hold: restoreHold }, {}],
+    ['removes this node', { unwanted: ['etcd2'] }, {}],
+    ['replaces the cluster', {}, { clusterId: 'd000000000000000' }],
+  ])('is revoked before a spec that %s is stored', async (_, change, cluster) => {
+    const { node, permit, store, spec } = await permittedNode();
+    const next = { ...spec, ...change, cluster: { ...spec.cluster, ...cluster } };
+    node.failOn(permit);
+    await expect(store.saveSpec(next)).rejects.toThrow('injected');
+    expect(await store.spec()).toEqual(spec);
+    node.beforeChange = () => {};
+    await store.saveSpec(next);
+    expect(existsSync(permit)).toBe(false);
+  });
+
+  it('survives the removal of another node', async () => {
+    const { permit, store, spec } = await permittedNode();
+    await store.saveSpec({ ...spec, unwanted: ['etcd1'] });
+    expect(existsSync(permit)).toBe(true);
+  });
+
+  it('is deleted with the state of a member that the agent no longer manages', async () => {
+    const { node, store, spec } = await permittedNode();
+    const { bootstrapId } = spec.cluster;
+    await store.saveTrial({ bootstrapId, good: spec.etcd, stage: 'pending' });
+    await store.saveDataDirRecord({ bootstrapId, path: node.dataDir, dev: 1, ino: 2, stage: 'begun' });
+    await store.forgetMember();
+    expect(readdirSync(node.root)).toEqual([]);
   });
 });

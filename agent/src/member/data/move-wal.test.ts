@@ -17,6 +17,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { pruneQuarantines } from '../../heal/execute/quarantines.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { HealStore } from '../../host/state/heal-store.js';
+import { trackSyncs } from '../testing/track-syncs.js';
 import { moveToQuarantine, readWal } from './data-dir.js';
 import { cleanUpWalMove, isWalMisplaced, moveWal } from './move-wal.js';
 import { etcdWalSetting, linkExistingWal, linkNewWal, walParentDirOf, walPathOf } from './wal-links.js';
@@ -121,4 +122,35 @@ test('pruning a quarantined data directory also deletes its separate WAL, unless
   );
   expect(paths.map(existsSync)).toEqual([false, false, true]);
   expect(homes.map(existsSync)).toEqual([false, true, true]);
+});
+
+test('an adopted WAL on the configured disk stays, and a move to another disk syncs the copy and keeps the original', async () => {
+  const dir = scratch();
+  const directories = directoriesIn(dir, 'disk');
+  expect(await isWalMisplaced(linuxFiles, directories)).toBe(false);
+  for (const name of ['data/member', 'disk/wal']) mkdirSync(join(dir, name), { recursive: true });
+  const segments = [segment, '0000000000000001-0000000000000009.wal'];
+  for (const name of [...segments, '0.tmp']) writeFileSync(join(dir, 'disk/wal', name), name);
+  await linuxFiles.writeLink(walPathOf(directories.dataDir), join(dir, 'disk/wal'));
+  await moveWal(host, directories, undefined);
+  expect(readdirSync(join(dir, 'disk'))).toEqual(['wal']);
+  const wasSynced = await trackSyncs();
+  await moveWal(host, directoriesIn(dir, 'new'), undefined);
+  expect(wasSynced(join(walPathOf(directories.dataDir), segment))).toBe(true);
+  expect(readdirSync(walPathOf(directories.dataDir))).toEqual(segments);
+  expect(readdirSync(join(dir, 'disk'))).toEqual(['wal']);
+});
+
+test('a move first rolls back an interrupted one, and leaves the WAL in place if it fails itself', async () => {
+  const dir = scratch();
+  await createMember(dir, undefined);
+  const target = directoriesIn(dir, 'new');
+  const wal = walPathOf(target.dataDir);
+  await linuxFiles.move(wal, `${wal}.previous`);
+  const move: Files['move'] = (from, to) =>
+    from.endsWith('.next') ? Promise.reject(new Error('I/O error')) : linuxFiles.move(from, to);
+  await expect(moveWal({ files: { ...linuxFiles, move }, chance }, target, undefined)).rejects.toThrow(
+    'I/O error',
+  );
+  expect(readFileSync(join(wal, segment), 'utf8')).toBe('entries');
 });

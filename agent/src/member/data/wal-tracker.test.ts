@@ -1,8 +1,10 @@
 import {
   appendFileSync,
+  cpSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  renameSync,
   rmSync,
   truncateSync,
   writeFileSync,
@@ -10,7 +12,14 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { MemberId } from '@etcd-agent/etcd';
-import { diskVerifiedText, FileError, linuxFiles, readDiskVerified, systemClock } from '@etcd-agent/platform';
+import {
+  diskVerifiedText,
+  FileError,
+  linuxFiles,
+  readDiskVerified,
+  stopMarkPaths,
+  systemClock,
+} from '@etcd-agent/platform';
 import { expect, onTestFinished, test } from 'vitest';
 import { WalTracker } from './wal-tracker.js';
 
@@ -180,4 +189,42 @@ test('a restarted agent detects a truncated WAL even if the file that approves t
   const last = new WalTracker(host);
   await last.takeOver();
   expect(await last.isCut(serving.dataDir, memberId, false)).toBe(false);
+});
+
+test('a WAL is intact only for the process that wrote it, in the same directory and with the same content', async () => {
+  const { host, dataDir, wal, serving } = world();
+  const content = 'acknowledged '.repeat(10);
+  writeFileSync(wal, content);
+  const log = new WalTracker(host);
+  expect(await log.isIntact(dataDir, 1)).toBe(false);
+  await log.follow(serving);
+  expect([await log.isIntact(dataDir, 1), await log.isIntact(dataDir, 2)]).toEqual([true, false]);
+  await log.follow({ ...serving, pid: 2 });
+  expect(await log.isIntact(dataDir, 2)).toBe(true);
+  writeFileSync(wal, content.replace('a', 'X'));
+  expect(await log.isIntact(dataDir, 2)).toBe(false);
+  writeFileSync(wal, content);
+  renameSync(dataDir, `${dataDir}.old`);
+  cpSync(`${dataDir}.old`, dataDir, { recursive: true });
+  expect(await log.isIntact(dataDir, 2)).toBe(false);
+});
+
+test("a WAL counts as truncated if it is damaged or has changed since an operator's stop", async () => {
+  const { host, dataDir, diskVerifiedPath, serving } = world();
+  const log = new WalTracker(host);
+  await log.follow(serving);
+  expect(await log.isCut(dataDir, memberId, true)).toBe(true);
+  writeFileSync(stopMarkPaths(diskVerifiedPath).mark, `${bootId} 1:2 checksum deleted.wal`);
+  expect(await log.isCut(dataDir, memberId, false)).toBe(true);
+});
+
+test('the WAL position survives two agent restarts while etcd is down', async () => {
+  const { host, dataDir, diskVerifiedPath, wal, serving } = world();
+  await new WalTracker(host).follow(serving);
+  await new WalTracker(host).takeOver();
+  rmSync(diskVerifiedPath);
+  truncateSync(wal, 3);
+  const log = new WalTracker(host);
+  await log.takeOver();
+  expect(await log.isCut(dataDir, memberId, false)).toBe(true);
 });

@@ -13,6 +13,7 @@ import { join } from 'node:path';
 import { type Files, linuxFiles, type ServiceManager, silentLogger } from '@etcd-agent/platform';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { findInstalledEtcd, installedEtcdFile } from '../install/install-file.js';
+import { trackSyncs } from '../testing/track-syncs.js';
 import { migrateBinaries } from './migrate-binaries.js';
 
 const checksums = { '3.5.16': 'a'.repeat(64), '3.5.30': 'b'.repeat(64) };
@@ -98,4 +99,12 @@ it('never activates a partial copy, and resumes after a power failure before any
     await expectComplete(to);
   }
   expect(cutAt).toBeGreaterThan(5);
+});
+
+it('the copies are synced, and include nothing from an interrupted copy', async () => {
+  mkdirSync(`${to}.new/incoming/partial`, { recursive: true });
+  const wasSynced = await trackSyncs();
+  await migrate(enforcing);
+  expect(wasSynced(join(to, 'current/etcd'))).toBe(true);
+  expect(existsSync(join(to, '3.5.16/partial'))).toBe(false);
 });

@@ -1,9 +1,13 @@
 import { expect, it } from 'vitest';
+import type { ObservedState } from '../../../heal/plan/observed-state.js';
 import {
   type cluster,
+  journal,
   observed,
+  peer,
   stoppedState,
   testMemberId,
+  unreachablePeer,
 } from '../../../heal/plan/testdata/observed-states.js';
 import { type ConfigTrialFacts, canServe, planRollback } from './plan-rollback.js';
 
@@ -67,3 +71,50 @@ it.each([
     expect(planRollback(facts({ observed: crashing(3), versions })) !== undefined).toBe(reverts);
   },
 );
+
+const healthy = observed();
+const noQuorum = { kind: 'unknown', why: '', responding: 1 } as const;
+const unhealthy = (node: number) => peer(node, { etcd: 'unhealthy' });
+
+it.each<[string, Partial<ObservedState>]>([
+  ['etcd is stopped', stoppedState()],
+  ['etcd is busy', { data: { ...healthy.data, busy: 'a defragmentation' } }],
+  ['a repair is in progress', { journal: journal() }],
+  [
+    'a certificate has expired',
+    { localNode: { ...healthy.localNode, certificate: { usable: false, why: '' } } },
+  ],
+  ['DNS fails', { localNode: { ...healthy.localNode, dnsProblem: 'timeout' } }],
+  ['two other members have no quorum', { cluster: noQuorum, peers: [unhealthy(0), unhealthy(1)] }],
+  ['the only other agent is unreachable', { cluster: noQuorum, peers: [unreachablePeer(0)] }],
+  ['the only other member is starting', { cluster: noQuorum, peers: [peer(0, { etcd: 'starting' })] }],
+])('failed writes do not count against the configuration if %s', (_, change) => {
+  expect(canServe(observed(change))).toBe(false);
+});
+
+it('failed writes count against the configuration if the quorum depends on this member', () => {
+  const localNode = { ...healthy.localNode, removed: ['etcd1'] };
+  for (const peers of [[], [unhealthy(0), unreachablePeer(1)]])
+    expect(canServe(observed({ cluster: noQuorum, localNode, peers }))).toBe(true);
+});
+
+it('during a restore, only repeated crashes on the restored data cause a rollback', () => {
+  const localNode = { ...healthy.localNode, underOperation: { operation: 'id', command: 'restore' } };
+  const plan = (change: Partial<ObservedState>) =>
+    planRollback(facts({ observed: { ...crashing(2), localNode, ...change } }));
+  expect(plan({})).toMatch('exits on startup');
+  expect(plan({ ...stoppedState(), crashes: crashing(1).crashes })).toBeUndefined();
+  expect(
+    plan({ localNode: { ...localNode, clusterId: 'new' as typeof localNode.clusterId } }),
+  ).toBeUndefined();
+});
+
+it('a patch release that rejects the data is rolled back', () => {
+  const versions = { previous: '3.5.16', installed: '3.5.30', cluster: undefined, others: [undefined] };
+  expect(planRollback(facts({ observed: crashing(2, 'flags', 2), versions }))).toMatch('exits on startup');
+});
+
+it('a running etcd is not rolled back for earlier crashes, a lower quota or a 20 s stall', () => {
+  const running = observed({ crashes: crashing(2).crashes, policy: { ...healthy.policy, hangUptimeMs: 1 } });
+  expect(planRollback(facts({ observed: running, lowersQuota: true, failingMs: 20_000 }))).toBeUndefined();
+});
