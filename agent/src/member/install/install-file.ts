@@ -203,7 +203,10 @@ async function publish(
       return name;
     }
     const existing = await readOptionalText(files, sourceFile(files, path).path);
-    if (existing?.includes(sha256) === true) return name;
+    if (existing?.includes(sha256) !== true) continue;
+    const binary = join(path, 'etcd');
+    if (!(await files.exists(binary))) await files.move(join(unpacked, 'etcd'), binary);
+    return name;
   }
   throw new Fault(
     'refused',
