@@ -60,3 +60,16 @@ it('a cached file keeps its previous value if a write fails', async () => {
   file.dropCache();
   expect(await file.read()).toBeUndefined();
 });
+
+it('a slow first read does not replace a value that was saved meanwhile', async () => {
+  const readText = async () => {
+    await file.save({ n: 2 });
+    return '{"n":1}';
+  };
+  const file: CachedStateFile<unknown> = new CachedStateFile({ ...linuxFiles, readText }, path, {
+    schema,
+    onDamage: 'fail',
+  });
+  await file.read();
+  expect(await file.read()).toEqual({ n: 2 });
+});

@@ -101,7 +101,11 @@ export class CachedStateFile<T> extends StateFile<T> {
   private cache: { readonly value: T | undefined } | undefined;
 
   override async read(): Promise<T | undefined> {
-    this.cache ??= { value: await super.read() };
+    if (this.cache === undefined) {
+      const value = await super.read();
+      // A save that finished during the read has cached a newer value.
+      this.cache ??= { value };
+    }
     return this.cache.value;
   }
 
