@@ -20,6 +20,7 @@ import { createAuthorities, readLinkCredentials } from '../../store/ca/authority
 import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
 import { enrolNode } from './enrol-node.js';
 import { createJoinToken, readJoinToken } from './join-tokens.js';
+import { readNodeRecord } from './node-records.js';
 
 const keyRequest = { algo: 'ecdsa', size: 256 } as const;
 
@@ -62,6 +63,7 @@ async function pendingEnrolment() {
     onTestFinished(() => server.close());
     const nodeAddress = { ...nodeAddresses[0]!, address: '127.0.0.1', agentPort: server.port };
     await enrolNode(state, nodeAddress, 'c1', credentials, (await readJoinToken(state, 'n0'))!, () => {});
+    expect((await readNodeRecord(state, 'n0'))!.certificate).toBe(installed.at(-1));
   };
   return { enrol, installed };
 }

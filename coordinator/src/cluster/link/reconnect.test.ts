@@ -153,3 +153,15 @@ test('a connectivity check starts over if a reset has closed the listeners', asy
     });
   expect(await withProbeListeners([link], check)).toBe('reachable');
 });
+
+test('a refusal of a repeated call is final', async () => {
+  const refusal = new Fault('refused', 'no');
+  await expect(setUp(connection(reset), connection(refusal)).client.call('spec.get', {})).rejects.toBe(
+    refusal,
+  );
+});
+
+test('an agent may return without its spec after adopt undo', async () => {
+  const { client } = setUp(connection(reset), { ...connection(), generation: 0 });
+  expect(await client.call('adopt.undo', {})).toEqual({});
+});

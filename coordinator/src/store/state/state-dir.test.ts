@@ -1,12 +1,16 @@
 /** Tests that the state directory is private, existing state is never overwritten, and corrupt files are rejected. */
+import { writeFileSync } from 'node:fs';
 import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
 import { importStateAdvice, refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { StateDir, stateDirPath } from './state-dir.js';
+import { localDisk } from '../../base/local-disk.js';
+import { certifiedCluster, testDirectory } from '../../testing/certified-cluster.js';
+import { MemoryStateDir } from './memory-state.js';
+import { commitFile, StateDir, stateDirPath } from './state-dir.js';
 
 const tempDirs: string[] = [];
 async function scratch(): Promise<string> {
@@ -206,4 +210,57 @@ it('the state directory comes from the flag, then the environment, then the defa
   const defaultDir = process.getuid?.() === 0 ? '/var/lib/etcd-coordinator' : '/xdg/etcd-coordinator';
   expect(stateDirPath(undefined, { XDG_STATE_HOME: '/xdg' })).toBe(defaultDir);
   expect(stateDirPath(undefined, { XDG_STATE_HOME: '/xdg', COORDINATOR_STATE: '' })).toBe(defaultDir);
+});
+
+describe('concurrent changes', () => {
+  it('a draft writes nothing if one of its files has changed since its first edit', async () => {
+    const state = new MemoryStateDir('state', { a: 'old', b: 'old' });
+    const draft = state.draft();
+    await draft.remove('a');
+    await draft.write('first', 'b');
+    await state.write('concurrent', 'b');
+    await draft.write('second', 'b');
+    await expect(draft.commit()).rejects.toThrow('another command has changed');
+    expect([await state.text('a'), await state.text('b')]).toEqual(['old', 'concurrent']);
+    await state.write('old', 'b');
+    await draft.commit();
+    await draft.commit();
+    expect([await state.names(), await state.text('b')]).toEqual([['b'], 'second']);
+  });
+
+  it('a pending commit is completed only under the lock, which is released after a failure', async () => {
+    const { state } = await certifiedCluster();
+    const interrupted = state.whileLocked('test', async () => {
+      await state.writeJson([{ path: 'a', text: 'new' }], commitFile);
+      await expect(StateDir.openWithoutLock(state.path)).rejects.toThrow('incomplete');
+      expect(await (await StateDir.open(state.path)).text('a')).toBeUndefined();
+      throw new Error('power cut');
+    });
+    await expect(interrupted).rejects.toThrow('power cut');
+    expect(await (await StateDir.open(state.path)).text('a')).toBe('new');
+  });
+
+  it.each(['cluster.yaml', 'bootstrap.json', 'nodes/n0.json', 'tokens/n0.json'])(
+    'a write to %s voids a confirmation',
+    async (file) => {
+      const { state } = await certifiedCluster();
+      await state.makeDirectory('tokens');
+      await expect(
+        state.whileLocked('test', (lock) => lock.whilePrompting(() => state.write('changed', file))),
+      ).rejects.toThrow('waiting for confirmation');
+    },
+  );
+});
+
+it('an init that loses the race for the directory keeps the new CAs and releases its lock', async () => {
+  const path = testDirectory();
+  const { acquireLock } = localDisk;
+  const spy = vi.spyOn(localDisk, 'acquireLock').mockImplementationOnce((file, purpose) => {
+    for (const name of ['ca', 'cluster.yaml']) writeFileSync(join(path, name), 'other');
+    return acquireLock(file, purpose);
+  });
+  onTestFinished(() => spy.mockRestore());
+  await expect(StateDir.create(path, 'test')).rejects.toThrow('already contains');
+  const state = await StateDir.openWithoutLock(path);
+  expect(await state.whileLocked('test', () => state.text('ca'))).toBe('other');
 });

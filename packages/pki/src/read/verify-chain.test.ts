@@ -7,7 +7,7 @@ import { encodePem } from '../encoding/pem.js';
 import { type Authority, createAuthority, crossCertify, renewAuthority } from '../issue/authority.js';
 import { now, p256, sampleAuthority, sampleLeaf, sampleSubjectNames } from '../testdata/samples.js';
 import { certificateSha256, keyMatches, readCertificate } from './read-certificate.js';
-import { verifyChain } from './verify-chain.js';
+import { chainToRoot, isIssuedBy, verifyChain } from './verify-chain.js';
 
 const verdict = (
   leaf: string,
@@ -241,4 +241,47 @@ describe('verifyChain with several CAs', () => {
     });
     await expect(crossCertify(single, next.certificate, now)).rejects.toThrow('path length 0');
   });
+});
+
+describe('a chain with an intermediate CA', () => {
+  const newCa = (CN: string, pathLength?: number) =>
+    createAuthority({ subject: { CN, names: [] }, key: p256, expiry: '24h', now, pathLength });
+
+  test('is accepted only if each certificate signed the previous one, within the path length', async () => {
+    const [root, first, second] = await Promise.all([newCa('root', 1), newCa('first'), newCa('second')]);
+    const upper = await crossCertify(root, first.certificate, now);
+    const lower = await crossCertify(first, second.certificate, now);
+    const { certificate: leaf } = await sampleLeaf(second);
+    expect(verdict((await sampleLeaf(first)).certificate + upper, root).ok).toBe(true);
+    expect(verdict(leaf + upper, root)).toMatchObject({ kind: 'foreign' });
+    expect(verdict(leaf + lower + upper, root)).toMatchObject({
+      message: expect.stringContaining('path length 1'),
+    });
+    expect(verdict(upper, root)).toMatchObject({ message: expect.stringContaining('a leaf is expected') });
+
+    expect(chainToRoot(lower + root.certificate + upper)).toEqual([lower, upper, root.certificate]);
+    expect(() => chainToRoot(leaf + second.certificate)).toThrow('is not a CA');
+  });
+
+  test('does not lead to a CA with the same name and another key', async () => {
+    const [root, namesake, issuing] = await Promise.all([newCa('root'), newCa('root'), newCa('issuing')]);
+    const intermediate = await crossCertify(root, issuing.certificate, now);
+    expect(isIssuedBy(intermediate, namesake.certificate + root.certificate)).toBe(true);
+    expect(isIssuedBy(intermediate, namesake.certificate)).toBe(false);
+    expect(isIssuedBy('damaged', root.certificate)).toBe(false);
+    expect(() => chainToRoot(intermediate + namesake.certificate)).toThrow('is missing');
+  });
+});
+
+test('a certificate without extended key usages is accepted only from an existing cluster', async () => {
+  const authority = await sampleAuthority();
+  const { certificate: unrestricted } = await sampleLeaf(authority, { usages: ['signing'] });
+  const { certificate: serverOnly } = await sampleLeaf(authority, { usages: ['signing', 'server auth'] });
+  const isAccepted = (leaf: string, isExisting: boolean) =>
+    verifyChain({ leaf, authority: authority.certificate, now, usage: 'client auth', isExisting }).ok;
+  expect([
+    isAccepted(unrestricted, true),
+    isAccepted(unrestricted, false),
+    isAccepted(serverOnly, true),
+  ]).toEqual([true, false, false]);
 });

@@ -1,0 +1,25 @@
+import { expect, it, vi } from 'vitest';
+import { certifiedCluster } from '../../testing/certified-cluster.js';
+import { detectAuthDrift, expectedAuth, readAuthRecord, recordAuthBeforeRestore } from './auth-drift.js';
+import * as authStateModule from './auth-state.js';
+
+const before = { enabled: true, users: [{ name: 'app', roles: ['read'] }] };
+
+it.each([
+  ['disables authentication', { enabled: false }, 1],
+  ['brings back a role', { users: [{ name: 'app', roles: ['root'] }] }, 1],
+  ['replaces a user', { users: [{ name: 'old', roles: [] }] }, 2],
+  ['leaves etcd unreachable', undefined, undefined],
+])('after a restore that %s, the previous settings stay expected', async (_, change, count) => {
+  const { cluster, state, record } = await certifiedCluster();
+  const read = vi
+    .spyOn(authStateModule, 'tryReadAuthState')
+    .mockResolvedValue(change && { ...before, needsPasswords: false, ...change });
+  await recordAuthBeforeRestore(state, before);
+  expect((await detectAuthDrift(cluster, record, { confirmIfSame: true }))?.changes.length).toBe(count);
+  read.mockResolvedValue({ ...before, needsPasswords: false });
+  await detectAuthDrift(cluster, record);
+  expect(await expectedAuth(cluster, record)).toEqual({ ...before, unconfirmed: true });
+  await detectAuthDrift(cluster, record, { confirmIfSame: true });
+  expect(await readAuthRecord(state)).toEqual({ enabled: true });
+});
