@@ -1,12 +1,17 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { crossCertify, serialsOf } from '@etcd-agent/pki';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createAuthorities, readAdminCredentials, readLinkCredentials } from '../../../store/ca/authority.js';
-import { readRotation } from '../../../store/ca/rotation-record.js';
-import { readAuthority } from '../../../store/ca/signing-authority.js';
+import { readLedger } from '../../../store/ca/ledger/ledger.js';
+import { readRotation, readStandbyCas } from '../../../store/ca/rotation-record.js';
+import { caKeyId, readAuthority, saveAuthority } from '../../../store/ca/signing-authority.js';
+import { MemoryStateDir } from '../../../store/state/memory-state.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import { parseTopology } from '../../../store/topology/read.js';
+import { certifiedCluster, newTestCa } from '../../../testing/certified-cluster.js';
+import { currentTrustedRoots } from '../certificates/rehearse-locally.js';
 import {
   dropInactiveAuthorities,
   enterRotationStage,
@@ -74,4 +79,46 @@ it('each new CA gets the next generation suffix (G2, G3) in its common name, wit
   const next = (CN: string) => nextCaSubject({ CN, names: [] }).CN;
   expect([next('a'), next('a G2'), next('a G9')]).toEqual(['a G2', 'a G3', 'a G10']);
   expect(next(`${'x'.repeat(61)} G9`)).toBe(`${'x'.repeat(60)} G10`);
+});
+
+it.each([true, undefined] as const)(
+  'a previous intermediate CA under the same root is revoked only if it was stolen (%s)',
+  async (stolen) => {
+    const draft = new MemoryStateDir('state', {}).draft();
+    const root = await newTestCa('root');
+    const next = await newTestCa('next');
+    const previous = await crossCertify(root, (await newTestCa('previous')).certificate, new Date());
+    const chain = (await crossCertify(root, next.certificate, new Date())) + root.certificate;
+    await saveAuthority(draft, 'etcd', { key: next.key, certificate: chain + previous });
+    await dropInactiveAuthorities(draft, 'etcd', {
+      startedAt: '',
+      stolen,
+      former: { etcd: caKeyId(previous) },
+    });
+    expect((await readLedger(draft)).revoked.etcd).toEqual(stolen ? serialsOf(previous) : []);
+    expect(await draft.text('ca', 'etcd-root-ca.pem')).toBe(chain);
+  },
+);
+
+it("switches to the topology's CA, and a repeated stage keeps the CA that the members already trust", async () => {
+  const {
+    cluster: { topology },
+    state,
+  } = await certifiedCluster();
+  const { certificate } = await newTestCa('company');
+  const own = { etcd: { certificates: certificate, key: { requests: '/requests' } } };
+  const draft = {
+    state: state.draft(),
+    topology: { ...topology, pkiSettings: { ...topology.pkiSettings, own } },
+  };
+  const { record, stages } = planCaRotation(
+    { ...rotate, authorities: ['etcd', 'peer'], stolen: true },
+    await observeAuthorities(draft),
+  );
+  await enterRotationStage(draft, record, stages[0]!);
+  const { peer } = await readStandbyCas(draft.state);
+  await enterRotationStage(draft, record, 'trusting');
+  await enterRotationStage(draft, record, 'issuing');
+  expect(await currentTrustedRoots(draft.state)).toEqual({ etcd: certificate, peer: peer!.certificate });
+  expect(await readStandbyCas(draft.state)).toEqual({});
 });

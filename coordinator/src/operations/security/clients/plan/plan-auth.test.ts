@@ -89,3 +89,10 @@ it.each([true, false])(
     expect([plan(same).steps, plan({ ...same, unconfirmed: true }).steps]).toEqual([[], ['confirm']]);
   },
 );
+
+it('refuses to enable authentication during a minor upgrade', () => {
+  const members = [...facts().members.members, ...facts({}, '3.6.18').members.members];
+  expect(refusal(facts({ members: { members, listed: [], alarms: [] } }))?.what).toContain(
+    'members run etcd',
+  );
+});

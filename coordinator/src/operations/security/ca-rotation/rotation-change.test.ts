@@ -1,0 +1,102 @@
+import { createAuthority } from '@etcd-agent/pki';
+import { expect, it, vi } from 'vitest';
+import { saveAuthority } from '../../../store/ca/signing-authority.js';
+import { type CertifiedCluster, certifiedCluster, ecdsaKey } from '../../../testing/certified-cluster.js';
+import { threeNodeTopology } from '../../../testing/topologies.js';
+import { CaRotationChange } from './rotation-change.js';
+import * as runStageModule from './run-stage.js';
+
+async function setUp() {
+  const world = await certifiedCluster();
+  const completed: string[] = [];
+  // Each prepared stage carries its name, so that executing a stale one is visible.
+  vi.spyOn(runStageModule, 'prepareRotationStage').mockImplementation(async (_, stage) => ({
+    draft: world.state.draft(),
+    issued: [],
+    warnings: [stage],
+  }));
+  const executeStage = vi
+    .spyOn(runStageModule, 'executeRotationStage')
+    .mockImplementation(async (_context, _stage, { warnings }) => void completed.push(...warnings));
+  const change = new CaRotationChange(world.context, {
+    action: 'rotate',
+    authorities: ['peer'],
+    stolen: false,
+  });
+  return { ...world, change, completed, executeStage };
+}
+
+it('requires a confirmation, then prepares and executes each stage in order', async () => {
+  const { run, outline, change, completed } = await setUp();
+  expect((await outline(change)).confirmation).toBeDefined();
+  await run(change);
+  expect(completed).toEqual(['issuing', 'dropping', 'finishing']);
+});
+
+it('does not drop the previous CA after an agent became unreachable', async () => {
+  const { run, change, completed, executeStage, nodes } = await setUp();
+  executeStage.mockImplementationOnce(async () => {
+    nodes[1].isAgentDown = true;
+  });
+  await expect(run(change)).rejects.toThrow('n1');
+  expect(completed).toEqual([]);
+});
+
+it('refuses to rotate even the agent CA alone while an agent is unreachable', async () => {
+  const { outline, context, nodes } = await setUp();
+  nodes[1].isAgentDown = true;
+  await expect(
+    outline(new CaRotationChange(context, { action: 'rotate', authorities: ['agent'], stolen: false })),
+  ).rejects.toThrow('n1');
+});
+
+it.each<[string, string, (world: CertifiedCluster) => unknown]>([
+  [
+    'an agent is too old',
+    'newer etcd-agent on n1',
+    ({ nodes }) => {
+      nodes[1].handlers['agent.level'] = undefined;
+    },
+  ],
+  [
+    'a member is down',
+    'cannot be restarted',
+    ({ nodes }) => {
+      nodes[1].etcdError = () => 'unreachable';
+    },
+  ],
+  [
+    'adopted certificates are in use',
+    'pki.adopted',
+    ({ state }) =>
+      state.write(
+        threeNodeTopology.replace('pki: {', 'pki: { adopted: { keepCertificates: true },'),
+        'cluster.yaml',
+      ),
+  ],
+  [
+    'a signer holds the CA key',
+    'external signer',
+    ({ state }) => state.writeJson({ requests: '/requests' }, 'ca', 'peer-ca-key.pem'),
+  ],
+  [
+    'the CA may not sign another CA',
+    'path length',
+    async ({ state }) =>
+      saveAuthority(
+        state,
+        'peer',
+        await createAuthority({
+          subject: { CN: 'limited', names: [] },
+          key: ecdsaKey,
+          expiry: '24h',
+          now: new Date(),
+          pathLength: 0,
+        }),
+      ),
+  ],
+])('refuses to begin if %s', async (_, message, arrange) => {
+  const world = await setUp();
+  await arrange(world);
+  await expect(world.outline(world.change)).rejects.toThrow(message);
+});
