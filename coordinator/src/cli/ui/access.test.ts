@@ -87,3 +87,8 @@ test.each([
     expect(get(link).kind).toBe('signIn');
   },
 );
+
+test('a valid cookie is refused outside its secret path', () => {
+  const { get, signIn } = setUp();
+  expect(get(`/${'0'.repeat(16)}/events`, { cookie: signIn().cookie })).toMatchObject({ status: 401 });
+});

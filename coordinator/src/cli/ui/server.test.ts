@@ -75,3 +75,9 @@ test('a client that stops reading is disconnected', async () => {
     { ...longTimeout, interval: 5 },
   );
 });
+
+test('a request without a session gets no stream', async () => {
+  const { server, base, listeners } = await setUp();
+  expect((await fetch(`http://127.0.0.1:${server.port}${base}events`)).status).toBe(401);
+  expect(listeners.size).toBe(0);
+});

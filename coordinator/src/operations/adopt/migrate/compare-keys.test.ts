@@ -98,3 +98,11 @@ it.each([
 it('the source cluster counts as still being written to if its recent revisions were compacted and cannot be checked', async () => {
   expect(await changesBetweenRevisions(readerOf({ 6: [] }), '5', '6')).toMatchObject({ kind: 'writing' });
 });
+
+it.each([
+  ['went back', '4', [plain, first, second]],
+  ['advanced more than its expired leases explain', '7', [plain]],
+])('a source whose revision %s counts as written to', async (_, revision, keys) => {
+  const reader = readerOf({ 5: [plain, first, second], [revision]: keys });
+  expect((await changesBetweenRevisions(reader, '5', revision)).kind).toBe('writing');
+});

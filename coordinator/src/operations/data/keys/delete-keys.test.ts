@@ -1,7 +1,9 @@
 import { isInRange, type KeyClient, type KeyRange, prefixRange } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
+import { FakeKeyspace } from '../../../testing/fake-keyspace.js';
 import { deleteKeys } from './delete-keys.js';
+import { batchKeysMax } from './plan/batch-pacing.js';
 import { planWatchedDeletion } from './plan/deletion-ranges.js';
 
 const ranges = [prefixRange(Buffer.from('/registry/'))];
@@ -33,4 +35,53 @@ test('a large deletion keeps its batches, and asks for a restart', () => {
     singleRanges: [],
     warnings: [expect.stringContaining('restart the API servers and the controllers')],
   });
+});
+
+const twoBatches = () =>
+  new FakeKeyspace(
+    Object.fromEntries(Array.from({ length: batchKeysMax + 1 }, (_, at) => [`/registry/${at}`, ''])),
+  );
+
+function deleteAll(
+  { keyClient }: FakeKeyspace,
+  onProgress: () => void,
+  signal = new AbortController().signal,
+) {
+  const clock = { now: () => new Date(0), monotonicMs: () => 0, sleep: async () => {} };
+  return deleteKeys({ ranges, keyClient, clock, onProgress, signal });
+}
+
+test('an interrupted deletion stops after the current batch', async () => {
+  const keys = twoBatches();
+  const controller = new AbortController();
+  expect(await deleteAll(keys, () => controller.abort(), controller.signal)).toMatchObject({
+    interrupted: true,
+    left: 1,
+  });
+  expect(Object.keys(keys.values)).toHaveLength(1);
+});
+
+test('a key that a client keeps recreating is reported after three passes', async () => {
+  const keys = new FakeKeyspace({ '/registry/a': '' });
+  expect(await deleteAll(keys, () => keys.put({ '/registry/a': '' }))).toMatchObject({ deleted: 3, left: 1 });
+});
+
+test('a slow transaction is followed by a pause', async () => {
+  let nowMs = 0;
+  let pausedMs = 0;
+  const { keyClient, client } = new FakeKeyspace({ '/registry/a': '' });
+  const { deleteRange } = client;
+  client.deleteRange = (range) => {
+    nowMs += 500;
+    return deleteRange(range);
+  };
+  const clock = {
+    now: () => new Date(0),
+    monotonicMs: () => nowMs,
+    sleep: async (ms: number) => {
+      pausedMs += ms;
+    },
+  };
+  await deleteKeys({ ranges, keyClient, clock, onProgress() {}, signal: new AbortController().signal });
+  expect(pausedMs).toBeGreaterThan(0);
 });

@@ -1,7 +1,8 @@
 import { EtcdError, type GuardedPut, type KeyClient } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
-import { keyDiffStateOf, type SourceAndLiveKey } from './plan/restore-plan.js';
-import { KeyWriter } from './restore-keys.js';
+import { FakeKeyspace } from '../../../testing/fake-keyspace.js';
+import { keyDiffStateOf, type SourceAndLiveKey, txnBytesPerKey } from './plan/restore-plan.js';
+import { KeyWriter, type KeyWriterOptions } from './restore-keys.js';
 
 const stored = (key: string, value = 'value') => ({
   key: Buffer.from(key),
@@ -97,4 +98,55 @@ it.each([
   const values = { '/tenant/dbs/shop/a': value, '/tenant/dbs/shop/b': value };
   expect(await restore(values)).toMatchObject({ created: 2, transactions });
   expect(await restore(values, { losesReplies: true })).toMatchObject({ created: 2, conflicts: 0 });
+});
+
+const { signal } = new AbortController();
+const creation = (key: string) => ({ ...stored(key), modRevision: '0' });
+
+function writerFor(keyClient: KeyWriterOptions['keyClient'], bytes = 10_000) {
+  return new KeyWriter({
+    keyClient,
+    limits: { operations: 10, bytes },
+    clock: { monotonicMs: () => 0, sleep: async () => {} },
+    beforeBatch() {},
+  });
+}
+
+it('a rewrite skips leased and deleted keys, and does nothing once interrupted', async () => {
+  const keys = new FakeKeyspace({ plain: '1' });
+  keys.put({ leased: '1' }, '7');
+  const writer = writerFor(keys.keyClient);
+  await writer.rewrite([Buffer.from('leased'), Buffer.from('deleted')], signal);
+  await writer.rewrite([Buffer.from('plain')], AbortSignal.abort());
+  expect(keys.revision).toBe('3');
+  await writer.rewrite([Buffer.from('plain')], signal);
+  expect(keys.revision).toBe('4');
+});
+
+it.each([
+  ['the same value', 'value', false],
+  ['another value before a retry', 'other', true],
+])('an atomic group is abandoned if a client wrote %s', async (_, value, retries) => {
+  const keys = new FakeKeyspace({ a: value });
+  const writer = writerFor({
+    async call(run) {
+      if (retries) await run(keys.client);
+      return run(keys.client);
+    },
+  });
+  await writer.writeTogether(['a', 'b'].map(creation));
+  expect(keys.values).toEqual({ a: value });
+  expect(writer.tally).toMatchObject({ conflicts: 1, created: 0 });
+});
+
+it('fills each transaction up to the request size limit', async () => {
+  const writer = writerFor(new FakeKeyspace().keyClient, 2 * txnBytesPerKey(1, 5));
+  await writer.writeAll([...'abcdef'].map(creation), signal);
+  expect(writer.tally).toMatchObject({ created: 6, transactions: 3, conflicts: 0 });
+});
+
+it('stops on an etcd error instead of skipping the key', async () => {
+  const { client, keyClient } = new FakeKeyspace();
+  client.putIfUnchanged = () => Promise.reject(new EtcdError('alarmed', '', 'no space'));
+  await expect(writerFor(keyClient).writeAll([creation('a')], signal)).rejects.toThrow(EtcdError);
 });

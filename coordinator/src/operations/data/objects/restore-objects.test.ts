@@ -1,4 +1,4 @@
-import { type GuardedPut, kubernetes } from '@etcd-agent/etcd';
+import { EtcdError, type GuardedPut, kubernetes } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { CommandContext } from '../../../base/context.js';
@@ -25,7 +25,7 @@ const owner = { 'deployments/shop/web': object('web') };
 const dependents = { 'replicasets/shop/a': object('a', owned), 'replicasets/shop/b': object('b', owned) };
 
 /** Sets up the restore of `source` into an in-memory store, in which all of `live` has one revision. */
-function setUp(source: State, live: State) {
+function setUp(source: State, live: State, overrides: object = {}) {
   const store = new Map<string, GuardedPut & { lease: string }>();
   let revision = 1;
   const put = (state: State): void => {
@@ -75,6 +75,7 @@ function setUp(source: State, live: State) {
       relation: 'root',
       offset,
     })),
+    ...overrides,
   } as unknown as ObjectSelection;
   const context = {
     progress: { phase: (_: string, run: (report: unknown) => unknown) => run({ note: () => {} }) },
@@ -147,4 +148,65 @@ test('an unsafe order is refused while the controller manager renews its Lease',
 test('a restore is refused while a newer namespace of the same name is terminating', async () => {
   const { change } = setUp(namespace, { 'namespaces/shop': object('new', marked) });
   await expect(change.observe()).rejects.toThrow('another namespace named shop');
+});
+
+test('the cluster name is required for a foreign snapshot, and if no Lease shows that the controllers are stopped', async () => {
+  const required = async ({ change }: ReturnType<typeof setUp>) =>
+    change.outline(await change.observe()).confirmation!.name;
+  expect(await required(setUp(namespace, {}))).toBeUndefined();
+  expect(await required(setUp(namespace, {}, { isFromOtherCluster: true }))).toBe('test');
+  const { change } = setUp(namespace, { 'namespaces/shop': object('shop', marked) });
+  expect((await change.observe()).risks.join()).toContain('has no Lease');
+});
+
+test.each([
+  [{ options: { ETCD_MAX_TXN_OPS: '3' } }, true],
+  [{ options: { ETCD_MAX_TXN_OPS: '2' } }, false],
+  [{ maxRequestBytes: 400 }, false],
+])('with the limits %j, an owner and two dependents are written atomically: %s', async (etcd, isAtomic) => {
+  const { change } = setUp({ ...owner, ...dependents }, namespace, { cluster: { topology: { etcd } } });
+  expect(
+    (await change.observe()).groups.some((group) => group.isAtomic && group.decisions.length === 3),
+  ).toBe(isAtomic);
+});
+
+test('a controller manager that starts after the first check is detected by the second', async () => {
+  const lease = { 'leases/kube-system/kube-controller-manager': object('lease') };
+  const { change, put } = setUp(namespace, { ...lease, 'namespaces/shop': object('shop', marked) });
+  const sleep = vi.spyOn(systemClock, 'sleep').mockResolvedValue();
+  await change.observe();
+  put(lease);
+  sleep.mockImplementation(async () => put(lease));
+  await expect(change.observe()).rejects.toThrow('controller manager is running');
+});
+
+test('the namespace is not restored after one of its objects was too large', async () => {
+  const { change, execute, client, transactions } = setUp({ ...namespace, ...owner }, {});
+  vi.spyOn(client, 'putIfUnchanged').mockRejectedValueOnce(new EtcdError('tooLarge', '', ''));
+  expect(change.audit(await execute(await change.observe())).outcome).toBe('failed');
+  expect(transactions).toEqual([]);
+});
+
+test('a group that must wait for the watchers is written after the delay', async () => {
+  const { change, execute, transactions } = setUp(namespace, {});
+  vi.spyOn(systemClock, 'sleep').mockImplementation(async () => void transactions.push('delay'));
+  const plan = await change.observe();
+  await execute({ ...plan, groups: plan.groups.map((group) => ({ ...group, waits: true })) });
+  expect(transactions[0]).toBe('delay');
+});
+
+test('no atomic group is written after an interruption', async () => {
+  const { change, execute, transactions } = setUp({ ...owner, ...dependents }, namespace);
+  const plan = await change.observe();
+  vi.spyOn(AbortController.prototype, 'signal', 'get').mockReturnValueOnce(AbortSignal.abort());
+  expect(await execute(plan)).toMatchObject({ interrupted: true });
+  expect(transactions).toEqual([]);
+});
+
+test("a client's objects are not rewritten after they caused a conflict", async () => {
+  const { change, execute, put, transactions } = setUp({ ...owner, ...dependents }, namespace);
+  const plan = await change.observe();
+  put(dependents);
+  await execute(plan);
+  expect(transactions).toEqual([]);
 });

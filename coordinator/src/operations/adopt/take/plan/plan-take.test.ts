@@ -196,3 +196,46 @@ describe('adoption checks', () => {
     expect(plan(changed, { taken: ['etcd1'] })).toMatchObject({ nodes: ['etcd0', 'etcd2'], completes: true });
   });
 });
+
+test.each<[string, InspectionFacts]>([
+  ['a denied status request', withEndpoint({ status: null })],
+  ['an unknown data directory', withEtcd(() => ({ dataDir: null }))],
+  ['an unreadable WAL', withEtcd(() => ({ wal: null }))],
+  ['no host in the topology', { ...base, hosts: base.hosts.filter((_, at) => at !== 1) }],
+  [
+    'a second peer URL',
+    {
+      ...base,
+      members: base.members.map((each, at) =>
+        at === 1 ? { ...each, peerURLs: [...each.peerURLs, 'https://10.0.1.2:2380'] } : each,
+      ),
+    },
+  ],
+])('a member with %s is not taken', (_, facts) => {
+  expect(refused(facts)).toContain('etcd1');
+});
+
+test('an unhealthy member blocks the others even after it was taken', () => {
+  expect(refused(withEndpoint({ isHealthy: false }), { taken: ['etcd1'] })).toEqual(['etcd1']);
+});
+
+test('a member whose data directory has moved since the first takeover is not taken', () => {
+  const members = requireAdoptableMembers(
+    withEtcd(({ dataDir }) => ({ dataDir: { ...dataDir!, path: '/moved' } })),
+    [],
+  );
+  const checks = new Map(
+    members.map(({ node }) => [node, { problems: [], warnings: [], hasBinary: true, walDisk: null }]),
+  );
+  const facts = {
+    topology: plan(base).topology,
+    members,
+    checks,
+    version: '3.5.16',
+    taken: ['etcd0'],
+    v2Keys: null,
+  };
+  expect(() => planTakeover({ node: undefined, drop: [], allowDowntime: false }, facts)).toThrow(
+    'cannot be adopted',
+  );
+});

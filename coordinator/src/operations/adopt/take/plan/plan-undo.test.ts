@@ -77,3 +77,17 @@ test('adopt undo trusts the agents over the stored list of adopted nodes, and is
   ).toEqual(['n0', 'n2']);
   expect(() => adoptedNodes(record('taken'), new Map([['n0', status('finished')]]))).toThrow(refusal);
 });
+
+test('adopt undo of a two-member cluster requires --allow-downtime, unless both members are down', () => {
+  const ofTwo = ({ state, ...rest }: AdoptionUndoFacts) => ({
+    ...rest,
+    taken: ['n0', 'n1'],
+    state: { ...state, members: state.members.slice(0, 2) },
+  });
+  expect(() => planAdoptionUndo(all, ofTwo(facts()))).toThrow(refusal);
+  expect(planAdoptionUndo(all, ofTwo(facts([]))).unchecked).toEqual(['n0', 'n1']);
+});
+
+test("members that reject only the coordinator's credentials are still restored one at a time", () => {
+  expect(planAdoptionUndo(all, facts(nodes, []))).toMatchObject({ unchecked: [], rolling: nodes });
+});

@@ -1,0 +1,277 @@
+import { randomUUID } from 'node:crypto';
+import { parseEtcdVersion } from '@etcd-agent/etcd';
+import { systemClock } from '@etcd-agent/platform';
+import { clientCertificateName } from '@etcd-agent/protocol';
+import { expect, it, vi } from 'vitest';
+import { readAuthRecord } from '../../../cluster/auth/auth-drift.js';
+import { unfinishedMigration } from '../../../store/state/migration-record.js';
+import { certifiedCluster, unauditedSteps } from '../../../testing/certified-cluster.js';
+import { fakeConnections } from '../../../testing/fake-agents.js';
+import { FakeKeyspace } from '../../../testing/fake-keyspace.js';
+import { failingCall } from '../../../testing/fake-node.js';
+import * as saveSnapshotModule from '../../backup/snapshots/save-snapshot.js';
+import type { OpenSnapshot } from '../../recovery/from-snapshot/pipeline/open-snapshot.js';
+import * as openSnapshotModule from '../../recovery/from-snapshot/pipeline/open-snapshot.js';
+import * as restoreStages from '../../recovery/from-snapshot/pipeline/stages.js';
+import { RestoreChange } from '../../recovery/from-snapshot/restore-change.js';
+import * as clientModule from '../connect/client.js';
+import { ForeignMember, serveForeignMembers } from '../testing/foreign-member.js';
+import { MigrateChange, type MigrateRequest } from './migrate-change.js';
+import { isMigrationResumable, resumeMigration } from './resume-migration.js';
+
+type World = Awaited<ReturnType<typeof setUp>>;
+
+/** The restore is replaced by a copy of the source's initial keys. */
+async function setUp(options: Partial<MigrateRequest> = {}) {
+  const world = await certifiedCluster();
+  const { state, context, record, nodes } = world;
+  const source = new ForeignMember('http://first.invalid');
+  const peer = new ForeignMember('http://second.invalid');
+  const target = new ForeignMember(nodes[1].address.clientURL);
+  target.keys = new FakeKeyspace({ '/etcd-agent/lock': '' });
+  serveForeignMembers([source, peer, target]);
+  const auth = {
+    enabled: false,
+    users: [
+      { name: 'app', roles: [] },
+      { name: 'root', roles: ['root'] },
+    ],
+  };
+  const snapshot = { backend: { revision: '2' } };
+  vi.spyOn(clientModule, 'readV2Store').mockResolvedValue({ kind: 'disabled' });
+  vi.spyOn(saveSnapshotModule, 'downloadSnapshot').mockImplementation(async () => {
+    await state.write('', 'migrate-new.snapshot.db');
+    return { file: state.file('migrate-new.snapshot.db') } as never;
+  });
+  vi.spyOn(openSnapshotModule, 'openSnapshotFile').mockResolvedValue(snapshot as OpenSnapshot);
+  const { prototype } = RestoreChange;
+  vi.spyOn(prototype, 'observe').mockResolvedValue({
+    cluster: world.cluster,
+    connections: fakeConnections(world.links),
+    auth: { snapshot: auth },
+    etcd: { version: parseEtcdVersion('3.5.16') },
+    tested: { reviewed: { findings: { locks: { patroni: [] } } } },
+  } as never);
+  vi.spyOn(prototype, 'plan').mockReturnValue({ warnings: [], steps: [], bumpRevision: 0 } as never);
+  vi.spyOn(prototype, 'outline').mockReturnValue({ steps: [] });
+  const rehearsal = vi.spyOn(prototype, 'rehearse').mockResolvedValue([]);
+  const hooks = { afterRestore: (): unknown => undefined };
+  vi.spyOn(prototype, 'execute').mockImplementation(async () => {
+    target.keys = new FakeKeyspace({ a: '1' });
+    hooks.afterRestore();
+    return {} as never;
+  });
+  const request = {
+    source: { endpoints: [source.endpoint, peer.endpoint], tls: {} },
+    replace: false,
+    dryRun: false,
+    settleMs: 1,
+    timeoutMs: 1,
+    ...options,
+  };
+  const change = new MigrateChange(context, request);
+  return {
+    ...world,
+    source,
+    peer,
+    target,
+    auth,
+    snapshot,
+    hooks,
+    request,
+    change,
+    rehearsal,
+    migrate: () => world.run(change, record.bootstrapId),
+  };
+}
+
+it('replaces a non-empty target with --replace and the cluster name, and leaves no temporary files', async () => {
+  const { migrate, outline, change, target, state, auth, nodes } = await setUp({ replace: true });
+  target.keys.put({ old: '' });
+  auth.enabled = true;
+  for (const node of nodes)
+    node.observation = { certificates: [{ name: 'etcd' }, { name: clientCertificateName }] as never };
+  await state.write('', 'own.snapshot.db');
+  const names = await state.names();
+  await state.write('', 'migrate-old.snapshot.db');
+  expect((await outline(change)).confirmation!.name).toBe('c1');
+  await migrate();
+  await change.close();
+  expect(target.keys.values).toEqual({ a: '1' });
+  expect(await state.names()).toEqual(names);
+  expect(await readAuthRecord(state)).toEqual({ enabled: true });
+});
+
+it("a dry run tolerates writers, and keeps another migration's download", async () => {
+  const { outline, change, state, source } = await setUp({ dryRun: true });
+  source.keys.put({ b: '' });
+  await state.write('', 'migrate-other.snapshot.db');
+  await outline(change);
+  expect(await state.names()).toContain('migrate-other.snapshot.db');
+});
+
+it('downloads no snapshot if a client writes while the source is being watched', async () => {
+  const { migrate, source, state } = await setUp();
+  vi.spyOn(systemClock, 'sleep').mockImplementation(async () => source.keys.put({ b: '' }));
+  await expect(migrate()).rejects.toThrow('still writing');
+  expect(await state.names()).not.toContain('migrate-new.snapshot.db');
+});
+
+it.each<[string, string, (world: World) => unknown]>([
+  ['it has keys', 'cannot start', ({ target }) => target.keys.put({ '/a': '' })],
+  [
+    'it gets keys during the confirmation',
+    'cannot start',
+    async ({ outline, change, target }) => {
+      await outline(change);
+      target.keys.put({ z: '' });
+    },
+  ],
+  [
+    'the source changes during the confirmation',
+    'still writing',
+    async ({ outline, change, source, peer }) => {
+      await outline(change);
+      for (const { keys } of [source, peer]) keys.put({ b: '' });
+    },
+  ],
+  [
+    'it is a source endpoint',
+    'is the target',
+    ({ request, target }) => Object.assign(request.source, { endpoints: [target.endpoint] }),
+  ],
+  [
+    'the source has its cluster ID',
+    'is the target',
+    ({ peer, record }) => {
+      peer.status.clusterId = record.clusterId;
+    },
+  ],
+  [
+    'the source has its previous cluster ID',
+    'is the target',
+    ({ peer, record, state }) => {
+      peer.status.clusterId = 'a'.repeat(16);
+      return state.writeJson(
+        { ...record, previous: [{ bootstrapId: randomUUID(), clusterId: peer.status.clusterId }] },
+        'bootstrap.json',
+      );
+    },
+  ],
+  [
+    'the endpoints belong to two clusters',
+    'different clusters',
+    ({ peer }) => {
+      peer.status.clusterId = 'other';
+    },
+  ],
+  [
+    'the source members disagree',
+    'cannot start',
+    ({ peer }) => {
+      peer.keys = new FakeKeyspace();
+    },
+  ],
+  [
+    'a source member is unreachable',
+    'cannot read the source',
+    ({ peer }) => {
+      peer.error = 'unreachable';
+    },
+  ],
+  ['the source has an alarm', 'cannot start', ({ source }) => source.alarms.push({ type: 'CORRUPT' })],
+  [
+    'the snapshot is damaged',
+    "source's database",
+    ({ snapshot }) => Object.assign(snapshot, { defect: { kind: 'damaged', why: 'bad page' } }),
+  ],
+  ['the rehearsal fails', 'injected', ({ rehearsal }) => rehearsal.mockImplementation(failingCall)],
+  [
+    'authentication would lock out the agents',
+    'no client certificate',
+    ({ auth }) => {
+      auth.enabled = true;
+    },
+  ],
+  [
+    'only another user has the root role',
+    'no user root',
+    ({ auth }) => Object.assign(auth, { enabled: true, users: [{ name: 'admin', roles: ['root'] }] }),
+  ],
+  [
+    "an agent's certificate cannot be checked",
+    'injected',
+    ({ auth, nodes }) => {
+      auth.enabled = true;
+      nodes[0].handlers['node.observe'] = failingCall;
+    },
+  ],
+])('the target is not replaced if %s', async (_, message, arrange) => {
+  const world = await setUp();
+  await arrange(world);
+  await expect(world.migrate()).rejects.toThrow(message);
+  expect(world.target.keys.values).not.toHaveProperty('a');
+});
+
+it.each<[string, (world: World) => unknown]>([
+  [
+    'the target differs',
+    ({ target }) => {
+      target.keys = new FakeKeyspace({ a: '2' });
+    },
+  ],
+  ['a client wrote to the source', ({ source }) => source.keys.put({ b: '' })],
+  [
+    'cannot compare',
+    ({ target }) => {
+      target.error = 'compacted';
+    },
+  ],
+])('a migration that fails its verification cannot be resumed: %s', async (message, arrange) => {
+  const world = await setUp();
+  world.hooks.afterRestore = () => arrange(world);
+  await expect(world.migrate()).rejects.toThrow(message);
+  expect(await isMigrationResumable(world.context, world.request)).toBe(false);
+});
+
+it('an interrupted comparison resumes only with the same source and the same target', async () => {
+  const { migrate, hooks, source, peer, target, context, request, run, state, record } = await setUp();
+  hooks.afterRestore = () => {
+    target.error = 'unreachable';
+  };
+  await expect(migrate()).rejects.toThrow('cannot compare');
+  target.error = undefined;
+  expect(await unfinishedMigration(state, { ...record, bootstrapId: randomUUID() })).toBeUndefined();
+
+  for (const { status } of [source, peer]) status.clusterId = 'other';
+  expect(await isMigrationResumable(context, request)).toBe(false);
+  await expect(run(resumeMigration(context, request))).rejects.toThrow('replaced the migration');
+
+  for (const { status } of [source, peer]) status.clusterId = 'source';
+  expect(await isMigrationResumable(context, request)).toBe(true);
+  expect((await run(resumeMigration(context, request))).comparison).toMatchObject({
+    keys: 1,
+    differences: 0,
+  });
+  expect(await readAuthRecord(state)).toBeUndefined();
+});
+
+it('a resumed migration completes its restore before it compares the keys', async () => {
+  const { context, request, cluster, record, auth, target } = await setUp();
+  vi.spyOn(restoreStages, 'runClusterOperation').mockImplementation(async () => {
+    target.keys = new FakeKeyspace({ a: '1' });
+    return {} as never;
+  });
+  const migration = {
+    operation: record.bootstrapId,
+    sourceClusterId: 'source',
+    revision: '2',
+    bumpRevision: 0,
+    auth,
+  };
+  const observed = { cluster, record: { ...record, underWay: {} } } as never;
+  expect(
+    (await resumeMigration(context, request).execute(migration, observed, unauditedSteps)).comparison
+      .differences,
+  ).toBe(0);
+});
