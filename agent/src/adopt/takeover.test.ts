@@ -1,60 +1,16 @@
 import { readFileSync, readlinkSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Mutex } from '../host/mutex.js';
-import { installPems } from '../member/config/etcd-files.js';
 import { readWal } from '../member/data/data-dir.js';
 import { isWalMisplaced } from '../member/data/move-wal.js';
 import { walPathOf } from '../member/data/wal-links.js';
 import { Adoption } from './adoption.js';
 import { adoptionBackupPath, readTakeoverJournal, saveTakeoverJournal } from './journal.js';
-import { beginTakeover, switchToManagedEtcd } from './switch-over.js';
-import { etcdUser, FakeHost, type FakeHostLayout, walSegmentName } from './testing/fake-host.js';
-
-const units = 'etc/systemd/system';
-const layouts = {
-  'etcd.service with a YAML etcd.conf and drop-ins': {
-    launcher: 'etcd.service',
-    files: {
-      [`${units}/etcd.service`]: 'unit',
-      [`${units}/multi-user.target.wants/etcd.service`]: '->../etcd.service',
-      [`${units}/etcd.service.d/override.conf`]: '[Service]\nEnvironment=ETCD_DATA_DIR=/data\n',
-      [`${units}/etcd.service.d/priority.conf`]: '[Service]\nNice=-10\n',
-      'etc/etcd/etcd.conf': 'name: etcd0\n',
-      'etc/etcd/etcd.pem': '->server.crt',
-      'etc/etcd/server.crt': 'certificate \xff',
-    },
-  },
-  'another unit with a separate WAL, next to a masked etcd.service': {
-    launcher: 'etcd3.service',
-    walDir: 'wal-disk/etcd',
-    files: {
-      [`${units}/etcd3.service`]: 'unit',
-      [`${units}/multi-user.target.wants/etcd3.service`]: '->../etcd3.service',
-      [`${units}/etcd.service`]: '->/dev/null',
-      'etc/etcd.env': 'ETCD_NAME=etcd0\n',
-    },
-  },
-  'a static pod': { launcher: 'pod', files: { 'etc/manifests/etcd.yaml': 'kind: Pod\n' } },
-} satisfies Record<string, FakeHostLayout>;
+import { etcdUser, type FakeHost, type FakeHostLayout, walSegmentName } from './testing/fake-host.js';
+import { fakeHost, layouts, take, units } from './testing/layouts.js';
 
 const loops = { mutex: new Mutex(), healer: { events: { record: async () => {} } } } as never;
-
-function fakeHost(layout: FakeHostLayout): FakeHost {
-  const fake = new FakeHost(layout);
-  onTestFinished(() => rmSync(fake.root, { recursive: true }));
-  return fake;
-}
-
-async function take(fake: FakeHost): Promise<void> {
-  const { host, system } = fake.agent();
-  const previous = { pid: 7, launcher: fake.launcher, walDir: fake.walDir };
-  const spec = fake.spec();
-  const journal = await beginTakeover(host, system, previous, spec);
-  const pems = { etcdCa: 'a', etcd: 'b', etcdKey: 'c', peerCa: 'd', peer: 'e', peerKey: 'f' };
-  await switchToManagedEtcd(host, system, previous, spec, () => installPems(host, pems));
-  await saveTakeoverJournal(host, { ...journal, stage: 'taken' });
-}
 
 function adoptionOf(fake: FakeHost): Adoption {
   const { host, system } = fake.agent();

@@ -1,4 +1,5 @@
 /** Certificates come from openssl, so that they have the encodings that other tools produce. */
+
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,9 +7,10 @@ import { join } from 'node:path';
 import { keyMatches, readCertificate, verifyChain } from '@etcd-agent/pki';
 import { linuxFiles } from '@etcd-agent/platform';
 import type { RunningEtcd } from '@etcd-agent/protocol';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import * as inspection from '../member/inspect/inspect-host.js';
 import { inspectTlsFiles } from '../member/inspect/tls-files.js';
-import { readExistingTls } from './existing-tls.js';
+import { findExistingTls, readExistingTls } from './existing-tls.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'existing-tls-'));
 const read = (name: string) => readFileSync(join(dir, name), 'utf8');
@@ -92,5 +94,26 @@ describe('readExistingTls', () => {
     ['peer auto-TLS', { CERT: 'sec1.crt', KEY: 'sec1.key' }, 'https'],
   ])('reports %s as a problem', async (_, files, peer) => {
     expect((await existing(files, { client: 'https', peer })).tls.problems).toHaveLength(1);
+  });
+});
+
+describe('findExistingTls', () => {
+  afterEach(() => vi.restoreAllMocks());
+
+  it('reads keys only if exactly one of several processes listens on the peer address', async () => {
+    const etcdAt = (kind: string, address: string) => ({ listeners: [{ kind, url: `http://${address}` }] });
+    const others = [
+      etcdAt('client', '192.0.2.1:2380'),
+      etcdAt('peer', '192.0.2.1:2381'),
+      etcdAt('peer', '192.0.2.2:2380'),
+    ];
+    const find = (...addresses: string[]) => {
+      const etcds = [...others, ...addresses.map((address) => etcdAt('peer', address))];
+      vi.spyOn(inspection, 'inspectHost').mockResolvedValue({ etcds } as never);
+      return findExistingTls({} as never, { peerAddress: '192.0.2.1', peerPort: 2380 });
+    };
+    await expect(find()).rejects.toThrow('found 0');
+    await expect(find('192.0.2.1:2380', '0.0.0.0:2380')).rejects.toThrow('found 2');
+    expect(await find('192.0.2.1:2380')).toMatchObject({ tls: { problems: [] } });
   });
 });

@@ -44,6 +44,8 @@ export class FakeHost {
   /** The number of changes that succeed before the power fails. */
   changesLeft = Number.POSITIVE_INFINITY;
   running: 'previous' | 'agent' | undefined = 'previous';
+  /** Runs after each change, which is every point at which the power can fail. */
+  onChange = () => {};
   /** Owners are modeled, so that the tests do not need root. */
   private readonly owners = new Map<string, FileOwner>();
 
@@ -126,6 +128,7 @@ export class FakeHost {
     const isOwnUnit = this.launcher.kind === 'unit' && this.launcher.name === managedUnitName;
     const services = {
       kind: 'systemd',
+      describe: () => ({ logCommand: 'journalctl -u etcd' }),
       observe: async () => ({ kind: this.running === 'agent' ? 'active' : 'inactive' }),
       install: async () => {
         const base = join(this.units, managedUnitName);
@@ -133,6 +136,7 @@ export class FakeHost {
         if (!(await files.exists(`${base}.d`))) await files.makeDirectory(`${base}.d`, { mode: 0o755 });
         for (const path of [managedDropInPath(this.units), `${base}.d/00-etcd-agent-sandbox.conf`])
           await files.writeAtomic(path, 'agent', { mode: 0o644 });
+        return { changed: false };
       },
       enable: async () => {
         if (!this.isEnabled(managedUnitName))
@@ -184,7 +188,7 @@ export class FakeHost {
     };
   }
 
-  private mayPreviousStart(): boolean {
+  mayPreviousStart(): boolean {
     const { launcher, units } = this;
     if (launcher.kind === 'staticPod') return fs.existsSync(launcher.manifest);
     return !fs.existsSync(
@@ -200,6 +204,7 @@ export class FakeHost {
       if (this.running === 'agent') throw new RangeError('two etcds share the data');
       this.running = 'previous';
     } else if (this.launcher.kind === 'staticPod' && this.running === 'previous') this.running = undefined;
+    this.onChange();
     return result;
   }
 
