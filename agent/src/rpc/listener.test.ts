@@ -8,7 +8,8 @@ import {
 } from '@etcd-agent/pki';
 import { dialLink, type LinkChannel, silentLogger, systemClock } from '@etcd-agent/platform';
 import { closeCodes, identityUri, linkPaths, rpcLimits, subprotocols } from '@etcd-agent/protocol';
-import { expect, it, onTestFinished } from 'vitest';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import * as enrolment from '../certificates/enrolment.js';
 import type { AgentHost, AgentSpecEntry } from '../host/agent-host.js';
 import { Mutex } from '../host/mutex.js';
 import type { StoredIdentity } from '../host/state/store.js';
@@ -24,6 +25,8 @@ const newAuthority = (CN: string) =>
     now,
   });
 const authority = await newAuthority('ca');
+
+afterEach(() => vi.restoreAllMocks());
 
 it.each([
   ['is enrolled again', closeCodes.unauthenticated, async () => [pinOf(await enrol('etcd1'))]],
@@ -51,11 +54,74 @@ it("a coordinator is admitted only if the cluster's CA issued its certificate", 
   await expect(dial(port, foreign)).rejects.toThrow("not issued by this cluster's agent CA");
 });
 
-async function listen(): Promise<AgentListener> {
+it('a peer is admitted only with the certificate that is pinned for its own name', async () => {
+  const callers: object[] = [];
+  const listener = await listen(callers);
+  const peer = await enrol('etcd1');
+  listener.trustPeers([pinOf(await enrol('etcd1')), { ...pinOf(peer), name: 'etcd2' }]);
+  await expect(dial(listener.port, peer)).rejects.toThrow('outdated certificate');
+  listener.trustPeers([pinOf(peer)]);
+  await request(await dial(listener.port, peer));
+  expect(callers).toMatchObject([
+    { role: 'peer', name: 'etcd1', certificateSha256: pinOf(peer).certificateSha256 },
+  ]);
+});
+
+it('the list of peers does not affect a coordinator', async () => {
+  const listener = await listen();
+  listener.trustPeers([]);
+  const link = await dial(listener.port, await enrol('admin', undefined, 'coordinator'));
+  listener.trustPeers([]);
+  expect(await request(link)).toBe('served');
+});
+
+it('a monitor is not admitted', async () => {
+  const { port } = await listen();
+  await expect(dial(port, await enrol('prometheus', undefined, 'monitor'))).rejects.toThrow('grants no role');
+});
+
+it("after the agent's identity changes, the previous cluster and the previous CA grant no access", async () => {
+  const listener = await listen();
+  const coordinator = await enrol('admin', undefined, 'coordinator');
+  const own = await enrol('etcd0');
+  listener.showIdentity({ ...own, cluster: 'other' });
+  await expect(dial(listener.port, coordinator)).rejects.toThrow('grants no role');
+  listener.showIdentity({ ...own, agentCa: (await newAuthority('other')).certificate });
+  await expect(dial(listener.port, coordinator)).rejects.toThrow('not issued');
+});
+
+it('an enrolment takes effect for the next connection, and is reported to the agent', async () => {
+  const enrolled = { ...(await enrol('etcd0')), cluster: 'other' };
+  vi.spyOn(enrolment, 'serveEnrolment').mockImplementation((_host, _channel, _mutex, { onEnrolled }) =>
+    onEnrolled(enrolled),
+  );
+  const events: object[] = [];
+  const { port } = await listen(events);
+  const coordinator = await enrol('admin', undefined, 'coordinator');
+  await dial(port, coordinator, 'enrolment');
+  await expect(dial(port, coordinator)).rejects.toThrow('grants no role in cluster other');
+  expect(events).toEqual([enrolled]);
+});
+
+it('at most four enrolments run at once', async () => {
+  const { port } = await listen();
+  const coordinator = await enrol('admin', undefined, 'coordinator');
+  const open = () => dial(port, coordinator, 'enrolment');
+  const [first] = await Promise.all([open(), open(), open(), open()]);
+  await expect(open()).rejects.toThrow('too many enrolments');
+  first.close(closeCodes.normal, '');
+  await expect.poll(open, { timeout: 30_000 }).toBeDefined();
+});
+
+/** @param events receives each admitted caller and each new identity */
+async function listen(events: object[] = []): Promise<AgentListener> {
   const host = { config: { listen: '127.0.0.1:0' }, log: silentLogger, clock: systemClock } as AgentHost;
   const listener = await openListener(host, await enrol('etcd0'), new Mutex(), {
-    serve: ({ channel }) => channel.onFrame(() => channel.send('served')),
-    onEnrolled: () => {},
+    serve({ channel, ...caller }) {
+      events.push(caller);
+      channel.onFrame(() => channel.send('served'));
+    },
+    onEnrolled: (identity) => events.push(identity),
   });
   onTestFinished(() => listener.close());
   return listener;
@@ -64,7 +130,7 @@ async function listen(): Promise<AgentListener> {
 async function enrol(
   node: string,
   existingKey?: string,
-  role: 'agent' | 'coordinator' = 'agent',
+  role: 'agent' | 'coordinator' | 'monitor' = 'agent',
   issuer = authority,
 ): Promise<StoredIdentity> {
   const key = existingKey ?? (await generateKey(keyRequest));
@@ -87,12 +153,16 @@ function pinOf({ node, certificate }: StoredIdentity): AgentSpecEntry {
   return { name: node, certificateSha256: fingerprint256, publicKeySha256 } as AgentSpecEntry;
 }
 
-function dial(port: number, { certificate, key, agentCa }: StoredIdentity): Promise<LinkChannel> {
+function dial(
+  port: number,
+  { certificate, key, agentCa }: StoredIdentity,
+  to: 'link' | 'enrolment' = 'link',
+): Promise<LinkChannel> {
   return dialLink({
     host: '127.0.0.1',
     port,
-    path: linkPaths.link,
-    subprotocol: subprotocols.link,
+    path: linkPaths[to],
+    subprotocol: subprotocols[to],
     certificate,
     key,
     trust: { kind: 'ca', ca: agentCa, accept: () => undefined },

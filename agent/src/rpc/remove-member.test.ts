@@ -21,26 +21,45 @@ interface World {
   readonly observations?: readonly ClusterFacts[];
   /** The observation after which the agent is suspended for a minute. */
   readonly sleepsAfter?: number;
+  readonly localId?: number;
 }
 
 /** Sets up the agent on etcd2 to remove etcd1. */
-function world({ responses = [], holders = [], observations = [withMember], sleepsAfter }: World) {
+function world({
+  responses = [],
+  holders = [],
+  observations = [withMember],
+  sleepsAfter,
+  localId = 2,
+}: World) {
   const eventLines: string[] = [];
   const evidences: DecisionEvidence[] = [];
+  let leader = observations[0]?.kind === 'known' ? observations[0].leader : undefined;
+  const leadersAtRemoval: unknown[] = [];
+  const owners = new Set<string>();
   let sent = 0;
   let locks = 0;
   let observationCount = 0;
   let nowMs = 0;
   const admin = {
-    async lock() {
+    async lock(_key: string, requester: string) {
+      owners.add(requester);
       const owner = holders[locks];
       locks += 1;
       return owner === undefined ? { kind: 'held', release: async () => {} } : { kind: 'busy', owner };
     },
     async memberRemove() {
+      leadersAtRemoval.push(leader);
       const error = responses[sent];
       sent += 1;
       if (error !== undefined) throw error;
+    },
+  };
+  /** The member that is being removed must receive neither the lock request nor the removal. */
+  const leaving = {
+    async moveLeader(to: typeof leader) {
+      await new Promise(setImmediate);
+      leader = to;
     },
   };
   const healer = {
@@ -49,6 +68,8 @@ function world({ responses = [], holders = [], observations = [withMember], slee
       observationCount += 1;
       const list = facts.kind === 'known' ? facts.members : undefined;
       const endpoints = [
+        { node: 'etcd3' },
+        { node: 'etcd1', admin: leaving, list, status: { memberId: testMemberId(1), leader } },
         { node: 'etcd0', admin, list, status: { memberId: testMemberId(0), leader: testMemberId(0) } },
       ];
       const atMs = nowMs;
@@ -56,7 +77,10 @@ function world({ responses = [], holders = [], observations = [withMember], slee
       return {
         spec: { node: 'etcd2' },
         observation: { endpoints },
-        observed: observed({ cluster: facts }),
+        observed: observed({
+          cluster: facts,
+          localNode: { ...observed().localNode, memberId: testMemberId(localId) },
+        }),
         atMs,
       };
     },
@@ -77,11 +101,11 @@ function world({ responses = [], holders = [], observations = [withMember], slee
         else await new Promise((resolve) => signal.addEventListener('abort', resolve));
       },
     },
-    chance: { uuid: () => '12345678' },
+    chance: { uuid: () => crypto.randomUUID() },
     log: { warn() {} },
   } as unknown as AgentHost;
   const run = (dryRun = false) => removeMember({ id: testMemberId(1), dryRun, by: 'ann' }, host, healer);
-  return { run, eventLines, evidences, observed: () => ({ sent, nowMs }) };
+  return { run, leadersAtRemoval, owners, eventLines, evidences, observed: () => ({ sent, nowMs }) };
 }
 
 it('removes the member and records an event', async () => {
@@ -188,4 +212,63 @@ it('refuses if the member is not listed or the member list is unreadable', async
     message: expect.stringContaining(unread.why),
     hint: 'coordinator status',
   });
+});
+
+it.each([
+  ['the leader', [1, 0, 2], 2],
+  ['a follower', [0, 1, 2], 0],
+])('another member leads by the time that %s is removed', async (_, healthy, leader) => {
+  const { run, leadersAtRemoval } = world({ observations: [cluster([0, 1, 2], healthy)] });
+  await run();
+  expect(leadersAtRemoval).toEqual([testMemberId(leader)]);
+});
+
+it.each([
+  [[0, 1], 1],
+  [[0], 0],
+])('removes one of two voters only if both are healthy (healthy: %j)', async (healthy, sent) => {
+  const { run, observed } = world({ observations: [cluster([0, 1], healthy)] });
+  await run();
+  expect(observed().sent).toBe(sent);
+});
+
+it.each<[string, World]>([
+  ['another agent keeps the lock', { holders: Array.from({ length: 100 }, () => 'etcd0') }],
+  [
+    'the member list becomes unreadable',
+    { observations: [withMember, { kind: 'unknown', why: 'no leader', responding: 1 }] },
+  ],
+])('neither sends nor reports a removal if %s', async (_, situation) => {
+  const { run, observed } = world(situation);
+  expect([(await run()).removed, observed().sent]).toEqual([false, 0]);
+});
+
+it('two requests from one operator do not share the reentrant lock', async () => {
+  const { run, owners } = world({});
+  await Promise.all([run(), run()]);
+  expect(owners.size).toBe(2);
+});
+
+it('an agent that removes its own member transfers leadership to another healthy voter', async () => {
+  const facts = cluster([1, 3, 4, 0, 2, 5], [1, 4, 0, 2, 5]);
+  const members = facts.members.map((each) =>
+    each.name === 'etcd4' ? { ...each, role: 'learner' as const } : each,
+  );
+  const { run, leadersAtRemoval } = world({ observations: [{ ...facts, members }], localId: 1 });
+  await run();
+  expect(leadersAtRemoval).toEqual([testMemberId(0)]);
+});
+
+it.each<[string, World]>([
+  ['a voter is briefly down', { observations: [cluster([0, 1, 2], [0]), withMember] }],
+  ['the member disappears while the lock is being acquired', { observations: [withMember, withoutMember] }],
+  [
+    'the removal is committed despite an error',
+    {
+      observations: [withMember, withMember, withoutMember],
+      responses: [new EtcdError('notFound', 'etcd0', 'member not found')],
+    },
+  ],
+])('reports success if %s', async (_, situation) => {
+  expect(await world(situation).run()).toMatchObject({ removed: true });
 });

@@ -1,6 +1,9 @@
 /** Tests a coordinator that retries after a crash or disconnect while the agent is still processing the first request. */
-import { expect, it } from 'vitest';
+
+import { afterEach, expect, it, vi } from 'vitest';
+import * as binaries from '../../member/install/activate-binary.js';
 import type { RpcCallContext } from '../call-context.js';
+import { fakeAgent, restoreOperation } from '../testing/fake-agent.js';
 import { operationHandlers } from './operation-handlers.js';
 
 /** Creates an agent whose spec read blocks until `release` is called, then finds no active operation. */
@@ -66,3 +69,42 @@ it.each(['operation.stage', 'operation.quarantine', 'operation.putBack'] as cons
     expect(specReads()).toBe(2);
   },
 );
+
+it('the etcd binary is not switched for another operation', async () => {
+  const { host, call, spec } = fakeAgent();
+  await host.store.saveSpec({ ...spec, hold: restoreOperation });
+  await expect(call('operation.useEtcd', { operation: 'other', program: 'a'.repeat(64) })).rejects.toThrow(
+    'not active',
+  );
+});
+
+const { id, command, nodes } = restoreOperation;
+
+it.each([
+  ['a restore', 'startBlocker', restoreOperation],
+  ['an undo', 'startBlockerWithDatabase', { kind: 'undo', id, command, nodes, of: id }],
+] as const)('%s does not start etcd if %s reports a problem', async (_, check, hold) => {
+  const { fake, host, call, spec } = fakeAgent({ healer: { [check]: async () => 'it is damaged' } });
+  await host.store.saveSpec({ ...spec, hold });
+  await expect(call('operation.start', { operation: id })).rejects.toThrow('it is damaged');
+  expect(fake.running).toBeUndefined();
+});
+
+afterEach(() => vi.restoreAllMocks());
+
+it('a restore switches only to a binary that is installed', async () => {
+  const { host, call, spec } = fakeAgent();
+  await host.store.saveSpec({ ...spec, hold: restoreOperation });
+  const activated: unknown[] = [];
+  vi.spyOn(binaries, 'activateEtcdBinary').mockImplementation(
+    async (_host, _spec, binary) => void activated.push(binary),
+  );
+  vi.spyOn(binaries, 'resolveBinarySelector')
+    .mockResolvedValue({ path: '', version: '3.5.16' })
+    .mockRejectedValueOnce(new Error('not installed'));
+  await expect(call('operation.useEtcd', { operation: id, program: 'missing' })).rejects.toThrow(
+    'not installed',
+  );
+  await call('operation.useEtcd', { operation: id, program: 'package' });
+  expect(activated).toEqual(['package']);
+});

@@ -50,3 +50,7 @@ test('an election timeout that etcd would reject is refused, even though the tem
     }),
   );
 });
+
+test("a temporary etcd does not use the member's WAL directory", () => {
+  expect(conf({ walDir: '/wal-disk' })).not.toContain('/wal-disk');
+});
