@@ -22,5 +22,5 @@ it('a failed init leaves the directory unlocked and incomplete, and a finished o
   await expect(init()).rejects.toThrow('disk full');
   expect(existsSync(join(directory, 'state', 'cluster.yaml'))).toBe(false);
   await init();
-  await expect(init()).rejects.toThrow('state is not a');
+  await expect(init()).rejects.toThrow('is not an empty directory');
 });

@@ -234,9 +234,31 @@ describe('the etcd login', () => {
     expect(cluster.history).toEqual([]);
   });
 
+  it('is deleted by a later apply once no restart is pending', async () => {
+    await apply(threeNodeTopology);
+    expect(cluster.history).toEqual(['delete login']);
+  });
+
   it('is kept if an agent misses the change', async () => {
     cluster.node('n2').handlers['spec.apply'] = brokenConnection;
     await apply(`${threeNodeTopology}healing: { mode: watch }`);
     expect(cluster.history).toEqual([]);
   });
+});
+
+it('a new node is recorded before it enters the stored topology', async () => {
+  const write = cluster.state.write.bind(cluster.state);
+  cluster.state.write = (text, name) =>
+    name === 'cluster.yaml' ? Promise.reject(new Error('disk full')) : write(text, name);
+  await expect(
+    apply(threeNodeTopology.replace('pki:', '  - { name: n3, address: 10.0.0.13 }\npki:')),
+  ).rejects.toThrow('disk full');
+  expect(await cluster.record()).toMatchObject({ replaces: [{ node: 'n3' }] });
+});
+
+it('listing a leaving node again cancels its removal', async () => {
+  await cluster.editRecord({ leaving: ['n2'] });
+  await apply(threeNodeTopology);
+  await removeLeavingMembers(cluster.context, unaudited);
+  expect(cluster.history).toEqual([]);
 });
