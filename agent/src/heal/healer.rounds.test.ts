@@ -228,3 +228,18 @@ it('a restart that does not help is counted', async () => {
   await runRounds(() => {});
   expect((await observe()).service.ineffectiveRestarts).toBe(1);
 });
+
+it("during an alarm, a voter is not stopped while a peer's intent is unknown, even with the lock", async () => {
+  await node.beginRepair();
+  node.etcd.alarms = [{ type: 'NOSPACE', memberId: testMemberId(0) }];
+  plan = () => ({ kind: 'stopVoter' });
+  await runRounds(() => {});
+  expect(node.service).toBe('active');
+});
+
+it("the members' raft positions are saved for the next agent process", async () => {
+  await observe();
+  node.nowMs = 10_000;
+  await runRounds(() => {});
+  expect((await node.host.heal.observations()).members).toHaveLength(3);
+});
