@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createAuthority, crossCertify, renewAuthority } from '@etcd-agent/pki';
 import { expect, it, onTestFinished } from 'vitest';
+import { testDirectory } from '../../testing/certified-cluster.js';
 import { MemoryStateDir } from '../state/memory-state.js';
 import { isOwnCa, readCaKey, readOwnCa, syncOwnCas } from './own-ca.js';
 import { clearRotation, saveRotation } from './rotation-record.js';
@@ -69,4 +70,15 @@ it('refuses an expired CA', async () => {
   await expect(
     readOwnCa(new MemoryStateDir('state', {}), { certificates, key: { requests: '/requests' } }),
   ).rejects.toThrow('unusable');
+});
+
+it('during a rotation, the current CA can move from a signer to a key file and keeps its cross-certificate', async () => {
+  const file = join(testDirectory(), 'key');
+  writeFileSync(file, root.key);
+  const draft = new MemoryStateDir('state', {}).draft();
+  const cross = await crossCertify(other, root.certificate, new Date());
+  await saveAuthority(draft, 'etcd', { ...root, key: JSON.stringify({ requests: '/requests' }) }, cross);
+  await saveRotation(draft, { startedAt: new Date().toISOString(), former: {} });
+  await syncOwnCas(draft, { etcd: { certificates: root.certificate, key: { file } } });
+  expect(await readAuthority(draft, 'etcd', new Date())).toMatchObject({ key: root.key, chain: cross });
 });

@@ -132,14 +132,24 @@ it('is refused during a restore', async () => {
   await expect(renew('n0')).rejects.toMatchObject({ parts: { exit: 'refused' } });
 });
 
-it("a scheduled renewal that missed a node leaves the operator's certificate due, so that it runs again", async () => {
+it.each([
+  ['waits after a scheduled run missed a node, so that the run is repeated', true, true, false, false],
+  ['is renewed by a complete scheduled run', true, false, false, true],
+  ['is renewed on request despite a missed node', false, true, false, true],
+  ['is renewed despite a missed node once it expires', true, true, true, true],
+])("the operator's certificate %s", async (_, due, isDown, expires, isRenewed) => {
   const { context, scope, nodes, state } = await setUp();
-  nodes[2].isAgentDown = true;
+  nodes[2].isAgentDown = isDown;
   const before = await readAdminCredentials(state);
-  const change = new RenewCertificatesChange(context, { nodes: [], due: true });
-  const observed = await change.observe(scope);
-  const plan = { ...change.plan(observed), operator: true };
+  const change = new RenewCertificatesChange(context, { nodes: [], due });
+  const observed = {
+    ...(await change.observe(scope)),
+    ...(expires && { operator: { notAfter: new Date(0) } }),
+  };
+  const plan = { ...change.plan(observed), operator: true, members: [] };
   await change.rehearse(plan, observed);
-  expect(change.audit(await change.execute(plan, observed, unauditedSteps)).outcome).toBe('failed');
-  expect(await readAdminCredentials(state)).toEqual(before);
+  expect(change.audit(await change.execute(plan, observed, unauditedSteps)).outcome).toBe(
+    isDown ? 'failed' : 'ok',
+  );
+  expect((await readAdminCredentials(state)).cert !== before.cert).toBe(isRenewed);
 });
