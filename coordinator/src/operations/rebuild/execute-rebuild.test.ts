@@ -44,7 +44,7 @@ it('stops if the previous hosts have uploaded another revision or snapshot since
   await expect(execute(stage)).rejects.toThrow('has changed');
 });
 
-it('restores on new hosts, but never over a cluster that has data', async () => {
+it('restores and resumes on new hosts, but never over a cluster that has data', async () => {
   const { fake } = lost;
   const stage = await planned('restore');
   for (const node of fake.nodes) {
@@ -59,6 +59,9 @@ it('restores on new hosts, but never over a cluster that has data', async () => 
   await fake.updateRecord({ completedAt: undefined });
   await execute(stage);
   expect(fake.running).not.toContain('stopped');
+  fake.nodes[2].spec = undefined;
+  await execute(await planned('resume-restore'));
+  expect(fake.nodes[2].spec).toBeDefined();
 });
 
 it('recreates a lost file privately, and never overwrites one', async () => {

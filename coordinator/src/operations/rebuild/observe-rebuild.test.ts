@@ -3,7 +3,7 @@ import { beforeEach, expect, it } from 'vitest';
 import { openCluster } from '../../cluster/record/open-cluster.js';
 import { readStateFiles } from '../../store/state/state-files.js';
 import { uploadStateBackup } from '../backup/bucket/upload-state.js';
-import { install } from '../recovery/from-snapshot/testing/restores.js';
+import { install, interrupt } from '../recovery/from-snapshot/testing/restores.js';
 import { rebuildChange } from '../recovery/lost-hosts/rebuild-change.js';
 import { planRebuild } from './plan/plan-rebuild.js';
 import { type LostCluster, lostCluster } from './testing/lost-cluster.js';
@@ -88,4 +88,23 @@ it('regards a rebuild as finished only if every agent has been resumed', async (
   await expect(stages({ snapshot: 'another' })).rejects.toThrow('was already rebuilt');
   fake.nodes[2].spec = undefined;
   await expect(stages({ snapshot: 'another' })).rejects.toThrow('is already being rebuilt');
+});
+
+it("does not continue another directory's rebuild, and starts over if the new hosts are lost too", async () => {
+  const { fake } = lost;
+  const { stateDir } = fake.context;
+  for (const node of fake.nodes) node.isAgentUp = true;
+  await fake.updateRecord({ completedAt: undefined });
+  await interrupt(fake, 'operation.place');
+  await expect(stages({ snapshot: 'another' })).rejects.toThrow('is already being rebuilt');
+  await uploadStateBackup(await openCluster(stateDir), 60_000, new AbortController().signal);
+  await expect(stages({}, `${stateDir}2`)).rejects.toThrow('still respond');
+  for (const node of fake.nodes) node.powerOff();
+  expect(await stages({ snapshot: (await lost.upload(2)).name })).toContain('forget-hosts');
+});
+
+it('refuses other addresses once the new hosts are configured', async () => {
+  await lost.fake.cluster.state.writeJson(await lost.fake.record(), 'bootstrap.lost.json');
+  await lost.fake.updateRecord({ completedAt: undefined });
+  await expect(stages(await editedTopology('2.10', '2.20'))).rejects.toThrow('differs from the topology');
 });

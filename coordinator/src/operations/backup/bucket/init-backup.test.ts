@@ -1,8 +1,10 @@
 import { existsSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
 import { beforeEach, expect, it } from 'vitest';
 import { readBackupKey } from '../../../store/state/backup-key.js';
 import { addBucket, type FakeBucket } from '../../recovery/testing/fake-bucket.js';
 import { FakeCluster } from '../../recovery/testing/fake-cluster.js';
+import { replaceDuringTest } from '../../recovery/testing/test-state.js';
 import { initBackup } from './init-backup.js';
 import { readRecoveryFile } from './recovery-file.js';
 
@@ -68,4 +70,26 @@ it.each<[string, () => unknown, string]>([
 
 it('refuses while another command has locked the state', async () => {
   await expect(fake.cluster.state.whileLocked('test', () => init())).rejects.toThrow('another coordinator');
+});
+
+it.each<[string, (handle: FileHandle, syncs: number) => unknown, boolean]>([
+  ['cannot be synced', (_, syncs) => syncs === 1 && Promise.reject(new Error('EIO')), false],
+  [
+    'is in a directory that cannot be synced',
+    (_, syncs) => syncs === 2 && Promise.reject(new Error('EIO')),
+    true,
+  ],
+  ['reads back differently', (handle, syncs) => syncs === 1 && handle.write('# addressing: path\n'), true],
+])('stores no key if the recovery file %s', async (_, onSync, remains) => {
+  const handle = await open(bucket.credentialsFile);
+  await handle.close();
+  let syncs = 0;
+  replaceDuringTest(Object.getPrototypeOf(handle), {
+    async sync(this: FileHandle) {
+      await onSync(this, ++syncs);
+    },
+  });
+  await expect(init()).rejects.toThrow(bucket.recoveryFile);
+  expect(await storedKey()).toBeUndefined();
+  expect(existsSync(bucket.recoveryFile)).toBe(remains);
 });

@@ -48,6 +48,7 @@ it('copies the newest verified scheduled snapshot once, and keeps the requested 
 });
 
 it('neither copies a defective snapshot nor deletes an earlier copy of one', async () => {
+  schedule(1);
   schedule(2, { verified: null });
   schedule(3);
   schedule(4, { verified: null });

@@ -63,6 +63,35 @@ it('after a restore elsewhere, keeps the previous record and regards a cluster w
   expect(await fake.cluster.state.names()).toContain(`bootstrap.before-${bootstrapId.slice(0, 8)}.json`);
 });
 
+it('does not regard a cluster without any data as bootstrapped', async () => {
+  await publishElsewhere([5, 5, 5], { bootstrapId: crypto.randomUUID() });
+  for (const node of fake.nodes) node.wipe();
+  await refresh();
+  expect((await fake.record()).completedAt).toBeUndefined();
+});
+
+it('repeats an incomplete refresh at the same generation', async () => {
+  await fake.updateRecord({ specsSha256: unknownSpecDigest });
+  await publishElsewhere([3, 3, 3], { unwanted: ['etcd2'] });
+  await refresh();
+  expect((await fake.record()).unwanted).toEqual(['etcd2']);
+});
+
+it('copies a login that only one agent has, even if the record is current', async () => {
+  await publishElsewhere([3, 3, 3]);
+  fake.nodes[2].amend('login.get', { login: 'login' });
+  await refresh();
+  expect(await fake.cluster.state.text(...loginFile)).toBe('login');
+});
+
+it('keeps the nodes that an adoption has not taken yet in the topology', async () => {
+  await fake.updateRecord({ adoption: { stage: 'taking', taken: ['etcd0'], endpoints: [] } });
+  await publishElsewhere([4, 4, 4]);
+  fake.nodes[0].amend('adopt.status', { stage: 'taken' });
+  await refresh();
+  expect(await fake.cluster.state.text('cluster.yaml')).toContain('etcd2');
+});
+
 describe('a node that was enrolled again', () => {
   const reissue = async () => {
     fake.nodes[2].certificate = await newAgentCertificate(fake.cluster.state, fake.nodes[2].nodeAddress);

@@ -120,10 +120,12 @@ describe('during another operation', () => {
     expect(await fake.cluster.state.text('cluster.yaml')).toBe(topology);
   });
 
-  it('accepts the new hosts of a rebuild', async () => {
+  it('accepts the new hosts of a rebuild, except during a reset', async () => {
     await fake.cluster.state.writeJson(await fake.record(), 'bootstrap.lost.json');
     await fake.updateRecord({ completedAt: undefined });
     expect(await readRecordForRestore(fake.cluster)).toEqual(await fake.record());
+    await fake.updateRecord({ resetting: true });
+    await expect(readRecordForRestore(fake.cluster)).rejects.toThrow('has no data yet');
   });
 });
 
@@ -137,6 +139,7 @@ describe('with an older etcd in the topology', () => {
     for (const node of fake.nodes) {
       node.version = '3.6.4';
       node.amend('install.begin', { received: 4 });
+      node.handlers['snapshot.beginBinary'] = () => ({ received: node.store('backup').bytes });
       node.amend('install.file', { version: '3.5.30' });
     }
   });
@@ -158,10 +161,24 @@ describe('with an older etcd in the topology', () => {
 
   it.each<[string, (node: FakeNode) => unknown]>([
     ['one node pins its binary', (node) => node.amend('install.look', { directory: null })],
+    ['one agent cannot install etcd', (node) => Object.assign(node, { level: 1 })],
     ['the archive is missing', () => fake.cluster.state.remove('etcd', sha256)],
   ])('keeps the installed etcd if %s', async (_, arrange) => {
     await arrange(fake.nodes[2]);
     expect((await fake.plan(await restore())).observed.etcd.change).toBeUndefined();
+  });
+
+  it('rehearses the other binary before a restore and before its undo', async () => {
+    fake.nodes[2].fail('rehearsal.checkHost');
+    const change = await restore();
+    const { plan, observed, execute } = await fake.plan(change);
+    await expect(change.rehearse(plan, observed)).rejects.toThrow('rehearsal.checkHost failed');
+    await execute();
+    const undo = undoRestoreChange(fake.context, { without: [], timeoutMs: 100 });
+    const planned = await fake.plan(undo);
+    await expect(undo.rehearse?.(planned.plan, planned.observed)).rejects.toThrow(
+      'rehearsal.checkHost failed',
+    );
   });
 
   it('refuses a snapshot from after the upgrade', async () => {

@@ -23,7 +23,9 @@ it('tolerates an unhealthy minority, unlike the first attempt, and needs no copy
   fake.nodes[0].handlers['operation.start'] = () => {};
   await expect(install(fake)).rejects.toThrow('did not become healthy');
   for (const node of fake.nodes) node.snapshots.clear();
+  fake.alarms = [{ memberId: 'a'.repeat(16), type: 'NOSPACE' }] as typeof fake.alarms;
   expect((await resume()).record.underWay).toBeUndefined();
+  expect(fake.alarms).toEqual([]);
 });
 
 it('finishes without an unreachable node, and updates its agent later', async () => {
@@ -43,4 +45,19 @@ it('fails if no agent is reachable', async () => {
 it('refuses before the bootstrap has finished', async () => {
   await fake.updateRecord({ completedAt: undefined });
   await expect(resume()).rejects.toThrow('not bootstrapped');
+});
+
+it('does not tolerate a healthy member with different keys', async () => {
+  await interrupt(fake, 'operation.start');
+  Object.assign(fake.nodes[2].data!, { content: 'corrupt' });
+  await expect(resume()).rejects.toThrow('do not have the same keys');
+});
+
+it("keeps the agents paused until each has the cluster's etcd login", async () => {
+  await interrupt(fake, 'operation.start');
+  await fake.extendTopology('etcd: { clientCertificates: require }');
+  await expect(resume()).rejects.toMatchObject({
+    parts: { where: onEveryNode(expect.stringContaining('login.set')) },
+  });
+  expect((await fake.record()).underWay).toBeDefined();
 });

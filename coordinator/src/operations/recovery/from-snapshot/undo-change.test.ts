@@ -26,6 +26,7 @@ it('moves the data back unchecked if the restored cluster never served', async (
   fake.addPatroni();
   await interrupt(fake, 'operation.place');
   for (const node of fake.nodes) node.amend('snapshot.check', damagedDatabase);
+  fake.nodes[0].log.committed = 500;
   const { record } = await fake.run(undo());
   expect(fake.running).toEqual(originalData);
   expect(record.revisions).toMatchObject({ highest: '90', repeated: false });
@@ -50,6 +51,7 @@ describe('after a finished restore', () => {
       duringAdoption: 'refused',
     });
     expect(change.outline(plan, observed).confirmation?.name).toBe('c1');
+    expect(plan).toMatchObject({ source: 'etcd1', goesBack: false });
     expect((await execute()).authDrift).toBeDefined();
     expect(fake.running).toEqual(onEveryNode('etcd1 data'));
     expect(fake.nodes[0].revision).toBe(1_000_001_050);
@@ -137,6 +139,18 @@ describe('after a finished restore', () => {
     await expect(method(undo({ without: ['etcd9'] }))).rejects.toThrow('no node etcd9');
     await fake.run(undo({ without: ['etcd2'] }));
     expect(fake.running).toEqual(['etcd0 data', 'etcd1 data', 'stopped']);
+  });
+
+  it('assumes that the restored cluster has served even if one node has lost its data', async () => {
+    fake.nodes[0].wipe();
+    expect(await method()).toBe('snapshot');
+  });
+
+  it('lets a rollback that has started finish, despite Patroni and damaged data', async () => {
+    fake.addPatroni();
+    await interrupt(fake, 'spec.apply', rollBack);
+    for (const node of fake.nodes) node.amend('snapshot.check', damagedDatabase);
+    expect(await method(undo({ without: ['etcd2'] }))).toBe('moveBack');
   });
 
   it('refuses to undo a salvage', async () => {

@@ -111,3 +111,9 @@ describe('the snapshot of another survivor', () => {
     expect(fake.quarantined).toEqual([]);
   });
 });
+
+it('moves no data if the snapshot fails both before and after the confirmation', async () => {
+  fake.nodes[0].fail('snapshot.ofDatabase');
+  await expect(fake.run(recovery(fake))).rejects.toThrow('snapshot.ofDatabase failed');
+  expect(fake.quarantined).toEqual([]);
+});

@@ -36,6 +36,8 @@ it('with an older agent, starts etcd and waits until it has applied the last ent
 
 it('saves nothing if etcd stalls before the last entry', async () => {
   node.log.committed = 99;
-  await expect(save({ etcd: 'stopped', hasOlderAgent: true })).rejects.toThrow('up to index 100');
+  await expect(save({ etcd: 'stopped', hasOlderAgent: true })).rejects.toMatchObject({
+    parts: { cause: expect.stringContaining('at index 99') },
+  });
   expect(node.snapshotContents).toEqual([]);
 });

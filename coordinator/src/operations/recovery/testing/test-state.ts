@@ -3,7 +3,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFile
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { certificateSha256, generateKey } from '@etcd-agent/pki';
-import { linuxFiles } from '@etcd-agent/platform';
+import { LockedError, linuxFiles } from '@etcd-agent/platform';
 import { onTestFinished } from 'vitest';
 import { localDisk } from '../../../base/local-disk.js';
 import { enrolledNodes, saveNodeRecord } from '../../../cluster/link/node-records.js';
@@ -29,7 +29,7 @@ pki: { key: { algo: ecdsa, size: 256 } }
 
 let template: ReturnType<typeof createTemplate> | undefined;
 
-/** Writes to the directory are not synced. The directory is removed when the test finishes. */
+/** Writes are not synced, and locks are in memory. The directory is removed when the test finishes. */
 export async function createTestState(): Promise<Cluster> {
   template ??= createTemplate();
   const { cluster, files } = await template;
@@ -38,7 +38,17 @@ export async function createTestState(): Promise<Cluster> {
     mkdirSync(dirname(join(path, name)), { recursive: true });
     writeFileSync(join(path, name), text);
   }
+  const locked = new Set<string>();
   replaceDuringTest(localDisk, {
+    async acquireLock(file, purpose) {
+      if (locked.has(file)) throw new LockedError(file, process.pid, new Date(), purpose);
+      locked.add(file);
+      return {
+        async release() {
+          locked.delete(file);
+        },
+      };
+    },
     files: {
       ...linuxFiles,
       writeAtomic: async (file, data) => writeFileSync(file, data),

@@ -1,3 +1,4 @@
+import { clusterIdOf } from '@etcd-agent/etcd';
 import { Fault } from '@etcd-agent/protocol';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { damagedDatabase, FakeCluster, onEveryNode, originalData } from '../../testing/fake-cluster.js';
@@ -38,7 +39,7 @@ describe('a restore', () => {
     expect((await install(fake)).record.previous).toHaveLength(2);
   });
 
-  it.each(['snapshot.pull', 'spec.apply', 'operation.stage'] as const)(
+  it.each(['spec.apply', 'operation.stage'] as const)(
     'leaves every member running if %s fails on one node',
     async (method) => {
       await interrupt(fake, method);
@@ -46,10 +47,16 @@ describe('a restore', () => {
     },
   );
 
-  it('is not recorded if the test restore fails', async () => {
-    fake.nodes[0].fail('snapshot.test');
-    await expect(install(fake)).rejects.toThrow('snapshot.test failed');
+  it.each(['snapshot.pull', 'snapshot.test'] as const)('is not recorded if %s fails', async (method) => {
+    for (const node of fake.nodes.slice(0, 2)) node.fail(method);
+    await expect(install(fake)).rejects.toThrow(`${method} failed`);
     expect((await fake.record()).clusterId).toBe(originalClusterId);
+  });
+
+  it('derives the cluster ID from the participants only', async () => {
+    fake.nodes[2].powerOff();
+    const { record } = await install(fake, { nodes: ['etcd0', 'etcd1'] });
+    expect(record.clusterId).toBe(clusterIdOf(record.members.slice(0, 2).map(({ memberId }) => memberId)));
   });
 
   it('installs no data while one previous member is still running', async () => {
@@ -122,6 +129,12 @@ describe('a rollback', () => {
     await install(fake);
     await rollBack(fake);
     expect(fake.running).toEqual(['stopped', 'etcd1 data', 'etcd2 data']);
+  });
+
+  it('keeps the agents paused if a start fails for another reason than a refusal', async () => {
+    await install(fake);
+    await interrupt(fake, 'operation.start', rollBack);
+    expect(pausedAgents()).toBe(3);
   });
 
   it('finishes if a minority refuses to start', async () => {
