@@ -1,4 +1,4 @@
-import { clusterIdOf } from '@etcd-agent/etcd';
+import { clusterIdOf, memberId } from '@etcd-agent/etcd';
 import { Fault } from '@etcd-agent/protocol';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { damagedDatabase, FakeCluster, onEveryNode, originalData } from '../../testing/fake-cluster.js';
@@ -56,7 +56,9 @@ describe('a restore', () => {
   it('derives the cluster ID from the participants only', async () => {
     fake.nodes[2].powerOff();
     const { record } = await install(fake, { nodes: ['etcd0', 'etcd1'] });
-    expect(record.clusterId).toBe(clusterIdOf(record.members.slice(0, 2).map(({ memberId }) => memberId)));
+    expect(record.clusterId).toBe(
+      clusterIdOf(record.members.slice(0, 2).map((each) => memberId(each.memberId))),
+    );
   });
 
   it('installs no data while one previous member is still running', async () => {
