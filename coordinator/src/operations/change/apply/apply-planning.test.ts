@@ -219,3 +219,23 @@ it('an http listener that is in use is closed only with --disconnect-clients', a
   });
   expect(await plan(base, { disconnectClients: true })).toMatchObject({ restarts: ['n1'] });
 });
+
+it('an unreachable host is left out of a change only if quorum is lost', async () => {
+  loseHost('n2');
+  await expect(plan(tuned, { noRestart: true })).rejects.toThrow('n2');
+});
+
+it.each([
+  ['etcd options', withEtcd('options: { log-level: warn }')],
+  ['the maintenance section', `${base}maintenance: {}`],
+])('a topology with %s is refused if one agent is too old', async (_, text) => {
+  await plan(text);
+  cluster.node('n2').level = 1;
+  await expect(plan(text)).rejects.toMatchObject({ parts: { exit: 'refused' } });
+});
+
+it('a member restarts if its new settings were recorded but never reached its agent', async () => {
+  await markUpdated('n1');
+  cluster.node('n1').spec = topologyOf(tuned).topology as never;
+  expect(await plan(base)).toMatchObject({ restarts: ['n1'] });
+});
