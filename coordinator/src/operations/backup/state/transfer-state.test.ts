@@ -1,11 +1,12 @@
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { beforeEach, expect, it } from 'vitest';
 import { silentContext } from '../../../base/context.js';
 import { readBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import { readStateFiles } from '../../../store/state/state-files.js';
 import { useQuickKeyDerivation } from '../../recovery/testing/fake-bucket.js';
-import { createTestState } from '../../recovery/testing/test-state.js';
+import { createTestState, replaceDuringTest } from '../../recovery/testing/test-state.js';
 import { createStateFromFiles, unpackStateExport, writeStateExport } from './transfer-state.js';
 
 const passphrase = 'twelve chars';
@@ -51,4 +52,11 @@ it('marks an imported state as backed up, so that it cannot displace a newer bac
     sha256: stateDigest(files),
     uploads: [],
   });
+});
+
+it('fails if the export cannot be synced', async () => {
+  const handle = await open(state.file('cluster.yaml'));
+  await handle.close();
+  replaceDuringTest(Object.getPrototypeOf(handle), { sync: () => Promise.reject(new Error('EIO')) });
+  await expect(exportState()).rejects.toThrow(`cannot write ${file}`);
 });
