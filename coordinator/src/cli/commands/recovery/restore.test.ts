@@ -2,10 +2,13 @@
 import { randomUUID } from 'node:crypto';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { silentContext } from '../../../base/context.js';
+import { pointInTimeAuditAliases } from '../../../operations/backup/history/point-in-time.js';
+import { RestoreChange } from '../../../operations/recovery/from-snapshot/restore-change.js';
 import {
   install,
   interrupt,
   interruptRollback,
+  openBackup,
 } from '../../../operations/recovery/from-snapshot/testing/restores.js';
 import {
   damagedDatabase,
@@ -14,6 +17,7 @@ import {
   originalData,
 } from '../../../operations/recovery/testing/fake-cluster.js';
 import { snapshotContent } from '../../../operations/recovery/testing/fake-node.js';
+import { runChange } from '../../../operations/runner/run-change.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { bootstrappedTestCluster } from '../../../testing/fake-agents.js';
 import type { CliOptions } from '../../definitions/index.js';
@@ -109,6 +113,20 @@ describe('on a running cluster with a scheduled snapshot', () => {
     delete fake.nodes[0].before['snapshot.check'];
     fake.nodes[0].amend('peer.view', { snapshotAgeMs: null });
     await expect(restore({ snapshot: 'latest' })).rejects.toMatchObject({ parts: { exit: 'refused' } });
+  });
+
+  it('a repeated --until resumes, except in a dry run', async () => {
+    const until = { kind: 'end', typed: 'end' } as const;
+    const aliases = pointInTimeAuditAliases({ ...flags, until, argument: undefined });
+    const change = new RestoreChange(fake.context, {
+      ...flags,
+      ...aliases,
+      snapshot: await openBackup(fake),
+    });
+    await interrupt(fake, 'operation.place', () => runChange(fake.context, change, confirmed));
+    await expect(restore({ until, snapshot: undefined, dryRun: true })).rejects.toThrow('has not finished');
+    await restore({ until, snapshot: undefined });
+    expect(fake.running).toEqual(onEveryNode('backup'));
   });
 
   it('--resume, --dry-run and unsupported options never start an operation', async () => {
