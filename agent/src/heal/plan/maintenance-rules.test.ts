@@ -1,10 +1,17 @@
-import type { Alarm } from '@etcd-agent/etcd';
-import { type MaintenancePolicy, maintenancePolicySchema } from '@etcd-agent/protocol';
+import type { MaintenancePolicy } from '@etcd-agent/protocol';
 import { describe, expect, test } from 'vitest';
 import { guardQuorumWithout } from './guards/guards.js';
-import type { MaintenanceFacts, MemberDbSize } from './maintenance-facts.js';
-import type { ObservedState } from './observed-state.js';
 import { planHeal } from './plan-heal.js';
+import {
+  defragged,
+  full,
+  mib,
+  noSpace,
+  type Situation,
+  small,
+  state,
+  withPeer,
+} from './testdata/maintenance-states.js';
 import {
   cluster,
   member,
@@ -15,59 +22,8 @@ import {
   wipedState,
 } from './testdata/observed-states.js';
 
-const mib = 1024 ** 2;
-const fragmented = { fileBytes: 400 * mib, usedBytes: 100 * mib };
-const full = { fileBytes: 1_000 * mib, usedBytes: 990 * mib };
-const small = { fileBytes: 50 * mib, usedBytes: 50 * mib };
-const noSpace: Alarm = { memberId: testMemberId(0), type: 'NOSPACE' };
 const closed: MaintenancePolicy['window'] = { days: ['sun'], from: '01:00', to: '02:00', timeZone: 'UTC' };
 const pause = { until: '2030-01-01T00:00:00Z', by: 'operator', reason: 'test' };
-
-interface Situation extends Partial<ObservedState> {
-  readonly nodes?: readonly number[];
-  readonly sizes?: Partial<MemberDbSize>;
-  readonly others?: Partial<MemberDbSize>;
-  readonly settings?: Partial<MaintenancePolicy>;
-  readonly facts?: Partial<MaintenanceFacts>;
-  readonly alarms?: readonly Alarm[];
-}
-
-/** The local node is etcd2, the first of `nodes` is the leader, and the quota is 1000 MiB. */
-function state({
-  nodes = [0, 1, 2],
-  sizes = fragmented,
-  others = sizes,
-  settings,
-  facts,
-  alarms = [],
-  ...change
-}: Situation) {
-  return observed({
-    cluster: cluster(nodes, nodes, { alarms }),
-    peers: nodes.filter((node) => node !== 2).map((node) => peer(node)),
-    maintenance: {
-      policy: maintenancePolicySchema.parse(settings ?? {}),
-      quotaBytes: 1_000 * mib,
-      nearBytes: 800 * mib,
-      members: nodes.map((node) => ({
-        ...{
-          id: testMemberId(node),
-          node: `etcd${node}`,
-          version: '3.5.30',
-          revision: '5000',
-          appliedIndex: '9000',
-        },
-        ...fragmented,
-        ...(node === 2 ? sizes : others),
-      })),
-      ...{ running: undefined, blockedBy: undefined, isTakingSnapshot: false, prefixes: undefined },
-      ...{ lastCompaction: undefined, lastDefrag: undefined, lastDisarmAgoMs: undefined },
-      ...{ lastPeerDefrags: {}, defragmentingPeers: [], nearQuotaAgoMs: undefined },
-      ...facts,
-    },
-    ...change,
-  });
-}
 
 /** Returns the planned step, or else the first reason why maintenance is waiting. */
 function outcome(situation: Situation): string | undefined {
@@ -76,14 +32,12 @@ function outcome(situation: Situation): string | undefined {
   return decision?.step.kind ?? (wait && `${wait.rule}/${wait.cause ?? ''}`);
 }
 
-const defragged = { agoMs: 10_000, revision: '5000', failed: false, afterBytes: 100 * mib, setbacks: 0 };
 const replacing = {
   nodes: [0, 2],
   peers: [peer(0), peer(1, { intent: 'repairing' })],
   sizes: full,
   alarms: [noSpace],
 };
-const withPeer = (change: Parameters<typeof peer>[1]) => ({ peers: [peer(0), peer(1, change)] });
 
 test.each<[string, Situation, string | undefined]>([
   ['a fragmented follower', {}, 'defragment'],

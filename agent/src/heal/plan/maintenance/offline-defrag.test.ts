@@ -1,7 +1,16 @@
 import { expect, it } from 'vitest';
 import type { ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
-import { cluster, observed, peer, testMemberId, unreachablePeer } from '../testdata/observed-states.js';
+import {
+  cluster,
+  journal,
+  observed,
+  peer,
+  stoppedState,
+  testMemberId,
+  unreachablePeer,
+} from '../testdata/observed-states.js';
+import { dataDirFacts, localNode as node } from '../testdata/plan-assertions.js';
 import { asStoppedForDefrag, quorumBlocker, restartBlocker } from './offline-defrag.js';
 
 const five = [0, 1, 2, 3, 4];
@@ -36,6 +45,18 @@ it('a member is not stopped for offline defragmentation if it would restart with
   expect(restartBlocker(observed({ localNode: { ...localNode, dnsProblem: 'no DNS' } }), false)).toBe(
     'no DNS',
   );
+});
+
+it.each<[string, Partial<ObservedState>]>([
+  ['a repair is in progress', { journal: journal() }],
+  ['a restore is in progress', { localNode: node({ underOperation: { operation: 'a', command: 'b' } }) }],
+  ['it was removed', { localNode: node({ removedBy: 'operator' }) }],
+  ['its service has failed', stoppedState()],
+  ['its WAL is missing', { data: dataDirFacts({ wal: { kind: 'none' } }) }],
+  ['its certificate has expired', { localNode: node({ certificate: { usable: false, why: 'expired' } }) }],
+  ['its address has moved', { localNode: node({ addressHere: false }) }],
+])('a member is not restarted for offline defragmentation if %s', (_, change) => {
+  expect(restartBlocker(observed(change), false)).toBeDefined();
 });
 
 it("an operator's request to start etcd waits until offline defragmentation has replaced the database", () => {

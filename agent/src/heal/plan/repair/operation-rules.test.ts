@@ -41,6 +41,15 @@ describe('when peers report a newly bootstrapped or restored cluster', () => {
   });
 });
 
+it.each<[string, Partial<ObservedState>]>([
+  ['a peer has a newer configuration for the same cluster', { peers: [peer(0, { generation: 5 })] }],
+  ['a peer has no cluster ID yet', { peers: [peer(0, { generation: 5, clusterId: null })] }],
+  ["a peer's other cluster is not newer", { peers: [peer(0, { clusterId: 'ffffffffffffffff' })] }],
+  ['it has received the configuration that fenced it', { fencedBy: 1 }],
+])('a node is not fenced if %s', (_, change) => {
+  expect(plannedStep(observed(change))).toBeUndefined();
+});
+
 describe('an unfinished cluster-wide operation, such as a restore,', () => {
   const underOperation = {
     operation: '0c3f9f5e-6a5b-4d0e-9b0a-1d2e3f4a5b6c',
