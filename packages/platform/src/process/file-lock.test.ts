@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { removeTranspiledSources, runChildProgram } from '../testing/child-program.js';
+import { fileHandlePrototype } from '../testing/file-handles.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { acquireLock, LockedError, lockHolder } from './file-lock.js';
 import * as processes from './processes.js';
@@ -209,3 +210,15 @@ test.each([2, 3])(
     expect(readdirSync(directory).sort()).toEqual(['lock.1', `lock.${number}`]);
   },
 );
+
+test('a failed release keeps the lock and fails for every caller, and a retry frees the lock', async () => {
+  const path = join(temporaryDirectory(), 'lock');
+  const lock = await acquireLock(path, 'mine');
+  const diskFull = Object.assign(new Error('no space left'), { code: 'ENOSPC' });
+  vi.spyOn(await fileHandlePrototype(), 'sync').mockRejectedValueOnce(diskFull);
+  const results = await Promise.allSettled([lock.release(), lock.release()]);
+  expect(await lockHolder(path)).toMatchObject({ purpose: 'mine' });
+  await lock.release();
+  expect(await lockHolder(path)).toBeUndefined();
+  expect(results.map(({ status }) => status)).toEqual(['rejected', 'rejected']);
+});

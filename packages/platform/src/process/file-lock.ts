@@ -168,20 +168,21 @@ async function readHolder(path: string, number: number): Promise<'free' | 'moved
 }
 
 function lockOn(path: string, number: number, lockRecord: LockRecord): NumberedLock {
-  let released = false;
+  // Concurrent calls share one attempt. A failed attempt is discarded, so that the next call retries.
+  let attempt: Promise<void> | undefined;
   return {
     number,
-    async release() {
-      if (released) {
-        return;
-      }
-      released = true;
+    release() {
       // Mark the lock file as released instead of deleting it. Deleting it would restart the numbering at 1, which
       // could race with another process that is acquiring the lock.
-      await asFileError('release', path, async () => {
+      attempt ??= asFileError('release', path, async () => {
         const marker = await writeTemporary(path, { ...lockRecord, released: true });
         await rename(marker, numberedPath(path, number));
+      }).catch((error: unknown) => {
+        attempt = undefined;
+        throw error;
       });
+      return attempt;
     },
   };
 }
