@@ -1,15 +1,18 @@
 /** Tests how the agent keeps its listener in step with its identity and spec. No port is opened and no loop runs. */
-import { writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
 import { Adoption } from './adopt/adoption.js';
 import { bareHost } from './adopt/testing/layouts.js';
+import { managedDropInPath } from './adopt/unit-files.js';
 import { startAgent } from './agent.js';
 import { Snapshots } from './backup/snapshots/snapshots.js';
 import { Uploader } from './backup/uploads/uploader.js';
 import * as coordinators from './certificates/replaced-coordinator.js';
 import { newIdentity, otherCa, testIdentity } from './certificates/testing/test-pki.js';
+import * as rehearsals from './checks/rehearsal/rehearsal-etcd.js';
 import { Loop } from './host/loop.js';
 import { Installer } from './member/install/installer.js';
+import * as migration from './member/selinux/migrate-binaries.js';
 import { WebhookNotifier } from './report/webhook/notifier.js';
 import * as listeners from './rpc/listener.js';
 
@@ -119,3 +122,49 @@ test.each(['dataDirRecord', 'healing', 'repair'] as const)(
     expect(opened).not.toHaveBeenCalled();
   },
 );
+
+test('a damaged spec is moved aside, so that the agent can start', async () => {
+  const { host, start } = await member();
+  writeFileSync(host.paths.spec, '{');
+  host.store.dropCache();
+  await start();
+  expect(readdirSync(host.paths.stateDir)).toContainEqual(expect.stringContaining('.damaged-'));
+});
+
+test('an interrupted WAL move is rolled back and the unit is updated before any loop starts', async () => {
+  const { fake, start } = await member();
+  renameSync(fake.walDir, `${fake.walDir}.previous`);
+  let atFirstLoop: boolean[] | undefined;
+  vi.mocked(Loop.prototype.start).mockImplementation(() => {
+    atFirstLoop ??= [existsSync(fake.walDir), existsSync(managedDropInPath(fake.units))];
+  });
+  await start();
+  expect(atFirstLoop).toEqual([true, true]);
+});
+
+test('the agent cleans up interrupted work and migrates its binaries at startup', async () => {
+  const { start } = await member();
+  const pending = new Set(['rehearsal', 'binaries', 'installation', 'test restore']);
+  const finish = (name: string) => async () => void pending.delete(name);
+  vi.spyOn(rehearsals, 'removeInterruptedRehearsals').mockImplementation(finish('rehearsal'));
+  vi.spyOn(migration, 'migrateBinaries').mockImplementation(finish('binaries'));
+  vi.mocked(Installer.prototype.finishInterrupted).mockImplementation(finish('installation'));
+  vi.mocked(Snapshots.prototype.removeInterrupted).mockImplementation(finish('test restore'));
+  await start();
+  expect([...pending]).toEqual([]);
+});
+
+test('no loop keeps running after the agent has closed', async () => {
+  await (await member()).start();
+  await agents.pop()?.close();
+  const loops = vi.mocked(Loop.prototype.start).mock.contexts as Loop[];
+  expect(new Set(loops.map(({ isClosed }) => isClosed))).toEqual(new Set([true]));
+});
+
+test('no loop keeps running if the port cannot be opened', async () => {
+  const { start, opened } = await member();
+  opened.mockRejectedValue(new Error('port in use'));
+  await expect(start()).rejects.toThrow('port in use');
+  const loops = vi.mocked(Loop.prototype.start).mock.contexts as Loop[];
+  expect(new Set(loops.map(({ isClosed }) => isClosed))).toEqual(new Set([true]));
+});

@@ -1,4 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { authorizeNewCoordinator } from '../certificates/replaced-coordinator.js';
 import { testIdentity } from '../certificates/testing/test-pki.js';
@@ -59,4 +60,21 @@ test('a member cannot move to a new coordinator during a restore or its own repa
   expect(await managedMemberProblems(host, { ...spec, hold: { id: 'one' } as never })).toHaveLength(1);
   await host.heal.saveJournal(repair({ bootstrapId: spec.cluster.bootstrapId }));
   expect(await managedMemberProblems(host, spec)).toHaveLength(1);
+});
+
+test('a rollback starts etcd only after systemd has loaded the restored unit', async () => {
+  const dropIn = `${units}/etcd.service.d/zz-etcd-agent.conf`;
+  const { fake, host, system, spec } = bareHost({ [dropIn]: 'old' });
+  await host.store.saveSpec(spec);
+  const journal = await beginTakeover(host, system, { ...fake, pid: 7 }, spec);
+  writeFileSync(fake.path(dropIn), 'new');
+  const unit = { loaded: 'new', started: '' };
+  system.reload = async () => {
+    unit.loaded = await readFile(fake.path(dropIn), 'utf8');
+  };
+  host.services.start = async () => {
+    unit.started = unit.loaded;
+  };
+  await rollBackTakeover(host, system, journal);
+  expect(unit.started).toBe('old');
 });

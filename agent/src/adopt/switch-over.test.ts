@@ -1,10 +1,10 @@
-import { existsSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync, renameSync, rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { readTakeoverJournal, saveTakeoverJournal } from './journal.js';
 import { rollBackTakeover } from './roll-back-takeover.js';
 import { beginTakeover, maskReplacedUnits, switchToManagedEtcd } from './switch-over.js';
 import { etcdUser, type FakeHost } from './testing/fake-host.js';
-import { fakeHost, layouts, take, units } from './testing/layouts.js';
+import { emptyJournal, fakeHost, layouts, take, units } from './testing/layouts.js';
 
 const ownUnit = layouts['etcd.service with a YAML etcd.conf and drop-ins'];
 const otherUnit = layouts['another unit with a separate WAL, next to a masked etcd.service'];
@@ -126,3 +126,24 @@ test.each([
   await switchToManagedEtcd(host, system, previousOf(fake), fake.spec(), async () => {});
   expect(loaded).toEqual([]);
 });
+
+test.each(['is missing', 'belongs to another unit', 'already lists the mask'])(
+  'masking the unit of an earlier takeover does not change a current journal that %s',
+  async (situation) => {
+    const fake = fakeHost(otherUnit);
+    const { host, system } = fake.agent();
+    await saveTakeoverJournal(host, emptyJournal(fake, 'finished'));
+    renameSync(fake.path('agent/adoption'), fake.path('agent/adoption-earlier'));
+    if (situation === 'belongs to another unit')
+      await saveTakeoverJournal(host, {
+        ...emptyJournal(fake),
+        launcher: { kind: 'unit', name: 'etcd.service' },
+      });
+    if (situation === 'already lists the mask')
+      await beginTakeover(host, system, previousOf(fake), fake.spec());
+    const before = await readTakeoverJournal(host);
+    await maskReplacedUnits(host, system);
+    expect(readdirSync(fake.path(`${units}.control`))).toEqual(['etcd3.service']);
+    expect(await readTakeoverJournal(host)).toEqual(before);
+  },
+);

@@ -139,3 +139,17 @@ it('leaves the lease to expire after five failed releases', async () => {
   expect(await lock('etcd0', async () => {})).toEqual({ kind: 'done' });
   expect(released).toEqual([]);
 });
+
+it('the release attempts outlast a leader election of 4 s', async () => {
+  leaderless = Number.POSITIVE_INFINITY;
+  let nowMs = 0;
+  const advancing = {
+    async sleep(ms: number, signal?: AbortSignal) {
+      await clock.sleep(ms, signal);
+      nowMs += ms;
+      if (nowMs >= 4_000) leaderless = 0;
+    },
+  };
+  await withClusterLock(membershipLock, advancing, [admin], 'etcd0', async () => {});
+  expect(released).toEqual([1]);
+});

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readDiskVerified } from '@etcd-agent/platform';
-import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { WalCheck } from '../heal/observe/checks/wal-check.js';
 import { journal, testMemberId } from '../heal/plan/testdata/observed-states.js';
 import type { DependentServices } from '../host/agent-host.js';
 import { recordDataDir } from '../member/data/data-dir.js';
@@ -161,4 +162,11 @@ it('an iteration advances a configuration trial', async () => {
   await node.host.store.saveTrial({ bootstrapId: cluster.bootstrapId, good: etcd, stage: 'pending' });
   await reconcile();
   expect(await node.host.store.trial()).toBeUndefined();
+});
+
+it("an operator's start discards the cached WAL check", async () => {
+  const forget = vi.spyOn(WalCheck.prototype, 'forget');
+  onTestFinished(() => forget.mockRestore());
+  await reconcile((reconciler) => reconciler.onStart());
+  expect(forget).toHaveBeenCalled();
 });

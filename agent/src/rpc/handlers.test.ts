@@ -148,6 +148,7 @@ test.each([
     await recordDataDir(host, spec, stage);
     await call('etcd.start', spec.cluster);
     expect([fake.running, ports.size, live.isHealingSuspended]).toEqual(['agent', 0, isSuspended]);
+    expect(live.isStartReported).toBe(true);
   },
 );
 

@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { generateAgeIdentity } from './age/identity.js';
 import {
   deleteSnapshot,
@@ -86,4 +87,17 @@ test('an interrupted deletion leaves an incomplete snapshot with its mark, and a
   failures.clear();
   await deleteSnapshot(bucket, 'prod', name, true);
   expect([...objects.keys()]).toEqual(others);
+});
+
+test('a download fails and leaves no file if the complete file cannot be synced', async () => {
+  const { copy, upload, download } = await setUp();
+  await upload();
+  const handle = await open(import.meta.filename);
+  await handle.close();
+  const sync = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync').mockImplementation(async () => {
+    throw new Error(`cannot sync ${statSync(copy).size} bytes`);
+  });
+  onTestFinished(() => sync.mockRestore());
+  await expect(download()).rejects.toThrow('cannot sync 7 bytes');
+  expect(existsSync(copy)).toBe(false);
 });

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { historyIdOf } from '@etcd-agent/protocol';
+import { archiveMinFreeBytes, historyIdOf } from '@etcd-agent/protocol';
 import { expect, test, vi } from 'vitest';
 import { Snapshots } from '../snapshots/snapshots.js';
 import { BackupNode } from '../testing/backup-node.js';
@@ -13,16 +13,17 @@ async function setUp(forkIndex?: number) {
   const history = historyIdOf(node.spec.cluster);
   const segment = createFile(join((await snapshots.store()).logDir, history, 'segment'));
   const timeline = {
-    position: { history, status: { version: '3.5.30' } },
+    position: { history, status: { version: '3.5.30', dbSizeBytes: 1e9 } },
     async poll() {},
     async forget() {},
   };
-  const worker = { isRunning: false, rounds: 0, onRound() {} };
+  const worker = { isRunning: false, rounds: 0, floorBytes: 0, onRound() {} };
   const healer = { lastAssessment: () => ({ spec: node.spec }), events: { record() {} } };
   const archiver = new Archiver(node.host, healer as never, snapshots, timeline as never, () => {
     worker.isRunning = true;
     return {
-      async request() {
+      async request({ floorBytes }) {
+        worker.floorBytes = floorBytes;
         worker.onRound();
         await node.files.exists(segment);
         worker.rounds += 1;
@@ -33,7 +34,7 @@ async function setUp(forkIndex?: number) {
       },
     };
   });
-  return { node, archiver, timeline, worker, segment };
+  return { node, archiver, snapshots, timeline, worker, segment };
 }
 
 test('segments are changed only after the current round, with the worker stopped', async () => {
@@ -55,4 +56,13 @@ test('a forked archive is moved aside, but only after its samples have been disc
   await archiver.flush();
   expect(node.listFiles()).toEqual([expect.stringMatching(/\.forked-\d+\/segment$/)]);
   expect(worker.isRunning).toBe(false);
+});
+
+test("the archive leaves etcd's disk reserve free, except while a snapshot task has borrowed it", async () => {
+  const { node, archiver, snapshots, worker } = await setUp();
+  node.changeSpec({ snapshots: { continuous: true, minFreeBytes: 500 } });
+  await archiver.flush();
+  expect(worker.floorBytes).toBe(archiveMinFreeBytes(1e9, 500, false));
+  await snapshots.withTestDirectory('replaying', () => archiver.flush());
+  expect(worker.floorBytes).toBe(archiveMinFreeBytes(1e9, 500, true));
 });

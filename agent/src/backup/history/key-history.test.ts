@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { parseEtcdVersion } from '@etcd-agent/etcd';
-import { type Fault, historyIdOf } from '@etcd-agent/protocol';
+import { type Fault, historyIdOf, replayMinFreeBytes } from '@etcd-agent/protocol';
 import { expect, test, vi } from 'vitest';
 import { partialUploadPath } from '../../host/file-upload.js';
 import * as workers from '../../host/worker-process.js';
@@ -58,3 +58,17 @@ test('at most three workers run at a time, and a failed one frees its slot', asy
   expect(await Promise.all([run(), run(), run(), run()])).toEqual(['failed', 'failed', 'failed', 'busy']);
   expect(await run()).toBe('failed');
 });
+
+test.each([true, false])(
+  "a replay reserves space for etcd's database only on a shared disk (shared: %s)",
+  async (isShared) => {
+    const { node, keyHistory } = await setUp();
+    node.changeSpec({ snapshots: { minFreeBytes: 7 } });
+    Object.assign(keyHistory, { timeline: { position: { status: { dbSizeBytes: 1e9 } } } });
+    const { stat } = node.files;
+    if (!isShared)
+      node.files.stat = async (path) => (path === node.dataDir ? ({ dev: -1 } as never) : stat(path));
+    const options = await keyHistory.withScratch('replaying', 'normal', async (each) => each);
+    expect(options.reserveBytes).toBe(replayMinFreeBytes(1e9, 7, isShared));
+  },
+);

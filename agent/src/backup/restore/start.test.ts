@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { FakeNode, readFile, writeFile } from '../../member/testing/fake-node.js';
 import { BackupNode, ownIds } from '../testing/backup-node.js';
 import { writeWal } from '../testing/data-files.js';
 import { startForOperation } from './start.js';
@@ -23,4 +24,19 @@ test('etcd does not start if its unit cannot be installed', async () => {
   node.host.services.install = () => Promise.reject(new Error('masked'));
   await expect(startForOperation(node.host, 'one', async () => undefined)).rejects.toThrow('masked');
   expect(node.isRunning).toBe(false);
+});
+
+test('damaged TLS files are restored before etcd starts', async () => {
+  const node = new FakeNode();
+  node.service = 'inactive';
+  node.writeData();
+  node.host.store.spec = async () => ({ ...node.spec, hold: { kind: 'restore', id: 'one' } as never });
+  const { certificate } = await node.writeCertificates();
+  writeFile(node.paths.peerCert, 'damaged');
+  let loaded: string | undefined;
+  node.beforeChange = (target) => {
+    if (target === 'start') loaded = readFile(node.paths.peerCert);
+  };
+  await startForOperation(node.host, 'one', async () => undefined);
+  expect(loaded).toBe(certificate);
 });

@@ -1,10 +1,13 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setSymlinkGuard } from '@etcd-agent/platform';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { walTail } from '../../heal/observe/local/local-facts.js';
 import * as binaries from '../../member/binary/etcd-binary.js';
 import { walParentName } from '../../member/data/wal-links.js';
+import { createEtcdSymlink } from '../../member/testing/etcd-symlink.js';
+import { walEncoder } from '../../member/testing/wal-segment.js';
 import { BackupNode, ownIds } from '../testing/backup-node.js';
 import { createFile, databaseBytes, snapshotBytes, walFile, writeWal } from '../testing/data-files.js';
 import { copyMemberData, snapshotMember, snapshotQuarantinedData } from './snapshot-quarantine.js';
@@ -89,4 +92,28 @@ test('the disk must have space for the copy, its snapshot and a reserve', async 
   const { node, store, wal } = setUp();
   node.freeBytes = readFileSync(wal).length + 2 * databaseBytes().length + 128 * 1024 ** 2 - 1;
   await expect(snapshotMember(node.host, store)).rejects.toThrow('requires');
+});
+
+test.each([
+  ['has entries', ['d', 'e'], '5'],
+  ['has no entries yet', [], '3'],
+])('all entries are committed if the second WAL segment %s', async (_, entries, commit) => {
+  const { node, store, etcd, wal } = setUp();
+  const encode = walEncoder();
+  writeFileSync(wal, encode({ ...ownIds, entries: ['a', 'b', 'c'], commitsLate: true }));
+  writeFileSync(
+    join(node.dataDir, 'member/wal/0000000000000001-0000000000000004.wal'),
+    encode({ ...ownIds, entries, firstIndex: 4, commitsLate: true }),
+  );
+  await snapshotQuarantinedData(node.host, store, node.dataDir);
+  expect(etcd).toMatchObject({ log: { commit, lastIndex: commit } });
+});
+
+test.runIf(process.platform === 'linux')('a symlink that cannot be checked is not copied', async () => {
+  const { node } = setUp();
+  const link = join(node.dataDir, 'member/snap/link');
+  createEtcdSymlink(createFile(join(node.directory, 'foreign')), link);
+  setSymlinkGuard({ etcdUid: () => Promise.reject(new Error('lookup failed')), trustedDirectories: [] });
+  await expect(copyMemberData(node.dataDir, join(node.directory, 'copy'))).rejects.toThrow('lookup failed');
+  expect(node.listFiles(/^copy.*link/)).toEqual([]);
 });

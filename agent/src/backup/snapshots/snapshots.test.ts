@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { findRestoreTool } from '../../member/binary/restore-tool.js';
+import { trackSyncs } from '../../member/testing/track-syncs.js';
 import { BackupNode, testedContent } from '../testing/backup-node.js';
 import { createFile, sha256Of, snapshotBytes } from '../testing/data-files.js';
 import * as restoring from './restore-snapshot.js';
@@ -136,4 +137,18 @@ test('the cleanup after an interrupted test restore removes only its files', asy
   const file = createFile(join(store.testRestoreDir, 'db'));
   await snapshots.removeInterrupted();
   expect([existsSync(file), await store.list()]).toEqual([false, [snapshot]]);
+});
+
+test('a received file is synced before it enters the store', async () => {
+  const { snapshots, store, upload } = await setUp();
+  const sha256 = sha256Of(snapshotBytes());
+  await upload(sha256, snapshotBytes());
+  const isSynced = await trackSyncs();
+  const add = store.add.bind(store);
+  store.add = (part, ...rest) => {
+    expect(isSynced(part)).toBe(true);
+    return add(part, ...rest);
+  };
+  await snapshots.acceptReceived(store, sha256);
+  expect(await store.list()).toMatchObject([{ sha256 }]);
 });

@@ -1,11 +1,12 @@
 import { join } from 'node:path';
+import * as platform from '@etcd-agent/platform';
 import type { Fault } from '@etcd-agent/protocol';
 import { expect, test, vi } from 'vitest';
 import { BackupNode, testedContent } from '../testing/backup-node.js';
 import { createFile } from '../testing/data-files.js';
 import * as restoring from './restore-snapshot.js';
 import * as temporary from './temporary-etcd.js';
-import { testRestore } from './test-restore.js';
+import { removeTestRestores, testRestore } from './test-restore.js';
 
 test.each([
   ['rejects the data at its start', 'refused', 0, true],
@@ -58,3 +59,23 @@ test.each([
     expect([isRunning, node.listFiles()]).toEqual([false, []]);
   },
 );
+
+test("a leftover etcd has exited before its files are deleted, and the member's etcd keeps running", async () => {
+  const node = new BackupNode();
+  const directory = join(node.directory, 'trial');
+  createFile(join(directory, 'data/db'));
+  // The process table is a fake, so no real process receives a signal.
+  const leftover = { argument: `--data-dir=${directory}/data`, pollsUntilExit: 2 };
+  const member = { argument: `--data-dir=${node.dataDir}` };
+  vi.spyOn(platform, 'processesWithArgument').mockImplementation(
+    async (prefix) => [member, leftover].filter(({ argument }) => argument.startsWith(prefix)) as never,
+  );
+  vi.spyOn(platform, 'signalProcess').mockImplementation(async (target, signal) => {
+    expect([target, signal, node.listFiles()]).toEqual([leftover, 'SIGKILL', ['trial/data/db']]);
+    expect(leftover.pollsUntilExit).toBeGreaterThan(0);
+    leftover.pollsUntilExit -= 1;
+    return leftover.pollsUntilExit === 0 ? 'gone' : 'sent';
+  });
+  await removeTestRestores(node.host, directory);
+  expect([leftover.pollsUntilExit, node.listFiles()]).toEqual([0, []]);
+});

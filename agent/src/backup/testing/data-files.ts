@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { emptyDatabase, encodeMessage } from '@etcd-agent/etcd';
+import { walSegment } from '../../member/testing/wal-segment.js';
 
 export const walFile = 'member/wal/0000000000000000-0000000000000000.wal';
 
@@ -19,29 +20,17 @@ export function createFile(path: string, content: string | Uint8Array = ''): str
 
 /** Writes a WAL with one put for each key. The last of them is not committed. */
 export function writeWal(dataDir: string, { clusterId, memberId }: MemberIds, keys: string[] = []): void {
-  let crc = 0;
-  const frame = (type: bigint, data: Uint8Array): Buffer => {
-    crc = crc32c(data, crc);
-    const record = encodeMessage(type, BigInt(crc), data);
-    const padding = -record.length & 7;
-    const head = Buffer.alloc(8);
-    head.writeUInt32LE(record.length);
-    if (padding > 0) head[7] = 0x80 | padding;
-    return Buffer.concat([head, record, Buffer.alloc(padding)]);
-  };
-  const frames = [
-    frame(4n, Buffer.of()),
-    frame(1n, encodeMessage(BigInt(`0x${memberId}`), BigInt(`0x${clusterId}`))),
-  ];
-  for (const [at, key] of keys.entries()) {
-    // The put is field 4 of the request, and the header is field 100.
-    const put = encodeMessage(...Array(3), encodeMessage(key, 'value'), ...Array(95), encodeMessage(1n));
-    frames.push(
-      frame(2n, encodeMessage(0n, 1n, BigInt(at + 1), put)),
-      frame(3n, encodeMessage(1n, 0n, BigInt(at))),
-    );
-  }
-  createFile(join(dataDir, walFile), Buffer.concat(frames));
+  const entries = keys.map(putRequest);
+  createFile(
+    join(dataDir, walFile),
+    walSegment({ clusterId, memberId, entries, term: 1n, commitsLate: true }),
+  );
+}
+
+/** Encodes a raft request that sets the key to `value`. */
+export function putRequest(key: string): Uint8Array {
+  // The put is field 4 of the request, and the header is field 100.
+  return encodeMessage(...Array(3), encodeMessage(key, 'value'), ...Array(95), encodeMessage(1n));
 }
 
 /** An empty database. Each `version` has another transaction ID. */
@@ -61,13 +50,4 @@ export function snapshotBytes(version = 0): Buffer {
 
 export function sha256Of(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex');
-}
-
-function crc32c(data: Uint8Array, previous: number): number {
-  let crc = ~previous;
-  for (const byte of data) {
-    crc ^= byte;
-    for (let bit = 0; bit < 8; bit += 1) crc = (crc >>> 1) ^ (crc & 1 ? 0x82f63b78 : 0);
-  }
-  return ~crc >>> 0;
 }

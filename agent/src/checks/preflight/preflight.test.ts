@@ -1,5 +1,10 @@
 import { Server } from 'node:net';
+import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
+import * as binaries from '../../member/binary/etcd-binary.js';
+import * as dataDirs from '../../member/data/data-dir.js';
+import { FakeNode } from '../../member/testing/fake-node.js';
+import * as disks from './disk-facts.js';
 import { Preflight } from './preflight.js';
 
 afterEach(() => {
@@ -40,4 +45,19 @@ test('a port is released if the coordinator disconnects while it is being opened
   const opening = listen();
   disconnect();
   expect([(await opening).kind, openPorts()]).toEqual(['failed', 0]);
+});
+
+test.each([
+  ['empty', 'data'],
+  ['ours', 'data'],
+  ['foreign', '.'],
+  ['unknown', '.'],
+])('if the directory "data" is %s, the disk check writes to "%s"', async (kind, expected) => {
+  const { host, root, dataDir } = new FakeNode();
+  vi.spyOn(dataDirs, 'classifyDataDir').mockResolvedValue({ kind } as never);
+  vi.spyOn(binaries, 'inspectActiveBinary').mockResolvedValue({ kind: 'found', path: '', version: '3.5.30' });
+  vi.spyOn(disks, 'diskFacts').mockImplementation(async (_, directory) => ({ directory }) as never);
+  const preflight = new Preflight(host, { onClose() {} } as never);
+  preflight.listen = async () => ({ kind: 'listening' });
+  expect((await preflight.begin({ dataDir } as never)).disk).toEqual({ directory: join(root, expected) });
 });

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { EtcdError } from '@etcd-agent/etcd';
 import { recordStartupConfig, ServiceError } from '@etcd-agent/platform';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { DependentServices } from '../../host/agent-host.js';
@@ -17,6 +18,7 @@ let offline: OfflineDefrag;
 let mutex: Mutex;
 let disk: { database: string; isStaged: boolean; hasCopy: boolean; isWalIntact: boolean };
 let duringCopy: () => unknown;
+let startReportedMs: number | undefined;
 
 beforeEach(async () => {
   node = new StepFixture();
@@ -45,7 +47,11 @@ beforeEach(async () => {
   };
   await node.host.store.saveSpec(node.spec);
   const followedLog = { isIntact: async () => disk.isWalIntact } as unknown as WalTracker;
-  offline = new OfflineDefrag(node.host, { mutex, followedLog, maintenance: node.maintenance, onStart() {} });
+  startReportedMs = undefined;
+  const onStart = () => {
+    startReportedMs = node.nowMs;
+  };
+  offline = new OfflineDefrag(node.host, { mutex, followedLog, maintenance: node.maintenance, onStart });
 });
 
 function begin() {
@@ -257,4 +263,19 @@ it('does not block healing during the copy or while the member catches up', asyn
   };
   await defragment();
   expect(whileCatchingUp).toEqual([false, true]);
+});
+
+it('reports the start only after a queued start job has run', async () => {
+  node.queueStartJob();
+  await defragment();
+  expect(startReportedMs).toBeGreaterThanOrEqual(100);
+});
+
+it('a shutdown does not wait for the member to catch up, and leaves it marked for a start', async () => {
+  node.etcd.beforeRequest = () => {
+    void offline.close();
+    throw new EtcdError('deadline', 'etcd2', 'timeout');
+  };
+  await expect(defragment()).rejects.toThrow('shutting down');
+  expect([node.service, disk.isStaged]).toEqual(['active', true]);
 });

@@ -1,6 +1,8 @@
-import { mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { chownSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { setSymlinkGuard } from '@etcd-agent/platform';
 import { expect, it } from 'vitest';
+import { createEtcdSymlink } from '../testing/etcd-symlink.js';
 import { FakeNode, otherBootstrapId as uuid, writeFile } from '../testing/fake-node.js';
 import {
   linkExistingWal,
@@ -54,4 +56,16 @@ it("etcd's WAL path is redirected to the member's WAL only once that exists", as
   writeFile(join(walPathOf(dataDir), 'moved-back.wal'));
   await linkExistingWal(host.files, { dataDir, walDir });
   expect(readdirSync(configured)).toEqual(['moved-back.wal']);
+});
+
+it("the etcd user's link permits deleting a WAL home only if that user owns the home", async () => {
+  const { host, root } = new FakeNode();
+  const link = join(root, 'link');
+  const home = join(root, `etcd-wal-${uuid}`);
+  const uid = createEtcdSymlink(join(home, 'wal'), link);
+  setSymlinkGuard({ etcdUid: async () => uid, trustedDirectories: [] });
+  expect(await modifiableWalParentDir(host.files, link)).toBeUndefined();
+  mkdirSync(home);
+  chownSync(home, uid, -1);
+  expect(await modifiableWalParentDir(host.files, link)).toBe(home);
 });

@@ -1,4 +1,4 @@
-/** Observes fsync calls, which have no host interface and no other visible effect. */
+/** Observes fsync and fdatasync calls, which have no host interface and no other visible effect. */
 import { fstatSync, statSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { onTestFinished, vi } from 'vitest';
@@ -8,11 +8,13 @@ export async function trackSyncs(): Promise<(path: string) => boolean> {
   const handle = await open(import.meta.filename);
   await handle.close();
   const inodes = new Set<number>();
-  const spy = vi
-    .spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync')
-    .mockImplementation(async function (this: FileHandle) {
-      inodes.add(fstatSync(this.fd).ino);
-    });
-  onTestFinished(() => spy.mockRestore());
+  for (const method of ['sync', 'datasync'] as const) {
+    const spy = vi
+      .spyOn(Object.getPrototypeOf(handle) as FileHandle, method)
+      .mockImplementation(async function (this: FileHandle) {
+        inodes.add(fstatSync(this.fd).ino);
+      });
+    onTestFinished(() => spy.mockRestore());
+  }
   return (path) => inodes.has(statSync(path).ino);
 }

@@ -1,24 +1,25 @@
-/** Encodes a small WAL segment in etcd's format. */
+/** Encodes small WAL segments in etcd's format. */
 import { encodeMessage } from '@etcd-agent/etcd';
 
 export interface WalContents {
   readonly memberId: string;
   readonly clusterId: string;
-  /** The data of the entries, which are all committed. */
-  readonly entries?: readonly string[];
+  /** The data of the entries. */
+  readonly entries?: readonly (string | Uint8Array)[];
+  /** If set, each entry is followed by a state that commits the previous one. Otherwise, one final state commits all. */
+  readonly commitsLate?: boolean;
   readonly firstIndex?: number;
   readonly term?: bigint;
 }
 
 const recordType = { metadata: 1n, entry: 2n, state: 3n, crc: 4n };
 
-export function walSegment({
-  memberId,
-  clusterId,
-  entries = ['a', 'b', 'c'],
-  firstIndex = 1,
-  term = 2n,
-}: WalContents): Buffer {
+export function walSegment(contents: WalContents): Buffer {
+  return walEncoder()(contents);
+}
+
+/** Returns a function that encodes consecutive segments. Each continues the checksum of the previous one. */
+export function walEncoder(): (contents: WalContents) => Buffer {
   let crc = 0;
   const frame = (type: bigint, data?: Uint8Array) => {
     if (data !== undefined) crc = crc32c(data, crc);
@@ -29,14 +30,19 @@ export function walSegment({
     if (padding > 0) head[7] = 0x80 | padding;
     return Buffer.concat([head, record, Buffer.alloc(padding)]);
   };
-  return Buffer.concat([
-    frame(recordType.crc),
-    frame(recordType.metadata, encodeMessage(BigInt(`0x${memberId}`), BigInt(`0x${clusterId}`))),
-    ...entries.map((data, at) =>
-      frame(recordType.entry, encodeMessage(0n, term, BigInt(firstIndex + at), data)),
-    ),
-    frame(recordType.state, encodeMessage(term, 1n, BigInt(firstIndex + entries.length - 1))),
-  ]);
+  return ({ memberId, clusterId, entries = ['a', 'b', 'c'], firstIndex = 1, term = 2n, commitsLate }) => {
+    const commit = (index: number) => frame(recordType.state, encodeMessage(term, 1n, BigInt(index)));
+    const frames = [
+      frame(recordType.crc),
+      frame(recordType.metadata, encodeMessage(BigInt(`0x${memberId}`), BigInt(`0x${clusterId}`))),
+    ];
+    for (const [at, data] of entries.entries()) {
+      frames.push(frame(recordType.entry, encodeMessage(0n, term, BigInt(firstIndex + at), data)));
+      if (commitsLate) frames.push(commit(firstIndex + at - 1));
+    }
+    if (!commitsLate) frames.push(commit(firstIndex + entries.length - 1));
+    return Buffer.concat(frames);
+  };
 }
 
 function crc32c(bytes: Uint8Array, seed: number): number {

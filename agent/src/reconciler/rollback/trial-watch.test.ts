@@ -16,11 +16,14 @@ let node: StepFixture;
 let watch: ConfigTrialWatch;
 let last: HealAssessment | undefined;
 let startBlocker: string | undefined;
+/** The service's state at each reported start. */
+let reportedStarts: string[];
 
 beforeEach(async () => {
   node = new StepFixture();
   node.writeData();
   last = undefined;
+  reportedStarts = [];
   startBlocker = undefined;
   await node.host.store.saveSpec(node.spec);
   const healer = {
@@ -32,7 +35,9 @@ beforeEach(async () => {
       return node.nowMs;
     },
   };
-  watch = new ConfigTrialWatch(node.host, healer as unknown as Healer, () => {});
+  watch = new ConfigTrialWatch(node.host, healer as unknown as Healer, () =>
+    reportedStarts.push(node.service),
+  );
 });
 
 function saveTrial(stage: ConfigTrial['stage'], change: Partial<ConfigTrial> = {}) {
@@ -223,4 +228,14 @@ describe('reverting the cluster', () => {
       expect(await advance(change)).toBe('reverted');
     expect(node.etcd.alarms).toEqual([full]);
   });
+});
+
+it.each([
+  [undefined, 'active'],
+  ['the database is damaged', 'inactive'],
+])('a rollback reports its start attempt to the reconciler (blocker: %s)', async (blocker, service) => {
+  startBlocker = blocker;
+  await saveTrial('reverting');
+  await advance().catch(() => {});
+  expect(reportedStarts).toEqual([service]);
 });

@@ -1,5 +1,6 @@
 /** Tests a coordinator that retries after a crash or disconnect while the agent is still processing the first request. */
 
+import * as etcd from '@etcd-agent/etcd';
 import { afterEach, expect, it, vi } from 'vitest';
 import * as binaries from '../../member/install/activate-binary.js';
 import type { RpcCallContext } from '../call-context.js';
@@ -107,4 +108,22 @@ it('a restore switches only to a binary that is installed', async () => {
   );
   await call('operation.useEtcd', { operation: id, program: 'package' });
   expect(activated).toEqual(['package']);
+});
+
+it('a restore discards the old auth tokens before etcd starts', async () => {
+  const { fake, host, call, spec } = fakeAgent();
+  await host.store.saveSpec({ ...spec, hold: restoreOperation });
+  let isClearedBeforeStart = false;
+  vi.spyOn(etcd, 'clearAuthTokens').mockImplementation(() => {
+    isClearedBeforeStart = fake.running === undefined;
+  });
+  await call('operation.start', { operation: id });
+  expect(isClearedBeforeStart).toBe(true);
+});
+
+it('a restore reports the start of etcd to the reconciler', async () => {
+  const { host, call, spec, live } = fakeAgent();
+  await host.store.saveSpec({ ...spec, hold: restoreOperation });
+  await call('operation.start', { operation: id });
+  expect(live.isStartReported).toBe(true);
 });

@@ -48,13 +48,18 @@ export function fakeAgent({ healer: overrides, ...components }: Record<string, o
     spec: undefined as MemberSpec | undefined,
     identity: testIdentity,
     isHealingSuspended: false,
+    isStartReported: false,
   };
   const context = {
     host,
     identity: testIdentity,
     self: { node: 'etcd0' },
     caller: { role: 'coordinator', name: 'main' },
-    reconciler: { mutex, healer, onStart() {} },
+    reconciler: {
+      mutex,
+      healer,
+      onStart: () => Object.assign(live, { isStartReported: fake.running === 'agent' }),
+    },
     preflight: { end: async () => {} },
     onSpec: (spec: MemberSpec) => Object.assign(live, { spec }),
     onRenewed: (identity: object) => Object.assign(live, { identity }),

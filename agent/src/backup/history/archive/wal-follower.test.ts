@@ -7,8 +7,7 @@ import type { ArchiveRound } from './round.js';
 import { SegmentStore } from './segment-store.js';
 import { WalFollower } from './wal-follower.js';
 
-function setUp() {
-  const node = new BackupNode();
+function setUp(node = new BackupNode()) {
   const history = historyIdOf(node.spec.cluster);
   /** Runs one round of a new worker on a WAL with one entry for each letter. */
   return async (letters: string, changes: Partial<ArchiveRound> = {}) => {
@@ -51,4 +50,16 @@ test.each([
   ["into etcd's disk reserve", { floorBytes: 1024 ** 5 }, 'minFreeBytes'],
 ])('nothing is archived %s', async (_, changes, message) => {
   expect(await setUp()('abc', changes)).toEqual({ error: expect.stringContaining(message) });
+});
+
+test('no segment is written if the disk fills up while the WAL is read', async () => {
+  const node = new BackupNode();
+  const { readRange } = node.files;
+  node.files.readRange = (...args) => {
+    node.freeBytes = 999;
+    return readRange(...args);
+  };
+  expect(await setUp(node)('abc', { floorBytes: 1_000 })).toEqual({
+    error: expect.stringContaining('minFreeBytes'),
+  });
 });

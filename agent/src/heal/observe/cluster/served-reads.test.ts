@@ -71,3 +71,34 @@ describe("the agent's record of the last linearizable read that the local etcd s
     expect(served.last()).toBe(known);
   });
 });
+
+describe('overlapping polls', () => {
+  it('a poll that overlaps the read does not supply its raft index', () => {
+    const served = new ServedReadTracker(undefined);
+    served.add(own(5, true), 7, from(1_000));
+    served.add(own(5, false), 7, from(1_099));
+    served.add(own(9, false), 7, from(2_000));
+    expect(served.last()).toBeUndefined();
+  });
+
+  it.each([
+    [1_199, undefined],
+    [1_200, '9'],
+  ])(
+    'if the poll for the index finishes at 1200 ms, a poll from %i ms confirms the index %s',
+    (ms, index) => {
+      const served = new ServedReadTracker(undefined);
+      served.add(own(5, true), 7, from(1_000));
+      served.add(own(9, false), 7, from(1_100));
+      served.add(own(9, false), 7, from(ms));
+      expect(served.last()?.index).toBe(index);
+    },
+  );
+});
+
+it("a read is not combined with another member's raft index", () => {
+  const served = new ServedReadTracker(undefined);
+  served.add({ ...own(5, true), status: { memberId: 'a'.repeat(16) } as MemberStatus }, 7, from(1_000));
+  for (const ms of [2_000, 3_000]) served.add(own(9, false), 7, from(ms));
+  expect(served.last()).toBeUndefined();
+});
