@@ -2,11 +2,16 @@
  * Checks that faults affect only the playground's own data, and that WAL corruption lands inside a checksummed record,
  * never in unwritten space.
  */
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import * as agent from '@etcd-agent/agent';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { nodeAddresses } from '../../testing/bootstrap-scenarios.js';
+import { testDirectory } from '../../testing/certified-cluster.js';
 import { middleWalRecordOffset, playgroundEtcdProcess } from './break-node.js';
 import { playgroundPaths } from './layout.js';
 
@@ -51,5 +56,35 @@ describe('fault injection into a data directory outside the playground', () => {
     await expect(
       playgroundEtcdProcess(at, { ...nodeAddress!, dataDir: `${at.node('n0')}/data` }),
     ).rejects.toMatchObject(refused);
+  });
+});
+
+describe('the process that the agent recorded', () => {
+  /** Records a child process that exits when its input closes. No signal is sent. */
+  async function setUp(environmentFor: (dataDir: string) => Record<string, string>) {
+    const at = playgroundPaths(testDirectory());
+    const dataDir = join(at.node('n0'), 'data');
+    const child = spawn('cat', { env: { ...process.env, ...environmentFor(dataDir) } });
+    const spy = vi
+      .spyOn(agent, 'localAgent')
+      .mockReturnValue({ etcd: async () => ({ pid: child.pid }) } as never);
+    onTestFinished(async () => {
+      spy.mockRestore();
+      child.stdin.end();
+      await once(child, 'close');
+    });
+    child.stdin.write('\n');
+    await once(child.stdout, 'data');
+    return { pid: child.pid, find: () => playgroundEtcdProcess(at, { ...nodeAddresses(1)[0]!, dataDir }) };
+  }
+
+  it("is accepted if it uses the node's data directory", async () => {
+    const { pid, find } = await setUp((dataDir) => ({ ETCD_DATA_DIR: dataDir }));
+    expect(await find()).toEqual({ pid });
+  });
+
+  it('is refused if its environment has only a similar directory or variable', async () => {
+    const { find } = await setUp((dataDir) => ({ ETCD_DATA_DIR: `${dataDir}2`, OLD_ETCD_DATA_DIR: dataDir }));
+    await expect(find()).rejects.toThrow('does not belong to this playground');
   });
 });

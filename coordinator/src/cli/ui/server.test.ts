@@ -1,5 +1,7 @@
+import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { LiveStatusDocument } from '../../cluster/live/document.js';
 import { liveSamples } from '../../testing/live-samples.js';
@@ -80,4 +82,19 @@ test('a request without a session gets no stream', async () => {
   const { server, base, listeners } = await setUp();
   expect((await fetch(`http://127.0.0.1:${server.port}${base}events`)).status).toBe(401);
   expect(listeners.size).toBe(0);
+});
+
+test('connections beyond the limit are closed without a response', async () => {
+  const server = await startUiServer({ port: 0, assets: new Map(), source: { subscribe: () => () => {} } });
+  onTestFinished(() => server.close());
+  const sockets: Socket[] = [];
+  while (sockets.length <= uiLimits.connectionsMax) {
+    const socket = connect(server.port, '127.0.0.1').on('error', () => {});
+    sockets.push(socket);
+    await once(socket, 'connect');
+  }
+  const responseOn = (socket: Socket) =>
+    text(socket.end('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')).catch(() => '');
+  expect(await responseOn(sockets.pop()!)).toBe('');
+  expect(await responseOn(sockets.pop()!)).toContain('HTTP/1.1');
 });

@@ -1,12 +1,10 @@
-import { once } from 'node:events';
-import { createServer } from 'node:http2';
-import type { AddressInfo } from 'node:net';
 import { formatLogin } from '@etcd-agent/etcd';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { loginFile, readLogin } from '../../store/ca/etcd-login-file.js';
 import type { TopologyFile } from '../../store/topology/schema/schema.js';
 import { certifiedCluster } from '../../testing/certified-cluster.js';
 import { failingCall } from '../../testing/fake-node.js';
+import { serveGrpc } from '../../testing/grpc-server.js';
 import { distributeEtcdLogin, ensureEtcdLogin, isLoginNewerThan, removeEtcdLogin } from './etcd-login.js';
 
 const withPasswords = { etcd: { clientCertificates: 'ignore' } } as Pick<TopologyFile, 'etcd'>;
@@ -50,8 +48,8 @@ it('keeps the login everywhere if etcd cannot create or delete its user', async 
 
 it('removes the login through the next member if one fails, and from the state directory last', async () => {
   const { state, nodes, links } = await certifiedCluster();
-  const unavailable = await grpcServer('14');
-  const root = { endpoints: [unavailable, await grpcServer('0')], tls: {} };
+  const unavailable = await serveGrpc({}, { status: '14' });
+  const root = { endpoints: [unavailable, await serveGrpc({})], tls: {} };
   await distributeEtcdLogin(state, withPasswords, links);
   nodes[2].handlers['login.set'] = vi.fn(nodes[2].handlers['login.set']).mockImplementationOnce(failingCall);
   await expect(removeEtcdLogin(state, links, root)).rejects.toThrow('injected');
@@ -61,15 +59,15 @@ it('removes the login through the next member if one fails, and from the state d
   expect((await state.names('admin')).filter((name) => name.includes('login'))).toEqual([]);
 });
 
-/** Answers every call with an empty message and the given gRPC status. */
-async function grpcServer(status: string): Promise<string> {
-  const server = createServer((request, response) => {
-    request.resume();
-    response.setHeader('content-type', 'application/grpc');
-    response.addTrailers({ 'grpc-status': status });
-    response.end(Buffer.alloc(5));
+it('creates an etcd administrator with the login that the agents received', async () => {
+  const { state, nodes, links } = await certifiedCluster();
+  const logins: string[] = [];
+  const roles = new Map<string, string>();
+  const endpoint = await serveGrpc({
+    UserAdd: (user) => logins.push(formatLogin({ name: user.text(1), password: () => user.text(2) })),
+    UserGrantRole: (grant) => roles.set(grant.text(1), grant.text(2)),
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-}
+  await ensureEtcdLogin(state, withPasswords, links, { endpoints: [endpoint], tls: {} });
+  expect(logins).toEqual([nodes[2].login]);
+  expect([...roles]).toEqual([[(await readLogin(state))!.name, 'root']]);
+});

@@ -1,10 +1,15 @@
 import { expect, it, vi } from 'vitest';
+import { Failure } from '../../base/failure.js';
 import * as records from '../../cluster/record/bootstrapped-record.js';
 import { runningCluster, topologyOf } from '../../testing/running-cluster.js';
 import { brokenConnection } from '../../testing/running-node.js';
 import { threeNodeTopology } from '../../testing/topologies.js';
+import * as readdress from '../change/readdress/readdress-change.js';
+import * as resume from '../recovery/from-snapshot/resume-change.js';
 import type { StageGuard } from '../runner/run-stages.js';
+import * as agents from '../setup/install-agent/install-agents.js';
 import { applyTopology, bootstrapNodes, executeConvergeStage } from './execute-stage.js';
+import * as upgrade from './preview-upgrade.js';
 
 const request = { file: 'c.yaml', remove: [], noRestart: false, canary: undefined, restartsPending: true };
 const refusingGuard: StageGuard = {
@@ -62,3 +67,80 @@ it.each(['init', 'backup-key'])(
     ).rejects.toThrow('has changed since');
   },
 );
+
+/** A change that has the given plan and result, and contacts no host. */
+function plannedChange(plan: unknown, observed: unknown = {}, result: unknown = []) {
+  return {
+    action: 'test',
+    observe: async () => observed,
+    plan: () => plan,
+    outline: () => ({ steps: ['act'] }),
+    execute: async () => result,
+  } as never;
+}
+
+async function stageRunner() {
+  const { context, nodes } = await runningCluster();
+  const targets = nodes.map(({ address }) => ({ nodeAddress: address }));
+  return (stage: object) =>
+    executeConvergeStage(
+      context,
+      { file: 'c.yaml', targets, packages: [] } as never,
+      stage as never,
+      refusingGuard,
+    );
+}
+
+it.each([
+  ['snapshot', /^switch n1 from etcd 3.6.18 to 3.5.30$/],
+  ['enableDowngrade', /3.5.30; convert the data for a downgrade; skip the snapshot$/],
+])('a version change with the step %s must be in the confirmed plan', async (kind, effects) => {
+  const runStage = await stageRunner();
+  const plan = {
+    members: [{ node: 'n1', running: { text: '3.6.18' } }],
+    steps: [{ kind }, { kind: 'restart' }],
+  };
+  vi.spyOn(upgrade, 'convergeUpgradeChange').mockReturnValue(
+    plannedChange(plan, { target: { version: { text: '3.5.30' } } }),
+  );
+  await expect(runStage({ name: 'upgrade' })).rejects.toThrow(effects);
+});
+
+it('the steps of an address change must be in the confirmed plan, unless it is being resumed', async () => {
+  const runStage = await stageRunner();
+  vi.spyOn(readdress, 'readdressChange').mockReturnValue(plannedChange({ steps: ['stop all members'] }));
+  vi.spyOn(resume, 'resumeRestoreChange').mockReturnValue(plannedChange({}));
+  await expect(runStage({ name: 'readdress', isResumed: false })).rejects.toThrow('stop all members');
+  await expect(runStage({ name: 'readdress', isResumed: true })).rejects.toThrow(/^$/);
+});
+
+it.each([
+  ['enrol n1', undefined],
+  ['replace the agent identity of n1', {}],
+])('installing an agent and the step "%s" must be in the confirmed plan', async (effect, identity) => {
+  const runStage = await stageRunner();
+  const observation = {
+    probe: { status: { kind: 'known', identity } },
+    plan: { kind: 'steps', steps: [{ kind: 'install', file: { version: '2.0' } }, { kind: 'token' }] },
+  };
+  vi.spyOn(agents, 'installAgentsChange').mockImplementation((_, { targets }) =>
+    plannedChange(targets.map((target) => ({ target, observation }))),
+  );
+  await expect(runStage({ name: 'install', nodes: ['n1'] })).rejects.toThrow(
+    `install etcd-agent 2.0 on n1; ${effect}`,
+  );
+});
+
+it('the install stage fails if it fails on one host', async () => {
+  const runStage = await stageRunner();
+  const failure = new Failure({ exit: 'failed', what: 'the disk is full' });
+  vi.spyOn(agents, 'installAgentsChange').mockImplementation((_, { targets }) =>
+    plannedChange(
+      [],
+      {},
+      targets.map((target) => ({ target, outcome: target.nodeAddress.name === 'n2' ? { failure } : {} })),
+    ),
+  );
+  await runStage({ name: 'install', nodes: ['n1'] });
+  await expect(runStage({ name: 'install', nodes: ['n1', 'n2'] })).rejects.toThrow('the disk is full');
+});

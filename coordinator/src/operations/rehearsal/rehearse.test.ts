@@ -76,3 +76,45 @@ test('a change is refused if the agent of a changed node is down', async () => {
   await rehearse('n1');
   await expect(rehearse('n2')).rejects.toThrow('n2');
 });
+
+test('a harmful setting is refused unless a bootstrapped cluster already uses the same value', async () => {
+  const cluster = await runningCluster();
+  const limitedTo = (bytes: number) => `${threeNodeTopology}etcd: { maxRequestBytes: ${bytes} }`;
+  const rehearse = (bytes: number) =>
+    rehearseTopology(cluster.context, {
+      connections: cluster.connect(),
+      topology: topologyOf(limitedTo(bytes)).topology,
+    });
+  await expect(rehearse(100)).rejects.toThrow('would break the cluster');
+  await cluster.state.write(limitedTo(100), 'cluster.yaml');
+  expect(await rehearse(100)).toEqual([expect.stringContaining('too small')]);
+  await expect(rehearse(101)).rejects.toThrow('would break the cluster');
+  await cluster.editRecord({ completedAt: undefined });
+  await expect(rehearse(100)).rejects.toThrow('would break the cluster');
+});
+
+test.each([
+  [
+    'moves to a peer network',
+    threeNodeTopology,
+    threeNodeTopology.replace('10.0.0.11', '10.0.0.21, peerAddress: 10.1.0.11'),
+  ],
+  ['switches to TLS', `${threeNodeTopology}etcd: { plaintext: { peers: true } }`, threeNodeTopology],
+])('a member that %s must connect from one of its own old or new addresses', async (_, before, after) => {
+  const cluster = await runningCluster();
+  await cluster.state.write(before, 'cluster.yaml');
+  cluster.node('n0').handlers['rehearsal.checkHost'] = () => ({ ...host, awaitsProbe: true });
+  cluster.node('n2').handlers['preflight.probe'] = () => ({ results: [] });
+  const { topology } = topologyOf(after);
+  const rehearseFrom = (sourceAddress: string) => {
+    cluster.node('n1').handlers['preflight.probe'] = ({ targets }) =>
+      ({
+        results: targets.map((target) => ({ target, outcome: { kind: 'reached', sourceAddress } })),
+      }) as never;
+    return rehearseTopology(cluster.context, { connections: cluster.connect(), topology });
+  };
+  cluster.node('n0').handlers['preflight.probe'] = () => ({ results: [] });
+  await rehearseFrom('10.0.0.11');
+  await rehearseFrom(nodeAddressesOf(topology)[1]!.peerAddress);
+  await expect(rehearseFrom('10.0.0.10')).rejects.toMatchObject(refusal('coming from 10.0.0.10'));
+});

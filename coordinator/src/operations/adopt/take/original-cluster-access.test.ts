@@ -1,5 +1,7 @@
 import { EtcdError } from '@etcd-agent/etcd';
+import { hashCheckDbBytesMax } from '@etcd-agent/protocol';
 import { expect, it, vi } from 'vitest';
+import { FakeKeyspace } from '../../../testing/fake-keyspace.js';
 import { OriginalClusterAccess } from './original-cluster-access.js';
 import { adoptionWorld } from './testing/adoption.js';
 
@@ -34,4 +36,17 @@ it('repeats a comparison after a failed read, and never accepts the hash of a me
   await access.requireEqualHashes();
   read.mockRejectedValue(error);
   await expect(access.requireEqualHashes()).rejects.toThrow('same data');
+});
+
+it('compares the keys instead of the hashes if the database is too large to hash', async () => {
+  const { access, members } = await adoptionWorld();
+  members[2].hash = 2;
+  members[0].status.dbSizeBytes = hashCheckDbBytesMax;
+  await expect(access.requireEqualHashes()).rejects.toThrow('same data');
+  members[0].status.dbSizeBytes += 1;
+  await access.requireEqualHashes();
+  members[2].keys = new FakeKeyspace({ a: '2' });
+  await expect(access.requireEqualHashes()).rejects.toMatchObject({
+    parts: { where: ['the keys on n0, n1 differ from those on n2'] },
+  });
 });

@@ -28,6 +28,11 @@ export function serveForeignMembers(members: readonly ForeignMember[]): void {
       status: () => respond({ ...member.status, raftAppliedIndex: '9' }),
       range: async (query: Parameters<ForeignEtcdClient['range']>[0]) =>
         respond(await member.keys.page(query, query.limit, query.revision)),
+      async records(...query: Parameters<ForeignEtcdClient['records']>) {
+        const page = await member.keys.page(...query);
+        const keys = page.keys.map(({ key, value }) => ({ key, bytes: Buffer.concat([key, value]) }));
+        return respond({ ...page, keys });
+      },
       hashKV: () => respond({ hash: member.hash, compactRevision: member.compactRevision }),
       memberList: () =>
         respond({
@@ -37,6 +42,7 @@ export function serveForeignMembers(members: readonly ForeignMember[]): void {
       async moveLeader(id: string) {
         for (const { status } of members) status.leader = id;
       },
+      async preload() {},
       close() {},
     } as unknown as ForeignEtcdClient;
   });

@@ -4,6 +4,7 @@ import { addressMovesOf } from '../../../store/topology/changes/address-moves.js
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import { runningCluster, topologyOf, unaudited } from '../../../testing/running-cluster.js';
 import { threeNodeTopology } from '../../../testing/topologies.js';
+import * as restoreFacts from '../../recovery/from-snapshot/observe.js';
 import * as data from '../../recovery/from-snapshot/pipeline/stages.js';
 import * as issuing from '../../security/certificates/issue-node-certificates.js';
 import { isReaddressingTo, readdressChange } from './readdress-change.js';
@@ -76,4 +77,27 @@ it('only an interrupted change to the same topology is resumed without confirmat
     readdressing: { topology: text, sources: ['n0'], quorum: 2 },
   });
   expect([await resumes(text), await resumes(threeNodeTopology)]).toEqual([true, false]);
+});
+
+it('a bootstrapped cluster is inspected at the new addresses, without its removed nodes', async () => {
+  const { cluster, change } = await setUp();
+  vi.spyOn(restoreFacts, 'observeForRestore').mockResolvedValue({} as never);
+  await cluster.editRecord({ unwanted: ['n2'] });
+  cluster.setAll({ handlers: { 'snapshot.list': () => ({ freeBytes: 7 }) as never } });
+  cluster.node('n1').set({ installedVersion: '3.5.16', clientURL: 'https://10.0.0.21:2379' });
+  const observe = () =>
+    change.observe({ agents: async (_, addresses) => cluster.connect(addresses), defer() {} });
+  expect(await observe()).toMatchObject({
+    connections: { links: [{}, { nodeAddress: { address: '10.0.0.21' } }] },
+    etcd: { text: '3.5.16' },
+    changes: [{ path: expect.stringContaining('address') }],
+    moves: [{ before: { address: '10.0.0.11' }, after: { address: '10.0.0.21' } }],
+    disks: { reads: ['n0', 'n1'], givenUp: [], from: undefined },
+    snapshotDirs: [
+      { node: 'n0', freeBytes: 7 },
+      { node: 'n1', freeBytes: 7 },
+    ],
+  });
+  await cluster.editRecord({ completedAt: undefined });
+  await expect(observe()).rejects.toThrow('bootstrap');
 });

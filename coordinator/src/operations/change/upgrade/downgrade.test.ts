@@ -1,8 +1,11 @@
+import { encodeMessage } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
 import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import { certifiedCluster } from '../../../testing/certified-cluster.js';
+import { loopbackCredentials, serveGrpc } from '../../../testing/grpc-server.js';
 import { runningCluster } from '../../../testing/running-cluster.js';
-import { enableDowngrade } from './downgrade.js';
+import { disableDowngrade, enableDowngrade } from './downgrade.js';
 
 /** The last member needs `conversionMs` to convert its data. */
 async function setUp(conversionMs: number, initialTarget?: string) {
@@ -51,4 +54,22 @@ it('downgrade mode is not enabled again once a member runs the older version', a
   cluster.node('n0').version = '3.5.37';
   await enable();
   expect(cluster.history).toEqual([]);
+});
+
+it('downgrade mode is cancelled only through a healthy member that supports it', async () => {
+  const tls = await loopbackCredentials((await certifiedCluster()).cluster);
+  const cancelled: string[] = [];
+  // Field 13 of the status describes the downgrade.
+  const status = encodeMessage(...Array<undefined>(12).fill(undefined), encodeMessage(1n, '3.5.0'));
+  const member = async (node: string, version: string, healthy: boolean) => ({
+    version,
+    healthy,
+    endpoint: await serveGrpc({ Status: () => status, Downgrade: () => cancelled.push(node) }, { tls }),
+  });
+  const members = [await member('n0', '3.5.30', true), await member('n1', '3.6.18', false)];
+  const maintenance = { observe: async () => ({ members }), credentials: tls } as never;
+  await disableDowngrade(maintenance);
+  members.push(await member('n2', '3.6.0', true));
+  await disableDowngrade(maintenance);
+  expect(cancelled).toEqual(['n2']);
 });

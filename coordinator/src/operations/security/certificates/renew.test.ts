@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { readCertificate } from '@etcd-agent/pki';
 import { caNames, type NodeObservation } from '@etcd-agent/protocol';
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import * as openClusterModule from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { addRevocations } from '../../../store/ca/ledger/ledger.js';
 import * as ownCaModule from '../../../store/ca/own-ca.js';
-import { caKeyId } from '../../../store/ca/signing-authority.js';
+import { caKeyId, readAuthority } from '../../../store/ca/signing-authority.js';
 import { readStateFiles } from '../../../store/state/state-files.js';
 import { certifiedCluster, newTestCa, unauditedSteps } from '../../../testing/certified-cluster.js';
 import { failingCall } from '../../../testing/fake-node.js';
@@ -152,4 +152,30 @@ it.each([
     isDown ? 'failed' : 'ok',
   );
   expect((await readAdminCredentials(state)).cert !== before.cert).toBe(isRenewed);
+});
+
+it('connects with a temporary certificate after the CAs have expired, and renews them with the same keys', async () => {
+  const { renew, renewed, scope, state } = await setUp();
+  const readCas = () =>
+    Promise.all(
+      (['etcd', 'peer', 'agent'] as const).map(
+        async (name) => (await readAuthority(state, name, new Date())).certificate,
+      ),
+    );
+  const before = await readCas();
+  const files = await readStateFiles(state);
+  const expiredAt = Math.max(...before.map((pem) => readCertificate(pem).notAfter.getTime()));
+  vi.useFakeTimers({ toFake: ['Date'], now: expiredAt + 86_400_000 });
+  onTestFinished(() => void vi.useRealTimers());
+  const { agents } = scope;
+  scope.agents = async (dialing, addresses, mayBeExpired?: boolean) => {
+    const { notAfter } = readCertificate((await dialing.state.text('link', 'coordinator.pem'))!);
+    if (!mayBeExpired || notAfter < new Date()) throw new Error('a certificate has expired');
+    expect(await readStateFiles(state)).toEqual(files);
+    return agents(dialing, addresses);
+  };
+  await expect(readCas()).rejects.toThrow('expired');
+  await renew();
+  expect((await readCas()).map(caKeyId)).toEqual(before.map(caKeyId));
+  expect(renewed()).toEqual({ members: ['n0', 'n1', 'n2'], agents: ['n0', 'n1', 'n2'] });
 });
