@@ -1,3 +1,5 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import {
   appendFileSync,
   mkdirSync,
@@ -10,7 +12,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { refusePackedFile } from '../packed-file.js';
 import { findInputDirectories, whileUnused } from './input-directories.js';
 import { publishOutput, resolveOutput } from './output-file.js';
@@ -53,6 +55,20 @@ test.each([
   ['data/member/snap/db', 'is not a directory'],
 ])('%s is no input', async (path, message) => {
   await expect(findInputDirectories([at(path)])).rejects.toThrow(message);
+});
+
+test('a locked database is not read until its lock is released', async () => {
+  const inputs = await findInputDirectories([at('data')]);
+  const holder = spawn('flock', [at('data/member/snap/db'), 'cat']);
+  onTestFinished(() => void holder.stdin.destroy());
+  holder.stdin.write('locked');
+  await once(holder.stdout, 'data');
+  let reads = 0;
+  const read = () => whileUnused(inputs, async () => ++reads);
+  await expect(read()).rejects.toThrow('is using');
+  holder.stdin.end();
+  await once(holder, 'exit');
+  expect(await read()).toBe(1);
 });
 
 test('a file that changes during the salvage is in use, even without a visible lock', async () => {

@@ -1,7 +1,8 @@
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { temporaryDirectory } from '../../../operations/recovery/testing/test-state.js';
+import { replaceDuringTest, temporaryDirectory } from '../../../operations/recovery/testing/test-state.js';
 import { publishOutput, requireSpace } from './output-file.js';
 
 it('publishes the result as a private file', async () => {
@@ -17,4 +18,20 @@ it('refuses a salvage that would fill the disk', async () => {
   const directory = temporaryDirectory();
   await requireSpace(directory, 1);
   await expect(requireSpace(directory, 2 ** 60)).rejects.toThrow('not enough disk space');
+});
+
+it("syncs the output's directory once the file is in it", async () => {
+  const directory = temporaryDirectory();
+  const output = join(directory, 'output');
+  const result = join(temporaryDirectory(), 'result');
+  const handle = await open(result, 'w');
+  await handle.close();
+  let isDurable = false;
+  replaceDuringTest<FileHandle>(Object.getPrototypeOf(handle), {
+    async sync(this: FileHandle) {
+      isDurable ||= existsSync(output) && (await this.stat()).ino === statSync(directory).ino;
+    },
+  });
+  await publishOutput(result, output);
+  expect(isDurable).toBe(true);
 });

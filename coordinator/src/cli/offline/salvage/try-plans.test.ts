@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { loadOfflineCore } from '@etcd-agent/agent';
 import { FileError, linuxFiles } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import { beforeEach, expect, it } from 'vitest';
@@ -16,7 +17,7 @@ beforeEach(() => {
 });
 
 /** Salvages two databases without a log, which needs no etcd. */
-function salvage(more: Partial<LocalSalvage> = {}) {
+function salvage(more: Partial<LocalSalvage> = {}, logs: object[] = [], snapshot?: object) {
   const databases = ['older', 'newer'].map((name, at) => ({
     name,
     owner: name,
@@ -30,8 +31,13 @@ function salvage(more: Partial<LocalSalvage> = {}) {
   }));
   return tryPlans({
     ...silentContext(''),
-    findings: { databases, directories: [], wals: [] },
-    sources: { databases, logs: [], bases: [], knownIndex: 0 },
+    findings: {
+      databases,
+      directories: [],
+      wals: [],
+      snapshot: snapshot && { ...databases[0], ...snapshot },
+    },
+    sources: { databases, logs, bases: snapshot ? [snapshot] : [], knownIndex: 0 },
     request: { entries: 'none' },
     scratch: { directory },
     ...more,
@@ -74,4 +80,58 @@ it('does not start a copy that would fill the disk', async () => {
 
 it('does not return an earlier revision than the requested one', async () => {
   await expect(salvage({ request: { entries: 'none', untilRevision: 12 } })).rejects.toThrow('revision');
+});
+
+function walOfTerm(term: number): object {
+  const runs = [
+    { after: 5, last: 12, committed: 12, terms: [6, 12].map((index) => ({ index, term })), checksums: [] },
+  ];
+  return {
+    kind: 'wal',
+    owner: `member${term}`,
+    name: `wal${term}`,
+    runs,
+    knownIndex: 12,
+    clusterIds: [],
+    damage: [],
+  };
+}
+
+function snapshotAt(index: number, term: number): object {
+  return {
+    kind: 'snapshot',
+    owner: 'base',
+    name: 'base',
+    index,
+    term,
+    revision: index,
+    isOfHistory: false,
+    warnings: [],
+  };
+}
+
+it.each([
+  ['the logs have forked', [walOfTerm(2), walOfTerm(3)], undefined, 'different histories'],
+  ['the base contradicts the log', [walOfTerm(2)], snapshotAt(12, 3), 'does not match the history'],
+  ['the base is newer than the result', [], snapshotAt(12, 2), 'lead only to entry 11'],
+])('refuses if %s', async (_, logs, snapshot, message) => {
+  await expect(salvage({}, logs, snapshot)).rejects.toThrow(message);
+});
+
+it('ignores a base outside the log that is not newer than the result', async () => {
+  expect((await salvage({}, [], snapshotAt(11, 2))).plan.base.name).toBe('newer');
+});
+
+it('stops if the data of the base is from another history, but skips such a database', async () => {
+  const { HistoryMismatchError } = await loadOfflineCore();
+  const progress: LocalSalvage['progress'] = {
+    phase: (title, run) =>
+      !title.startsWith('Copying') || title.includes('older')
+        ? run({ note() {} })
+        : Promise.reject(new HistoryMismatchError('other data')),
+  };
+  await expect(salvage({ progress }, [walOfTerm(2)], snapshotAt(12, 2))).rejects.toThrow(
+    'does not match the history',
+  );
+  expect((await salvage({ progress })).plan.base.name).toBe('older');
 });

@@ -18,8 +18,6 @@ import { snapshotBytes } from '../../recovery/testing/snapshot-bytes.js';
 import { observeRebuild } from '../observe-rebuild.js';
 import type { RebuildRequest } from '../request.js';
 
-const sha256 = createHash('sha256').update(snapshotBytes).digest('hex');
-
 export type LostCluster = Awaited<ReturnType<typeof lostCluster>>;
 
 /** Skips the phase that needs ssh. */
@@ -29,14 +27,18 @@ const progress: Progress = {
 
 export async function lostCluster() {
   const fake = await FakeCluster.create();
-  const { recoveryFile, credentialsFile, objects } = await addBucket(fake);
+  const { recoveryFile, credentialsFile, objects, uploadedMs } = await addBucket(fake);
   const { recipient } = await initBackup(fake.context, { recoveryFile });
   const bucket = await openRecoveryBucket(await readRecoveryFile(recoveryFile), credentialsFile);
   const { bootstrapId: incarnationId, clusterId } = await fake.record();
   const file = `${recoveryFile}.db`;
-  writeFileSync(file, snapshotBytes);
-  const upload = (day: number, more: Partial<SnapshotDescription> = {}) =>
-    uploadSnapshot(bucket, {
+  const upload = (day: number, more: Partial<SnapshotDescription> = {}, bytes = snapshotBytes) => {
+    writeFileSync(file, bytes);
+    const sha256 = createHash('sha256').update(bytes).digest('hex');
+    // A plan caches its download until it is used. Without a cached copy, this fails for lack of space.
+    const cached = { sha256, bytes: Number.MAX_SAFE_INTEGER } as LocatedSnapshot;
+    onTestFinished(() => withPlaintextSnapshot(fake.context, cached, async () => {}).catch(() => {}));
+    return uploadSnapshot(bucket, {
       file,
       description: {
         cluster: 'c1',
@@ -46,17 +48,15 @@ export async function lostCluster() {
         takenAt: `2020-01-0${day}T00:00:00.000Z`,
         revision: 1,
         etcdVersion: '3.5.16',
-        sizeBytes: snapshotBytes.length,
+        sizeBytes: bytes.length,
         sha256,
         testRestore: 'passed',
         recipients: [recipient],
         ...more,
       },
     });
+  };
   await upload(1);
-  // A plan caches its download until it is used. Without a cached copy, this fails for lack of space.
-  const cached = { sha256, bytes: Number.MAX_SAFE_INTEGER } as LocatedSnapshot;
-  onTestFinished(() => withPlaintextSnapshot(fake.context, cached, async () => {}).catch(() => {}));
   for (const node of fake.nodes) node.powerOff();
   // No ssh session may run in parallel, so none can start.
   const access = { hosts: [], packages: [], parallel: 0 };
@@ -70,5 +70,5 @@ export async function lostCluster() {
   } as unknown as RebuildRequest;
   const observe = (more: Partial<RebuildRequest> = {}, stateDir = fake.context.stateDir) =>
     observeRebuild({ ...fake.context, progress, stateDir }, { ...request, ...more });
-  return { fake, objects, request, upload, observe };
+  return { fake, bucket, recipient, objects, uploadedMs, progress, request, upload, observe };
 }

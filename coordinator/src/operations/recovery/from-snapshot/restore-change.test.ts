@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { connectMemberClient } from '@etcd-agent/etcd';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { loginFile } from '../../../store/ca/etcd-login-file.js';
 import { FakeCluster, onEveryNode, originalData } from '../testing/fake-cluster.js';
@@ -59,6 +60,32 @@ it.each([
   fake.addPatroni();
   await fake.run(await restore(options));
   expect(fake.running).toEqual(onEveryNode(content));
+});
+
+it("does not send the previous cluster's auth token, which would block a restored member", async () => {
+  const login = { name: 'restore-test', password: () => 'password' };
+  const connection = {
+    endpoint: 'https://etcd.invalid:2379',
+    ca: '',
+    cert: '',
+    key: '',
+    deadlineMs: 100,
+    login,
+  };
+  let validToken = 'old';
+  const client = connectMemberClient(connection, () => ({
+    async call(path, _request, _deadlineMs, { token } = {}) {
+      if (path.endsWith('Authenticate')) return Buffer.from(`\x12\x03${validToken}`);
+      if (token === undefined) throw new Error('7 PERMISSION_DENIED: etcdserver: permission denied');
+      if (token !== validToken) throw new Error('4 DEADLINE_EXCEEDED: no response');
+      return Buffer.alloc(0);
+    },
+    close() {},
+  }));
+  await client.alarms();
+  await fake.run(await restore());
+  validToken = 'new';
+  expect(await client.alarms()).toEqual([]);
 });
 
 it('reports that the restored data has authentication disabled', async () => {
@@ -166,6 +193,16 @@ describe('with an older etcd in the topology', () => {
   ])('keeps the installed etcd if %s', async (_, arrange) => {
     await arrange(fake.nodes[2]);
     expect((await fake.plan(await restore())).observed.etcd.change).toBeUndefined();
+  });
+
+  it('keeps the installed etcd if one host has another architecture', async () => {
+    const x64Header = '\x7fELF\x02\x01'.padEnd(18, '\0').concat('\x3e').padEnd(64, '\0');
+    await fake.cluster.state.write(x64Header, 'etcd', sha256);
+    for (const node of fake.nodes) node.amend('install.look', { architecture: 'x64' });
+    fake.nodes[2].amend('install.look', { architecture: 'arm64' });
+    for (const node of fake.nodes) node.fail('install.begin');
+    await fake.run(await restore());
+    expect(programs()).toEqual(onEveryNode('package'));
   });
 
   it('rehearses the other binary before a restore and before its undo', async () => {

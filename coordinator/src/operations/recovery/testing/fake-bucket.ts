@@ -12,6 +12,8 @@ import { replaceDuringTest, temporaryDirectory } from './test-state.js';
 
 export interface FakeBucket {
   readonly objects: Map<string, Buffer>;
+  /** The upload time of each key. The default is the time of the listing. */
+  readonly uploadedMs: Map<string, number>;
   readonly credentialsFile: string;
   /** A path for the recovery file, which does not exist yet. */
   readonly recoveryFile: string;
@@ -26,15 +28,26 @@ export async function addBucket(fake: FakeCluster): Promise<FakeBucket> {
   const s3 = { endpoint: 'https://s3.invalid', bucket: 'backups', region: 'test', credentialsFile };
   await fake.extendTopology(`snapshots: ${JSON.stringify({ every: '1h', s3 })}`);
   const objects = new Map<string, Buffer>();
-  const bucket = { objects, credentialsFile, recoveryFile: join(directory, 'recovery'), isReadOnly: false };
+  const uploadedMs = new Map<string, number>();
+  const bucket = {
+    objects,
+    uploadedMs,
+    credentialsFile,
+    recoveryFile: join(directory, 'recovery'),
+    isReadOnly: false,
+  };
   const put = async (key: string, bytes: Uint8Array) => {
     if (bucket.isReadOnly) throw new OffsiteError('accessDenied', 'access denied', '');
     objects.set(key, Buffer.from(bytes));
   };
-  const list = async (prefix: string) =>
+  const list = async (prefix: string, bounds?: { readonly startAfter?: string | undefined }) =>
     [...objects]
-      .filter(([key]) => key.startsWith(prefix))
-      .map(([key, { length }]) => ({ key, sizeBytes: length, modifiedAt: new Date().toISOString() }));
+      .filter(([key]) => key.startsWith(prefix) && key > (bounds?.startAfter ?? ''))
+      .map(([key, { length }]) => ({
+        key,
+        sizeBytes: length,
+        modifiedAt: new Date(uploadedMs.get(key) ?? Date.now()).toISOString(),
+      }));
   replaceDuringTest(Bucket.prototype, {
     put,
     putMultipart: put,

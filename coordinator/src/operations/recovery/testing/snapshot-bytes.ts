@@ -11,7 +11,13 @@ const compressed = [
 ];
 const database = gunzipSync(Buffer.from(compressed.join(''), 'base64'));
 
-export const snapshotBytes: Buffer = Buffer.concat([
-  database,
-  createHash('sha256').update(database).digest(),
-]);
+export const snapshotBytes: Buffer = withChecksum(database);
+
+/** The checksum is valid, but the buckets are out of order. */
+export const damagedSnapshotBytes: Buffer = withChecksum(
+  Buffer.from(database.toString('latin1').replace(/cluster(?!Version)/, 'kluster'), 'latin1'),
+);
+
+function withChecksum(bytes: Buffer): Buffer {
+  return Buffer.concat([bytes, createHash('sha256').update(bytes).digest()]);
+}
