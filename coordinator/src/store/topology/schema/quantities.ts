@@ -68,6 +68,14 @@ export const retentionSchema = z
   })
   .transform((value) => goDurationText(String(value)));
 
+/** Compares etcd's retention period with a topology's, which may be normalized (1h30m is 90m) or a number of hours. */
+export function isSameRetention(running: string, configured: string): boolean {
+  const runningMs = parseDuration(running);
+  return (
+    runningMs !== undefined && runningMs === (parseDuration(configured) ?? parseDuration(`${configured}h`))
+  );
+}
+
 function quantity({ min, max = Number.MAX_SAFE_INTEGER, example }: Limits, notation: Notation) {
   const { pattern, parse, format, whyInvalid } = notation;
   const isOpen = max === Number.MAX_SAFE_INTEGER;

@@ -2,10 +2,10 @@
 
 import { envVariableOf, flagNameOf, tuningKeyOf } from '@etcd-agent/etcd';
 import type { RehearsedSettings, TakeoverCheck } from '@etcd-agent/protocol';
-import { parseDuration } from '../../../../base/durations.js';
 import { etcdSettingsOf } from '../../../../cluster/specs/plan/tuning.js';
 import { isWildcard } from '../../../../store/topology/addresses.js';
 import { nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
+import { isSameRetention } from '../../../../store/topology/schema/quantities.js';
 import { etcdSettings, etcdTuningOf } from '../../../../store/topology/schema/etcd-settings.js';
 import type { TopologyFile } from '../../../../store/topology/schema/schema.js';
 import { impliedOptionPattern } from '../../inspect/plan/draft-topology.js';
@@ -172,13 +172,9 @@ function isKept(name: string, value: string | null, next: RehearsedSettings): bo
   const key = tuningKeyOf(name);
   const kept = key === undefined ? next.options?.[name] : next[key];
   if (kept === undefined || value === null) return false;
-  return String(kept) === value || (key === 'autoCompactionRetention' && isSameDuration(value, String(kept)));
-}
-
-/** A topology normalizes the retention, for example from 1h30m to 90m. A plain number in it is in hours. */
-function isSameDuration(running: string, kept: string): boolean {
-  const runningMs = parseDuration(running);
-  return runningMs !== undefined && runningMs === (parseDuration(kept) ?? parseDuration(`${kept}h`));
+  return (
+    String(kept) === value || (key === 'autoCompactionRetention' && isSameRetention(value, String(kept)))
+  );
 }
 
 function covers(listener: string, url: string): boolean {
