@@ -71,3 +71,18 @@ test('restoring a file does not open up its private directory', async () => {
   await restorePath(host, await savePath(host, fake.path('private/key')));
   expect(await host.files.stat(fake.path('private'))).toMatchObject({ mode: 0o700 });
 });
+
+test("a file and a directory of etcd's user are restored with their owner and mode", async () => {
+  const { fake, host } = bareHost();
+  const original = { mode: 0o750, owner: { uid: 7, gid: 8 } };
+  const changed = { mode: 0o700, owner: { uid: 0, gid: 0 } };
+  const paths = [fake.path('ssl'), fake.path('ssl/key')] as const;
+  await host.files.makeDirectory(paths[0], original);
+  await host.files.writeAtomic(paths[1], 'old', original);
+  const saved = await Promise.all(paths.map((path) => savePath(host, path)));
+  await host.files.makeDirectory(paths[0], changed);
+  await host.files.writeAtomic(paths[1], 'new', changed);
+  for (const each of saved) await restorePath(host, each);
+  for (const path of paths)
+    expect(await host.files.stat(path)).toMatchObject({ mode: 0o750, uid: 7, gid: 8 });
+});

@@ -46,6 +46,13 @@ it.each([
   expect(await request(bystanderLink)).toBe('served');
 });
 
+it('a peer that connected before the list of peers was loaded is disconnected if it is not listed', async () => {
+  const listener = await listen();
+  const link = await dial(listener.port, await enrol('etcd1'));
+  listener.trustPeers([]);
+  expect(await request(link)).toBe(closeCodes.unauthenticated);
+});
+
 it("a coordinator is admitted only if the cluster's CA issued its certificate", async () => {
   const { port } = await listen();
   const own = await enrol('admin', undefined, 'coordinator');

@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs';
 import { EtcdError } from '@etcd-agent/etcd';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
 import { MaintenanceState } from '../observe/maintenance-state.js';
+import * as offlineRules from '../plan/maintenance/offline-defrag.js';
 import type { MaintenanceFacts } from '../plan/maintenance-facts.js';
 import { observed, peer, testMemberId, unreachablePeer } from '../plan/testdata/observed-states.js';
 import { StepFixture } from '../testing/step-fixture.js';
@@ -155,4 +156,12 @@ it('the local leader hands over its leadership before its defragmentation', asyn
   node.etcd.leader = testMemberId(2);
   await node.run({ kind: 'handOver', to: testMemberId(1) });
   expect(node.etcd.leader).toBe(testMemberId(1));
+});
+
+it("defragmenting a peer's large database never stops the local member", async () => {
+  const node = withUnattendedPeer(nodeWith(largeBytes));
+  const quorum = vi.spyOn(offlineRules, 'quorumBlocker').mockReturnValue(undefined);
+  onTestFinished(() => quorum.mockRestore());
+  await node.run({ kind: 'defragment', peer: 'etcd1' }, offlineFor(node));
+  expect([node.service, node.etcd.defragmented]).toEqual(['active', [1]]);
 });

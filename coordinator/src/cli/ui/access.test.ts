@@ -92,3 +92,11 @@ test('a valid cookie is refused outside its secret path', () => {
   const { get, signIn } = setUp();
   expect(get(`/${'0'.repeat(16)}/events`, { cookie: signIn().cookie })).toMatchObject({ status: 401 });
 });
+
+test('a new link is also consumed by a browser that is already signed in', () => {
+  const { access, get, signIn } = setUp();
+  const { cookie } = signIn();
+  const link = access.newLink();
+  expect(get(link, { cookie }).kind).toBe('signIn');
+  expect(get(link)).toMatchObject({ status: 401 });
+});

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { readBackend } from '../disk/backend.js';
-import { BoltFile } from '../disk/bolt.js';
+import { BoltFile, type ReadAt } from '../disk/bolt.js';
 import { SnapshotDigest } from '../disk/snapshot-digest.js';
 import { ProtobufMessage } from '../protobuf.js';
 import { boltFile } from '../testing/bolt-writer.js';
@@ -39,12 +39,14 @@ test.each([2, 100])(
   },
 );
 
-test('an edit gets a later revision than an unfinished compaction', async () => {
-  const revision = Buffer.alloc(17);
-  revision.writeBigUInt64BE(9n);
-  const buckets = new Map([['meta', new Map([['scheduledCompactRev', revision]])]]).set('key', new Map());
+test('an edit gets a later revision than an unfinished compaction, and than the writes after it', async () => {
+  const compacted = Buffer.alloc(17);
+  compacted.writeBigUInt64BE(9n);
+  const buckets = new Map([['meta', new Map([['scheduledCompactRev', compacted]])]]).set('key', new Map());
   const bytes = boltFile(buckets, { pageBytes: 4096, perPage: 100, inlineMax: 4 });
-  const readAt = async (offset: number, length: number) => bytes.subarray(offset, offset + length);
-  const edited = withOverlay(readAt, await editSnapshot(readAt, [put('a')]));
-  expect((await readBackend(edited)).revision).toBe('10');
+  let readAt: ReadAt = async (offset, length) => bytes.subarray(offset, offset + length);
+  for (const revision of ['10', '11']) {
+    readAt = withOverlay(readAt, await editSnapshot(readAt, [put('a')]));
+    expect((await readBackend(readAt)).revision).toBe(revision);
+  }
 });

@@ -1,8 +1,9 @@
 import { clusterIdOf, memberId } from '@etcd-agent/etcd';
 import { Fault } from '@etcd-agent/protocol';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { damagedDatabase, FakeCluster, onEveryNode, originalData } from '../../testing/fake-cluster.js';
 import { originalClusterId, testTopology } from '../../testing/test-state.js';
+import * as keptConfigs from '../../locks/kept-configs.js';
 import { install, interrupt, rollBack } from '../testing/restores.js';
 import { readRecordBeforeOperation } from './record.js';
 import { reviewLossless } from './review.js';
@@ -108,6 +109,13 @@ describe('a restore', () => {
       expect((await fake.record()).edited).toMatchObject({ pausedPatroni: ['/db/'], keptPatroniConfig });
     },
   );
+
+  it("stops no member until it has rechecked Patroni's configuration", async () => {
+    const recheck = vi.spyOn(keptConfigs, 'findChangedConfigs').mockRejectedValue(new Error('read failed'));
+    onTestFinished(() => recheck.mockRestore());
+    await expect(install(fake)).rejects.toThrow();
+    expect(fake.running).toEqual(originalData);
+  });
 });
 
 describe('a rollback', () => {
