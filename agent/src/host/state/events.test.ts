@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { linuxFiles, silentLogger, systemClock } from '@etcd-agent/platform';
@@ -23,4 +23,44 @@ test('two concurrent events during log rotation are both kept, along with the ro
   ]);
   expect(readFileSync(path, 'utf8').match(/the (first|second)/g)).toEqual(['the first', 'the second']);
   expect(readFileSync(`${path}.1`, 'utf8')).toContain('xxx');
+});
+
+/** Opens a log with space for one more short event. */
+async function nearlyFullLog(files = linuxFiles) {
+  const path = join(directory, 'events.jsonl');
+  writeFileSync(path, `${'x'.repeat(1024 * 1024 - 150)}\n`);
+  writeFileSync(`${path}.1`, 'oldest');
+  const events = await openEventLog({ files, clock: systemClock, log: silentLogger, path });
+  return { path, record: (message: string) => events.record('operator', 'pause', message) };
+}
+
+test('the rotated file is replaced only once the log is full, and the new log is private', async () => {
+  const { path, record } = await nearlyFullLog();
+  await record('first');
+  expect(readFileSync(`${path}.1`, 'utf8')).toBe('oldest');
+  await record('second');
+  expect(readFileSync(`${path}.1`, 'utf8').slice(-150)).toContain('first');
+  expect(readFileSync(path, 'utf8')).toContain('second');
+  expect(statSync(path).mode & 0o777).toBe(0o600);
+});
+
+test('events are still written after an operator deletes the full log', async () => {
+  const { path, record } = await nearlyFullLog();
+  await record('first');
+  rmSync(path);
+  await record('second');
+  expect(readFileSync(path, 'utf8')).toContain('second');
+});
+
+test('a failed write affects neither the caller nor later events', async () => {
+  const { path, record } = await nearlyFullLog({
+    ...linuxFiles,
+    appendDurable: (file, line, options) =>
+      line.includes('first')
+        ? Promise.reject(new Error('disk full'))
+        : linuxFiles.appendDurable(file, line, options),
+  });
+  await record('first');
+  await record('second');
+  expect(readFileSync(path, 'utf8').slice(-150)).toContain('second');
 });

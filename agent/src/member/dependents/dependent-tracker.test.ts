@@ -68,6 +68,7 @@ async function host() {
     facts,
     started,
     failures,
+    tracker: () => tracker,
     stop: () => tracker.wrap(services).stop(0),
     restarts: async () => (await tracker.list()).map(({ restart }) => restart),
     async restartAgent() {
@@ -185,3 +186,46 @@ test.each([
     expect(started).toEqual(expected);
   },
 );
+
+test.each(['stop', 'restart'] as const)('the running units are saved before a %s of etcd', async (method) => {
+  const { tracker, stateDir } = await host();
+  let saved: string[] = [];
+  const act = async () => {
+    saved = readdirSync(stateDir);
+  };
+  const services = tracker().wrap({ [method]: act } as unknown as ServiceManager);
+  await (method === 'stop' ? services.stop(0) : services.restart());
+  expect(saved).toEqual(['dependent-units.json']);
+});
+
+test('only running, bound units are reported as stopping with etcd', async () => {
+  const { tracker } = await host();
+  expect(await tracker().bound()).toEqual(['bound']);
+});
+
+test('forgotten units are not started, even after an agent restart', async () => {
+  const { tracker, stop, restartAgent, tick, started } = await host();
+  await stop();
+  await tracker().forget();
+  await restartAgent();
+  await tick();
+  expect(started).toEqual([]);
+});
+
+test('a unit that was starting when etcd stopped again is started again', async () => {
+  const { stop, tick, started } = await host();
+  await stop();
+  await tick();
+  await stop();
+  await tick();
+  expect(started).toEqual(['bound', 'bound']);
+});
+
+test('a unit that stopped with a crashed etcd is started after an agent restart', async () => {
+  const { tick, restartAgent, states, started } = await host();
+  await tick({ ...active, exitsInARow: 1 }, { isServing: false });
+  states.bound = 'stopped';
+  await restartAgent();
+  await tick();
+  expect(started).toEqual(['bound']);
+});

@@ -118,3 +118,29 @@ test.each([
   await rehearseFrom(nodeAddressesOf(topology)[1]!.peerAddress);
   await expect(rehearseFrom('10.0.0.10')).rejects.toMatchObject(refusal('coming from 10.0.0.10'));
 });
+
+test("a member's source address is compared with the DNS lookup on its own host", async () => {
+  const cluster = await runningCluster();
+  const { topology } = topologyOf(
+    threeNodeTopology.replace('10.0.0.11', '10.0.0.11, peerAddress: n1.example'),
+  );
+  const own = '10.1.0.11';
+  const other = '10.2.0.11';
+  for (const node of cluster.nodes) {
+    node.handlers['preflight.probe'] = () => ({ results: [] });
+    node.handlers['dns.resolve'] = () => ({
+      lookups: [{ name: 'n1.example', addresses: [node.name === 'n1' ? own : other] }],
+      local: node.name === 'n1' ? [own, other] : [],
+    });
+  }
+  cluster.node('n0').handlers['rehearsal.checkHost'] = () => ({ ...host, awaitsProbe: true });
+  const rehearseFrom = (sourceAddress: string) => {
+    cluster.node('n1').handlers['preflight.probe'] = ({ targets }) =>
+      ({
+        results: targets.map((target) => ({ target, outcome: { kind: 'reached', sourceAddress } })),
+      }) as never;
+    return rehearseTopology(cluster.context, { connections: cluster.connect(), topology });
+  };
+  await rehearseFrom(own);
+  await expect(rehearseFrom(other)).rejects.toMatchObject(refusal(`coming from ${other}`));
+});

@@ -80,3 +80,14 @@ test('a binary that was modified after the running etcd started is recorded as d
   await recordStartupConfig(linuxFiles, unit, new Date(0));
   expect((await readStartupConfig(linuxFiles, unit.startedWithFile))?.program).toBe('0:0');
 });
+
+test('if the record cannot be written, the stale record is removed and the start continues', async () => {
+  const unit = world();
+  await recordStartupConfig(linuxFiles, unit);
+  await recordStartupConfig(
+    { ...linuxFiles, writeAtomic: () => Promise.reject(new Error('disk full')) },
+    unit,
+  );
+  expect(existsSync(unit.startedWithFile)).toBe(false);
+  expect(existsSync(unit.environmentFile)).toBe(true);
+});
