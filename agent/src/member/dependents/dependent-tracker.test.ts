@@ -229,3 +229,21 @@ test('a unit that stopped with a crashed etcd is started after an agent restart'
   await tick();
   expect(started).toEqual(['bound']);
 });
+
+test('a unit that failed between two stops of etcd is started', async () => {
+  const { stop, tick, states, started } = await host();
+  await stop();
+  states.requires = 'failed';
+  await stop();
+  await tick();
+  expect(started).toEqual(['bound', 'requires']);
+});
+
+test('a unit that is slow to stop after a crash is started even if the agent also stops etcd', async () => {
+  const { stop, tick, states, started } = await host();
+  await tick({ ...active, exitsInARow: 1 }, { isServing: false });
+  await stop();
+  states.requires = 'stopped';
+  await tick();
+  expect(started).toEqual(['bound', 'requires']);
+});

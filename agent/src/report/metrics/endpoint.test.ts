@@ -140,3 +140,12 @@ test('at most 16 connections stay open between scrapes', async () => {
   sockets[0]!.emit('close', false);
   expect(await isKept()).toBe(true);
 });
+
+test('finished scrapes do not accumulate listeners on their connection', async () => {
+  const { scrape } = metricsNode();
+  const socket = new Socket();
+  (await scrape({ socket }))?.emit('close');
+  const listeners = socket.listenerCount('close');
+  (await scrape({ socket }))?.emit('close');
+  expect(socket.listenerCount('close')).toBe(listeners);
+});

@@ -90,3 +90,13 @@ test("existing files are tracked, except for excluded files and another program'
   await managed.trackExisting([]);
   expect(paths.filter((path) => managed.lastWritten(path))).toEqual(paths);
 });
+
+test('a file that the agent moves into place is watched', async () => {
+  const { node, path, managed, unrestored } = await managedKey();
+  const { peerKey } = node.paths;
+  writeFile(peerKey);
+  await managed.files.remove(peerKey);
+  await managed.files.move(path, peerKey);
+  writeFile(peerKey, 'foreign');
+  expect(await unrestored()).toEqual([peerKey]);
+});

@@ -1,4 +1,4 @@
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { boltFile, decodeLatin1, encodeMessage, scanStoredChanges } from '@etcd-agent/etcd';
 import { withFileReader } from '@etcd-agent/platform';
@@ -19,11 +19,14 @@ function revisionBytes(revision: number): Buffer {
 }
 
 /** The database is compacted at revision 3. Revisions 4 and 5 are deletes. */
-function writeDatabase(): string {
+function writeDatabase(value = ''): string {
   const records = new Map<string, Uint8Array>();
   for (const [at, key] of [early, late, '/other', early, late, live].entries()) {
     const tombstone = at === 3 || at === 4 ? 't' : '';
-    records.set(revisionBytes(at + 1).toString('latin1') + tombstone, encodeMessage(key));
+    records.set(
+      revisionBytes(at + 1).toString('latin1') + tombstone,
+      encodeMessage(key, undefined, undefined, undefined, value),
+    );
   }
   const meta = new Map<string, Uint8Array>();
   for (const name of ['finishedCompactRev', 'scheduledCompactRev']) meta.set(name, revisionBytes(3));
@@ -68,4 +71,11 @@ test('an existing output file is not overwritten', async () => {
   writeFile(`${path}.copy`, 'existing');
   await expect(copySelectedKeys(path, `${path}.copy`, { prefix })).rejects.toThrow('EEXIST');
   expect(readFile(`${path}.copy`)).toBe('existing');
+});
+
+test('a terminating Kubernetes object counts as deleted', async () => {
+  const metadata = { name: 'live', uid: '1', deletionTimestamp: '2026-01-01T00:00:00Z' };
+  const path = writeDatabase(JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata }));
+  await keepSelectedKeys(path, { prefix, deletedAfter: 5 });
+  expect([early, late, live].filter((key) => readFileSync(path).includes(key))).toEqual([live]);
 });
