@@ -1,4 +1,4 @@
-/** Checks that `npm run test:all` runs every test file, and that every claim in docs/dev/CLAIMS.md has a test. */
+/** Checks that `npm run test:all` runs every test file, and that every listed claim and guard has a test. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -11,10 +11,10 @@ const root = resolve(import.meta.dirname, '../..');
 // The package build creates and deletes directories in packaging/out while this test runs.
 const generated = /(^|\/)(node_modules|dist|bundle|\.cache|\.git)$|^packaging\/out$|^npm$/;
 const testFiles = testFilesBelow('.').sort();
+const collected = collectedByVitest();
 
 describe('the test manifest', () => {
   it('runs every test file in exactly one job of one shard, unless it is opt-in', () => {
-    const collected = collectedByVitest();
     const jobs = Array.from({ length: shards }, (_, index) => jobsOfShard(index + 1)).flat();
     const files = jobs.flatMap((job) =>
       collected
@@ -66,6 +66,32 @@ describe('docs/dev/CLAIMS.md', () => {
       ),
     );
     expect(needRows.filter((file) => !claims.some((claim) => claim.file === file))).toEqual([]);
+  });
+});
+
+describe('test/guards.tsv', () => {
+  const lines = readFileSync(join(root, 'test/guards.tsv'), 'utf8').trim().split('\n');
+  const rows = lines.slice(1).map((line) => {
+    const [file = '', functions = '', , tests = ''] = line.split('\t');
+    return { file, functions: functions.split(' '), tests: tests === 'unreviewed' ? [] : tests.split(' ') };
+  });
+
+  it('names only functions that exist', () => {
+    const missing = rows.flatMap(({ file, functions }) => {
+      const words = new Set(readFileSync(join(root, file), 'utf8').match(/\w+/g));
+      return functions
+        .filter((name) => !name.match(/\w+/g)?.every((word) => words.has(word)))
+        .map((name) => `${file}: ${name}`);
+    });
+    expect(missing).toEqual([]);
+  });
+
+  it('names only tests that npm test runs', () => {
+    const quick = collected.flatMap(({ file, project }) =>
+      ['unit', 'core'].includes(project) ? [file] : [],
+    );
+    const named = rows.flatMap(({ file, tests }) => tests.map((test) => join(dirname(file), test)));
+    expect(named.filter((test) => !quick.includes(test))).toEqual([]);
   });
 });
 
