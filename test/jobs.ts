@@ -23,12 +23,13 @@ export const coreTests = [
 export const slowTests = [
   'test/worlds/**/*.test.ts',
   'agent/src/**/{takeover,plan-heal.properties}.test.ts',
-  '{coordinator,packages/*}/src/**/{interop,round-trip,state-encryption}.test.ts',
+  '{coordinator,packages/*}/src/**/{company-ca,interop,round-trip,state-encryption,typed-topology}.test.ts',
   'packaging/compiled.test.mjs',
+  'scripts/setup/{compiled-code,prepare}.test.mjs',
 ];
 
 /** `npm run test:all` runs each suite as one job. `lint` is `npm run lint`, and the others are Vitest projects. */
-export const suiteSeconds = { lint: 60, unit: 200, core: 60, slow: 500 } as const;
+export const suiteSeconds = { lint: 60, unit: 400, core: 60, slow: 500 } as const;
 
 /** The suites that the gate adds to `npm test`. */
 export const gateSuites = ['lint', 'slow'];

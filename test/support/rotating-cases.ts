@@ -1,4 +1,4 @@
-/** Slow cases of required jobs that prove no required claim. Each rotation runs one group, so keep their durations similar. */
+/** Slow cases that prove no required claim. Each rotation runs one group, so keep their durations similar. */
 import { rotatingVariant } from './rotation.js';
 
 const groups = [
