@@ -6,7 +6,7 @@ import type { ObservedState } from '../observed-state.js';
 import { cluster, observed, peer, testMemberId } from './observed-states.js';
 
 export const mib = 1024 ** 2;
-export const fragmented = { fileBytes: 400 * mib, usedBytes: 100 * mib };
+const fragmented = { fileBytes: 400 * mib, usedBytes: 100 * mib };
 export const full = { fileBytes: 1_000 * mib, usedBytes: 990 * mib };
 export const small = { fileBytes: 50 * mib, usedBytes: 50 * mib };
 export const noSpace: Alarm = { memberId: testMemberId(0), type: 'NOSPACE' };

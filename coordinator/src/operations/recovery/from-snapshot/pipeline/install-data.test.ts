@@ -1,9 +1,9 @@
 import { clusterIdOf, memberId } from '@etcd-agent/etcd';
 import { Fault } from '@etcd-agent/protocol';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import * as keptConfigs from '../../locks/kept-configs.js';
 import { damagedDatabase, FakeCluster, onEveryNode, originalData } from '../../testing/fake-cluster.js';
 import { originalClusterId, testTopology } from '../../testing/test-state.js';
-import * as keptConfigs from '../../locks/kept-configs.js';
 import { install, interrupt, rollBack } from '../testing/restores.js';
 import { readRecordBeforeOperation } from './record.js';
 import { reviewLossless } from './review.js';
