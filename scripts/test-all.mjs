@@ -25,7 +25,7 @@ await runScript(async () => {
   const store = new schedule.ResultStore(options.rotation, schedule.readSource());
   const jobs = schedule.selectJobs(options);
   const pending = options.continues ? jobs.filter((job) => store.passOf(job) === undefined) : jobs;
-  if (options.list) return schedule.printJobs(pending);
+  if (options.list) return schedule.printJobs(pending, options.rotation);
   process.env.ETCD_AGENT_TEST_COMMAND = `npm run test:all -- --rotation ${options.rotation}`;
   if (options.vitestArgs.length > 0) {
     const { env, missing } = await prepareJobs(schedule, jobs, options);

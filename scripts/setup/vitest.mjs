@@ -47,6 +47,8 @@ export function conclude(names, codes, more = {}) {
   const counts = countRuns(names);
   const skips = [...missing, ...describeSkips(counts.tests, isFiltered)];
   const gaps = [...skips, ...unproven];
+  if (isFiltered && skips.length === 0 && counts.passed + counts.failed === 0)
+    gaps.push('no test matches the filter');
   // Without a skip to explain it, an unproven claim is a failure on any machine.
   const failsOnGaps = gaps.length > 0 && (isStrict || skips.length === 0);
   console.log('');

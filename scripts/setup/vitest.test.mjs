@@ -47,6 +47,13 @@ it('a filtered run names only the skips that have a reason', () => {
   expect(outcome('true', ['sample'], { isFiltered: true }).gaps).toEqual(['cannot mount', 'no S3 server']);
 });
 
+it('a filter that matches no test fails', () => {
+  expect(outcome(undefined, [], { isFiltered: true })).toEqual({
+    code: 1,
+    gaps: ['no test matches the filter'],
+  });
+});
+
 it('a missing etcd version fails only in CI', () => {
   expect(outcome('true', [], { missing: ['etcd 3.7'] }).code).toBe(1);
   expect(outcome('false', [], { missing: ['etcd 3.7'] }).code).toBe(0);

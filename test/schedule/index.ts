@@ -35,17 +35,18 @@ export function describeRun(
   );
   return [
     ...(options.continues ? [passed] : []),
-    `Running ${pending.length} of ${allJobs.length} jobs: about ${Math.ceil(seconds / 60)} min on two cores after the setup.`,
+    `Running ${pending.length} of ${selected.length} jobs: about ${Math.ceil(seconds / 60)} min on two cores after the setup.`,
     `To repeat this run: ${commandOf(options)}`,
     `Each job writes its log to ${relative(repoRoot, store.directory)}.`,
   ].join('\n');
 }
 
-export function printJobs(jobs: readonly TestJob[]): void {
+export function printJobs(jobs: readonly TestJob[], rotation: number): void {
   console.log('SHARD  SECONDS  GATE  JOB');
   for (let shard = 1; shard <= shards; shard += 1)
     for (const job of jobsOfShard(shard).filter((each) => jobs.includes(each)))
       console.log(
         `${String(shard).padEnd(5)}  ${String(job.seconds).padStart(7)}  ${isInGate(job) ? 'yes ' : 'no  '}  ${job.id}`,
       );
+  console.log(`jobs to run in rotation ${rotation}: ${jobs.length}`);
 }

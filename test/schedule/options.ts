@@ -47,7 +47,9 @@ export function parseOptions(
   const continues = args.includes('--continue');
   const queueOption = shard === undefined ? flags.find((flag) => args.includes(flag)) : '--shard';
   if (queueOption !== undefined && vitestArgs.length > 0)
-    throw new Error(`${queueOption} cannot be combined with "${vitestArgs.join(' ')}"`);
+    throw new Error(
+      `${queueOption} cannot be combined with the filter or unknown option "${vitestArgs.join(' ')}"`,
+    );
   if (gate && shard !== undefined) throw new Error('--gate cannot be combined with --shard');
   const rotation = numberOf('rotation', 0, testRotationCount - 1) ?? (continues ? previousRotation : 0);
   return { shard, rotation, gate, continues, list: args.includes('--list'), vitestArgs };

@@ -2,9 +2,10 @@
  * Records which jobs have passed, so that a run can continue. Each job has its own files, so the results of several shards
  * can be combined by copying them into one directory.
  */
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { repoRoot } from '../support/programs.js';
+import { testRotationCount } from '../support/rotation.js';
 import type { TestResult } from './claims.js';
 import type { TestJob } from './plan.js';
 import type { TestedSource } from './source.js';
@@ -40,9 +41,13 @@ export class ResultStore {
   begin(jobs: readonly TestJob[]): void {
     mkdirSync(this.directory, { recursive: true });
     writeFileSync(join(dirname(this.directory), previousRotationFile), String(this.rotation));
-    for (const job of jobs)
-      for (const extension of ['passed', 'commands'] as const)
-        rmSync(this.pathOf(job, extension), { force: true });
+    for (const job of jobs) {
+      rmSync(this.pathOf(job, 'passed'), { force: true });
+      rmSync(this.pathOf(job, 'commands'), { force: true });
+      // The log may be the only evidence of an intermittent failure.
+      const log = this.pathOf(job, 'log');
+      if (existsSync(log)) renameSync(log, `${log}.previous`);
+    }
   }
 
   /** A job with a skipped test has not passed. */
@@ -52,11 +57,18 @@ export class ResultStore {
     writeFileSync(this.pathOf(job, 'passed'), JSON.stringify(pass));
   }
 
-  /** @param tests the results of a failed run outside the queue; a failed hook leaves its tests skipped */
+  /**
+   * Applies to every rotation, because a filtered run may use another one than the run that is later continued.
+   * @param tests the results of a failed run outside the queue; a failed hook leaves its tests skipped
+   */
   discardFailed(jobs: readonly TestJob[], tests: readonly TestResult[]): void {
-    for (const job of jobs)
-      if (tests.some(({ file, status }) => file === job.id && status !== 'passed'))
-        rmSync(this.pathOf(job, 'passed'), { force: true });
+    const failed = jobs.filter(({ id }) =>
+      tests.some(({ file, status }) => file === id && status !== 'passed'),
+    );
+    for (let rotation = 0; rotation < testRotationCount; rotation += 1) {
+      const store = new ResultStore(rotation, this.source, dirname(this.directory));
+      for (const job of failed) rmSync(store.pathOf(job, 'passed'), { force: true });
+    }
   }
 
   /** Returns the source on which the job passed, or undefined if the job must run. */

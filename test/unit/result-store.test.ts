@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
@@ -41,12 +41,18 @@ describe('a continued run', () => {
     ['has a truncated record', () => writeFileSync(open().pathOf(grow, 'passed'), '{"com')],
     ['has lost its report', () => rmSync(open().pathOf(grow, 'json'))],
     [
-      'later failed in a filtered run',
-      () => open().discardFailed(jobs, [result(boot, 'passed'), result(grow, 'failed')]),
+      'later failed in a filtered run of any rotation',
+      () => open({ rotation: 0 }).discardFailed(jobs, [result(boot, 'passed'), result(grow, 'failed')]),
     ],
   ])('repeats only the job that %s', (_, arrange) => {
     arrange();
     expect(pending()).toEqual([grow]);
+  });
+
+  it('keeps the log of the previous attempt', () => {
+    writeFileSync(open().pathOf(grow, 'log'), 'a failure');
+    run(grow);
+    expect(readFileSync(`${open().pathOf(grow, 'log')}.previous`, 'utf8')).toBe('a failure');
   });
 
   it('keeps the results of each rotation separate', () => {
