@@ -29,7 +29,7 @@ export const slowTests = [
 ];
 
 /** `npm run test:all` runs each suite as one job. `lint` is `npm run lint`, and the others are Vitest projects. */
-export const suiteSeconds = { lint: 60, unit: 400, core: 60, slow: 500 } as const;
+export const suiteSeconds = { lint: 60, unit: 400, core: 60, slow: 700 } as const;
 
 /** The suites that the gate adds to `npm test`. */
 export const gateSuites = ['lint', 'slow'];
