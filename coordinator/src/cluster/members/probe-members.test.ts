@@ -34,7 +34,7 @@ it('a member that has yet to move is found at its previous address', async () =>
 });
 
 it.each([true, false])(
-  'if all reads time out, a slow cluster is told apart from a lost quorum (it commits: %s)',
+  'if all reads time out, a slow cluster is distinguished from a lost quorum (it commits: %s)',
   async (commits) => {
     const cluster = await runningCluster();
     const connect = ({ endpoint }: { endpoint: string }) =>
