@@ -150,7 +150,7 @@ async function damageLeader(key: string): Promise<void> {
 /** Repeats the damage until etcd serves it, because a concurrent commit can move the value to another page. */
 async function capitalize(node: TestNode, key: string, text: string): Promise<void> {
   await until('the damage', async () => {
-    divergeStore(node, text);
+    await divergeStore(node, text);
     // etcd serves a new value from a cache until the next write.
     await writeEntries(1);
     const [value = ''] = await values(key, [node]);

@@ -92,7 +92,7 @@ test('a leader with a diverged store rejoins, and the CORRUPT alarm is cleared',
     return revision !== undefined && revision === (await world.status(other))?.revision;
   });
   await powerOffAfterCommit(world, divergedNode);
-  expect(divergeStore(divergedNode, 'value-to-be-changed')).toBeGreaterThan(0);
+  expect(await divergeStore(divergedNode, 'value-to-be-changed')).toBeGreaterThan(0);
   await divergedNode.startAgent();
   await world.waitUntilHealthy(60_000);
   await world.makeLeader(divergedNode);

@@ -182,7 +182,7 @@ test('a member whose store silently diverges is detected and rejoins, and health
   const value = 'a-value-of-which-a-byte-will-be-another';
   await withEtcdAdmin(world.cluster, good[0]!, (admin) => admin.put('silently', value));
   // Corrupt the store while etcd runs, as a faulty disk or memory would.
-  await waitFor('the value in the store', () => divergeStore(diverged, value) > 0);
+  await waitFor('the value in the store', async () => (await divergeStore(diverged, value)) > 0);
   for (const node of good) {
     await node.killEtcd();
     await world.waitUntilHealthy(60_000);

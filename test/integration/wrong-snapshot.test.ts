@@ -55,7 +55,7 @@ describe.runIf(needs('s3'))('a snapshot of a member with a flipped bit, with aut
   });
 
   test('is marked as wrong, and is restored as neither latest nor s3:latest', async () => {
-    expect(divergeStore(cluster.node('etcd0'), value)).toBeGreaterThan(0);
+    expect(await divergeStore(cluster.node('etcd0'), value)).toBeGreaterThan(0);
     expectExit(await cluster.coordinator(uploadFromDamaged), 1, /differ from those on etcd[12] and etcd[12]/);
     const snapshots = await listSnapshots();
     wrong = snapshots[0]!;

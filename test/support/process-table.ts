@@ -47,14 +47,14 @@ export function pidsWithDataDir(dataDir: string): number[] {
 export function isRunning(pid: number): boolean {
   const stat = readProc(String(pid), 'stat');
   if (stat === '') return false;
-  return !/^\S+ \(.*\) [ZX]/s.test(stat) || threadsOf(pid) > 1;
+  return !/^\S+ \(.*\) [ZX]/s.test(stat) || threadsOf(pid).length > 1;
 }
 
-function threadsOf(pid: number): number {
+function threadsOf(pid: number): string[] {
   try {
-    return readdirSync(`/proc/${pid}/task`).length;
+    return readdirSync(`/proc/${pid}/task`);
   } catch {
-    return 0;
+    return [];
   }
 }
 
@@ -70,6 +70,14 @@ export function kill(pid: number, signal: NodeJS.Signals): void {
 export async function killAndWait(pid: number): Promise<void> {
   kill(pid, 'SIGKILL');
   await waitFor(`process ${pid} to exit`, () => !isRunning(pid), 10_000, 5);
+}
+
+/** Sends SIGSTOP and waits for every thread to stop. A thread first completes the write that it has begun. */
+export async function suspendAndWait(pid: number): Promise<void> {
+  kill(pid, 'SIGSTOP');
+  const isActive = (thread: string) =>
+    /^\S+ \(.*\) [RSD]/s.test(readProc(String(pid), `task/${thread}/stat`));
+  await waitFor(`process ${pid} to stop`, () => !threadsOf(pid).some(isActive), 10_000, 1);
 }
 
 /** Kills every process that mentions `dir`, and waits for all to exit. Throws if one survives. */

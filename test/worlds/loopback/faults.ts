@@ -15,7 +15,7 @@ import {
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import type { TestContext } from 'vitest';
-import { kill, killAndWait, type TestNode } from '../../support/index.js';
+import { kill, killAndWait, suspendAndWait, type TestNode } from '../../support/index.js';
 import type { TestCluster } from '../../support/test-cluster.js';
 
 /** Sends SIGSTOP to etcd, so that it holds its ports but does not respond until it is killed. */
@@ -98,7 +98,7 @@ export async function truncateDb(node: TestNode): Promise<void> {
 
 // If etcd were killed first, the agent would restart it while its files are being changed.
 async function modifyThenKill(node: TestNode, change: () => void): Promise<void> {
-  suspendEtcd(node);
+  await suspendAndWait(node.etcdPid()!);
   change();
   await node.killEtcd();
 }
@@ -177,12 +177,22 @@ export async function deleteEtcdConfig(node: TestNode): Promise<void> {
 }
 
 /** Changes a value directly in a member's database file, bypassing the WAL. Returns the number of occurrences. */
-export function divergeStore(node: TestNode, value: string): number {
+export async function divergeStore(
+  node: Pick<TestNode, 'dataDir' | 'etcdPids'>,
+  value: string,
+): Promise<number> {
   const path = join(node.dataDir, 'member', 'snap', 'db');
-  const bytes = readFileSync(path);
-  const offsets = offsetsOf(bytes, value);
-  for (const at of offsets) overwrite(path, at, Buffer.of(bytes[at]! ^ 0x20));
-  return offsets.length;
+  const pids = node.etcdPids();
+  try {
+    // A commit could reuse a free page between the read and the write, which would then damage the tree.
+    await Promise.all(pids.map(suspendAndWait));
+    const bytes = readFileSync(path);
+    const offsets = offsetsOf(bytes, value);
+    for (const at of offsets) overwrite(path, at, Buffer.of(bytes[at]! ^ 0x20));
+    return offsets.length;
+  } finally {
+    for (const pid of pids) kill(pid, 'SIGCONT');
+  }
 }
 
 /** Reboots the hosts at new addresses and returns the `apply` command. Loopback cannot lose an address, so the old ports are occupied instead. */
