@@ -103,6 +103,9 @@ sampledTest('if two members differ and the third is gone, the advice restores th
   await paste(explanation, `to keep the data of ${correct.name}`, 3);
   expect(await values('gone', [source, correct])).toEqual(['value-of-gone', 'value-of-gone']);
   expect((await world.cluster.coordinator(['explain', source.name])).stdout).not.toContain('to keep');
+  await copy.startAgent();
+  await world.cluster.must(['apply', '-f', world.cluster.topologyFile, '--yes']);
+  await expectSettled('gone', 'value-of-gone');
 });
 
 sampledTest('an undo gives each side of a dispute its own data back', async () => {
@@ -112,7 +115,9 @@ sampledTest('an undo gives each side of a dispute its own data back', async () =
   await damageLeader('undo');
   await capitalize(copy, 'undo', 'of-undo');
   await correct.killEtcd();
-  await until('the dispute', () => correct.read('agent', 'dispute.json') !== undefined);
+  // The file may still describe a dispute between previous members.
+  const sourceId = await world.memberId(source);
+  await until('the dispute', () => correct.read('agent', 'dispute.json')?.includes(sourceId));
   await world.cluster.must(['restore', file, ...confirmed]);
   await world.cluster.must(['restore', 'undo', ...confirmed]);
   expect(await values('undo')).toEqual(['Value-of-undo', 'value-Of-undo', 'value-of-undo']);
