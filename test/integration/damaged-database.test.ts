@@ -43,7 +43,7 @@ async function keysOn(node: TestNode): Promise<number> {
 }
 
 async function crashWith(node: TestNode, fault: keyof typeof pageFaults): Promise<Buffer> {
-  suspendEtcd(node);
+  await suspendEtcd(node);
   const damaged = damageDatabase(node.dataDir, fault);
   await node.killEtcd();
   return damaged;

@@ -72,7 +72,7 @@ sampledTest('copies vote again once all members have matched, also after a defra
 sampledTest('a follower that gets a raft snapshot while its agent is down has no vote', async () => {
   await damageLeader('lag');
   await copy.terminateAgent();
-  suspendEtcd(copy);
+  await suspendEtcd(copy);
   // The first entries still fit into the socket buffers.
   await writeEntries(3 * lagEntries);
   kill(copy.etcdPid()!, 'SIGCONT');

@@ -126,7 +126,7 @@ sampledTest('a leader rejoins after its data is replaced with an older copy and 
         const previous = broken.read('run', 'cleared');
         await waitFor('a newer WAL position', () => broken.read('run', 'cleared') !== previous);
       }
-      suspendEtcd(broken);
+      await suspendEtcd(broken);
       rollBackDataDir(broken, older);
       await broken.killEtcd();
     },

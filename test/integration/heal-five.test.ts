@@ -44,7 +44,7 @@ test('a wiped member is repaired without removing another member that is tempora
   await world.round(
     async () => {
       unreachable.pauseAgent();
-      suspendEtcd(unreachable);
+      await suspendEtcd(unreachable);
       // Let the peers' requests time out, so that no observation from before the hang is used.
       await sleep(3_000);
       await wipeDataDir(broken, 'killed');

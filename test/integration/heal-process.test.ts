@@ -58,7 +58,7 @@ test(`a ${hungRole} that hangs is restarted`, async () => {
   const [follower, leader] = world.nodes;
   await world.makeLeader(leader!);
   const node = hungRole === 'leader' ? leader! : follower!;
-  const { events } = await roundWithoutRepair(async () => suspendEtcd(node));
+  const { events } = await roundWithoutRepair(() => suspendEtcd(node));
   expect(events[node.name]!.join('\n')).toContain('done unhang restartEtcd');
 });
 

@@ -113,11 +113,11 @@ test('a member with a corrupt WAL is not started while the only other copy of re
   await world.round(
     async (writer) => {
       stale.pauseAgent();
-      suspendEtcd(stale);
+      await suspendEtcd(stale);
       // From here on, only the other two members form a quorum.
       await sleep(4_000);
       await writer.waitForWrites(2);
-      suspendEtcd(broken);
+      await suspendEtcd(broken);
       shortenWalRecord(broken.dataDir);
       await powerOff(good);
       await broken.killEtcd();

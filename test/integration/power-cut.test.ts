@@ -3,10 +3,11 @@
 import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { kill } from '../support/index.js';
 import { needs } from '../tools/needs.js';
 import { LoopDisk } from '../worlds/damage/loop-disk.js';
 import { readPastRepairs } from '../worlds/loopback/agent-record.js';
-import { powerOff, suspendEtcd } from '../worlds/loopback/faults.js';
+import { powerOff } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 describe.runIf(needs('root'))('a power cut that discards unsynced data', () => {
@@ -34,7 +35,8 @@ describe.runIf(needs('root'))('a power cut that discards unsynced data', () => {
         await writer.waitForWrites(10);
         for (const node of nodes) {
           node.pauseAgent();
-          suspendEtcd(node);
+          // Do not wait for etcd to stop, because a sync in progress would complete.
+          kill(node.etcdPid()!, 'SIGSTOP');
         }
         for (const disk of disks) disk.cutPower();
         await Promise.all(nodes.map(powerOff));

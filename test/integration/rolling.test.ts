@@ -92,7 +92,7 @@ describe('a running three-member cluster', () => {
       const pid = stalled.etcdPid()!;
       // The agent would restart the member, which closes its connections.
       stalled.pauseAgent();
-      suspendEtcd(stalled);
+      await suspendEtcd(stalled);
       try {
         const hasNoLease = async () => (await etcdctl(cluster, other, ['lease', 'list'])).includes('found 0');
         await waitFor('the leases to expire', hasNoLease, 60_000, 500);
@@ -130,7 +130,7 @@ describe('a running three-member cluster', () => {
     const pid = untouched.etcdPid();
     const running = cluster.startCoordinator(['restart', '--yes', '--canary', canary.name, '--soak', '2m']);
     await waitFor('the soak period', () => running.stderr().includes('Watch the cluster'), 120_000);
-    suspendEtcd(failing);
+    await suspendEtcd(failing);
     expectExit(await running.ended, 3, failing.name);
     expectExit(
       await cluster.coordinator(['restart', untouched.name, '--yes']),

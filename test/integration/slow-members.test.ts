@@ -155,7 +155,7 @@ const variations: readonly Variation[] = [
       await slowDisk(node, 2_000);
       await slow.expectSlow([node], disk(2_000));
       expect(node.etcdPid()).toBe(pid);
-      suspendEtcd(node);
+      await suspendEtcd(node);
       await waitFor(
         'the frozen member to be restarted',
         () => (node.etcdPid() ?? pid) !== pid,

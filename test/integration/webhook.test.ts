@@ -226,7 +226,7 @@ if (runsCase('webhookAgentRestart')) {
     const [first, second, third] = nodes();
     // Their agents cannot restart the hung members, because they are not running.
     await Promise.all([second.terminateAgent(), third.terminateAgent()]);
-    for (const node of [second, third]) suspendEtcd(node);
+    for (const node of [second, third]) await suspendEtcd(node);
     await received('test/quorumLost', 'firing', first);
     await first.terminateAgent();
     for (const node of [second, third]) process.kill(node.etcdPid()!, 'SIGCONT');
@@ -260,7 +260,7 @@ if (runsCase('webhookSenderDies')) {
     );
     const [, ...stopped] = nodes();
     const started = watchDeliveries(nodes(), key);
-    for (const node of stopped) suspendEtcd(node);
+    for (const node of stopped) await suspendEtcd(node);
     await started('firing');
     expect(receiver.messages).toMatchObject([{ key, status: 'firing' }]);
     const sender = nodes().find(({ name }) => name === receiver.messages[0]!.reporter)!;

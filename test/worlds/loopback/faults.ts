@@ -19,8 +19,8 @@ import { kill, killAndWait, suspendAndWait, type TestNode } from '../../support/
 import type { TestCluster } from '../../support/test-cluster.js';
 
 /** Sends SIGSTOP to etcd, so that it holds its ports but does not respond until it is killed. */
-export function suspendEtcd(node: TestNode): void {
-  kill(node.etcdPid()!, 'SIGSTOP');
+export function suspendEtcd(node: TestNode): Promise<void> {
+  return suspendAndWait(node.etcdPid()!);
 }
 
 /** Empties the data directory. etcd either keeps running on its open files or is killed immediately afterwards. */
@@ -98,7 +98,7 @@ export async function truncateDb(node: TestNode): Promise<void> {
 
 // If etcd were killed first, the agent would restart it while its files are being changed.
 async function modifyThenKill(node: TestNode, change: () => void): Promise<void> {
-  await suspendAndWait(node.etcdPid()!);
+  await suspendEtcd(node);
   change();
   await node.killEtcd();
 }

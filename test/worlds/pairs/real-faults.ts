@@ -46,12 +46,12 @@ export const conditionInjectors: Readonly<
   nospace: ({ cluster }) => noSpace(cluster, ''),
   'nospace-with-maintenance': ({ cluster }) => noSpace(cluster, 'maintenance: { emergencyRetention: 3 }\n'),
   'full-disk': fullDisk,
-  'hung-member': ({ on }) => ({ inject: async () => on.forEach(suspendEtcd) }),
-  'hung-majority': ({ on }) => ({ inject: async () => on.forEach(suspendEtcd) }),
+  'hung-member': ({ on }) => ({ inject: () => suspendAll(on) }),
+  'hung-majority': ({ on }) => ({ inject: () => suspendAll(on) }),
   'paused-healing': ({ cluster, on }) => ({
     async inject() {
       await cluster.must(['heal', 'pause', '--for', '2h', '--reason', 'maintenance']);
-      on.forEach(suspendEtcd);
+      await suspendAll(on);
     },
   }),
   'interrupted-apply': ({ cluster }) => ({
@@ -220,4 +220,8 @@ async function overwrite(cluster: TestCluster, through: TestNode): Promise<EtcdE
 
 function edit(cluster: TestCluster, from: string, to: string): void {
   cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(from, to));
+}
+
+async function suspendAll(nodes: readonly TestNode[]): Promise<void> {
+  await Promise.all(nodes.map(suspendEtcd));
 }
